@@ -1,6 +1,7 @@
 import { connect, type Db } from '@flotilla/client';
 import { startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
+import { beginRecovery, finishRecovery, prepareRecovery } from '@flotilla/server/recovery';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
 import { settled } from '../process/harness/shards.ts';
@@ -94,6 +95,22 @@ describe.each(recordedReleases())('a data directory that %s left after SIGKILL',
       expect(await db.admin.moves()).toMatchObject([expected.move]);
       await completeMove(db);
       await expectIntact(db);
+    });
+    await expectExpiryOnTime();
+  });
+
+  test('can be exported, and keeps its records, sessions and TTLs through a recovery', async () => {
+    const dumped = (await workingTree.output(['dump', '--from-disk', data])).trim().split('\n');
+    expect(dumped.map((line) => JSON.parse(line).key).sort()).toEqual(Object.keys(expected.records).sort());
+    // The command would find nothing to recover, because the only store survives.
+    const recovery = await prepareRecovery([data], undefined);
+    await beginRecovery(recovery);
+    await finishRecovery(recovery);
+    expected = { ...expected, clusterId: recovery.plan.clusterId };
+    await withStore(async (db, address) => {
+      expect(await db.admin.moves()).toEqual([]);
+      await expectIntact(db);
+      await workingTree.output(['upgrade', 'finalize', '--endpoints', address]);
     });
     await expectExpiryOnTime();
   });

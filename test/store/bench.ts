@@ -144,6 +144,7 @@ export class BenchStore {
       onAddressBook: (entries) => {
         this.#addressBook = entries;
       },
+      onFenced: () => void this.events.push('fenced {}'),
       network,
       timers,
       clock,

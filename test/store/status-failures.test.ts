@@ -25,7 +25,9 @@ test.each(['s1', 's2'])('%s reports that the disks of a quorum are lost', (asked
     'group 1 has lost the disks of a quorum',
   ]);
   expect(problems[1]?.evidence).toBe('2 of its 3 replicas restarted with an empty data directory: s2 and s3');
-  expect(problems[1]?.next).toMatch(/^waiting will not help.*keep the data of s1/);
+  expect(problems[1]?.next).toMatch(
+    /^waiting will not help.*keep the data of s1.*docs\/operations\/lost-quorum.md$/,
+  );
 });
 
 test('a data group that lost its quorum is reported while the controller has one', () => {
@@ -45,7 +47,7 @@ test('with one disk lost and one store down, the advice is to start that store',
   loseDisks(bench, 's2');
   expect(status(bench).problems[0]).toMatchObject({
     what: 'the controller group has no leader',
-    next: 'start s3',
+    next: 'start s3; if the disks are lost, follow docs/operations/lost-quorum.md',
   });
   bench.store('s3').start();
   bench.run(30_000);

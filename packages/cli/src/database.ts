@@ -83,6 +83,21 @@ export class Database {
     return new Database(await connect({ endpoints, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials }));
   }
 
+  /** Whether a store of this cluster accepts a connection at the address. */
+  static async answers(
+    address: string,
+    clusterId: string,
+    timeoutMs: number,
+    access?: Access,
+  ): Promise<boolean> {
+    const { connect } = await import('@flotilla/client');
+    const credentials = access === undefined ? {} : readCredentials(access);
+    const options = { endpoints: [address], clusterId, connectTimeoutMs: timeoutMs, ...credentials };
+    const db = await connect(options).catch(() => undefined);
+    await db?.close();
+    return db !== undefined;
+  }
+
   put(
     key: Uint8Array,
     value: Uint8Array,

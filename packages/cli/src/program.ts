@@ -14,6 +14,7 @@ import { transferCommands } from './commands/load-dump.ts';
 import { lockCommands } from './commands/locks.ts';
 import { memberCommands } from './commands/members.ts';
 import { moveCommands } from './commands/moves.ts';
+import { recoverCommand } from './commands/recover.ts';
 import { restoreCommand } from './commands/restore.ts';
 import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
@@ -62,6 +63,7 @@ const specs: readonly CommandSpec[] = [
   ...moveCommands,
   ...memberCommands,
   upgradeCommand,
+  recoverCommand,
   inspectCommand,
   debugCommand,
   benchCommand,

@@ -191,6 +191,19 @@ export class ControllerGroup {
     out?.raw(encodeControllerResponse(this.#codec, answer));
   }
 
+  /** Replaces the cluster ID and the config outside the log, to recover a stopped replica from a lost quorum. */
+  force(clusterId: string, config: ClusterConfig): void {
+    assert(config.number > this.#config.number, () => `config ${config.number} is not the newest`);
+    this.#clusterId = clusterId;
+    // The history must have no gaps, so placeholders take the numbers of the lost configs.
+    for (let number = this.#config.number + 1; number <= config.number; number++) {
+      const next = number === config.number ? config : { ...config, number, cause: 'lost before a recovery' };
+      this.#history.put(this.#config, next);
+      this.#config = next;
+    }
+    this.#writeMeta();
+  }
+
   /** No-op: commands are infrequent, so each entry writes its rows immediately. */
   flush(): void {}
 

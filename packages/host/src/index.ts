@@ -1,6 +1,15 @@
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';
-export { isWaitingForUpgrade } from './replica/faults.ts';
+export type { ForcedReplica } from './offline/offline-replica.ts';
+export {
+  forcedLogWrites,
+  putForcedMeta,
+  quarantineReason,
+  recordOf,
+  replayReplica,
+  storedMeta,
+} from './offline/offline-replica.ts';
+export { isNewerFormat, isWaitingForUpgrade } from './replica/faults.ts';
 export { generationPrefix, groupPrefix, machinePrefix, metaKey } from './replica/layout.ts';
 export type { ChangeNote, MembershipState } from './replica/membership.ts';
 export { encodeChangeNote, settlingChange } from './replica/membership.ts';

@@ -6,6 +6,8 @@ export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
 export { backupEntry, moveEntry, recoveryEntry, timeEntry, upgradeEntry } from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
+export type { StoredRecord } from './offline/offline-shards.ts';
+export { assignShards, storedRecords } from './offline/offline-shards.ts';
 export { GROUP_SHARD } from './records/keys.ts';
 export { ShardState } from './shards/shard.ts';
 export type { ShardNames } from './shards/shard-record.ts';

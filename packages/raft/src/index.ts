@@ -5,7 +5,7 @@ export type {
   ConfChangeTransition,
 } from './confchange/conf-change.ts';
 export { decodeConfChange, encodeConfChange, LEAVE_JOINT } from './confchange/conf-change.ts';
-export { isMember, isVoter, membersOf, votersOf } from './confchange/membership.ts';
+export { changeMembership, isMember, isVoter, membersOf, votersOf } from './confchange/membership.ts';
 export type { AppendGate, RaftConfig, ReadOnlyMode } from './config.ts';
 export { RaftStateError } from './config.ts';
 export type { ReadState } from './core.ts';

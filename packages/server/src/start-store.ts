@@ -30,6 +30,7 @@ import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
 import { httpHandlers } from './http-handlers.ts';
 import { resolveZone } from './kubernetes-zone.ts';
 import { openListener } from './listen.ts';
+import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
 import { hostTuningOf } from './tuning.ts';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { readonly version: string };
@@ -65,6 +66,8 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
   const timers = new NodeTimers();
   const directory = await openDataDirectory(config.data, { storeId }, { timers, hasher });
   try {
+    checkNotFenced(directory.path);
+    checkNotRecovering(directory.path);
     return await compose(config, { pages: new Map(), ...hooks, log }, directory, timers, hasher);
   } catch (error) {
     timers.stop();
@@ -135,6 +138,15 @@ async function compose(
       book.save(entries, (error) => log.log('warn', 'address-book-not-saved', { error })),
     lineage,
     onTwin: (reason) => fatal(reason, 70),
+    onFenced: () => {
+      try {
+        markFenced(directory.path);
+      } catch (error) {
+        log.log('warn', 'fence-not-saved', { error });
+      }
+      node.stop();
+      fatal(FENCED_REASON, 70);
+    },
     network,
     timers,
     clock,

@@ -5,7 +5,7 @@ export { SampledDiskSpace } from './datadir/disk-space.ts';
 export type { DataDirectoryProblem } from './datadir/errors.ts';
 export { DataDirectoryError } from './datadir/errors.ts';
 export type { StoreIdentity } from './datadir/identity.ts';
-export { STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
+export { requireIdentity, STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
 export { openFilesLimit } from './datadir/process-limits.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './datadir/stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './datadir/stopped-directory.ts';

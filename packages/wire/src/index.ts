@@ -1,6 +1,7 @@
 export * from './admin.ts';
 export * from './backup-items.ts';
 export * from './backup-messages.ts';
+export * from './cluster-id.ts';
 export * from './cluster-view.ts';
 export * from './commands.ts';
 export * from './compaction.ts';

@@ -210,15 +210,23 @@ async function* dumpedRecords(
 }
 
 const dump: CommandSpec = {
-  usage: 'dump <prefix>',
+  usage: 'dump [prefix]',
   summary: 'export the records with a key prefix as JSON Lines, for use with load',
   examples: ['dump user: > users.jsonl', 'dump "" | gzip > everything.jsonl.gz'],
   options: (command) => {
-    command.option('--hex', 'the prefix is hexadecimal');
+    command
+      .option('--hex', 'the prefix is hexadecimal')
+      .option('--from-disk <dir>', 'read the data directory of a stopped store; the prefix is then optional');
   },
   async run(context, args, options) {
     const { output, globals } = context;
     const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex === true);
+    if (typeof options.fromDisk === 'string') {
+      const { dumpFromDisk } = await import('../transfer/dump-from-disk.ts');
+      return dumpFromDisk(options.fromDisk, prefix, output);
+    }
+    if (args.length === 0)
+      throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     for await (const record of dumpedRecords(database, prefix, context)) {
       if (output.closed) break;

@@ -143,7 +143,10 @@ function ifAbsentOf(given: unknown): boolean {
 const EXPIRY_MS_MAX = Date.UTC(9999, 11, 31);
 
 /** Returns a line of `dump`. The expiry is absolute, so that the time until the load counts against it. */
-export function dumpFields({ key, value, ttl }: RecordLike, nowMs: number): Fields {
+export function dumpFields(
+  { key, value, ttl }: Pick<RecordLike, 'key' | 'value' | 'ttl'>,
+  nowMs: number,
+): Fields {
   const fields = { ...jsonField('key', key), ...jsonField('value', value) };
   if (ttl === undefined || !Number.isFinite(ttl)) return fields;
   return { ...fields, expiresAt: new Date(Math.min(nowMs + ttl, EXPIRY_MS_MAX)).toISOString() };

@@ -54,6 +54,8 @@ export interface DataDirectory {
   establish(clusterId: string): Promise<void>;
   /** Durably raises the storage format of an established directory. Older binaries then refuse to open it. */
   raiseFormat(format: number): Promise<void>;
+  /** Durably moves an established directory to the cluster that a recovery has made of its own. */
+  changeCluster(clusterId: string): Promise<void>;
   /** Flushes all commits, closes the files and releases the lock. */
   close(): Promise<void>;
 }
@@ -196,6 +198,14 @@ class OpenDirectory implements DataDirectory {
     assert(format <= STORAGE_FORMAT_VERSION, () => `storage format ${format} is not supported`);
     if (format <= this.identity.formatVersion) return;
     const identity = { ...this.identity, formatVersion: format };
+    await writeIdentity(this.path, { identity, state: 'established' });
+    this.identity = identity;
+  }
+
+  async changeCluster(clusterId: string): Promise<void> {
+    assert(this.identity !== undefined, 'an uninitialized data directory has no cluster');
+    // The sentinels keep the former ID: only their incarnation is compared.
+    const identity = { ...this.identity, clusterId };
     await writeIdentity(this.path, { identity, state: 'established' });
     this.identity = identity;
   }

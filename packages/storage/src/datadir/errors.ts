@@ -14,6 +14,8 @@ export type DataDirectoryProblem =
   | 'newer-format'
   | 'address-space'
   | 'changed-while-open'
+  | 'recovering'
+  | 'fenced'
   | 'unreadable';
 
 /** The data directory cannot be used in its current state. It was not modified. */

@@ -105,6 +105,18 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
   return file;
 }
 
+/** The identity of a directory that must already belong to a cluster. */
+export async function requireIdentity(directory: string): Promise<StoreIdentity> {
+  const file = ifInitialized(await readIdentity(directory));
+  if (file !== undefined) return file.identity;
+  throw new DataDirectoryError(
+    'no-store',
+    `${directory} is not the data directory of a store that has joined a cluster. Specify the directory that the ` +
+      'store was started with (--data), and leave out empty ones',
+    { directory },
+  );
+}
+
 /** Replaces the file atomically and durably. */
 export async function writeIdentity(directory: string, file: IdentityFile): Promise<void> {
   const path = join(directory, FILE_NAME);

@@ -31,6 +31,15 @@ function deltaOf(former: ClusterConfig, config: ClusterConfig): Uint8Array | und
   return out.take();
 }
 
+/** Writes the store's config into the open transaction, and returns its encoding. */
+export function saveConfig(stateStore: StateStore, config: ClusterConfig): Uint8Array {
+  const out = new Writer(4096);
+  writeConfig(out, config);
+  const encoded = out.take();
+  stateStore.put(CONFIG_KEY, encoded);
+  return encoded;
+}
+
 /**
  * Holds the latest config that this store has seen. It is persisted in the state store, so that the store can
  * restart and serve data while the controller is unreachable.
@@ -88,13 +97,10 @@ export class ConfigHolder {
   offer(config: ClusterConfig): void {
     if (config.number <= this.#config.number) return;
     const former = this.#config;
-    const out = new Writer(4096);
-    writeConfig(out, config);
-    this.#encoded = out.take();
     this.#config = config;
     // Write the config before any replica that depends on it becomes durable. Commit explicitly, because on
     // an idle store the open transaction would otherwise block the deletion of discarded state.
-    this.#stateStore.put(CONFIG_KEY, this.#encoded);
+    this.#encoded = saveConfig(this.#stateStore, config);
     this.#stateStore.commit((failure) => {
       if (failure !== undefined) this.#failed(failure);
     });

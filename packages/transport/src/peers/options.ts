@@ -32,6 +32,11 @@ export interface PeerMeshOptions {
    * other's data, or is uninitialized.
    */
   readonly onTwin?: (reason: string) => void;
+  /**
+   * Called when a store that this one dialled says that their cluster was recovered without it. An incoming hello is no
+   * such evidence, because a recovered copy of a directory dials the original cluster too.
+   */
+  readonly onFenced?: () => void;
   /** Without it, this store neither detects rolled-back and cloned peers nor is checked by them. */
   readonly lineage?: LineageStorage | undefined;
   readonly network: Network;

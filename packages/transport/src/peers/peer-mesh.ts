@@ -362,6 +362,7 @@ export class PeerMesh implements PeerLinks {
     const { code } = refusal;
     this.#directory.discovery.recordResponse(link, code === 'self-connection' ? 'blank' : 'taken');
     this.#handshaker.refused(link, refusal, this.#dialler.slotOf(link)?.peer.storeId);
+    if (code === 'cluster-recovered' && this.#self().clusterId !== '') this.#options.onFenced?.();
     const reason = duplicateStoreReason(this.#self(), code);
     if (reason !== undefined && this.#duplicateDetector.refused()) this.#options.onTwin?.(reason);
   }

@@ -2,6 +2,8 @@ import { formatList, type StoreId } from '@flotilla/base';
 import type { GroupRecord, GroupStatus, StatusProblem } from '@flotilla/wire';
 import { type FindingContext, formatGroup, startCommand } from './context.ts';
 
+const QUORUM_RUNBOOK = 'docs/operations/lost-quorum.md';
+
 /** The stores that no longer have the data directory in which their replica of the group was created. */
 export function storesWithLostData(
   { replicas }: GroupRecord,
@@ -51,7 +53,7 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, context: Finding
       severity,
       what: `${formatGroup(gid)} has lost the disks of a quorum`,
       evidence,
-      next: `waiting will not help: restart ${formatList(lost)} on the original data directories if they still exist${keep}; see docs/operations/failures.md`,
+      next: `waiting will not help: restart ${formatList(lost)} on the original data directories if they still exist${keep}; otherwise follow ${QUORUM_RUNBOOK}`,
       command: '',
     };
   }
@@ -63,7 +65,13 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, context: Finding
   if (missing > 0) {
     const some = missing === down.length ? '' : `at least ${missing === 1 ? 'one' : missing} of `;
     const command = startCommand(config, down[0] ?? '');
-    return { severity, what, evidence, next: `start ${some}${formatList(down)}`, command };
+    return {
+      severity,
+      what,
+      evidence,
+      next: `start ${some}${formatList(down)}; if the disks are lost, follow ${QUORUM_RUNBOOK}`,
+      command,
+    };
   }
   return {
     // A new group has no leader at first, which is harmless while it owns no shards.

@@ -1,6 +1,6 @@
 import { isStoreId, type StoreId } from '@flotilla/base';
 import { Lane } from '@flotilla/ports';
-import { type AddressEntry, type Hello, Role } from '@flotilla/wire';
+import { type AddressEntry, type Hello, isRecoveredFrom, Role } from '@flotilla/wire';
 
 /**
  * Pure validation of peer handshakes. A rejected peer receives only a code; the rejecting store logs the
@@ -27,6 +27,8 @@ export type RefusalCode =
   | 'self-connection'
   | 'store-id-twice'
   | 'wrong-cluster'
+  /** The peer's cluster was recovered from a lost quorum without the peer's data directory. */
+  | 'cluster-recovered'
   | 'wrong-lane'
   | 'wrong-store'
   | 'wrong-certificate'
@@ -113,6 +115,10 @@ function validateIdentity(
   theirs: Hello,
   lane: number | undefined,
 ): Rejection | undefined {
+  if (isRecoveredFrom(self.clusterId, theirs.clusterId)) {
+    const message = `${theirs.storeId} runs on a data directory from before the recovery: restart it with an empty one`;
+    return { code: 'cluster-recovered', message };
+  }
   if (theirs.storeId === self.storeId) {
     if (isSameRun(theirs, self)) {
       return { code: 'self-connection', message: 'the address leads back to this store' };

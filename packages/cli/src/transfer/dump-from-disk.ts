@@ -1,0 +1,26 @@
+import { startsWithBytes } from '@flotilla/base';
+import { exportRecords, withOfflineDirectory } from '@flotilla/server/recovery';
+import { resolveDataPath } from '@flotilla/server/texts';
+import { ExitCode, QuietExit } from '../failure.ts';
+import type { Output } from '../output.ts';
+import { dumpFields } from './record.ts';
+
+/** Prints the records of a stopped store as `dump` does. Exits with 2 if corruption hid any. */
+export async function dumpFromDisk(directory: string, prefix: Uint8Array, output: Output): Promise<void> {
+  let isCorrupt = false;
+  const note = (message: string): void =>
+    output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+  const damage = (message: string): void => {
+    isCorrupt = true;
+    note(message);
+  };
+  await withOfflineDirectory(resolveDataPath(directory), async ({ store }) => {
+    const nowMs = Date.now();
+    for (const { key, value, expiresAt } of exportRecords(store, { note, damage })) {
+      if (output.closed) break;
+      const ttl = expiresAt === 0 ? Number.POSITIVE_INFINITY : expiresAt - nowMs;
+      if (ttl > 0 && startsWithBytes(key, prefix)) await output.value(dumpFields({ key, value, ttl }, nowMs));
+    }
+  });
+  if (isCorrupt) throw new QuietExit(ExitCode.degraded);
+}

@@ -1,0 +1,6 @@
+/** Recovery and export on the data directories of stopped stores. */
+export type { GroupPlan, RecoveryPlan, ShardCondition } from '@flotilla/store';
+export { exportRecords } from '@flotilla/store';
+export { withOfflineDirectory } from './offline-directory.ts';
+export { beginRecovery, finishRecovery, prepareRecovery, reportDirectory } from './recover.ts';
+export { decodeReports, encodeReport } from './reports.ts';

@@ -1,0 +1,50 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { DataDirectoryError, syncDirectory } from '@flotilla/storage';
+import type { SurvivorReport } from '@flotilla/store';
+import { decodeReports, encodeReport } from './reports.ts';
+
+/** The two files that keep a store from starting on its data directory. */
+
+/** Holds the reports of all survivors while a recovery is in progress, so that a repetition has the same plan. */
+const JOURNAL = 'recovery';
+/** Exists once the store has learned that its cluster was recovered without it. */
+const FENCED = 'fenced';
+
+export const FENCED_REASON: string =
+  'this store is fenced, because its cluster was recovered without this data directory. Move the directory away and ' +
+  'start the store empty to join again; flotilla dump --from-disk still reads its records';
+
+export function readJournal(directory: string): SurvivorReport[] | undefined {
+  const path = join(directory, JOURNAL);
+  return existsSync(path) ? decodeReports(readFileSync(path, 'utf8'), path) : undefined;
+}
+
+export async function writeJournal(directory: string, reports: readonly SurvivorReport[]): Promise<void> {
+  const path = join(directory, JOURNAL);
+  await writeFile(`${path}.tmp`, `${reports.map(encodeReport).join('\n')}\n`, { mode: 0o600, flush: true });
+  await rename(`${path}.tmp`, path);
+  await syncDirectory(directory);
+}
+
+export async function removeJournal(directory: string): Promise<void> {
+  await rm(join(directory, JOURNAL), { force: true });
+  await syncDirectory(directory);
+}
+
+/** Synchronous, because the process exits next. If the file is lost, the store is fenced again at the next contact. */
+export function markFenced(directory: string): void {
+  writeFileSync(join(directory, FENCED), `${FENCED_REASON}\n`, { mode: 0o600, flush: true });
+}
+
+export function checkNotFenced(directory: string): void {
+  if (!existsSync(join(directory, FENCED))) return;
+  throw new DataDirectoryError('fenced', `${directory}: ${FENCED_REASON}`, { directory });
+}
+
+export function checkNotRecovering(directory: string): void {
+  if (!existsSync(join(directory, JOURNAL))) return;
+  const message = `the recovery of ${directory} was interrupted: run the same flotilla recover command again`;
+  throw new DataDirectoryError('recovering', message, { directory });
+}

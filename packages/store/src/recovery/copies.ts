@@ -1,0 +1,43 @@
+import { ShardState, type ShardStatus } from '@flotilla/kv';
+import type { ShardCopy } from './report.ts';
+
+export function copyOf(status: ShardStatus): ShardCopy {
+  const { shard, state, epoch, recordCount, staging, openExport, hintEpoch } = status;
+  return {
+    shard,
+    state,
+    epoch,
+    recordCount,
+    revision: staging?.pos ?? status.revision,
+    isComplete: staging?.isComplete ?? true,
+    isExporting: openExport !== undefined,
+    lastMoveId: Math.max(status.fence, status.moveId, openExport?.moveId ?? 0),
+    hintEpoch,
+  };
+}
+
+/** A staged copy has the data of the epoch before its own, and loses a tie against its source. */
+function rank({ state, epoch, revision, isComplete }: ShardCopy): readonly number[] {
+  const isStaged = state === ShardState.importing;
+  return [Number(isComplete), isStaged ? epoch - 1 : epoch, revision, Number(!isStaged)];
+}
+
+/** Returns the first item of the highest rank. Ranks are compared element by element. */
+export function highest<T>(items: readonly T[], rankOf: (item: T) => readonly number[]): T | undefined {
+  const compare = (left: T, right: T): number => {
+    const other = rankOf(left);
+    return rankOf(right).reduce((order, value, at) => order || value - (other[at] ?? 0), 0);
+  };
+  return [...items].sort(compare)[0];
+}
+
+/** Returns the newest copy of each shard that has one. */
+export function newestCopies<T extends { readonly copy: ShardCopy }>(all: readonly T[]): Map<number, T> {
+  const newest = new Map<number, T>();
+  for (const item of all) {
+    if (item.copy.state === ShardState.absent) continue;
+    const rival = newest.get(item.copy.shard) ?? item;
+    newest.set(item.copy.shard, highest([rival, item], ({ copy }) => rank(copy)) ?? item);
+  }
+  return newest;
+}

@@ -1,0 +1,116 @@
+import { equalBytes, groupNameText, plural, sameGroup } from '@flotilla/base';
+import { machinePrefix, quarantineReason, replayReplica } from '@flotilla/host';
+import { DataGroup, recoveryEntry, type ShardStatus, type StoredRecord, storedRecords } from '@flotilla/kv';
+import type { StateView } from '@flotilla/ports';
+import { encodeTransactionCommand, Op } from '@flotilla/wire';
+import { copyOf, newestCopies } from './copies.ts';
+import { damageOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
+
+/** Above the index of every log entry. */
+const AFTER_LOG = Number.MAX_SAFE_INTEGER;
+
+export interface ExportObserver {
+  /** A limit of what this store knows. */
+  note(message: string): void;
+  /** Records are missing or doubtful because of corruption. */
+  damage(message: string): void;
+}
+
+interface ReplayedGroup {
+  readonly name: string;
+  readonly machine: DataGroup;
+  readonly prefix: Uint8Array;
+}
+
+/**
+ * Yields the records of a stopped store, shard by shard, as of the end of its logs. The replay stays in the open state
+ * transaction, which the caller must discard.
+ */
+export function* exportRecords(store: OfflineStore, observer: ExportObserver): Generator<StoredRecord> {
+  const groups = replayGroups(store, observer);
+  resolveIntents(groups, observer);
+  const copies = newestCopies(
+    groups.flatMap((group) =>
+      [...group.machine.shards()].map((status) => ({ group, status, copy: copyOf(status) })),
+    ),
+  );
+  const shardCount = savedConfig(store).shards.length;
+  if (copies.size < shardCount) observer.note(`the store holds ${copies.size} of ${shardCount} shards`);
+  for (const [shard, { group, status, copy }] of [...copies].sort(([left], [right]) => left - right)) {
+    if (!copy.isComplete) observer.note(`shard ${shard} is the unfinished copy of a move and lacks keys`);
+    yield* readableRecords(store.stateStore, group.prefix, status, observer);
+  }
+}
+
+/** A scan cannot pass a corrupt record, so the records after it are read from the end. */
+function* readableRecords(
+  state: StateView,
+  prefix: Uint8Array,
+  status: ShardStatus,
+  observer: ExportObserver,
+): Generator<StoredRecord> {
+  let count = 0;
+  let damage: string | undefined;
+  for (const reverse of [false, true]) {
+    try {
+      for (const record of storedRecords(state, prefix, status, reverse)) {
+        count++;
+        yield record;
+      }
+      break;
+    } catch (error) {
+      damage ??= damageOf(error);
+    }
+  }
+  if (damage === undefined && count === status.recordCount) return;
+  const why = damage === undefined ? '' : `: ${damage}`;
+  observer.damage(`shard ${status.shard}: read ${count} of ${status.recordCount} records${why}`);
+}
+
+function replayGroups(store: OfflineStore, observer: ExportObserver): ReplayedGroup[] {
+  const config = savedConfig(store);
+  const records = store.logStore.replicas();
+  const groups: ReplayedGroup[] = [];
+  for (const group of store.logStore.damaged()) {
+    if (group.gid === 0 || records.some((record) => sameGroup(record.group, group))) continue;
+    observer.damage(`group ${groupNameText(group)} is skipped: its record in the log is corrupt`);
+  }
+  for (const record of records) {
+    const machine = offlineMachine(store, record, config);
+    if (record.removed || !(machine instanceof DataGroup)) continue;
+    const name = `group ${record.group.gid}`;
+    groups.push({ name, machine, prefix: machinePrefix(record.group, record.generation) });
+    try {
+      const { appliedIndex, commit } = replayReplica(store, record, machine);
+      const unconfirmed = plural(appliedIndex - commit, 'log entry', 'log entries');
+      if (appliedIndex > commit) observer.note(`${name}: included ${unconfirmed} of unknown outcome`);
+      const reason = quarantineReason(store.stateStore, record);
+      if (reason !== undefined) observer.damage(`${name} is quarantined: ${reason}`);
+    } catch (error) {
+      observer.damage(`${name} lacks its latest writes: ${damageOf(error)}`);
+    }
+  }
+  return groups;
+}
+
+/** Installs the prepared writes of the transactions that this store knows to have committed. */
+function resolveIntents(groups: readonly ReplayedGroup[], observer: ExportObserver): void {
+  const decisions = groups.flatMap(({ machine }) => machine.transactions.open().decisions);
+  for (const { name, machine } of groups) {
+    const { intents } = machine.transactions.open();
+    const committed = intents.filter(({ attempt: { session, seq } }) =>
+      decisions.some(({ attempt }) => attempt.seq === seq && equalBytes(attempt.session, session)),
+    );
+    for (const { shard, attempt } of committed) {
+      const value = encodeTransactionCommand({ op: Op.resolve, attempt, commits: true });
+      try {
+        machine.apply(AFTER_LOG, recoveryEntry([{ op: Op.resolve, shard, value }]), undefined);
+      } catch (error) {
+        observer.damage(`shard ${shard} lacks part of a committed transaction: ${damageOf(error)}`);
+      }
+    }
+    const open = intents.length - committed.length;
+    if (open > 0)
+      observer.note(`${name}: omitted ${plural(open, 'prepared transaction part')} of unknown outcome`);
+  }
+}

@@ -1,0 +1,65 @@
+import type { ConfState, GroupName, RaftId, StoreId } from '@flotilla/base';
+import type { ShardStatus } from '@flotilla/kv';
+import type { ReplicaPlace } from '@flotilla/wire';
+
+/**
+ * What a stopped store holds. A recovery plan depends on nothing else, so survivors on different machines reach the
+ * same plan from the same reports. Reports are plain JSON values.
+ */
+export interface SurvivorReport {
+  readonly clusterId: string;
+  readonly storeId: StoreId;
+  readonly incarnation: string;
+  /** Wall time of the survey. */
+  readonly atMs: number;
+  /** Changes when the store runs and accepts an entry or a config. */
+  readonly position: string;
+  /** The newest config that the store has saved, encoded, in hexadecimal; empty if none. */
+  readonly config: string;
+  readonly replicas: readonly ReplicaReport[];
+}
+
+/** A removed replica has neither `content` nor `damage`. */
+export interface ReplicaReport {
+  readonly group: GroupName;
+  /** 0 if its record is unreadable. */
+  readonly raftId: RaftId;
+  /** The highest generation that may hold data. */
+  readonly generation: number;
+  readonly content?: ReplicaContent;
+  /** Why the replica cannot be used. */
+  readonly damage?: string;
+}
+
+/** An intact replica after the last entry of its log. */
+export interface ReplicaContent {
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** The highest index that the replica knows to be committed. */
+  readonly commit: number;
+  /** The last unapplied entry that is a move step or a membership change; 0 if none. */
+  readonly lastStepIndex: number;
+  /** The membership at `commit`, and each later one. */
+  readonly confStates: readonly ConfState[];
+  readonly members: readonly ReplicaPlace[];
+  readonly settledChange: number;
+  /** Log time. */
+  readonly lastStamp: number;
+  readonly format: number;
+  readonly shards: readonly ShardCopy[];
+  /** Prepared parts of transactions that await their outcome. */
+  readonly intents: number;
+  /** The controller's config, encoded like that of the store; empty for a data group. */
+  readonly config: string;
+}
+
+export interface ShardCopy extends Pick<ShardStatus, 'shard' | 'state' | 'epoch' | 'recordCount'> {
+  /** For a staged copy, the source's revision up to which it has all changes. */
+  readonly revision: number;
+  /** False for a staged copy that lacks pages. */
+  readonly isComplete: boolean;
+  readonly isExporting: boolean;
+  /** The highest move ID that the shard record names. */
+  readonly lastMoveId: number;
+  readonly hintEpoch: number;
+}

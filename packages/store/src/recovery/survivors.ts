@@ -1,0 +1,65 @@
+import { type ConfState, sameGroup } from '@flotilla/base';
+import { type GroupRecord, type ReplicaPlace, sameReplicas } from '@flotilla/wire';
+import { highest } from './copies.ts';
+import type { ReplicaContent, ReplicaReport, SurvivorReport } from './report.ts';
+
+export interface IntactReplica {
+  readonly store: SurvivorReport;
+  readonly content: ReplicaContent;
+}
+
+/** What is left of one group. */
+export interface GroupRemains {
+  readonly record: GroupRecord;
+  /** The intact replica with the most recent log, as in an election. */
+  readonly best: IntactReplica | undefined;
+  /** The members in the config that can still vote. */
+  readonly voters: readonly ReplicaPlace[];
+  /** `best` has every committed entry. */
+  readonly hasQuorum: boolean;
+  /** The group can continue as it is, and no election can change its members or shards. */
+  readonly isSettled: boolean;
+}
+
+export function replicaOn(store: SurvivorReport, record: GroupRecord): ReplicaReport | undefined {
+  return store.replicas.find(({ group }) => sameGroup(group, record));
+}
+
+export function remainsOf(record: GroupRecord, reports: readonly SurvivorReport[]): GroupRemains {
+  const intact = reports.flatMap((store) => {
+    const content = replicaOn(store, record)?.content;
+    return content === undefined ? [] : [{ store, content }];
+  });
+  const best = highest(intact, ({ content }) => [content.lastTerm, content.lastIndex]);
+  const canVote = (place: ReplicaPlace): boolean => survives(place, record, reports);
+  const voters = record.replicas.filter(canVote);
+  const isMajority = voters.length * 2 > record.replicas.length;
+  // No survivor has created its replica yet, so a majority of them proves that nothing was committed.
+  if (best === undefined) return { record, best, voters, hasQuorum: isMajority, isSettled: false };
+  const { confStates, members } = best.content;
+  const alive = [...members, ...record.replicas].filter(canVote).map(({ raftId }) => raftId);
+  const hasQuorum = isMajority && confStates.every((confState) => isQuorum(confState, alive));
+  const commit = Math.max(...intact.map(({ content }) => content.commit));
+  const isSettled =
+    hasQuorum &&
+    record.change === undefined &&
+    sameReplicas(members, record.replicas) &&
+    intact.every(({ content }) => content.lastStepIndex <= commit);
+  return { record, best, voters, hasQuorum, isSettled };
+}
+
+/** A replica that its store has yet to create has acknowledged nothing, so it survives too. */
+function survives(place: ReplicaPlace, record: GroupRecord, reports: readonly SurvivorReport[]): boolean {
+  const store = reports.find(({ storeId }) => storeId === place.storeId);
+  if (store?.incarnation !== place.storeIncarnation) return false;
+  const replica = replicaOn(store, record);
+  if (replica === undefined) return true;
+  if (replica.raftId === place.raftId) return replica.content !== undefined;
+  return replica.raftId !== 0 && replica.raftId < place.raftId;
+}
+
+function isQuorum({ voters, votersOutgoing }: ConfState, alive: readonly number[]): boolean {
+  return [voters, votersOutgoing].every(
+    (ids) => ids.length === 0 || ids.filter((id) => alive.includes(id)).length * 2 > ids.length,
+  );
+}
