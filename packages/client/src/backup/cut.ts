@@ -27,8 +27,11 @@ async function* pagesOf(cut: Cut, shard: number, valuesAbove: number): AsyncGene
 /** Fixes one instant across all shards. The caller must close the cut, because its shards cannot move until then. */
 export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Promise<BackupCut> {
   checkSignal(signal);
-  const opened = Promise.withResolvers<void>();
-  const cut = new Cut(core, opened.resolve);
+  let onOpened: () => void;
+  const opened = new Promise<void>((resolve) => {
+    onOpened = resolve;
+  });
+  const cut = new Cut(core, () => onOpened());
   const unwatch = watchSignal(signal, cut);
   const close = (completed?: { readonly id: string }): Promise<void> =>
     new Promise((resolve, reject) => {
@@ -36,7 +39,7 @@ export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Pr
       cut.close(completed?.id, (failure) => (failure === undefined ? resolve() : reject(errorOf(failure))));
     });
   cut.start();
-  await opened.promise;
+  await opened;
   const { failure } = cut;
   if (failure !== undefined) {
     await close();
