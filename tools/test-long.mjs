@@ -28,6 +28,8 @@ const suites = {
     vitest('test/process/chaos'),
     { FLOTILLA_ROUNDS: process.env.FLOTILLA_ROUNDS ?? '60', FLOTILLA_SEED: seed },
   ],
+  // Twenty backups during transfers, moves and kill -9, each restored into a new cluster.
+  backup: [vitest('test/process/backup.long'), { FLOTILLA_SEED: seed }],
   // Pods are restarted, added and removed under heavy writes.
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.

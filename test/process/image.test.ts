@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { entrypoint, healthcheck } from '../../tools/deploy/dockerfile.ts';
 import { buildImage } from '../../tools/image.ts';
+import { outputOf } from './harness/application.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, Running } from './harness/running.ts';
+import { hasS3Server, startS3Server } from './harness/s3-server.ts';
 
 // Builds the image contents with the same command as `deploy/Dockerfile` and runs them without a container
 // engine.
@@ -65,4 +67,11 @@ test('a store runs from the image as an unprivileged user, passes its health che
   // The console's static assets are not compiler output and must be copied separately.
   expect((await fetch(`http://${address}/console`)).status).toBe(200);
   expect(await store.stop()).toEqual({ code: 0, signal: undefined });
+});
+
+test.skipIf(!hasS3Server)('the image includes the S3 client', async () => {
+  const [file = '', ...words] = entrypoint.map((path) => join(image, path));
+  const env = await startS3Server('backups');
+  const args = [...words, 'backup', 'prune', 's3://backups', '--keep', '1'];
+  expect(await outputOf(new Running(args, { file, cwd: '/', env }))).toBe('removed 0 of 0 backups');
 });

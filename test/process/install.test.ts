@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readManifest } from '../../tools/pack/manifests.ts';
 import { writeTarballs } from '../../tools/pack/packages.ts';
-import { Application, nodeBinary, workingTreeAsRepository } from './harness/application.ts';
+import { Application, nodeBinary, outputOf, workingTreeAsRepository } from './harness/application.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, type Running, root } from './harness/running.ts';
+import { hasS3Server, startS3Server } from './harness/s3-server.ts';
 
 // Installs both tarballs and the git repository into empty directories, with npm on Node 20.
 
@@ -148,6 +149,13 @@ describe('with a cluster from the tarball', () => {
     expect(await full.run(FLOTILLA, 'scan', 'c:')).toBe('c:1\tx\nc:2\ty');
   });
 
+  test.skipIf(!hasS3Server)('a backup is written to S3 and read back', async () => {
+    const s3 = await startS3Server('backups');
+    const backup = (action: string) => outputOf(full.start(FLOTILLA, ['backup', action, 's3://backups'], s3));
+    expect(await backup('create')).toMatch(/^created full backup/);
+    expect(await backup('verify')).toMatch(/^verified backup/);
+  });
+
   test('bench measures the cluster, and inspect reads a stopped store', async () => {
     const load = ['--duration', '200ms', '--warmup', '0s', '--callers', '2', '--out', 'bench.json'];
     await full.run(FLOTILLA, 'bench', ...load);
@@ -210,9 +218,11 @@ test('a store reads a YAML file', async () => {
   await expect(full.run(FLOTILLA, 'store', '--config', 'store.yaml')).rejects.toThrow(/store\.yaml:1.*lisen/);
 });
 
-test('the client package has no LMDB and uses no built-in that Node 20 lacks', () => {
-  expect(readdirSync(join(clientOnly.directory, 'node_modules'))).not.toContain('lmdb');
+test('the client package has no LMDB or S3 client, and uses no built-in that Node 20 lacks', () => {
+  for (const name of ['lmdb', '@aws-sdk'])
+    expect(readdirSync(join(clientOnly.directory, 'node_modules'))).not.toContain(name);
   const code = filesOf(clientOnly, '@flotilla/client').get('dist/bundle/esm/client.js');
+  expect(code?.includes('S3Client')).toBe(false);
   expect(code?.match(/Promise\.(withResolvers|try)|\.groupBy\(|\.fromAsync\(|DisposableStack/g)).toBeNull();
 });
 

@@ -20,7 +20,7 @@ import {
 import { coordination, plain } from './coordination/suites.ts';
 import { startEtcd } from './etcd/cluster.ts';
 import { EtcdDriver } from './etcd/driver.ts';
-import { printLine, readOptions } from './program.ts';
+import { positiveOption, printLine, readOptions, refuse } from './program.ts';
 
 const options = readOptions('Measures transactions and watches, relative to plain puts and to etcd.', {
   seconds: { fallback: '3', help: 'duration of each measurement, after a third as much warm-up' },
@@ -30,21 +30,10 @@ const options = readOptions('Measures transactions and watches, relative to plai
   'no-guard': { fallback: false, help: 'skip the counts of bench:guard' },
 });
 
-function refuse(message: string): never {
-  process.stderr.write(`${message}\n`);
-  process.exit(1);
-}
-
-function positive(name: 'seconds' | 'warmup' | 'rounds'): number {
-  const number = Number(options[name]);
-  if (Number.isFinite(number) && number > 0) return number;
-  return refuse(`--${name}: "${options[name]}" is not a positive number`);
-}
-
 const suite = options.plain ? plain : coordination;
-const seconds = positive('seconds');
-const warmupSeconds = positive('warmup');
-const roundCount = Math.ceil(positive('rounds'));
+const seconds = positiveOption(options, 'seconds');
+const warmupSeconds = positiveOption(options, 'warmup');
+const roundCount = Math.ceil(positiveOption(options, 'rounds'));
 /** Few callers produce many small commits, so the per-commit code is JIT-compiled too. */
 const WARMUP_LOADS = [loadOf('put', 16), loadOf('txn', 16, 10_000)];
 

@@ -57,6 +57,20 @@ export function readOptions<O extends Record<string, Option>>(about: string, opt
   process.exit(0);
 }
 
+export function refuse(message: string): never {
+  process.stderr.write(`${message}\n`);
+  process.exit(1);
+}
+
+export function positiveOption<N extends string>(
+  options: Readonly<Record<NoInfer<N>, string>>,
+  name: N,
+): number {
+  const number = Number(options[name]);
+  if (Number.isFinite(number) && number > 0) return number;
+  return refuse(`--${name}: "${options[name]}" is not a positive number`);
+}
+
 // A closed pipe must not terminate the program before it deletes its cluster's data.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;

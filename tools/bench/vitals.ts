@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { DevStore } from '../../test/process/harness/cluster.ts';
 
 /** Returns anonymous resident memory, which excludes the reclaimable pages of mapped data files. */
-export function memoryMiB({ pid }: DevStore): number {
+export function memoryMiB({ pid }: Pick<DevStore, 'pid'>): number {
   const kibibytes = Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
   return Math.round(kibibytes / 1024);
 }

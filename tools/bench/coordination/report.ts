@@ -22,7 +22,7 @@ export function ratioRow({ field, of, to, ...labels }: Ratio, rounds: readonly R
   return { ...labels, values };
 }
 
-function printTable(titles: readonly string[], rows: readonly (readonly string[])[]): void {
+export function printTable(titles: readonly string[], rows: readonly (readonly string[])[]): void {
   const columns = titles.map((title, at) => ({ title, align: at === 0 ? 'left' : 'right' }) as const);
   for (const line of [...tableLines(columns, rows), '']) printLine(line);
 }
