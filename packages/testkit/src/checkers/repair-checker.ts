@@ -11,6 +11,8 @@ export interface RepairCounts {
 }
 
 const SAMPLE_MS = 25;
+/** A store observes its links every 50 ms, so it may miss a shorter interruption of the conditions. */
+const UNNOTICED_MS = 50;
 /** Allows for sampling and for clocks that run fast. */
 const DELAY_SHARE = 0.85;
 
@@ -26,8 +28,8 @@ export class RepairChecker {
   readonly counts: RepairCounts = { added: 0, removed: 0, repairs: 0 };
   readonly #cluster: SimCluster;
   readonly #delayMs: number;
-  /** By `observer>store`: since when the last rule's conditions have held. */
-  #sinceMs = new Map<string, number>();
+  /** By `observer>store`: the latest period in which the last rule's conditions held. */
+  readonly #periods = new Map<string, { readonly beganMs: number; readonly seenMs: number }>();
   /** The pairs for which they have held for the whole delay. A proposal may commit at any later time. */
   readonly #justified = new Set<string>();
 
@@ -46,7 +48,6 @@ export class RepairChecker {
   #sample(): void {
     const { world, stores } = this.#cluster;
     const nowMs = world.time.monoMs();
-    const sinceMs = new Map<string, number>();
     for (const { id, node } of stores) {
       if (node?.host.replica(0)?.isLeader !== true || node.config.policy.maintenance === true) continue;
       const { config, host } = node;
@@ -58,12 +59,13 @@ export class RepairChecker {
       );
       if (inUse.length > Math.max(1, config.stores.length / 3)) continue;
       for (const pair of down.map((other) => `${id}>${other}`)) {
-        const beganMs = this.#sinceMs.get(pair) ?? nowMs;
-        sinceMs.set(pair, beganMs);
+        const period = this.#periods.get(pair);
+        const continues = period !== undefined && nowMs - period.seenMs < UNNOTICED_MS + 2 * SAMPLE_MS;
+        const beganMs = continues ? period.beganMs : nowMs;
+        this.#periods.set(pair, { beganMs, seenMs: nowMs });
         if (nowMs - beganMs >= DELAY_SHARE * this.#delayMs) this.#justified.add(pair);
       }
     }
-    this.#sinceMs = sinceMs;
     world.time.set(SAMPLE_MS, () => this.#sample());
   }
 
