@@ -2,6 +2,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } 
 import { join } from 'node:path';
 import { EMPTY_BYTES, hexEncode, must, Prng, utf8Encode, Xxh64 } from '@flotilla/base';
 import type { CompactionFailure, CompactionProgress, StateView } from '@flotilla/ports';
+import * as lmdb from 'lmdb';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openDataDirectory } from '../datadir/data-directory.ts';
 import * as directorySync from '../datadir/sync-directory.ts';
@@ -116,6 +117,16 @@ test('compaction returns the free pages, keeps the contents and reports progress
   expect(contents(state.store)).toEqual(state.model);
   await state.close();
   expect(contents(new Fixture().store)).toEqual(state.model);
+});
+
+test('a file from a machine with another page size keeps its split values', async () => {
+  await lmdb.open({ path: join(root, 'state'), pageSize: 8_192, overlappingSync: false }).close();
+  const state = new Fixture();
+  for (const pages of [1, 2, 3, 4]) state.put(pages, pages * 8_192);
+  await state.commit();
+  expect(await state.compact()).toBeUndefined();
+  expect(contents(state.store)).toEqual(state.model);
+  expect(state.store.environment.pageBytes()).toBe(8_192);
 });
 
 test('writes during repeated compactions reach the new file', async () => {
@@ -310,8 +321,11 @@ test('a data directory stays healthy through a compaction, and drops an unfinish
 
   mkdirSync(join(path, 'state', 'compaction'));
   writeFileSync(join(path, 'state', 'compaction', 'data.mdb'), 'torn');
+  const sync = vi.spyOn(directorySync, 'syncDirectory').mockClear();
   const second = await open();
   onTestFinished(() => second.close());
+  // The former process may have ended between the rename and its sync.
+  expect(sync).toHaveBeenCalledWith(join(path, 'state'));
   expect(second.stateStore.get(keyOf(1))).toEqual(Uint8Array.of(7));
   expect(existsSync(join(path, 'state', 'compaction'))).toBe(false);
   await new Promise((resolve) => second.stateStore.compactor.compact(() => {}, resolve));

@@ -113,7 +113,8 @@ export class LmdbStateCompactor implements StateCompactor {
   async #replace(former: LmdbEnvironment, onProgress: OnProgress): Promise<readonly LmdbStateSnapshot[]> {
     const { writer, hasher, timers } = this.#source;
     await removeCopyDirectory(former.path);
-    const target = new LmdbEnvironment(copyDirectoryOf(former.path));
+    // The page size determines which values have a tail, and the file may come from another machine.
+    const target = new LmdbEnvironment(copyDirectoryOf(former.path), former.pageBytes());
     try {
       await target.createTables(stateTables);
       const pauseMs = (): number => (writer.hasQueue || this.#isClosed ? 0 : statePauseMs);

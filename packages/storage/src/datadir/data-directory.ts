@@ -84,6 +84,8 @@ export async function openDataDirectory(
     const log = openEnvironment(path, 'log', file, opened);
     const state = openEnvironment(path, 'state', file, opened);
     await removeCopyDirectory(state.environment.path);
+    // The former process may have renamed a compacted file without making the new name durable.
+    await syncDirectory(state.environment.path);
     const own =
       found?.identity.storeId === expectations.storeId
         ? found

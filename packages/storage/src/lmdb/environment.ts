@@ -37,7 +37,8 @@ export class LmdbEnvironment {
   #mapBytes: number;
   #pages: PageFile | undefined;
 
-  constructor(path: string) {
+  /** `pageBytes` applies only to a new file, and defaults to the page size of the machine. */
+  constructor(path: string, pageBytes?: number) {
     this.#path = path;
     const data = join(path, 'data.mdb');
     const isNew = (statSync(data, { throwIfNoEntry: false })?.size ?? 0) === 0;
@@ -46,6 +47,7 @@ export class LmdbEnvironment {
       path,
       ...fixedOptions,
       mapSize: this.#mapBytes,
+      pageSize: pageBytes,
       maxDbs: 8,
       maxReaders: 32,
     } as lmdb.RootDatabaseOptionsWithPath);
