@@ -211,7 +211,7 @@ export class ReplyHandler implements BatchOwner {
     }
     if (retryAfterMs === transactionLimits.lockedRetry) {
       // The backoff stays short: the operation that has waited longest is next, and the others wait for it.
-      const delayMs = retryAfterMs + conflictDelayMs(dispatcher.ports.random, operation.pauses++);
+      const delayMs = retryAfterMs + conflictDelayMs(dispatcher.ports.random, operation.lockWaits++);
       dispatcher.pause(operation, delayMs, retryReasons.locked);
       return;
     }

@@ -37,6 +37,8 @@ export abstract class Operation {
   redirects = 0;
   /** Backoffs so far; the exponent of the next one. */
   pauses = 0;
+  /** Counted apart from `pauses`, because they are short and frequent. */
+  lockWaits = 0;
   /** When the current group first reported the shard as not ready, or -1. */
   arrivingSinceMs = -1;
   detour: MoveFallback | undefined;

@@ -1,4 +1,4 @@
-import { BatchStatus, transactionLimits } from '@flotilla/wire';
+import { BatchStatus, restoreLimits, transactionLimits } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { scriptedResults } from '../../testing/fake-store.ts';
 import { Harness } from '../../testing/harness.ts';
@@ -129,6 +129,23 @@ test('an operation that has long waited for a lock is still retried within 100 m
   const gaps = times.slice(1).map((time, at) => time - (times[at] as number));
   expect(Math.max(...gaps)).toBeLessThan(100);
   expect(times.length).toBeLessThan(100);
+});
+
+test('waiting for a lock does not lengthen the backoff for other causes', () => {
+  const harness = new Harness({ groups: [1] }).warm();
+  const lockedAttempts = 20;
+  let attempts = 0;
+  harness.cluster.store('s1').script = () => ({
+    result: scriptedResults.notReady(
+      attempts++ < lockedAttempts ? transactionLimits.lockedRetry : restoreLimits.closedRetry,
+    ),
+  });
+  harness.write('a');
+  harness.time.advance(4000);
+  const [refused = 0, retried = Infinity] = harness.cluster.writes
+    .slice(lockedAttempts)
+    .map(({ atMs }) => atMs);
+  expect(retried - refused).toBeLessThan(restoreLimits.closedRetry + 50);
 });
 
 test('a read omitted from a full reply is retried immediately, ahead of later reads', () => {
