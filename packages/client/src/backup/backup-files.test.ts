@@ -161,6 +161,17 @@ describe('a backup', () => {
     expect([...to.files.keys()].at(-1)).toBe(`${id}/manifest.json`);
   });
 
+  test('fails if its files are removed while it runs', async () => {
+    const { cluster, to } = setUp(300);
+    const onProgress = (): void => {
+      if ([...to.files.keys()].some((name) => name.endsWith('.records'))) to.files.clear();
+    };
+    const backup = createBackup(cluster, { to, onProgress });
+    await expect(backup).rejects.toMatchObject(failure('storage', 'were removed while it ran'));
+    expect([...to.files.keys()].filter((name) => name.endsWith('manifest.json'))).toEqual([]);
+    expect(cluster.calls.at(-1)).toBe('abandon');
+  });
+
   test.each(['abort', 'full disk', 'wrong records'])('leaves no manifest after: %s', async (fault) => {
     const { cluster, to } = setUp(30);
     const stop = new AbortController();

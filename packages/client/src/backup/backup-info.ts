@@ -1,4 +1,4 @@
-import { isNotFound } from './backup-error.ts';
+import { BackupError, isNotFound } from './backup-error.ts';
 import { type ManifestContents, readManifest } from './manifest.ts';
 import { isBackupId, startName } from './names.ts';
 import type { BackupStore } from './ports.ts';
@@ -39,6 +39,15 @@ export async function readBackupInfo(store: BackupStore, id: string): Promise<Ba
 /** The first file of a backup. It names the base, so that pruning keeps the base while the backup runs. */
 export function writeStart(store: BackupStore, id: string, base: string | undefined): Promise<void> {
   return writeJson(store, startName(id), { base });
+}
+
+/** Fails if the first file is gone. A store accepts the later files of a backup whose directory was removed. */
+export async function checkNotRemoved(store: BackupStore, id: string): Promise<void> {
+  await readJson(store, startName(id)).catch((cause: unknown) => {
+    if (!isNotFound(cause)) throw cause;
+    const message = `the files of backup ${id} were removed while it ran: back up again`;
+    throw new BackupError('storage', message, { cause });
+  });
 }
 
 /** Returns the ID of the base of a backup that may be incomplete. */

@@ -3,7 +3,7 @@ import { type BackupPage, RecordDigest, type ShardMark } from '@flotilla/wire';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
-import { type BackupInfo, infoOf, writeStart } from './backup-info.ts';
+import { type BackupInfo, checkNotRemoved, infoOf, writeStart } from './backup-info.ts';
 import { BACKUP_INCREMENTS_MAX, readChain } from './chain.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
 import { type Manifest, type ManifestContents, type ShardEntry, writeManifest } from './manifest.ts';
@@ -146,6 +146,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
       // A prune that had listed the store before this backup started may have removed the base by now.
       await readChain(store, base.id);
     }
+    await checkNotRemoved(store, id);
     checkSignal(signal);
     await writeManifest(store, contents);
     completed = { id };
