@@ -56,6 +56,11 @@ test('broken backups and those of another cluster do not displace usable ones', 
   expect(removed([backup(1), backup(2), backup(3, undefined, { clusterId: 'b' })], 1)).toEqual([1]);
 });
 
+test('a backup dated in the future does not displace those taken after it', () => {
+  const future = backup(9, undefined, { id: '20300101T000000.000Z-00000009' });
+  expect(removed([backup(1), backup(2), future], 1)).toEqual([1]);
+});
+
 test('an unreadable manifest stops pruning', () => {
   const unreadable: Listed = { state: 'unreadable', id: idOf(2), problem: 'it is not JSON' };
   expect(() => removed([backup(1), unreadable, backup(3)], 1)).toThrow(/nothing was pruned.*it is not JSON/);

@@ -28,7 +28,8 @@ export function planPrune(backups: readonly Listed[], keep: number, now: number)
     }
     if (backup.state === 'incomplete') {
       if (now - Math.max(backup.modifiedAt, startTime(backup.id)) > ABANDONED_AFTER_MS) continue;
-    } else {
+    } else if (startTime(backup.id) <= now) {
+      // A backup from a clock that was ahead is kept without counting. Otherwise it would displace all later ones.
       const count = counts.get(backup.clusterId) ?? 0;
       if (count >= keep) continue;
       if (backup.state === 'complete') counts.set(backup.clusterId, count + 1);
