@@ -14,3 +14,15 @@ test.each([
   const result = await runInProcess(['backup', ...line.split(' ')]);
   expect(result).toMatchObject({ code: 1, out: '', err: expect.stringContaining(text) });
 });
+
+test.each([
+  's3://key:hunter2@bucket/prefix',
+  's3://key:a/hunter2@bucket',
+  'https://key:hunter2@127.0.0.1/bucket',
+  's3://bucket?secret=hunter2',
+])('credentials in a location are refused and not printed (%#)', async (location) => {
+  const { code, err } = await runInProcess(['backup', 'list', location]);
+  expect(code).toBe(1);
+  expect(err).not.toContain('hunter2');
+  expect(err).toContain('AWS_ACCESS_KEY_ID');
+});
