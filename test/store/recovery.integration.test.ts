@@ -227,6 +227,22 @@ describe('a recovery', () => {
     }
   });
 
+  test.each(['before', 'after'])(
+    'can be repeated if its source is lost %s the other voters have deleted their replicas',
+    (when) => {
+      const { bench, keys } = cluster(6);
+      const source = must(recover(bench, ...FIRST, 's4').groups[0]?.rebuild, 'a rebuild').storeId;
+      bench.store(source).crash();
+      if (when === 'after') bench.run(5_000);
+      const others = FIRST.filter((id) => id !== source);
+      const again = plan(bench, ...others, 's4');
+      expect(again.groups.map(({ hasQuorum }) => hasQuorum)).toEqual([false, true, true]);
+      rebuild(bench, again);
+      expect(present(bench, keys)).toEqual(keys);
+      expectSound(bench);
+    },
+  );
+
   test('fences the former members, though they have a quorum', () => {
     const { bench, keys } = cluster(3);
     recover(bench, 's1');

@@ -33,7 +33,8 @@ export function remainsOf(record: GroupRecord, reports: readonly SurvivorReport[
   const best = highest(intact, ({ content }) => [content.lastTerm, content.lastIndex]);
   const canVote = (place: ReplicaPlace): boolean => survives(place, record, reports);
   const voters = record.replicas.filter(canVote);
-  const isMajority = voters.length * 2 > record.replicas.length;
+  const isMajority =
+    voters.length * 2 > record.replicas.length && voters.some((place) => canLead(place, record, reports));
   // No survivor has created its replica yet, so a majority of them proves that nothing was committed.
   if (best === undefined) return { record, best, voters, hasQuorum: isMajority, isSettled: false };
   const { confStates, members } = best.content;
@@ -56,6 +57,15 @@ function survives(place: ReplicaPlace, record: GroupRecord, reports: readonly Su
   if (replica === undefined) return true;
   if (replica.raftId === place.raftId) return replica.content !== undefined;
   return replica.raftId !== 0 && replica.raftId < place.raftId;
+}
+
+/**
+ * Only a founder can lead from a replica that is yet to be created. The voters of an earlier recovery would delete their
+ * former replicas, and then wait for the snapshot of its source.
+ */
+function canLead(place: ReplicaPlace, record: GroupRecord, reports: readonly SurvivorReport[]): boolean {
+  const isPlace = (other: { readonly raftId: number } | undefined): boolean => other?.raftId === place.raftId;
+  return record.founders.some(isPlace) || reports.some((store) => isPlace(replicaOn(store, record)));
 }
 
 function isQuorum({ voters, votersOutgoing }: ConfState, alive: readonly number[]): boolean {
