@@ -2,9 +2,10 @@ import { must, utf8Decode } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { DataGroup, ShardState } from '@flotilla/kv';
 import { type RecoveryPlan, rebuildStore } from '@flotilla/store';
-import { clusterFormat, MoveStep, Status } from '@flotilla/wire';
+import { clusterFormat, MoveStep, RestoreStep, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { openCut } from '../../packages/client/src/backup/cut.ts';
+import { RestoreSteps } from '../../packages/client/src/backup/restore-steps.ts';
 import type { BenchStore } from './bench.ts';
 import { expectMembers, sendAdmin } from './membership.ts';
 import { MoveBench } from './moves-bench.ts';
@@ -104,6 +105,21 @@ describe('the plan', () => {
     for (const { owner, condition, records } of recovery.shards)
       expect([condition, records]).toEqual([owner === 1 ? 'stale' : 'current', 20]);
     expect(plan(bench, 's6', 's4', 's2')).toEqual(recovery);
+  });
+
+  test('names the shards that a restore has closed, as does the export', () => {
+    const bench = new MoveBench({ count: 3, shardCount: SHARDS });
+    bench.bootstrap();
+    bench.join([1, ...FIRST]);
+    bench.settled();
+    const begin = { step: RestoreStep.begin, ifRevision: 0, revisionFloor: 1, timeFloor: 0 };
+    new RestoreSteps(bench.core, 'b1', undefined).send(2, begin).catch(() => {});
+    bench.until(() => machineOf(bench.store('s1'), 1)?.restoring(2) === 'b1');
+    const conditions = plan(bench, 's1').shards.map(({ condition }) => condition);
+    expect(conditions).toEqual(['stale', 'stale', 'restoring', 'stale']);
+    expect(dump(bench.store('s1')).notes).toContain(
+      'shard 2 is part of an unfinished restore and may lack keys',
+    );
   });
 
   test('refuses mixed clusters and a store that is named twice', () => {

@@ -62,6 +62,7 @@ export function planLines(plan: RecoveryPlan): string[] {
     ),
     ...shardLines(plan, 'stale', 'may lack recent writes'),
     ...shardLines(plan, 'partial', 'only partly copied'),
+    ...shardLines(plan, 'restoring', 'to stay closed by an unfinished restore'),
     ...shardLines(plan, 'lost', 'lost, to restart empty'),
     ...(plan.endedMoves > 0 ? [`to be ended: ${plural(plan.endedMoves, 'open shard move')}`] : []),
     ...(intents > 0

@@ -38,6 +38,8 @@ export function* exportRecords(store: OfflineStore, observer: ExportObserver): G
   if (copies.size < shardCount) observer.note(`the store holds ${copies.size} of ${shardCount} shards`);
   for (const [shard, { group, status, copy }] of [...copies].sort(([left], [right]) => left - right)) {
     if (!copy.isComplete) observer.note(`shard ${shard} is the unfinished copy of a move and lacks keys`);
+    if (group.machine.restoring(shard) !== undefined)
+      observer.note(`shard ${shard} is part of an unfinished restore and may lack keys`);
     yield* readableRecords(store.stateStore, group.prefix, status, observer);
   }
 }

@@ -8,9 +8,10 @@ import type { GroupRemains } from './survivors.ts';
  * - `current`: has every acknowledged write.
  * - `stale`: may lack the latest writes.
  * - `partial`: an unfinished copy of a move, which lacks a range of keys.
+ * - `restoring`: closed by an unfinished restore, and stays so.
  * - `lost`: no survivor has a copy; it restarts empty.
  */
-export type ShardCondition = 'current' | 'stale' | 'partial' | 'lost';
+export type ShardCondition = 'current' | 'stale' | 'partial' | 'restoring' | 'lost';
 
 export interface ShardPlan {
   readonly shard: number;
@@ -46,7 +47,7 @@ export function planShards(config: ClusterConfig, groups: readonly GroupRemains[
     const { group, copy } = found;
     const condition = conditionOf(found, record, hasQuorum(record.intent?.target));
     // Only a staged copy at the target can have a higher epoch than a current one, and it never served.
-    const isUnchanged = condition === 'current' && copy.state === ShardState.serving;
+    const isUnchanged = group.hasQuorum && copy.state === ShardState.serving;
     const owner = group.record.gid;
     return {
       shard,
@@ -64,6 +65,7 @@ function conditionOf(
   targetHasQuorum: boolean,
 ): ShardCondition {
   if (!copy.isComplete) return 'partial';
+  if (group.best?.content.restoring.includes(copy.shard)) return 'restoring';
   if (!group.hasQuorum) return 'stale';
   if (copy.state === ShardState.serving) return 'current';
   // A frozen copy is current only if the target cannot have served the shard.

@@ -47,6 +47,8 @@ export interface ReplicaContent {
   readonly lastStamp: number;
   readonly format: number;
   readonly shards: readonly ShardCopy[];
+  /** The served shards that an unfinished restore keeps closed. */
+  readonly restoring: readonly number[];
   /** Prepared parts of transactions that await their outcome. */
   readonly intents: number;
   /** The controller's config, encoded like that of the store; empty for a data group. */

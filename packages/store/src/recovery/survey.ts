@@ -102,7 +102,11 @@ function contentOf(store: OfflineStore, record: ReplicaRecord, config: ClusterCo
   };
   if (machine instanceof DataGroup) {
     const intents = machine.transactions.open().intents.length;
-    return { ...common, format: machine.format, shards: verifiedCopies(store, prefix), intents, config: '' };
+    const shards = verifiedCopies(store, prefix);
+    const restoring = shards
+      .map(({ shard }) => shard)
+      .filter((shard) => machine.restoring(shard) !== undefined);
+    return { ...common, format: machine.format, shards, restoring, intents, config: '' };
   }
   const check = controllerCheck(store.stateStore, prefix);
   for (const [from, to] of check.ranges) {
@@ -113,7 +117,7 @@ function contentOf(store: OfflineStore, record: ReplicaRecord, config: ClusterCo
   }
   check.finish();
   const format = clusterFormat(machine.config);
-  return { ...common, format, shards: [], intents: 0, config: configText(machine.config) };
+  return { ...common, format, shards: [], restoring: [], intents: 0, config: configText(machine.config) };
 }
 
 function isStep({ kind, data }: Entry): boolean {
