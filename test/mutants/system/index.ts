@@ -4,12 +4,14 @@ import { configs } from './configs.ts';
 import { durability } from './durability.ts';
 import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
+import { locks } from './locks.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
 import { transactions } from './transactions.ts';
+import { upgrades } from './upgrades.ts';
 import { watches } from './watches.ts';
 
 export type { Sabotage } from './sabotage.ts';
@@ -28,4 +30,6 @@ export const sabotages: readonly Sabotage[] = [
   ...transactions,
   ...watches,
   ...backups,
+  ...locks,
+  ...upgrades,
 ];

@@ -6,7 +6,9 @@ const batch = changeOf('kv/commands/batch.ts');
 const commit = changeOf('client/core/transactions/commit.ts');
 const dataGroup = changeOf('kv/data-group.ts');
 const expiry = changeOf('kv/records/expiry.ts');
+const operations = changeOf('wire/commands.ts');
 const parts = changeOf('client/core/transactions/parts.ts');
+const prepare = changeOf('kv/commands/prepare.ts');
 const reads = changeOf('kv/commands/shard-reads.ts');
 const recovery = changeOf('store/transactions/recovery.ts');
 const systemItems = changeOf('kv/system/system-items.ts');
@@ -28,6 +30,8 @@ const moving: World = { ...append, stores: 3, groups: 3, movesMs: 80 };
 const lossy: World = { ...moving, workload: 'bank', seconds: 6, faults: ['move-frames'] };
 
 const stateMachine: Script = { test: 'packages/kv/src/transactions/safety.test.ts' };
+const commands: Script = { test: 'packages/kv/src/transactions/applier.test.ts' };
+const stores: Script = { test: 'test/store/transaction-recovery.test.ts' };
 const client: Script = { test: 'packages/client/src/core/transactions/commit.test.ts' };
 
 const LOCKED_WRITE = `if (
@@ -202,6 +206,47 @@ const locks: readonly Row[] = [
     stateMachine,
     expiry('findNextDue(store, shard, shard.nextDue);', 'findNextDue(store, shard, now);'),
   ],
+  [
+    'transaction-waiting-write-creates-a-row',
+    'a write that waits for a lock creates no session row',
+    ['changes nothing'],
+    stateMachine,
+    batch(
+      '      if (out !== undefined) writeLocked(out);\n      return;\n    }\n    row ??=',
+      '      this.#sessions.touch(row ?? this.#sessions.create(shard, this.#session, this.#sessionMix));\n      if (out !== undefined) writeLocked(out);\n      return;\n    }\n    row ??=',
+    ),
+  ],
+  [
+    'transaction-check-sees-a-locked-record-expire',
+    'a check of an expired record waits for any lock',
+    ['nobody sees a locked record expire'],
+    stateMachine,
+    validator('shard.transactions?.holdsExpiry(check.key) === true', 'false'),
+  ],
+  [
+    'transaction-range-sees-a-locked-record-expire',
+    'a check of a range waits for any lock on an expired record in it',
+    ['nobody sees a locked record expire'],
+    stateMachine,
+    validator('shard.transactions?.holdsExpiry(key.subarray(head.length)) === true', 'false'),
+  ],
+  [
+    'transaction-ttl-starts-at-the-prepare',
+    'a written TTL starts when the write is installed',
+    ['a TTL starts'],
+    stateMachine,
+    applier(
+      'const prepared = this.#table.takeIntent(shard, attempt);',
+      'const age = this.#now(shard) - (this.#table.open().intents[0]?.preparedAt ?? 0);\n    const prepared = this.#table.takeIntent(shard, attempt);\n    for (const write of prepared?.part.writes ?? []) if (write.ttl > 0) (write as any).ttl = Math.max(1, write.ttl - age);',
+    ),
+  ],
+  [
+    'transaction-waits-for-a-younger-one',
+    'a transaction that meets the lock of a younger one has it settled at once',
+    ['is wounded by an older'],
+    commands,
+    applier('holder.isWounded = true;', ''),
+  ],
 ];
 
 const atomicity: readonly Row[] = [
@@ -337,6 +382,143 @@ const atomicity: readonly Row[] = [
     append,
     recovery('|| intent.settleAt <= logTime', ''),
   ],
+  [
+    'transaction-patience-without-a-limit',
+    'a leader waits at most 4 s for a client, whatever it asks for',
+    ['asked for 65535 ms'],
+    stores,
+    table('Math.min(patienceMs, transactionLimits.patienceMax)', 'patienceMs'),
+  ],
+  [
+    'transaction-decision-ignored',
+    'a settle answers that an attempt has committed if there is a decision',
+    ['decides by whichever'],
+    commands,
+    applier('if (this.#table.hasDecision(home, attempt)) return OK;', ''),
+  ],
+  [
+    'transaction-decision-ends-with-its-session',
+    'a decision counts until it is dropped, whatever its age',
+    ['beyond the life of its session'],
+    commands,
+    applier(
+      'if (this.#table.hasDecision(home, attempt)) return OK;',
+      'if (this.#table.hasDecision(home, attempt) && (this.#recall(home, attempt) as any)?.status === Status.ok) return OK;',
+    ),
+  ],
+  [
+    'transaction-resolved-by-a-client',
+    'only stores settle an attempt, install its writes or drop its decision',
+    ['which is for stores'],
+    commands,
+    prepare('return body.op === Op.resolve && !body.commits;', 'return true;'),
+  ],
+];
+
+/** A prepare checks all limits, because nothing may refuse the commands that finish a transaction. */
+const limits: readonly Row[] = [
+  [
+    'transaction-limit-ignores-replaced-records',
+    'a prepare counts the records that its resolve will read',
+    ['its writes will replace'],
+    stateMachine,
+    validator('for (const { key } of part.writes) {', 'for (const { key } of part.writes.slice(0, 0)) {'),
+  ],
+  [
+    'transaction-limit-ignores-checked-records',
+    'a prepare examines a bounded number of records',
+    ['the ranges that it checks'],
+    stateMachine,
+    validator('this.#count > transactionLimits.examinedRecords ||', ''),
+  ],
+  [
+    'transaction-limit-of-intents-ignored',
+    'a shard holds a bounded number of intents',
+    ['number limit of intents'],
+    stateMachine,
+    applier('if (intents.size >= transactionLimits.intentsPerShard) return FULL;', ''),
+  ],
+  [
+    'transaction-limit-of-intent-bytes-ignored',
+    'the intents of a shard have a bounded size',
+    ['size limit of intents'],
+    stateMachine,
+    applier('intentBytes + body.length > transactionLimits.intentBytesPerShard', 'false'),
+  ],
+  [
+    'transaction-limit-of-decisions-ignored',
+    'a shard holds a bounded number of decisions',
+    ['limit of decisions'],
+    stateMachine,
+    applier('this.#table.of(home).decisions.size >= transactionLimits.decisionsPerShard', 'false'),
+  ],
+  [
+    'transaction-limit-stops-a-resolve',
+    'a resolve proceeds at the limit of intents',
+    ['number limit of intents'],
+    stateMachine,
+    applier(
+      'return this.#resolve(shard, command);',
+      'return this.#table.of(shard).intents.size >= transactionLimits.intentsPerShard ? FULL : this.#resolve(shard, command);',
+    ),
+  ],
+  [
+    'transaction-limit-of-rows-stops-a-settle',
+    'a settle records the abort even above the limit of session rows',
+    ['limit of session rows'],
+    stateMachine,
+    applier(
+      'return this.#record(home, attempt, ABORTED);',
+      'return home.rowCount >= sessionLimits.rowsPerShard ? ABORTED : this.#record(home, attempt, ABORTED);',
+    ),
+  ],
+  [
+    'transaction-discard-throttled',
+    'write throttling does not delay the release of locks',
+    ['passes the write throttle'],
+    stateMachine,
+    prepare(
+      'return body.op === Op.resolve && !body.commits;',
+      'return body.op === Op.resolve && !body.commits && admits?.(command.shard, 0) !== false;',
+    ),
+  ],
+  [
+    'transaction-full-disk-stops-a-leader',
+    'a leader proposes recovery commands although its disk is full or slow',
+    ['all disks are full'],
+    stores,
+    changeOf('store/transactions/recovery-handler.ts')('spares: () => true', 'spares: () => false'),
+  ],
+  [
+    'transaction-full-disk-stops-a-settle',
+    'a follower with a full disk accepts a settle',
+    ['all disks are full'],
+    stores,
+    operations(
+      '[Op.settle]: { ...transaction, needsSpace: false }',
+      '[Op.settle]: { ...transaction, needsSpace: true }',
+    ),
+  ],
+  [
+    'transaction-full-disk-stops-a-resolve',
+    'a follower with a full disk accepts a resolve',
+    ['all disks are full'],
+    stores,
+    operations(
+      '[Op.resolve]: { ...transaction, needsSpace: false }',
+      '[Op.resolve]: { ...transaction, needsSpace: true }',
+    ),
+  ],
+  [
+    'transaction-full-disk-stops-a-drop',
+    'a follower with a full disk accepts the removal of a decision',
+    ['all disks are full'],
+    stores,
+    operations(
+      '[Op.dropDecision]: { ...transaction, needsSpace: false }',
+      '[Op.dropDecision]: { ...transaction, needsSpace: true }',
+    ),
+  ],
 ];
 
 const moves: readonly Row[] = [
@@ -391,5 +573,6 @@ export const transactions: readonly Sabotage[] = sabotagesOf([
   ...validation,
   ...locks,
   ...atomicity,
+  ...limits,
   ...moves,
 ]);

@@ -115,6 +115,30 @@ const rows: readonly Row[] = [
     cursors,
     changeOf('client/core/watch/cursor.ts')('clusterId !== hexEncode(utf8Encode(scope.clusterId))', 'false'),
   ],
+  [
+    'watch-position-from-another-history',
+    'a position beyond the revision of its shard has expired',
+    ['has not reached'],
+    stateMachine,
+    pollReader(' && revision <= shard.revision', ''),
+  ],
+  [
+    'watch-position-below-the-floor',
+    'a position below the floor of its feed has expired',
+    ['a full history expires'],
+    stateMachine,
+    pollReader('feed.floor <= revision && ', ''),
+  ],
+  [
+    'watch-renewal-ignored',
+    'a renewal extends the life of a feed',
+    ['after its renewal'],
+    stateMachine,
+    table(
+      '    feeds.renew(feed, now);\n    if (out !== undefined) writeOk(out, feed.floor);',
+      '    if (out !== undefined) writeOk(out, feed.floor);',
+    ),
+  ],
 ];
 
 /** A watch delivers each change once, in the order of its shard, or fails. */
