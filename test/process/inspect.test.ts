@@ -9,7 +9,7 @@ import { endAll, flotilla } from './harness/running.ts';
 // `flotilla inspect` on the data directory of a stopped store, both intact and corrupt.
 
 const KEY = 'secret-key';
-/** A key in the middle of a group that is not a substring of another key. */
+/** A key in the middle of a group. */
 const LOST = `${KEY}/271`;
 let stopped: string;
 
@@ -54,13 +54,10 @@ async function inspect(
 const PAGE_BYTES = 4096;
 /** Offset of the page type. Branch pages repeat some keys of their leaf pages. */
 const PAGE_KIND_OFFSET = 18;
-/** Offset of the start of the nodes, relative to the end of the header. The space before them holds outdated bytes. */
-const PAGE_UPPER_OFFSET = 22;
-const PAGE_HEADER_BYTES = 24;
 const Page = { branch: 1, leaf: 2 } as const;
 
 /** Copies the directory and overwrites the state pages of this kind that contain the text. */
-function corruptCopy(kind: number, text: string, filler: number): string {
+function corruptCopy(kind: number, text: string, corrupt: (page: Buffer) => void): string {
   const copy = join(temporaryDirectory(), 's1');
   cpSync(stopped, copy, { recursive: true });
   const path = join(copy, 'state', 'data.mdb');
@@ -68,8 +65,7 @@ function corruptCopy(kind: number, text: string, filler: number): string {
   // Skip the two LMDB meta pages.
   for (let at = 2 * PAGE_BYTES; at < bytes.length; at += PAGE_BYTES) {
     const page = bytes.subarray(at, at + PAGE_BYTES);
-    const nodes = page.subarray(PAGE_HEADER_BYTES + page.readUInt16LE(PAGE_UPPER_OFFSET));
-    if (page.readUInt16LE(PAGE_KIND_OFFSET) === kind && nodes.includes(text)) page.fill(filler);
+    if (page.readUInt16LE(PAGE_KIND_OFFSET) === kind && page.includes(text)) corrupt(page);
   }
   writeFileSync(path, bytes);
   return copy;
@@ -118,7 +114,11 @@ test('inspect state shows shards and records and finds no corruption in an intac
 });
 
 test('inspect shows the readable parts of a corrupt directory, reports the corruption and exits 2', async () => {
-  const changed = corruptCopy(Page.leaf, LOST, 0xa5);
+  const changed = corruptCopy(Page.leaf, LOST, (page) => {
+    // The value follows its key.
+    for (let at = page.indexOf(LOST); at >= 0; at = page.indexOf(LOST, at + 1))
+      page.writeUInt8(page.readUInt8(at + LOST.length + 1) ^ 0xff, at + LOST.length + 1);
+  });
   const before = fingerprint(changed);
   const found = await flotilla(['inspect', 'state', changed]);
   expect(found.code).toBe(2);
@@ -128,11 +128,16 @@ test('inspect shows the readable parts of a corrupt directory, reports the corru
   expect(found.out).not.toContain('secret');
   expect((await flotilla(['inspect', 'log', changed])).code).toBe(0);
   expect(fingerprint(changed)).toEqual(before);
-  const severed = await flotilla(['inspect', 'state', corruptCopy(Page.branch, KEY, 0xa5)]);
+  const severed = await flotilla([
+    'inspect',
+    'state',
+    corruptCopy(Page.branch, KEY, (page) => page.fill(0xa5)),
+  ]);
   expect(severed.code).toBe(2);
-  expect(severed.err).toContain('error: the state of other groups cannot be read: its pages are corrupt');
+  // LMDB does not validate pages, so it may also crash on this one.
+  expect(severed.err).toMatch(/error: .*(its pages are corrupt|corrupt state pages stopped the inspection)/);
   // LMDB aborts the process when it reads a zeroed page.
-  const zeroed = await flotilla(['inspect', 'state', corruptCopy(Page.leaf, LOST, 0)]);
+  const zeroed = await flotilla(['inspect', 'state', corruptCopy(Page.leaf, LOST, (page) => page.fill(0))]);
   expect(zeroed.code).toBe(2);
   expect(zeroed.out).toMatch(/^controller group/m);
   expect(zeroed.err).toMatch(/error: .*corrupt state pages stopped the inspection/);
