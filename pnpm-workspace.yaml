@@ -8,8 +8,6 @@ allowBuilds:
   node: true
   lmdb: true
   msgpackr-extract: true
-  # Only a notice about versions.
-  protobufjs: false
 
 # Versions are exact, and the lockfile names no registry.
 nodeVersion: 24.21.0

@@ -5,8 +5,8 @@ import { formatBytes } from '../../packages/base/src/index.ts';
 import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { measureRound, type Round } from './backup/round.ts';
-import { printRatios, printTable, type RatioRow } from './coordination/report.ts';
-import { bytesOf, positiveOption, printLine, readOptions } from './program.ts';
+import { bytesOf, positiveOption, printLine, printTable, readOptions } from './program.ts';
+import { printRatios, type RatioRow } from './ratios.ts';
 
 const options = readOptions('Measures backup and restore, relative to dump and load.', {
   size: { fallback: '1GB', help: 'size of the values' },

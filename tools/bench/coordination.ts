@@ -1,36 +1,28 @@
 // Measures transactions and watches against their targets. docs/reference/performance.md describes the method.
 //
-//   npm run bench:coordination -- [--seconds 3] [--warmup 8] [--rounds 3] [--plain] [--no-guard]
+//   npm run bench:coordination -- [--seconds 3] [--warmup 8] [--rounds 3] [--no-guard]
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { connect } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
-import { isInstalled, stopAll } from './compare/peer.ts';
 import { measureLoad } from './coordination/flotilla.ts';
-import { loadOf, type Timing } from './coordination/load.ts';
-import {
-  printMeasurements,
-  printRatios,
-  type RatioRow,
-  type Round,
-  ratioRow,
-} from './coordination/report.ts';
-import { coordination, plain } from './coordination/suites.ts';
+import { printMeasurements, type Round, ratioRow } from './coordination/report.ts';
+import { coordination as suite } from './coordination/suites.ts';
 import { startEtcd } from './etcd/cluster.ts';
 import { EtcdDriver } from './etcd/driver.ts';
-import { positiveOption, printLine, readOptions, refuse } from './program.ts';
+import { loadOf, type Timing } from './load.ts';
+import { positiveOption, printLine, progress, readOptions } from './program.ts';
+import { printRatios, type RatioRow } from './ratios.ts';
 
 const options = readOptions('Measures transactions and watches, relative to plain puts and to etcd.', {
   seconds: { fallback: '3', help: 'duration of each measurement, after a third as much warm-up' },
   warmup: { fallback: '8', help: 'seconds of load after Flotilla has started' },
   rounds: { fallback: '3', help: 'runs of each system' },
-  plain: { fallback: false, help: 'compare puts, gets and scans with etcd instead' },
   'no-guard': { fallback: false, help: 'skip the counts of bench:guard' },
 });
 
-const suite = options.plain ? plain : coordination;
 const seconds = positiveOption(options, 'seconds');
 const warmupSeconds = positiveOption(options, 'warmup');
 const roundCount = Math.ceil(positiveOption(options, 'rounds'));
@@ -39,10 +31,6 @@ const WARMUP_LOADS = [loadOf('put', 16), loadOf('txn', 16, 10_000)];
 
 function timingOf(stretch = 1): Timing {
   return { seconds: seconds * stretch, warmupSeconds: seconds / 3 };
-}
-
-function progress(text: string): void {
-  process.stderr.write(`${text}\n`);
 }
 
 async function measureFlotilla(): Promise<Round['flotilla']> {
@@ -72,7 +60,7 @@ async function measureEtcd(driver: EtcdDriver): Promise<Round['etcd']> {
     progress(`  etcd: ${name}`);
     found[name] = await driver.measure(cluster, run, timingOf(stretch));
   }
-  await stopAll(cluster.servers);
+  await cluster.stop();
   return found;
 }
 
@@ -92,10 +80,7 @@ function guardRow(): RatioRow {
   return { name: 'cost of puts and gets / baseline', values: [Math.max(...ratios)], target: { most: 1.05 } };
 }
 
-if (!isInstalled('etcd') || !isInstalled('go'))
-  refuse("etcd and Go are required: install Debian's etcd-server, golang-go and golang-etcd-server-dev");
 try {
-  progress('building the etcd driver');
   const driver = await EtcdDriver.build();
   const rounds: Round[] = [];
   while (rounds.length < roundCount) {
@@ -104,7 +89,7 @@ try {
   }
   printMeasurements(suite, rounds);
   const ratios = suite.ratios.map((ratio) => ratioRow(ratio, rounds));
-  if (!options.plain && !options['no-guard']) ratios.push(guardRow());
+  if (!options['no-guard']) ratios.push(guardRow());
   printRatios(ratios);
   printLine(JSON.stringify({ bench: 'coordination', seconds, ratios, rounds }));
 } finally {

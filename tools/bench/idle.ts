@@ -7,9 +7,8 @@ import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { settled } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
-import { processorMs } from './compare/peer.ts';
 import { printLine, readOptions } from './program.ts';
-import { memoryMiB, metricsOf } from './vitals.ts';
+import { memoryMiB, metricsOf, processorMs } from './vitals.ts';
 
 const options = readOptions('Adds groups to three stores and prints the resource usage of each idle store.', {
   groups: { fallback: '2,1000', help: 'data group counts, ascending' },

@@ -71,6 +71,16 @@ export function positiveOption<N extends string>(
   return refuse(`--${name}: "${options[name]}" is not a positive number`);
 }
 
+/** Parses a comma-separated list of positive integers. */
+export function countsOption<N extends string>(
+  options: Readonly<Record<NoInfer<N>, string>>,
+  name: N,
+): number[] {
+  const counts = options[name].split(',').map(Number);
+  if (counts.every((count) => Number.isSafeInteger(count) && count > 0)) return counts;
+  return refuse(`--${name}: "${options[name]}" is not a comma-separated list of positive integers`);
+}
+
 // A closed pipe must not terminate the program before it deletes its cluster's data.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
@@ -78,4 +88,19 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 
 export function printLine(line: string): void {
   process.stdout.write(`${line}\n`);
+}
+
+/** Reports to standard error, so that standard output holds only results. */
+export function progress(text: string): void {
+  process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${text}\n`);
+}
+
+/** Prints a Markdown table and a blank line. */
+export function printTable(titles: readonly string[], rows: readonly (readonly string[])[]): void {
+  const widths = titles.map((title, at) =>
+    Math.max(3, title.length, ...rows.map((row) => row[at]?.length ?? 0)),
+  );
+  for (const cells of [titles, widths.map((width) => '-'.repeat(width)), ...rows])
+    printLine(`| ${widths.map((width, at) => (cells[at] ?? '').padEnd(width)).join(' | ')} |`);
+  printLine('');
 }

@@ -1,4 +1,4 @@
-// Reads the metrics and memory usage of a store process.
+// Reads the metrics, CPU time and memory usage of a store process.
 import { readFileSync } from 'node:fs';
 import type { DevStore } from '../../test/process/harness/cluster.ts';
 
@@ -6,6 +6,16 @@ import type { DevStore } from '../../test/process/harness/cluster.ts';
 export function memoryMiB({ pid }: Pick<DevStore, 'pid'>): number {
   const kibibytes = Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
   return Math.round(kibibytes / 1024);
+}
+
+const TICKS_PER_SECOND = 100;
+
+/** Returns the CPU time used by all threads of a process, in ms. */
+export function processorMs(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  // The process name may contain spaces and parentheses, so parse from the last parenthesis.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return ((Number(fields[11]) + Number(fields[12])) * 1000) / TICKS_PER_SECOND;
 }
 
 /** Scrapes the metrics once. The returned function sums the samples that start with a given name. */

@@ -1,49 +1,13 @@
-import { Latencies } from '../../../packages/cli/src/bench/latencies.ts';
 import { Operations } from '../../../packages/cli/src/bench/operations.ts';
 import { type RandomInt, seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import { needsPreload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import { shardOfKey } from '../../../test/process/harness/shards.ts';
+import { closedLoop } from '../closed-loop.ts';
 import { targetOf } from '../db-target.ts';
-import type { Load, Measurement, Timing } from './load.ts';
-
-/** Measures Flotilla by the rules of the etcd driver. */
+import type { Load, Measurement, Timing } from '../load.ts';
 
 const COMMIT_KEYS = 1_000;
-
-/** One operation. It calls `restartClock` to exclude its work so far from its latency. */
-type Step = (random: RandomInt, restartClock: () => void) => Promise<unknown>;
-
-/** Unlike `flotilla bench`, ignores operations that complete after the end, and stops at the first error. */
-async function closedLoop(callers: number, timing: Timing, step: Step): Promise<Measurement> {
-  const begin = performance.now() + timing.warmupSeconds * 1000;
-  const end = begin + timing.seconds * 1000;
-  const latencies = new Latencies();
-  const caller = async (_: unknown, number: number): Promise<number> => {
-    const random = seededRandom(number + 1);
-    let startedAt = performance.now();
-    const restartClock = (): void => {
-      startedAt = performance.now();
-    };
-    for (let count = 0; ; ) {
-      await step(random, restartClock);
-      const now = performance.now();
-      if (now > end) return count;
-      if (now > begin) {
-        latencies.add(now - startedAt);
-        count++;
-      }
-      startedAt = now;
-    }
-  };
-  const counts = await Promise.all(Array.from({ length: callers }, caller));
-  return {
-    opsPerSecond: counts.reduce((sum, count) => sum + count) / timing.seconds,
-    p50Ms: latencies.percentileMs(50),
-    p99Ms: latencies.percentileMs(99),
-    served: counts.filter((count) => count > 0).length / callers,
-  };
-}
 
 export async function measureLoad(db: Db, load: Load, timing: Timing): Promise<Measurement> {
   const workload = workloads[load.workload];

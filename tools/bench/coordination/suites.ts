@@ -1,6 +1,7 @@
 import type { Db } from '../../../packages/client/src/index.ts';
+import { type Load, loadOf, type Measurement, type Timing } from '../load.ts';
+import type { Target } from '../ratios.ts';
 import { measureBesideWatches, measureCommits, measureLoad } from './flotilla.ts';
-import { type Load, loadOf, type Measurement, type Timing } from './load.ts';
 
 /** What is measured in a round, and the ratios that are derived from it. */
 
@@ -18,7 +19,7 @@ export interface Ratio {
   readonly of: Case;
   /** Another case of Flotilla, or the same case on etcd. Without it, the field itself is the ratio. */
   readonly to?: Case | 'etcd';
-  readonly target?: { readonly least: number } | { readonly most: number };
+  readonly target?: Target;
 }
 
 export interface Suite {
@@ -61,20 +62,3 @@ export const coordination: Suite = {
     },
   ],
 };
-
-function againstEtcd(load: Load, field: 'opsPerSecond' | 'p50Ms', target?: Ratio['target']): Ratio {
-  const of = { name: `${load.workload} x ${load.callers}`, run: load };
-  const name = `${of.name}, ${field === 'p50Ms' ? 'p50' : 'rate'} / etcd`;
-  return { name, field, of, to: 'etcd', ...(target === undefined ? {} : { target }) };
-}
-
-const plainRatios = [
-  againstEtcd(loadOf('put', 1), 'p50Ms', { most: 1 }),
-  againstEtcd(loadOf('put', 16), 'opsPerSecond', { least: 2.5 }),
-  againstEtcd(loadOf('put', 128), 'opsPerSecond'),
-  againstEtcd(loadOf('put', 512), 'opsPerSecond', { least: 10 }),
-  againstEtcd(loadOf('get', 512), 'opsPerSecond'),
-  againstEtcd(loadOf('scan', 16), 'opsPerSecond', { least: 0.7 }),
-];
-
-export const plain: Suite = { cases: plainRatios.map(({ of }) => of), ratios: plainRatios };

@@ -5,9 +5,9 @@ import { Running } from '../../../test/process/harness/running.ts';
 const MEMBERS = [0, 1, 2];
 
 export interface EtcdCluster {
-  readonly servers: readonly Running[];
   /** Client URLs. */
   readonly endpoints: readonly string[];
+  stop(): Promise<unknown>;
 }
 
 /** Starts three members with default settings on loopback. Does not wait for a leader. */
@@ -22,5 +22,5 @@ export async function startEtcd(): Promise<EtcdCluster> {
     const place = ['--name', `m${at}`, '--data-dir', join(temporaryDirectory(), 'etcd')];
     return new Running([...place, ...urls, ...peers, '--initial-cluster', members], { file: 'etcd' });
   });
-  return { servers, endpoints: MEMBERS.map(client) };
+  return { endpoints: MEMBERS.map(client), stop: () => Promise.all(servers.map((server) => server.stop())) };
 }

@@ -1,11 +1,17 @@
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { Running } from '../../../test/process/harness/running.ts';
-import type { Load, Measurement, Timing } from '../coordination/load.ts';
+import type { Load, Measurement, Timing } from '../load.ts';
+import { progress, refuse } from '../program.ts';
 import type { EtcdCluster } from './cluster.ts';
 
 /** Where Debian installs Go libraries. */
 const DEBIAN_GOPATH = '/usr/share/gocode';
+
+function isInstalled(program: string): boolean {
+  return (process.env.PATH ?? '').split(delimiter).some((place) => existsSync(join(place, program)));
+}
 
 async function outputOf(file: string, args: readonly string[], env = {}): Promise<string> {
   const running = new Running(args, { file, env });
@@ -22,25 +28,35 @@ export class EtcdDriver {
     this.#program = program;
   }
 
-  /** Compiles the driver into a temporary directory. */
+  /** Compiles the driver into a temporary directory. Ends the program if etcd or Go is missing. */
   static async build(): Promise<EtcdDriver> {
+    if (!isInstalled('etcd') || !isInstalled('go'))
+      refuse("etcd and Go are required: install Debian's etcd-server, golang-go and golang-etcd-server-dev");
+    progress('building the etcd driver');
     const program = join(temporaryDirectory(), 'etcd-driver');
     const env = { GO111MODULE: 'off', CGO_ENABLED: '0', GOPATH: DEBIAN_GOPATH };
     await outputOf('go', ['build', '-o', program, join(import.meta.dirname, 'main.go')], env);
     return new EtcdDriver(program);
   }
 
-  async measure({ endpoints }: EtcdCluster, load: Load, timing: Timing): Promise<Measurement> {
+  /** Writes every key of the load once, as its gets and scans require. */
+  async fill(cluster: EtcdCluster, load: Load): Promise<void> {
+    await this.#run(cluster, load, { workload: 'fill' });
+  }
+
+  async measure(cluster: EtcdCluster, load: Load, timing: Timing): Promise<Measurement> {
     const flags = {
-      endpoints: endpoints.join(),
       workload: load.workload,
       callers: load.callers,
-      keys: load.keys,
-      'value-size': load.valueBytes,
       warmup: `${timing.warmupSeconds}s`,
       duration: `${timing.seconds}s`,
     };
+    return JSON.parse(await this.#run(cluster, load, flags));
+  }
+
+  #run({ endpoints }: EtcdCluster, load: Load, more: Record<string, string | number>): Promise<string> {
+    const flags = { endpoints: endpoints.join(), keys: load.keys, 'value-size': load.valueBytes, ...more };
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
-    return JSON.parse(await outputOf(this.#program, args));
+    return outputOf(this.#program, args);
   }
 }

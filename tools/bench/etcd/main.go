@@ -22,7 +22,7 @@ import (
 
 var (
 	endpoints = flag.String("endpoints", "", "comma-separated client URLs of all members")
-	workload  = flag.String("workload", "put", "put, get, scan or txn")
+	workload  = flag.String("workload", "put", "put, get, scan or txn; fill only writes the keys that get and scan read")
 	callers   = flag.Int("callers", 128, "concurrent operations")
 	keys      = flag.Int("keys", 100000, "number of 16-byte keys")
 	valueSize = flag.Int("value-size", 128, "bytes per value")
@@ -35,6 +35,7 @@ const (
 	preloadBatch = 128
 	// Omits the last two digits, so a scan covers 100 keys.
 	scanPrefixBytes = 14
+	scanRecords     = 100
 	setupTimeout    = 2 * time.Minute
 )
 
@@ -44,6 +45,7 @@ type measurement struct {
 	OpsPerSecond float64 `json:"opsPerSecond"`
 	P50Ms        float64 `json:"p50Ms"`
 	P99Ms        float64 `json:"p99Ms"`
+	MaxMs        float64 `json:"maxMs"`
 	// Share of the callers that completed an operation during the measurement.
 	Served float64 `json:"served"`
 }
@@ -113,11 +115,23 @@ func transfer(ctx context.Context, client *clientv3.Client, from, to string) err
 	return err
 }
 
-// Writes the keys that the workload reads, and returns its operation.
-func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
+func read(ctx context.Context, client *clientv3.Client, records int, key string, options ...clientv3.OpOption) error {
+	response, err := client.Get(ctx, key, options...)
+	if err == nil && len(response.Kvs) != records {
+		return fmt.Errorf("%s: read %d records instead of %d: run -workload=fill first", key, len(response.Kvs), records)
+	}
+	return err
+}
+
+func randomValue() string {
 	bytes := make([]byte, *valueSize)
 	rand.Read(bytes)
-	value := string(bytes)
+	return string(bytes)
+}
+
+// Returns the operation of the workload, after opening the accounts of transfers.
+func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
+	value := randomValue()
 	switch *workload {
 	case "put":
 		return func(ctx context.Context, random *rand.Rand) error {
@@ -125,16 +139,12 @@ func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
 			return err
 		}, nil
 	case "get":
-		preload(ctx, client, plainKey, value)
 		return func(ctx context.Context, random *rand.Rand) error {
-			_, err := client.Get(ctx, plainKey(random.Intn(*keys)))
-			return err
+			return read(ctx, client, 1, plainKey(random.Intn(*keys)))
 		}, nil
 	case "scan":
-		preload(ctx, client, plainKey, value)
 		return func(ctx context.Context, random *rand.Rand) error {
-			_, err := client.Get(ctx, plainKey(random.Intn(*keys))[:scanPrefixBytes], clientv3.WithPrefix())
-			return err
+			return read(ctx, client, scanRecords, plainKey(random.Intn(*keys))[:scanPrefixBytes], clientv3.WithPrefix())
 		}, nil
 	case "txn":
 		if *keys < 2 {
@@ -147,7 +157,7 @@ func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
 			return transfer(ctx, client, accountKey(from), accountKey(to))
 		}, nil
 	}
-	return nil, fmt.Errorf("-workload: %q is unknown: use put, get, scan or txn", *workload)
+	return nil, fmt.Errorf("-workload: %q is unknown: use fill, put, get, scan or txn", *workload)
 }
 
 // Counts the operations that complete during the measurement. Any error ends the program.
@@ -199,6 +209,7 @@ func summarize(byCaller [][]time.Duration) measurement {
 		OpsPerSecond: float64(len(all)) / duration.Seconds(),
 		P50Ms:        percentileMs(50),
 		P99Ms:        percentileMs(99),
+		MaxMs:        all[len(all)-1].Seconds() * 1000,
 		Served:       float64(served) / float64(len(byCaller)),
 	}
 }
@@ -212,6 +223,10 @@ func main() {
 	defer cancel()
 	client := connect(findLeader(ctx, strings.Split(*endpoints, ",")))
 	defer client.Close()
+	if *workload == "fill" {
+		preload(ctx, client, plainKey, randomValue())
+		return
+	}
 	run, err := prepare(ctx, client)
 	must(err)
 	must(json.NewEncoder(os.Stdout).Encode(measure(run)))

@@ -16,6 +16,7 @@ export interface Measurement {
   readonly opsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly maxMs: number;
   /** Share of the callers that completed at least one operation. */
   readonly served: number;
 }

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { ratioCells } from '../ratios.ts';
+import { planOf, select } from './rows.ts';
+
+const plan = planOf(1_000, [2_000, 3_000]);
+
+const measured = (...ids: string[]): string[] =>
+  select(plan, ids).cases.map(({ subject, load }) => `${subject.name}: ${load.workload} x ${load.callers}`);
+
+test('the plan measures both sides of every row, and nothing else', () => {
+  expect(new Set(plan.rows.flatMap(({ of, to }) => [of, to]))).toEqual(new Set(plan.cases));
+});
+
+test('selected rows measure a shared reference once', () => {
+  expect(measured('scan64', 'scan256')).toEqual([
+    'Flotilla: scan x 16',
+    'etcd: scan x 16',
+    '256 shards: scan x 16',
+  ]);
+  expect(measured('large')).toEqual([
+    '1,000 keys: put x 512',
+    '2,000 keys: put x 512',
+    '3,000 keys: put x 512',
+  ]);
+});
+
+test.each([
+  [[9, 2.5, 1], { least: 2.5 }, 'Met'],
+  [[9, 2.49, 1], { least: 2.5 }, 'Not met'],
+  [[1], { most: 1 }, 'Met'],
+  [[1.01], { most: 1 }, 'Not met'],
+  [[0], { most: 1 }, 'Not met'],
+  [[Number.POSITIVE_INFINITY], { least: 1 }, 'Not met'],
+])('the median of %j against %j: %s', (values, target, result) => {
+  expect(ratioCells({ name: '', values, target }).at(-1)).toBe(result);
+});

@@ -1,0 +1,136 @@
+import { formatCount } from '../../../packages/base/src/index.ts';
+import { type Load, loadOf } from '../load.ts';
+import type { Target } from '../ratios.ts';
+import type { Layout } from './flotilla.ts';
+
+/** The rows of the table: what is measured on which cluster, and what it is divided by. */
+
+export const RELEASE = 'b31f949';
+
+/** One cluster per round. */
+export interface Subject {
+  readonly name: string;
+  readonly system: 'flotilla' | 'release' | 'etcd';
+  /** Ignored by etcd. */
+  readonly layout: Layout;
+  /** Its data is loaded once per run, and the cluster is restarted for each round. */
+  readonly isReused?: boolean;
+}
+
+export interface Case {
+  readonly subject: Subject;
+  readonly load: Load;
+  /** Multiplies the warm-up and the duration of the measurement. */
+  readonly stretch: { readonly warmup: number; readonly seconds: number };
+}
+
+export interface Row {
+  /** Selects the row on the command line. Related rows share it. */
+  readonly id: string;
+  readonly name: string;
+  readonly field: 'opsPerSecond' | 'p50Ms' | 'p99Ms' | 'busiestUs';
+  readonly of: Case;
+  readonly to: Case;
+  readonly target?: Target;
+}
+
+export interface Plan {
+  /** In the order of execution. The cases of a subject are adjacent. */
+  readonly cases: readonly Case[];
+  readonly rows: readonly Row[];
+}
+
+const layout: Layout = { stores: 3, shards: 64 };
+const usual = { warmup: 1, seconds: 1 };
+/** etcd has no JIT compiler to warm up. */
+const compiled = { warmup: 0.25, seconds: 1 };
+/** Covers several checkpoints. */
+const sustained = { warmup: 2, seconds: 4 };
+/** Nine processes share the cores while they compile. */
+const crowded = { warmup: 3, seconds: 1.5 };
+
+/** Three groups, whatever the number of stores. */
+export function spreadSubject(stores: number): Subject {
+  return { name: `${stores} stores`, system: 'flotilla', layout: { ...layout, stores, groups: 3 } };
+}
+
+export function planOf(keys: number, largeKeys: readonly number[]): Plan {
+  const flotilla: Subject = { name: 'Flotilla', system: 'flotilla', layout };
+  const sharded: Subject = { ...flotilla, name: '256 shards', layout: { ...layout, shards: 256 } };
+  const release: Subject = { name: RELEASE, system: 'release', layout };
+  const etcd: Subject = { name: 'etcd', system: 'etcd', layout };
+  const caseOf = (subject: Subject, workload: Load['workload'], callers: number): Case => ({
+    subject,
+    load: loadOf(workload, callers, keys),
+    stretch: subject.system === 'etcd' ? compiled : usual,
+  });
+  // Reads come first, so that every system reads the data as it was loaded.
+  const casesOf = (subject: Subject): Record<'get' | 'scan' | 'put512' | 'put16' | 'put1', Case> => ({
+    get: caseOf(subject, 'get', 512),
+    scan: caseOf(subject, 'scan', 16),
+    put512: caseOf(subject, 'put', 512),
+    put16: caseOf(subject, 'put', 16),
+    put1: caseOf(subject, 'put', 1),
+  });
+  const [ours, theirs] = [casesOf(flotilla), casesOf(etcd)];
+  const releasedGet = caseOf(release, 'get', 512);
+  const shardedScan = caseOf(sharded, 'scan', 16);
+  const stored = (count: number): Case => ({
+    subject: { ...flotilla, name: `${formatCount(count)} keys`, isReused: true },
+    load: loadOf('put', 512, count),
+    stretch: sustained,
+  });
+  const [small, large] = [stored(keys), largeKeys.map(stored)];
+  const spread = (stores: number): Case => ({
+    subject: spreadSubject(stores),
+    load: loadOf('put', 512, keys),
+    stretch: crowded,
+  });
+  const [three, nine] = [spread(3), spread(9)];
+
+  const row = (id: string, name: string, field: Row['field'], of: Case, to: Case, target?: Target): Row => ({
+    id,
+    name,
+    field,
+    of,
+    to,
+    ...(target === undefined ? {} : { target }),
+  });
+  const rate = 'opsPerSecond';
+  const scans = (shards: number): string => `Scans/s, 16 callers, ${shards} shards, to etcd`;
+  return {
+    cases: [
+      releasedGet,
+      ...Object.values(ours),
+      ...Object.values(theirs),
+      shardedScan,
+      small,
+      ...large,
+      three,
+      nine,
+    ],
+    rows: [
+      row('put1', 'Put p50, 1 caller, to etcd', 'p50Ms', ours.put1, theirs.put1, { most: 1 }),
+      row('put16', 'Puts/s, 16 callers, to etcd', rate, ours.put16, theirs.put16, { least: 2.5 }),
+      row('put512', 'Puts/s, 512 callers, to etcd', rate, ours.put512, theirs.put512, { least: 10 }),
+      row('get', 'Gets/s, 512 callers, to etcd', rate, ours.get, theirs.get),
+      row('release', `Gets/s, 512 callers, to ${RELEASE}`, rate, ours.get, releasedGet, { least: 1 }),
+      row('scan64', scans(64), rate, ours.scan, theirs.scan, { least: 0.7 }),
+      row('scan256', scans(256), rate, shardedScan, theirs.scan, { least: 0.7 }),
+      ...large.flatMap((each) => {
+        const sizes = `${each.subject.name} to ${formatCount(keys)}`;
+        return [
+          row('large', `Puts/s, ${sizes}`, rate, each, small, { least: 0.6 }),
+          row('large', `Put p99, ${sizes}`, 'p99Ms', each, small, { most: 2 }),
+        ];
+      }),
+      row('cpu', "Busiest store's CPU per put, 3 stores to 9", 'busiestUs', three, nine, { least: 2.5 }),
+    ],
+  };
+}
+
+/** Keeps the rows with these IDs, and the cases that they need. */
+export function select({ cases, rows }: Plan, ids: readonly string[]): Plan {
+  const kept = rows.filter(({ id }) => ids.includes(id));
+  return { rows: kept, cases: cases.filter((each) => kept.some(({ of, to }) => each === of || each === to)) };
+}
