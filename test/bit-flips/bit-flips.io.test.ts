@@ -66,10 +66,7 @@ test.each<[Environment, string, string]>([
   ['state', 'tails', 'key'],
   ['state', 'tails', 'value'],
   ['state', 'main', 'root pointer'],
-  ['log', 'main', 'key'],
-  ['log', 'main', 'root pointer'],
-  ['log', 'hard', 'key'],
-  ['log', 'runs', 'entry count'],
+  ['log', 'segment', 'payload'],
 ])('flipped bits give no wrong answer: %s, table %s, %s', async (environment, table, part) => {
   const random = new Prng(1);
   const regions = specimen.files[environment].layout.find(table, part);
@@ -82,18 +79,28 @@ test.each<[Environment, string, string]>([
   expect(outcomes.filter((outcome) => outcome !== 'harmless')).not.toEqual([]);
 });
 
-test.each(['log', 'state'] as const)(
-  'a changed transaction ID never undoes the last commit of the %s',
-  async (environment) => {
-    for (const { at } of specimen.files[environment].layout.find('file', 'commit id')) {
-      for (let bit = 8 * at; bit < 8 * at + 5; bit++) {
-        expect(['start refused', 'harmless']).toContain(
-          await specimen.trial({ environment, bit, isOpen: false }),
-        );
-      }
+test.each(['segment header', 'frame header', 'directory'])(
+  'a flipped bit in either copy of a %s of the log is harmless',
+  async (part) => {
+    const random = new Prng(1);
+    const regions = specimen.files.log.layout.find('segment', part).slice(-4);
+    expect(regions.length).toBeGreaterThan(1);
+    for (const { at, bytes } of regions) {
+      const bit = 8 * at + random.below(8 * bytes);
+      expect(await specimen.trial({ environment: 'log', bit, isOpen: false })).toBe('harmless');
     }
   },
 );
+
+test('a changed transaction ID never undoes the last commit of the state', async () => {
+  for (const { at } of specimen.files.state.layout.find('file', 'commit id')) {
+    for (let bit = 8 * at; bit < 8 * at + 5; bit++) {
+      expect(['start refused', 'harmless']).toContain(
+        await specimen.trial({ environment: 'state', bit, isOpen: false }),
+      );
+    }
+  }
+});
 
 test('a pointer to the freed former version of a leaf does not serve old values', async () => {
   await specimen.withStore(async ({ stateStore }) => {

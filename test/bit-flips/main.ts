@@ -9,7 +9,6 @@ import { connect } from '@flotilla/client';
 import { Cluster } from '../process/harness/cluster.ts';
 import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
-import type { Layout } from './layout.ts';
 import { FileImage, type Flip, type Outcome } from './specimen.ts';
 
 interface Reply {
@@ -49,7 +48,10 @@ async function createStore(): Promise<string> {
 }
 
 /** Half of the bits are uniform over the used pages. The others are uniform over the kinds of structure, which are small. */
-function drawBit(layout: Layout, random: Prng): { readonly bit: number; readonly place: string } {
+function drawBit(
+  layout: FileImage['layout'],
+  random: Prng,
+): { readonly bit: number; readonly place: string } {
   const pick = <T>(items: readonly T[]): T => must(items[random.below(items.length)], 'an item');
   if (random.chance(0.5))
     return { bit: 8 * pick(layout.pages) + random.below(8 * layout.pageBytes), place: 'a used page' };

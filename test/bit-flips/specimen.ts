@@ -7,6 +7,7 @@ import { type DataDirectory, DataDirectoryError, openDataDirectory } from '@flot
 import { createWasmHasher, NodeTimers } from '@flotilla/transport';
 import { Checker, type Logs, type Rows, readLogs, readRows } from './checker.ts';
 import { Layout } from './layout.ts';
+import { LogLayout } from './log-layout.ts';
 
 export type Environment = 'state' | 'log';
 
@@ -31,16 +32,16 @@ export function checkpoint(store: StateStore): Promise<Error | undefined> {
   return new Promise((resolve) => store.commit(resolve, 'soon'));
 }
 
-/** An intact data file, kept in memory. */
+/** The intact state file or first log segment, kept in memory. */
 export class FileImage {
   readonly bytes: Buffer;
-  readonly layout: Layout;
+  readonly layout: Layout | LogLayout;
   readonly #path: string;
 
   constructor(directory: string, environment: Environment) {
-    this.#path = join(directory, environment, 'data.mdb');
+    this.#path = join(directory, environment === 'log' ? 'wal/0000000001.wal' : 'state/data.mdb');
     this.bytes = readFileSync(this.#path);
-    this.layout = new Layout(this.bytes);
+    this.layout = environment === 'log' ? new LogLayout(this.bytes) : new Layout(this.bytes);
   }
 
   restore(): void {

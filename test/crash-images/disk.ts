@@ -86,10 +86,11 @@ class CachedFile {
       );
       // Preallocated zeros make up most of the file, and an image need not write them.
       this.#set(page, at, Buffer.compare(content, zeros) === 0 ? zeros : content);
-      // A synchronous write syncs only its own pages.
+      // A synchronous write syncs only its own pages and the size.
       if (isDurable) page.sync(at + 1);
     }
     if (end > this.#size.now) this.#set(this.#size, at, end);
+    if (isDurable) this.#size.sync(at + 1);
   }
 
   resize(at: number, bytes: number): void {
@@ -153,6 +154,7 @@ export class Disk {
     const { path } = event;
     if (event.kind === 'folder') this.#directoryOf(path).set(at, basename(path), new CachedDirectory());
     else if (event.kind === 'sync') this.#find(path)?.sync(event.from);
+    else if (event.kind === 'remove') this.#directoryOf(path).set(at, basename(path), undefined);
     else if (event.kind === 'rename') {
       this.#directoryOf(event.to).set(at, basename(event.to), this.#find(path));
       this.#directoryOf(path).set(at, basename(path), undefined);

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
@@ -12,7 +12,7 @@ import { readTrace } from './trace.ts';
 
 /** Replays a recording once and checks each image at the event of its power cut. */
 
-const dataFiles = ['data/log/data.mdb', 'data/state/data.mdb', 'data/identity.json'];
+const dataFiles = ['data/state/data.mdb', 'data/identity.json'];
 const LOCK_BYTES = 2_256;
 
 /**
@@ -37,11 +37,15 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
       ? trace
       : trace.map(must(sabotages[sabotage], () => `unknown sabotage ${sabotage}`));
   const establishedAt = events.findIndex((event) => event.kind === 'note');
+  const [begin = 0, end = 0] = events.flatMap((event, at) =>
+    event.kind === 'note' && event.note.kind === 'conversion' ? [at] : [],
+  );
   const cuts = images
     .filter((image) => image > 0)
     .map((image) => {
       const random = new Prng(seed).fork(`image ${image}`);
-      // Favour the few events that initialize the data directory.
+      // Favour the few events that initialize the data directory or convert its log.
+      if (random.chance(0.15)) return { image, random, after: begin + 1 + random.below(end - begin) };
       const from = random.chance(0.1) ? establishedAt : events.length;
       return { image, random, after: 1 + random.below(from) };
     })
@@ -64,11 +68,13 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
   }
   if (!images.includes(0)) return;
   send({ image: 0 });
+  rmSync(path, { recursive: true, force: true });
   disk.store(path, latestVersions);
   // A write that bypassed the traced calls would invalidate all images.
   const isOther = (file: string): boolean =>
     !readFileSync(join(path, file)).equals(readFileSync(join(recording.disk, file)));
-  const other = dataFiles.find(isOther);
+  const segments = readdirSync(join(recording.disk, 'data/wal')).map((name) => `data/wal/${name}`);
+  const other = [...dataFiles, ...segments].find(isOther);
   if (other !== undefined)
     send({ image: 0, problem: `${other} was changed by calls that are not in the trace` });
 }

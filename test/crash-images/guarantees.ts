@@ -10,6 +10,8 @@ export type StoreName = 'log' | 'state';
 /** Progress markers that the workload writes between its disk operations. */
 export type Note =
   | { readonly kind: 'established' }
+  /** Precedes and follows the conversion of the log to LMDB and back. */
+  | { readonly kind: 'conversion' }
   /** Precedes the commit. Lists only the changed parts, with '' for an empty one. */
   | { readonly kind: 'begun'; readonly store: StoreName; readonly number: number; readonly parts: Parts }
   | { readonly kind: 'acknowledged'; readonly store: StoreName; readonly number: number }
@@ -70,7 +72,7 @@ export class Guarantees {
     if (note.kind === 'established') this.isEstablished = true;
     else if (note.kind === 'released') this.#released.add(note.part);
     else if (note.kind === 'begun') this.#stores[note.store].begin(note.number, note.parts);
-    else this.#stores[note.store].acknowledge(note.number);
+    else if (note.kind === 'acknowledged') this.#stores[note.store].acknowledge(note.number);
   }
 
   /**

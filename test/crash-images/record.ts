@@ -19,10 +19,10 @@ export function recordingIn(folder: string): Recording {
 
 /** Everything that changes files or makes changes durable. Image 0 of each recording shows that nothing is missing. */
 const calls =
-  'openat,lseek,write,writev,pwrite64,pwritev,pwritev2,ftruncate,fsync,fdatasync,/^mkdir,/^rename,/^unlink';
+  'openat,lseek,write,writev,pwrite64,pwritev,pwritev2,ftruncate,fsync,fdatasync,/^mkdir,/^rename,/^unlink,/^rmdir';
 
-/** Exceeds the largest LMDB write in this workload. Only preallocated zeros may be longer. */
-const WRITE_BYTES_MAX = 128 * 1024;
+/** Exceeds the largest write in this workload. */
+const WRITE_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Traces all threads, resolves descriptors to paths, and prints only system calls. */
 const options = `-f --seccomp-bpf -y -qq -e signal=none -s ${WRITE_BYTES_MAX} -e trace=${calls}`.split(' ');

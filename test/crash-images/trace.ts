@@ -9,6 +9,7 @@ export type Event =
   | { readonly kind: 'note'; readonly note: Note }
   | { readonly kind: 'folder'; readonly path: string }
   | { readonly kind: 'file'; readonly path: string }
+  | { readonly kind: 'remove'; readonly path: string }
   | { readonly kind: 'rename'; readonly path: string; readonly to: string }
   | { readonly kind: 'size'; readonly path: string; readonly bytes: number }
   | {
@@ -16,7 +17,7 @@ export type Event =
       readonly path: string;
       readonly offset: number;
       readonly data: Uint8Array;
-      /** True for a synchronous write. */
+      /** A synchronous write appears twice: while it can still be torn, and with this set once it has returned. */
       readonly isDurable: boolean;
     }
   /** Covers the events that completed before the sync began: those below index `from`. */
@@ -73,7 +74,7 @@ class TraceReader {
     if (name === 'openat') this.#opened(given, result);
     else if (name.startsWith('mkdir')) this.#named('folder', path);
     else if (name.startsWith('rename')) this.#renamed(path, to);
-    else if (name.startsWith('unlink')) this.#unlinked(path);
+    else if (name.startsWith('unlink') || name === 'rmdir') this.#named('remove', path);
     else this.#used(name, given, quoted, Number.parseInt(result, 10), from);
   }
 
@@ -86,7 +87,7 @@ class TraceReader {
       this.events.push({ kind: 'size', path: inside, bytes: 0 });
   }
 
-  #named(kind: 'file' | 'folder', path: string | undefined): void {
+  #named(kind: 'file' | 'folder' | 'remove', path: string | undefined): void {
     const inside = this.#inside(path);
     if (inside !== undefined) this.events.push({ kind, path: inside });
   }
@@ -94,12 +95,6 @@ class TraceReader {
   #renamed(from: string | undefined, into: string | undefined): void {
     const [path, to] = [this.#inside(from), this.#inside(into)];
     if (path !== undefined && to !== undefined) this.events.push({ kind: 'rename', path, to });
-  }
-
-  #unlinked(path: string | undefined): void {
-    const inside = this.#inside(path);
-    // Only the lock socket is ever removed, and images do not include it.
-    if (inside?.endsWith('.sock') === false) throw new Error(`${path} was removed, which is not modelled`);
   }
 
   /** A call on an open file. */
@@ -120,13 +115,9 @@ class TraceReader {
       const isPlaced = name.startsWith('pwrite');
       const offset = isPlaced ? last : file.position;
       if (!isPlaced) file.position += result;
-      this.events.push({
-        kind: 'write',
-        path,
-        offset,
-        data: written(data, result),
-        isDurable: file.isDurable,
-      });
+      const write = { kind: 'write', path, offset, data: written(data, result), isDurable: false } as const;
+      this.events.push(write);
+      if (file.isDurable) this.events.push({ ...write, isDurable: true });
     }
   }
 
@@ -136,16 +127,13 @@ class TraceReader {
   }
 }
 
-/** The trace truncates long writes, which is acceptable only for preallocated zeros. */
 function written(data: readonly Uint8Array[], bytes: number): Uint8Array {
   const begin = Buffer.concat(data);
-  if (begin.length >= bytes) return begin.subarray(0, bytes);
-  const zeros = new Uint8Array(bytes);
   assert(
-    begin.equals(zeros.subarray(0, begin.length)),
+    begin.length >= bytes,
     () => `${bytes} bytes were written at once; the trace has only ${begin.length} of them`,
   );
-  return zeros;
+  return begin.subarray(0, bytes);
 }
 
 /** Number and path from `26</tmp/x/data.mdb>, …`. */

@@ -2,7 +2,7 @@ import { openSync } from 'node:fs';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import { openDataDirectory } from '@flotilla/storage';
+import { openDataDirectory, rollBackDirectory } from '@flotilla/storage';
 import { NodeTimers } from '@flotilla/transport';
 import { MirroredStores } from './mirrored-stores.ts';
 import { Replica } from './replica.ts';
@@ -17,6 +17,8 @@ const GROUPS = 12;
 const OPEN_COMMITS = 3;
 /** Divides all timer delays, so that a short run includes many background steps. */
 const SPEEDUP = 50;
+/** Small, so that a short run frees and recycles segments. */
+const SEGMENT_BYTES = 64 * 1024;
 
 const [path, notes, seed, turns] = process.argv.slice(2).map((text) => must(text, 'four arguments'));
 const random = new Prng(Number(seed)).fork('workload');
@@ -45,12 +47,17 @@ function commitState(): Promise<void> {
 }
 
 /** Runs the store from startup to a clean shutdown. */
-async function runStore(count: number): Promise<void> {
-  const directory = await openDataDirectory(path as string, { storeId: 's1' }, { timers });
+async function runStore(count: number, isConverting = false): Promise<void> {
+  const directory = await openDataDirectory(
+    path as string,
+    { storeId: 's1' },
+    { timers, segmentBytes: SEGMENT_BYTES },
+  );
   if (directory.identity === undefined) {
     await directory.establish('c1');
     stores.note({ kind: 'established' });
   }
+  if (isConverting) stores.note({ kind: 'conversion' });
   stores.use(directory);
   const open: Promise<void>[] = [];
   const others: Promise<void>[] = [];
@@ -73,6 +80,9 @@ function closing(snapshot: { close(): void } | undefined): () => void {
   return () => snapshot?.close();
 }
 
-await runStore(Number(turns) / 2);
-await runStore(Number(turns) / 2);
+await runStore(Number(turns) / 3);
+await runStore(Number(turns) / 3);
+stores.note({ kind: 'conversion' });
+await rollBackDirectory(path as string);
+await runStore(Number(turns) / 3, true);
 clock.stop();

@@ -187,7 +187,7 @@ describe('continuous writes', () => {
     const [shard] = shardsOf(await db.admin.config(), 3);
     await until('logs without what s12 needs next', async () => {
       await db.put(`large${tagOf(shard as number, SHARDS)}`, value);
-      const begins = await Promise.all(['s10', 's11'].map((id) => firstLogIndex(fleet.data(id), 3)));
+      const begins = ['s10', 's11'].map((id) => firstLogIndex(fleet.data(id), 3));
       return begins.every((index) => index > known + 1) ? true : undefined;
     });
     await db.admin.leave([1]);

@@ -64,7 +64,7 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
   // WebAssembly reserves gigabytes of address space, which `ulimit -v` may not allow.
   const hasher = await createWasmHasher().catch(() => new Xxh64());
   const timers = new NodeTimers();
-  const directory = await openDataDirectory(config.data, { storeId }, { timers, hasher });
+  const directory = await openDataDirectory(config.data, { storeId }, { timers, hasher, log });
   try {
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);

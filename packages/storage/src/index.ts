@@ -7,18 +7,25 @@ export { DataDirectoryError } from './datadir/errors.ts';
 export type { StoreIdentity } from './datadir/identity.ts';
 export { requireIdentity, STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
 export { openFilesLimit } from './datadir/process-limits.ts';
+export { rollBackDirectory } from './datadir/rollback.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './datadir/stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './datadir/stopped-directory.ts';
 export { syncDirectory } from './datadir/sync-directory.ts';
 export type { StorageTuning } from './limits.ts';
 export { keyBytesMax, storageTuning } from './limits.ts';
 export { LmdbReader } from './lmdb/reader.ts';
-export type { LmdbLogOptions } from './lmdb-log-store.ts';
-export { LmdbLogStore } from './lmdb-log-store.ts';
 export type { MemoryWorld } from './memory/commits.ts';
 export { MemoryLogStore } from './memory/log-store.ts';
 export { MemoryStateStore, type StateCopy } from './memory/state-store.ts';
 export { MemoryTableStore } from './memory/table-store.ts';
 export type { LmdbStateOptions } from './state/lmdb-state-store.ts';
 export { LmdbStateStore } from './state/lmdb-state-store.ts';
-export type { StoredLog, StoredRun } from './stored-logs.ts';
+export type { StoredLog, StoredRun } from './stored-log.ts';
+export type { SegmentedLogOptions } from './wal/segmented-log-store.ts';
+/** @deprecated Use `SegmentedLogOptions` and `SegmentedLogStore`. */
+export {
+  type SegmentedLogOptions as LmdbLogOptions,
+  SegmentedLogStore,
+  SegmentedLogStore as LmdbLogStore,
+} from './wal/segmented-log-store.ts';
+export { readStoredLogs } from './wal/stored-logs.ts';

@@ -4,12 +4,13 @@ import type { TransactionLimits } from './lmdb/writer.ts';
 const mebibyte = 1024 * 1024;
 
 export interface StorageTuning {
-  /** Unreferenced runs that each log transaction may delete in addition to one per put. */
+  /** Live runs that one log write may move out of the oldest segment, in addition to two per new record. */
   readonly garbageDeletesMax: number;
-  /** They get their own transaction if fewer than `garbageQuietBytesMax` were written in this interval. */
+  /** The interval between such writes in an idle log. */
   readonly garbageDelayMs: number;
+  /** Bytes that a commit may move, in addition to twice its own size. */
   readonly garbageQuietBytesMax: number;
-  /** Limits the compacted runs in such a transaction, because commits wait behind it. */
+  /** Bytes that an idle log moves at once. Commits wait behind them. */
   readonly garbageBytesMax: number;
   /** Recent entries of all groups, kept in memory. */
   readonly entryCacheBytesMax: number;
@@ -50,7 +51,7 @@ export interface StorageTuning {
 
 /** Settings that are safe to change across restarts. */
 export const storageTuning: StorageTuning = {
-  garbageDeletesMax: 256,
+  garbageDeletesMax: 128,
   garbageDelayMs: 100,
   garbageQuietBytesMax: 64 * 1024,
   garbageBytesMax: 2 * mebibyte,
@@ -71,8 +72,30 @@ export const storageTuning: StorageTuning = {
 /** LMDB takes keys of up to 1,978 bytes. A user key of 1 KiB and its prefix stay well below. */
 export const keyBytesMax = 1_900;
 
-/** Log commits begin at once, and stay below both limits (rule L10) unless a single commit is larger by itself. */
-export const logLimits: TransactionLimits = { bytesMax: 4 * mebibyte, putsMax: 2_000 };
+/** Live runs are moved out of the oldest segment while the log exceeds this multiple of them and the spare segments. */
+interface LogSpace {
+  readonly liveFactor: number;
+  readonly spareSegments: number;
+}
+
+export const logLimits: {
+  /** A frame stays within both limits (rule L10) unless a single commit is larger by itself. */
+  readonly frameBytesMax: number;
+  readonly frameRecordsMax: number;
+  readonly segmentBytes: number;
+  /** After one to two such intervals without a write, an empty frame confirms the last one. */
+  readonly confirmMs: number;
+  readonly space: LogSpace;
+  /** Applies below `preallocationFreeBytesMin`, and fits `freeSpaceLimits.logReserveBytes`. */
+  readonly lowSpace: LogSpace;
+} = {
+  frameBytesMax: 4 * mebibyte,
+  frameRecordsMax: 2_000,
+  segmentBytes: 16 * mebibyte,
+  confirmMs: 100,
+  space: { liveFactor: 2, spareSegments: 4 },
+  lowSpace: { liveFactor: 1.25, spareSegments: 2 },
+};
 
 /** A memtable is sealed after the commit that reaches `bytesMax` or `putsMax`. */
 export interface CheckpointLimits extends TransactionLimits {
@@ -146,7 +169,7 @@ export const tombstoneRangeLimits: { readonly strideKeys: number; readonly range
   rangesMax: 4_096,
 };
 
-/** Below this much free space, the log file is preallocated sparsely. */
+/** Below this much free space, new log segments are sparse. */
 export const preallocationFreeBytesMin: number = 1024 * mebibyte;
 
 export const freeSpaceLimits: {

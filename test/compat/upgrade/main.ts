@@ -14,6 +14,7 @@ import {
   expectRollbackRefused,
   moveShard,
   placeLeaders,
+  rollBack,
 } from './operations.ts';
 
 const PREVIOUS_RELEASE = 'b31f949';
@@ -50,6 +51,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
     step(`restart ${id} after ${signal}: ${version.name}`, async () => {
       await cluster.stop(id, signal);
       await load.round();
+      if (version === release) await rollBack(cluster, id, release, workingTree);
       await cluster.start(id, version);
     });
   const finalize = cluster.command('upgrade finalize');

@@ -35,6 +35,10 @@ export class MixedCluster {
     await settled(db);
   }
 
+  data(id: string): string {
+    return join(this.#directory, id);
+  }
+
   /** Starts a store without waiting for it. */
   spawn(id: string, version: Checkout): Running {
     const own = this.#addresses[STORES.indexOf(id)];
@@ -42,7 +46,7 @@ export class MixedCluster {
       'store',
       '--json',
       `--id=${id}`,
-      `--data=${join(this.#directory, id)}`,
+      `--data=${this.data(id)}`,
       `--listen=${own}`,
       `--join=${this.#addresses.filter((address) => address !== own).join(',')}`,
       `--bootstrap=${STORES.join(',')}`,

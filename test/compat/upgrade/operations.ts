@@ -64,10 +64,28 @@ export async function expectRollbackRefused(
   current: Checkout,
 ): Promise<void> {
   await cluster.stop(id);
+  const { code, err } = await current.run(['upgrade', 'rollback', cluster.data(id)]);
+  assert.equal(code, 1, err);
+  assert.match(err, /cannot be rolled back/);
+  await expectDirectoryRefused(cluster, id, release);
+  await cluster.start(id, current);
+  await cluster.healthy(current);
+}
+
+/** Prepares a stopped store for the release, which must refuse its directory until then. */
+export async function rollBack(
+  cluster: MixedCluster,
+  id: string,
+  release: Checkout,
+  current: Checkout,
+): Promise<void> {
+  await expectDirectoryRefused(cluster, id, release);
+  await current.output(['upgrade', 'rollback', cluster.data(id)]);
+}
+
+async function expectDirectoryRefused(cluster: MixedCluster, id: string, release: Checkout): Promise<void> {
   const store = cluster.spawn(id, release);
   await assert.rejects(store.event('listening'), `${release.name} opened the directory of ${id}`);
   assert.equal((await store.exit).code, 1);
   assert.match(store.err.join('\n'), /Start the newer version again/);
-  await cluster.start(id, current);
-  await cluster.healthy(current);
 }

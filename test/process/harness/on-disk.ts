@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { LmdbReader } from '@flotilla/storage';
+import { LmdbReader, readStoredLogs, type StoredLog } from '@flotilla/storage';
 
 /**
  * Reads the files of a running or stopped store directly. The reader must not use LMDB's lock file: sharing
@@ -7,9 +7,6 @@ import { LmdbReader } from '@flotilla/storage';
  */
 
 const pageBytes = 4096;
-const INDEX_AT = 16;
-
-export type EnvironmentName = 'log' | 'state';
 
 export interface Pages {
   /** Pages currently in use. */
@@ -18,13 +15,9 @@ export interface Pages {
   readonly used: number;
 }
 
-/** Opens one LMDB environment of a data directory for the duration of a callback. */
-async function withEnvironment<T>(
-  data: string,
-  name: EnvironmentName,
-  read: (environment: LmdbReader) => T,
-): Promise<T> {
-  const environment = new LmdbReader(join(data, name));
+/** Opens the state of a data directory for the duration of a callback. */
+async function withState<T>(data: string, read: (environment: LmdbReader) => T): Promise<T> {
+  const environment = new LmdbReader(join(data, 'state'));
   try {
     return read(environment);
   } finally {
@@ -38,7 +31,7 @@ function tableOf(environment: LmdbReader, name: string): NonNullable<ReturnType<
   return table;
 }
 
-/** Both log keys and state keys are prefixed with the gid. */
+/** State keys are prefixed with the gid. */
 function gidRange(gid: number): { readonly start: Uint8Array; readonly end: Uint8Array } {
   const bytesOf = (value: number): Uint8Array => {
     const bytes = new Uint8Array(4);
@@ -57,34 +50,37 @@ export interface GroupOnDisk {
   readonly replicas: number;
 }
 
+/** A running store may delete or rename a segment between the listing and the read. */
+function withLogs<T>(data: string, gid: number, read: (logs: StoredLog[]) => T): T {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return read(readStoredLogs(join(data, 'wal')).filter(({ group }) => group.gid === gid));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === 5) throw error;
+    }
+  }
+}
+
 export async function groupOnDisk(data: string, gid: number): Promise<GroupOnDisk> {
-  const count = (environment: LmdbReader, table: string): number =>
-    tableOf(environment, table).getKeysCount(gidRange(gid));
-  const state = await withEnvironment(data, 'state', (environment) => count(environment, 'records'));
-  return withEnvironment(data, 'log', (environment) => ({
+  const state = await withState(data, (environment) =>
+    tableOf(environment, 'records').getKeysCount(gidRange(gid)),
+  );
+  return withLogs(data, gid, (logs) => ({
     state,
-    logRuns: count(environment, 'runs'),
-    hardStates: count(environment, 'hard'),
-    replicas: count(environment, 'replicas'),
+    logRuns: logs.flatMap((log) => [...log.runs()]).length,
+    hardStates: logs.filter(({ hardState }) => hardState !== undefined).length,
+    replicas: logs.filter(({ record }) => record !== undefined).length,
   }));
 }
 
 /** Returns the first index of the group's newest log on disk, or 0 if there is no log. */
-export function firstLogIndex(data: string, gid: number): Promise<number> {
-  return withEnvironment(data, 'log', (environment) => {
-    const keys = [...tableOf(environment, 'runs').getKeys(gidRange(gid))].map((key) =>
-      Buffer.from(key as unknown as Uint8Array),
-    );
-    // Keys sort by group, log epoch and index.
-    const log = keys.at(-1)?.subarray(0, INDEX_AT);
-    const first = keys.find((key) => log !== undefined && key.subarray(0, INDEX_AT).equals(log));
-    return first === undefined ? 0 : Number(first.readBigUInt64BE(INDEX_AT));
-  });
+export function firstLogIndex(data: string, gid: number): number {
+  return withLogs(data, gid, (logs) => (logs.at(-1)?.record?.start.index ?? -1) + 1);
 }
 
 /** Counts, for each substring, the group's state keys that contain it. */
 export function keysWith(data: string, gid: number, texts: readonly string[]): Promise<number[]> {
-  return withEnvironment(data, 'state', (environment) => {
+  return withState(data, (environment) => {
     const counts = texts.map(() => 0);
     for (const key of tableOf(environment, 'records').getKeys(gidRange(gid))) {
       const text = Buffer.from(key as unknown as Uint8Array).toString('latin1');
@@ -103,7 +99,7 @@ interface TableStats {
 }
 
 export function statePages(data: string): Promise<Pages> {
-  return withEnvironment(data, 'state', (environment) => {
+  return withState(data, (environment) => {
     const live = ['records', 'tails']
       .map((name) => tableOf(environment, name).getStats() as TableStats)
       .reduce((sum, each) => sum + each.treeBranchPageCount + each.treeLeafPageCount + each.overflowPages, 0);

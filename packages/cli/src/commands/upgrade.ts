@@ -1,3 +1,4 @@
+import { resolveDataPath } from '@flotilla/server/texts';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { finalizeUpgrade } from '../upgrade/finalize.ts';
@@ -16,13 +17,33 @@ async function finalize({ output, database }: Context): Promise<void> {
   await (output.json ? output.value(status) : output.line(upgradeHeadline(status)));
 }
 
+async function rollBack({ output }: Context, directory: string): Promise<void> {
+  const { rollBackDirectory } = await import('@flotilla/server/inspect');
+  const path = resolveDataPath(directory);
+  if (!output.json) output.note(`Converting the log in ${path}.`);
+  const converted = await rollBackDirectory(path);
+  if (output.json) await output.value({ directory: path, converted });
+  else
+    await output.line(
+      `${converted ? 'Converted' : 'Nothing to convert'}: the previous release can open ${path}.`,
+    );
+}
+
 export const upgradeCommand: CommandSpec = {
-  usage: 'upgrade <action>',
-  summary: 'status: show the state of a rolling upgrade; finalize: switch to the new format (irreversible)',
+  usage: 'upgrade <action> [dir]',
+  summary: 'status of a rolling upgrade; finalize it (irreversible); rollback of a stopped store in dir',
   examples: ['upgrade status', 'upgrade finalize'],
-  async run(context, [action]) {
-    if (action === 'status') await showStatus(context);
-    else if (action === 'finalize') await finalize(context);
-    else throw new CommandFailure(`unknown action "${action}": use upgrade status or upgrade finalize`);
+  async run(context, [action, directory]) {
+    if (action === 'rollback') {
+      if (directory === undefined)
+        throw new CommandFailure('upgrade rollback needs the data directory of a stopped store');
+      await rollBack(context, directory);
+    } else if (action !== 'status' && action !== 'finalize') {
+      throw new CommandFailure(
+        `unknown action "${action}": use upgrade status, upgrade finalize or upgrade rollback`,
+      );
+    } else if (directory !== undefined) {
+      throw new CommandFailure(`upgrade ${action} takes no directory: select the cluster with --endpoints`);
+    } else await (action === 'status' ? showStatus : finalize)(context);
   },
 };

@@ -15,7 +15,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freeSpaceLimits } from '../limits.ts';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
-import { openLog, realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
+import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
+import { changeSegment, openLog } from '../wal/test-harness.ts';
 import { type DataDirectory, type DirectoryExpectations, openDataDirectory } from './data-directory.ts';
 import { DataLock } from './data-lock.ts';
 import { networkFileSystem, refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
@@ -26,9 +27,6 @@ const identity = { clusterId: 'c-1', storeId: 's1' };
 const group = { gid: 1, incarnation: 1 };
 const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 const replica = { group, raftId: 1, generation: 1, start: { index: 0, term: 0, confState }, removed: false };
-
-/** Offset from the third byte of a group's key to the kind byte of its value. */
-const KEY_TO_KIND = 19;
 
 let temporary: TemporaryDirectory;
 let path: string;
@@ -131,8 +129,8 @@ test('a directory cannot be established for an unexpected cluster', async () => 
   await directory.close();
 });
 
-test.each(['log', 'state'])(
-  'a directory whose %s environment is missing is refused on every open',
+test.each(['wal', 'state'])(
+  'a directory whose %s folder is missing is refused on every open',
   async (name) => {
     await established();
     rmSync(join(path, name), { recursive: true });
@@ -141,62 +139,43 @@ test.each(['log', 'state'])(
   },
 );
 
-test.each(['log', 'state'])('a directory whose %s environment is empty is refused', async (name) => {
+test.each([
+  ['wal/0000000001.wal', 'other-incarnation', /two data directories were mixed/],
+  ['state/data.mdb', 'sentinel-missing', /lost, zeroed or replaced/],
+])('a directory whose %s was replaced by an empty one is refused', async (file, expected, message) => {
   await established();
   const other = temporaryDirectory();
   const blank = await openDataDirectory(other.path, { storeId: 's1' }, { timers: realTimers });
   await blank.close();
-  writeFileSync(join(path, name, 'data.mdb'), readFileSync(join(other.path, name, 'data.mdb')));
+  writeFileSync(join(path, file), readFileSync(join(other.path, file)));
   const error = await problem(open());
-  expect(error.problem).toBe('sentinel-missing');
-  expect(error.message).toMatch(/lost, zeroed or replaced/);
+  expect(error.problem).toBe(expected);
+  expect(error.message).toMatch(message);
   other.remove();
 });
 
-test.each([
-  ['log', 1],
-  ['state', 1],
-  ['log', 0],
-])('a %s file whose meta page %i was zeroed is refused', async (name, page) => {
+test.each([0, 1])('a state file whose meta page %i was zeroed is refused', async (page) => {
   await established();
-  const environment = new LmdbEnvironment(join(path, name));
+  const environment = new LmdbEnvironment(join(path, 'state'));
   const pageBytes = environment.pageBytes();
   await environment.close();
-  const file = join(path, name, 'data.mdb');
+  const file = join(path, 'state', 'data.mdb');
   writeFileSync(file, readFileSync(file).fill(0, page * pageBytes, (page + 1) * pageBytes));
   const refused = await problem(open());
   expect(refused.problem).toBe('unreadable');
   expect(refused.message).toMatch(/has no valid LMDB header.*move .* away/);
 });
 
-test.each([
-  ['half a page of hard states', 2, (page: Buffer) => page.fill(0, 2048)],
-  ['half a page of entries', 3, (page: Buffer) => page.fill(0, 2048)],
-  // Group 150 becomes 32,918, which is out of order.
-  ['the order of keys', 2, (page: Buffer, at: number) => page.writeUInt8(0x80, at - KEY_TO_KIND)],
-])('a log that lost %s is refused, because the affected groups are unknown', async (_what, kind, corrupt) => {
-  const directory = await open();
-  await directory.establish(identity.clusterId);
-  const writes = Array.from({ length: 300 }, (_, at) => {
-    const name = { gid: at + 1, incarnation: 1 };
-    const entry = { index: 1, term: 1, kind: 0 as const, data: new Uint8Array(20) };
-    const hardState = { term: 1, vote: 1, commit: 1 };
-    return { group: name, replica: { ...replica, group: name }, hardState, entries: [entry] };
-  });
-  await new Promise((resolve) => directory.logStore.commit(writes, resolve));
-  await directory.close();
-
-  const file = join(path, 'log', 'data.mdb');
-  const bytes = readFileSync(file);
-  // The value header with this kind and group 150; see `log-format`.
-  const at = bytes.lastIndexOf(Uint8Array.of(1, kind, 150, 0, 0, 0, 1, 0, 0, 0));
-  const page = at - (at % 4096);
-  corrupt(bytes.subarray(page, page + 4096), at - page);
-  writeFileSync(file, bytes);
-  const refused = await problem(open());
-  expect(refused.problem).toBe('unreadable');
-  expect(refused.message).toMatch(/log cannot be opened: .*\. If the data is corrupt, move .* away/);
-});
+test.each([0, 1, 2])(
+  'a log that lost block %i is refused, because the affected groups are unknown',
+  async (block) => {
+    await established();
+    changeSegment(join(path, 'wal'), 1, (file) => file.fill(0, block * 4096, (block + 1) * 4096));
+    const refused = await problem(open());
+    expect(refused.problem).toBe('unreadable');
+    expect(refused.message).toMatch(/wal cannot be opened: .*0000000001\.wal has no valid .* move .* away/);
+  },
+);
 
 test('data without an identity is refused', async () => {
   await established();
@@ -205,7 +184,8 @@ test('data without an identity is refused', async () => {
 });
 
 test('a used log without an identity or sentinel is refused', async () => {
-  const log = openLog(path);
+  mkdirSync(path);
+  const log = await openLog(join(path, 'wal'));
   await new Promise((resolve) => log.commit([], resolve));
   await log.close();
   expect((await problem(open())).problem).toBe('identity-missing');

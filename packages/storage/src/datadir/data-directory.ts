@@ -1,21 +1,18 @@
-import { chmodSync, existsSync, mkdirSync, statSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { assert, CorruptionError, type StoreId, Xxh64 } from '@flotilla/base';
-import type { DiskSpace, Hasher, Timers } from '@flotilla/ports';
-import { checkDataFile } from '../btree/check-file.ts';
+import { chmodSync, mkdirSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { assert, type StoreId, Xxh64 } from '@flotilla/base';
+import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
 import { removeCopyDirectory } from '../compaction/copy-directory.ts';
 import { preallocationFreeBytesMin, statePaceMsOf } from '../limits.ts';
-import { commitCounter } from '../lmdb/commit-record.ts';
-import { LmdbEnvironment, type LmdbTable } from '../lmdb/environment.ts';
-import { LmdbLogStore } from '../lmdb-log-store.ts';
+import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { LmdbStateStore } from '../state/lmdb-state-store.ts';
+import type { RecoveredLog } from '../wal/recovery.ts';
+import { SegmentedLogStore } from '../wal/segmented-log-store.ts';
 import { DataLock } from './data-lock.ts';
 import { DirectoryHealth } from './directory-health.ts';
 import { refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
 import { DataDirectoryError } from './errors.ts';
 import {
-  decodeIdentity,
-  encodeIdentity,
   type IdentityFile,
   INITIAL_STORAGE_FORMAT,
   ifInitialized,
@@ -25,6 +22,8 @@ import {
   type StoreIdentity,
   writeIdentity,
 } from './identity.ts';
+import { openLog, refuseUsedLog, segmentedLogPath } from './log-directory.ts';
+import { type CheckedEnvironment, openEnvironment, openOrExplain, writeSentinel } from './sentinel.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 export interface DirectoryExpectations {
@@ -36,6 +35,10 @@ export interface DirectoryExpectations {
 export interface DirectoryOptions {
   readonly timers: Timers;
   readonly hasher?: Hasher;
+  /** Receives the progress of a log conversion, and warnings from recovery. */
+  readonly log?: LogSink;
+  /** The size of log segments, a multiple of 4 KiB. Default: 16 MiB. */
+  readonly segmentBytes?: number;
 }
 
 /** An open data directory. This process holds its lock until `close`. */
@@ -46,7 +49,7 @@ export interface DataDirectory {
   /** Undefined for an uninitialized directory, until `establish`. */
   readonly identity: StoreIdentity | undefined;
   /** Until the directory has an identity, both stores are empty and reject commits. */
-  readonly logStore: LmdbLogStore;
+  readonly logStore: SegmentedLogStore;
   readonly stateStore: LmdbStateStore;
   readonly disk: DiskSpace;
   readonly health: DirectoryHealth;
@@ -60,13 +63,11 @@ export interface DataDirectory {
   close(): Promise<void>;
 }
 
-const SENTINEL_KEY = new TextEncoder().encode('sentinel');
-
 /**
  * Opens or creates the data directory of a store (rules L7 and L14). LMDB silently opens a zeroed or replaced
  * file as an empty database, and a store that starts empty under its old identity could vote twice. The
- * identity is therefore stored in a separate file and, as a sentinel record, in both environments. All three
- * must agree.
+ * identity is therefore stored in a separate file, as a sentinel record in the state, and in the header of
+ * each log segment. All must agree.
  */
 export async function openDataDirectory(
   path: string,
@@ -81,16 +82,18 @@ export async function openDataDirectory(
     const found = await readIdentity(path);
     const file = ifInitialized(found);
     if (file !== undefined) checkIdentity(path, file.identity, expectations);
-    const log = openEnvironment(path, 'log', file, opened);
     const state = openEnvironment(path, 'state', file, opened);
     await removeCopyDirectory(state.environment.path);
     // The former process may have renamed a compacted file without making the new name durable.
     await syncDirectory(state.environment.path);
+    const hasher = options.hasher ?? new Xxh64();
+    if (file?.state !== 'established') await refuseUsedLog(path, file, hasher);
     const own =
       found?.identity.storeId === expectations.storeId
         ? found
         : await markUninitialized(path, expectations.storeId);
-    const directory = new OpenDirectory(path, lock, log, state, own, expectations, options);
+    const log = await openLog(path, own, { ...options, hasher });
+    const directory = new OpenDirectory(path, lock, log, state, own, expectations, { ...options, hasher });
     if (file?.state === 'establishing') await directory.finishEstablishing(file.identity);
     return directory;
   } catch (error) {
@@ -112,60 +115,53 @@ async function markUninitialized(path: string, storeId: StoreId): Promise<Identi
   return file;
 }
 
-interface CheckedEnvironment {
-  readonly environment: LmdbEnvironment;
-  readonly meta: LmdbTable;
-}
-
 class OpenDirectory implements DataDirectory {
   readonly path: string;
   readonly incarnation: string;
-  readonly logStore: LmdbLogStore;
+  readonly logStore: SegmentedLogStore;
   readonly stateStore: LmdbStateStore;
   readonly disk: SampledDiskSpace;
   readonly health: DirectoryHealth;
   identity: StoreIdentity | undefined;
   readonly #lock: DataLock;
-  readonly #environments: readonly CheckedEnvironment[];
+  readonly #state: CheckedEnvironment;
   readonly #expectations: DirectoryExpectations;
   #establishing = false;
 
   constructor(
     path: string,
     lock: DataLock,
-    log: CheckedEnvironment,
+    log: RecoveredLog,
     state: CheckedEnvironment,
     file: IdentityFile,
     expectations: DirectoryExpectations,
-    options: DirectoryOptions,
+    options: DirectoryOptions & { readonly hasher: Hasher },
   ) {
     this.path = path;
     this.incarnation = file.identity.incarnation;
     this.identity = ifInitialized(file)?.identity;
     this.#lock = lock;
-    this.#environments = [log, state];
+    this.#state = state;
     this.#expectations = expectations;
-    const hasher = options.hasher ?? new Xxh64();
-    const common = { timers: options.timers, hasher, ready: () => this.identity !== undefined };
+    const { timers, hasher, segmentBytes } = options;
+    const common = { timers, hasher, ready: () => this.identity !== undefined };
     const vacantBytes = (): number => this.disk.vacantBytes();
     const mayGrow = (): boolean => vacantBytes() > preallocationFreeBytesMin;
     const paceMs = statePaceMsOf(expectations.storeId, hasher);
-    this.logStore = openOrExplain(
-      path,
-      'log',
-      () => new LmdbLogStore(log.environment, { ...common, mayGrow }),
-    );
     this.stateStore = openOrExplain(
       path,
       'state',
       () => new LmdbStateStore(state.environment, state.meta, { ...common, vacantBytes, paceMs }),
     );
-    this.health = new DirectoryHealth(path, this.incarnation, () => [
-      log.environment,
-      this.stateStore.environment,
-    ]);
     // Must follow the opening of all tables, because it counts their pages.
     this.disk = new SampledDiskSpace(path, () => this.stateStore.reusableBytes());
+    this.logStore = new SegmentedLogStore(segmentedLogPath(path), log, { ...common, mayGrow, segmentBytes });
+    this.health = new DirectoryHealth(
+      path,
+      this.incarnation,
+      this.logStore,
+      () => this.stateStore.environment,
+    );
   }
 
   async establish(clusterId: string): Promise<void> {
@@ -180,17 +176,11 @@ class OpenDirectory implements DataDirectory {
   }
 
   /**
-   * Idempotent, because a crash between the two writes of the identity file can leave only some sentinels.
+   * Idempotent, because a crash between the two writes of the identity file may or may not leave the sentinel.
    */
   async finishEstablishing(identity: StoreIdentity): Promise<void> {
     const established: IdentityFile = { identity, state: 'established' };
-    const sentinel = new TextEncoder().encode(encodeIdentity(established));
-    for (const { environment, meta } of this.#environments) {
-      const durable = await environment.batch(() => void meta.put(SENTINEL_KEY, sentinel));
-      assert(durable, () => `${environment.path}: the sentinel was not stored`);
-      // The file must exist from now on, and LMDB does not sync its directory entry.
-      await syncDirectory(environment.path);
-    }
+    await writeSentinel(this.#state, established);
     await writeIdentity(this.path, established);
     this.identity = identity;
   }
@@ -258,110 +248,4 @@ function checkIdentity(path: string, found: StoreIdentity, expected: DirectoryEx
       { directory: path, found: found.clusterId, expected: expected.clusterId },
     );
   }
-}
-
-/** Opens one environment and makes sure that its sentinel and the identity file agree. */
-function openEnvironment(
-  path: string,
-  name: 'log' | 'state',
-  file: IdentityFile | undefined,
-  opened: LmdbEnvironment[],
-): CheckedEnvironment {
-  const where = join(path, name);
-  const established = file?.state === 'established';
-  const data = join(where, 'data.mdb');
-  if (established && !existsSync(data)) throw noSentinel(where, file.identity);
-  let environment: LmdbEnvironment;
-  let meta: LmdbTable;
-  try {
-    if (established) checkDataFile(data, name);
-    environment = new LmdbEnvironment(where);
-    opened.push(environment);
-    meta = environment.table('meta');
-  } catch (cause) {
-    throw cause instanceof DataDirectoryError ? cause : unreadable(path, name, cause);
-  }
-  checkSentinel(path, name, file, meta);
-  // The log keeps its commit record outside `meta`.
-  if (!established && commitCounter(environment.main) !== undefined) throw noIdentity(path, where);
-  return { environment, meta };
-}
-
-/** Converts corruption during `open` to a `DataDirectoryError` with recovery advice. */
-function openOrExplain<Store>(path: string, name: string, open: () => Store): Store {
-  try {
-    return open();
-  } catch (cause) {
-    throw cause instanceof CorruptionError ? unreadable(path, name, cause) : cause;
-  }
-}
-
-function unreadable(path: string, name: string, cause: unknown): DataDirectoryError {
-  return new DataDirectoryError(
-    'unreadable',
-    `${join(path, name)} cannot be opened: ${String(cause)}. If the data is corrupt, move ${path} away: ` +
-      'the store then starts empty and its replicas are rebuilt from the other stores',
-    { directory: path, environment: name },
-    { cause },
-  );
-}
-
-/** Throws `DataDirectoryError` unless the environment holds the data of the store that the identity file names. */
-export function checkSentinel(
-  path: string,
-  name: string,
-  file: IdentityFile | undefined,
-  meta: LmdbTable,
-): void {
-  const where = join(path, name);
-  const stored = meta.get(SENTINEL_KEY);
-  if (stored === undefined) {
-    if (file?.state === 'established') throw noSentinel(where, file.identity);
-    const used = meta.getKeysCount({ start: new Uint8Array(1) }) > 0;
-    if (used) throw noIdentity(path, where);
-    return;
-  }
-  if (file === undefined) throw noIdentity(path, where);
-  const sentinel = decodeIdentity(new TextDecoder().decode(stored));
-  if (typeof sentinel === 'string') {
-    throw new DataDirectoryError(
-      'sentinel-damaged',
-      `${where}: the store identity record is invalid: ${sentinel}. Move ` +
-        `${path} away: the store then starts empty and its replicas are rebuilt from the other stores`,
-      { directory: path, environment: name },
-    );
-  }
-  if (sentinel.identity.incarnation !== file.identity.incarnation) {
-    throw new DataDirectoryError(
-      'other-incarnation',
-      `${where} holds data of incarnation ${sentinel.identity.incarnation}, but the identity file of ${path} ` +
-        `says ${file.identity.incarnation}. Parts of two data directories were mixed. Check the mounts, or move ` +
-        'the whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
-      {
-        directory: path,
-        environment: name,
-        found: sentinel.identity.incarnation,
-        expected: file.identity.incarnation,
-      },
-    );
-  }
-}
-
-export function noSentinel(where: string, identity: StoreIdentity): DataDirectoryError {
-  return new DataDirectoryError(
-    'sentinel-missing',
-    `the directory belongs to store "${identity.storeId}", but ${where} is empty: its file was lost, zeroed or ` +
-      'replaced. Starting could lose votes and acknowledged writes. Move the ' +
-      'whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
-    { environment: where, storeId: identity.storeId, incarnation: identity.incarnation },
-  );
-}
-
-function noIdentity(path: string, where: string): DataDirectoryError {
-  return new DataDirectoryError(
-    'identity-missing',
-    `${where} holds data, but ${path} has no identity.json. Move the whole directory away: ` +
-      'the store then starts empty and its replicas are rebuilt from the other stores',
-    { directory: path, environment: where },
-  );
 }

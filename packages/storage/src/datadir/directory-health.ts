@@ -1,4 +1,5 @@
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
+import type { SegmentedLogStore } from '../wal/segmented-log-store.ts';
 import { DataDirectoryError } from './errors.ts';
 import { readIdentity } from './identity.ts';
 
@@ -9,26 +10,24 @@ const MAP_WARNING_FRACTION = 0.75;
 export class DirectoryHealth {
   readonly #path: string;
   readonly #incarnation: string;
-  readonly #environments: () => readonly LmdbEnvironment[];
+  readonly #log: SegmentedLogStore;
+  readonly #state: () => LmdbEnvironment;
 
-  constructor(path: string, incarnation: string, environments: () => readonly LmdbEnvironment[]) {
+  constructor(path: string, incarnation: string, log: SegmentedLogStore, state: () => LmdbEnvironment) {
     this.#path = path;
     this.#incarnation = incarnation;
-    this.#environments = environments;
+    this.#log = log;
+    this.#state = state;
   }
 
   /** Another process changed a data file, and the store must stop. */
   fileFault(): string | undefined {
-    return this.#environments()
-      .map(({ file }) => file.check())
-      .find(Boolean)?.message;
+    return (this.#log.fileFault() ?? this.#state().file.check())?.message;
   }
 
-  /** A memory map is nearly full, and the address space limit does not allow a larger one. */
+  /** The memory map is nearly full, and the address space limit does not allow a larger one. */
   addressSpaceWarning(): string | undefined {
-    return this.#environments()
-      .map((each) => each.growthFault(MAP_WARNING_FRACTION))
-      .find(Boolean)?.message;
+    return this.#state().growthFault(MAP_WARNING_FRACTION)?.message;
   }
 
   /** The identity file would prevent a restart. The running store does not need it. */

@@ -12,6 +12,8 @@ export type DataDirectoryProblem =
   | 'other-cluster'
   | 'other-incarnation'
   | 'newer-format'
+  | 'finalized'
+  | 'not-converted'
   | 'address-space'
   | 'changed-while-open'
   | 'recovering'
@@ -33,4 +35,20 @@ export class DataDirectoryError extends FlotillaError {
     super(message, { problem, ...details }, options);
     this.problem = problem;
   }
+}
+
+/** `change` completes a sentence about the file `name` in the folder `environment`. */
+export function changedWhileOpen(
+  directory: string,
+  environment: string,
+  name: string,
+  change: string,
+): DataDirectoryError {
+  return new DataDirectoryError(
+    'changed-while-open',
+    `${environment}/${name} ${change} while the store was running. If the original files are intact, put them ` +
+      `back in ${directory} and restart the store. Otherwise start it with an empty data directory: groups that ` +
+      'still have a quorum rebuild its replicas',
+    { directory, environment },
+  );
 }

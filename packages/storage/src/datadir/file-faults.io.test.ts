@@ -7,7 +7,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { VirtualTime } from '@flotilla/base';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { checkFileLength } from '../btree/check-file.ts';
@@ -33,8 +33,11 @@ async function established(): Promise<DataDirectory> {
   return directory;
 }
 
-describe.each(['log', 'state'] as const)('the %s file', (name) => {
-  const file = (): string => join(path, name, 'data.mdb');
+describe.each([
+  ['log', 'wal/0000000001.wal'],
+  ['state', 'state/data.mdb'],
+])('the %s file', (name, fileName) => {
+  const file = (): string => join(path, fileName);
 
   function commit({ logStore, stateStore }: DataDirectory): Promise<Error | undefined> {
     const group = { gid: ++gid, incarnation: 1 };
@@ -56,7 +59,7 @@ describe.each(['log', 'state'] as const)('the %s file', (name) => {
     async (size) => {
       await (await established()).close();
       truncateSync(file(), size);
-      const message = `data.mdb is truncated: it has ${size} bytes`;
+      const message = `${basename(fileName)} is truncated: it has ${size} bytes`;
       await expect(open()).rejects.toThrow(message);
       const stopped = await (name === 'log' ? openStoppedLogs : openStoppedState)(path);
       await stopped.close();
@@ -71,7 +74,7 @@ describe.each(['log', 'state'] as const)('the %s file', (name) => {
     ['was replaced', (backup) => renameSync(backup, file())],
     ['was truncated', () => truncateSync(file(), 8192)],
     [
-      'was truncated or zeroed',
+      name === 'log' ? 'was overwritten' : 'was truncated or zeroed',
       () => writeFileSync(file(), readFileSync(file()).fill(0, 8192), { flag: 'r+' }),
     ],
     ['was overwritten', (backup) => writeFileSync(file(), readFileSync(backup), { flag: 'r+' })],
@@ -83,7 +86,7 @@ describe.each(['log', 'state'] as const)('the %s file', (name) => {
     expect(await commit(directory)).toBeUndefined();
     expect(directory.health.fileFault()).toBeUndefined();
     inject(backup);
-    expect((await commit(directory))?.message).toContain(`${name}/data.mdb ${change}`);
+    expect((await commit(directory))?.message).toContain(`${fileName} ${change}`);
     expect(directory.health.fileFault()).toContain(change);
   });
 });

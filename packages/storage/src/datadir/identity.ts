@@ -9,6 +9,8 @@ import { syncDirectory } from './sync-directory.ts';
 export const STORAGE_FORMAT_VERSION = 2;
 /** A new directory may join a cluster that can still be rolled back, so it starts with the oldest format. */
 export const INITIAL_STORAGE_FORMAT = 1;
+/** The oldest format whose binaries read a segmented log. */
+const SEGMENTED_LOG_FORMAT = 2;
 
 export interface StoreIdentity {
   readonly clusterId: string;
@@ -20,13 +22,15 @@ export interface StoreIdentity {
 
 /**
  * The identity file passes through three states: `blank`, with an empty cluster ID, at the first open;
- * `establishing` before the sentinels are written to the two LMDB environments; and `established` afterwards.
+ * `establishing` before the sentinel is written to the state; and `established` afterwards.
  * Only the last requires the data to exist. The incarnation has no separate file, which could outlive the
  * data and let an empty store return under an identity that has voted.
  */
 export interface IdentityFile {
   readonly identity: StoreIdentity;
   readonly state: 'blank' | 'establishing' | 'established';
+  /** The log is an LMDB environment, as format 1 binaries need it. This field alone decides which log counts. */
+  readonly hasLmdbLog?: boolean;
 }
 
 const FILE_NAME = 'identity.json';
@@ -35,10 +39,15 @@ export function randomIncarnation(): string {
   return randomBytes(10).toString('hex');
 }
 
-/** The identity as text with a checksum; also the value of the sentinels. */
+/** The identity as text with a checksum; also the value of the sentinel. */
 export function encodeIdentity(file: IdentityFile): string {
   const { clusterId, storeId, incarnation, formatVersion } = file.identity;
-  const content = { clusterId, storeId, incarnation, formatVersion, state: file.state };
+  // Older binaries read only `formatVersion`. They must refuse a segmented log even before finalization.
+  const formats =
+    file.hasLmdbLog === true
+      ? { formatVersion }
+      : { formatVersion: Math.max(formatVersion, SEGMENTED_LOG_FORMAT), activeFormat: formatVersion };
+  const content = { clusterId, storeId, incarnation, ...formats, state: file.state };
   return `${JSON.stringify({ ...content, checksum: checksum(content) }, undefined, 2)}\n`;
 }
 
@@ -53,16 +62,19 @@ export function decodeIdentity(text: string): IdentityFile | string {
   if (typeof value !== 'object' || value === null) return 'it is not a JSON object';
   const { checksum: stored, ...content } = value as Record<string, unknown>;
   if (stored !== checksum(content)) return 'its checksum does not match its content';
-  const { clusterId, storeId, incarnation, formatVersion, state } = content;
+  const { clusterId, storeId, incarnation, formatVersion, activeFormat = formatVersion, state } = content;
   const isValid =
     typeof clusterId === 'string' &&
     typeof storeId === 'string' &&
     isStoreId(storeId) &&
     typeof incarnation === 'string' &&
     typeof formatVersion === 'number' &&
+    typeof activeFormat === 'number' &&
     (state === 'blank' || state === 'establishing' || state === 'established');
   if (!isValid) return 'a field is missing or has the wrong type';
-  return { identity: { clusterId, storeId, incarnation, formatVersion }, state };
+  const format = formatVersion > STORAGE_FORMAT_VERSION ? formatVersion : activeFormat;
+  const identity = { clusterId, storeId, incarnation, formatVersion: format };
+  return { identity, state, hasLmdbLog: !('activeFormat' in content) };
 }
 
 /** The file of an uninitialized directory does not bind it to a store or cluster, and implies no data. */

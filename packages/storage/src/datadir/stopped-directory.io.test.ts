@@ -1,10 +1,16 @@
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync, truncateSync, unlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { LmdbEnvironment } from '../lmdb/environment.ts';
-import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
-import type { StoredRun } from '../stored-logs.ts';
+import {
+  changeValues,
+  flipped,
+  realTimers,
+  type TemporaryDirectory,
+  temporaryDirectory,
+} from '../lmdb/test-harness.ts';
+import type { StoredRun } from '../stored-log.ts';
+import { changeSegment, flipBit, storedRun } from '../wal/test-harness.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DataDirectoryError } from './errors.ts';
 import {
@@ -91,31 +97,6 @@ async function inspect<S extends StoppedStore, T>(
   return seen;
 }
 
-/** Changes stored values directly. `change` returns undefined to delete. */
-async function tamper(
-  environmentName: string,
-  tableName: string,
-  change: (value: Uint8Array, at: number) => Uint8Array | undefined,
-): Promise<void> {
-  const environment = new LmdbEnvironment(join(directory.path, environmentName));
-  const table = environment.table(tableName);
-  const pairs = [...table.getRange()].map(({ key, value }) => [key.slice(), value.slice()] as const);
-  await environment.batch(() => {
-    pairs.forEach(([key, value], at) => {
-      const changed = change(value, at);
-      if (changed === undefined) table.remove(key);
-      else table.put(key, changed);
-    });
-  });
-  await environment.close();
-}
-
-function flipped(value: Uint8Array): Uint8Array {
-  const changed = Uint8Array.from(value);
-  changed[60] = (changed[60] as number) ^ 1;
-  return changed;
-}
-
 function summarize(runs: Iterable<StoredRun>): unknown[] {
   return [...runs].map(({ first, entries, damage }) => [first, entries.length, damage]);
 }
@@ -160,8 +141,12 @@ describe('inspection of a corrupt directory shows', () => {
   beforeEach(fill);
 
   test('the entries after a corrupt or lost run', async () => {
-    await tamper('log', 'runs', (value, at) => (at === 1 ? flipped(value) : at === 4 ? undefined : value));
+    const log = join(directory.path, 'wal');
+    flipBit(log, storedRun(log, group, 1));
+    const { offset } = storedRun(log, other, 1);
+    changeSegment(log, 1, (file) => file.fill(0, offset - (offset % 4096), offset - (offset % 4096) + 4096));
     await inspect(openStoppedLogs, (stopped) => {
+      expect(stopped.damage).toEqual([expect.stringMatching(/0000000001\.wal has no valid frame before/)]);
       const [first, second] = [...stopped.logs()];
       expect(summarize(first?.runs() ?? [])).toEqual([
         [1, 4, undefined],
@@ -175,30 +160,35 @@ describe('inspection of a corrupt directory shows', () => {
     });
   });
 
-  test('the entries of a group whose replica record is corrupt or lost', async () => {
-    await tamper('log', 'replicas', (value, at) => (at === 0 ? flipped(value) : undefined));
+  test('the entries of a group whose replica record is lost', async () => {
+    const log = join(directory.path, 'wal');
+    const { offset } = storedRun(log, other, 0);
+    changeSegment(log, 1, (file) => file.fill(0, offset - (offset % 4096) - 4096, offset - (offset % 4096)));
     await inspect(openStoppedLogs, (stopped) => {
-      const [first, second] = [...stopped.logs()];
-      expect(first?.damage).toEqual([expect.stringContaining('the checksum does not match')]);
-      expect(second?.damage).toEqual(['there is no replica record: a write was lost']);
+      const [second] = [...stopped.logs(other.gid)];
+      expect(second?.damage).toEqual([
+        expect.stringContaining('there is no replica record: a write was lost'),
+      ]);
       expect(summarize(second?.runs() ?? [])).toHaveLength(3);
     });
   });
 
   test('the values next to a corrupt one', async () => {
-    await tamper('state', 'records', (value, at) => (at === 7 ? flipped(value) : value));
+    await changeValues(join(directory.path, 'state'), 'records', (value, at) =>
+      at === 7 ? flipped(value, 8 * 60) : value,
+    );
     expect(await inspect(openStoppedState, countState)).toEqual({ intact: 1_999, corrupt: 1 });
   });
 
   test('the state if the log is missing or invalid', async () => {
-    const log = join(directory.path, 'log', 'data.mdb');
-    writeFileSync(log, new Uint8Array(100_000).fill(7));
+    const log = join(directory.path, 'wal');
+    writeFileSync(join(log, '0000000001.wal'), new Uint8Array(100_000).fill(7));
     await inspect(openStoppedLogs, (stopped) => {
-      expect(stopped.damage).toEqual([expect.stringMatching(/data\.mdb has no valid LMDB header/)]);
+      expect(stopped.damage).toEqual([expect.stringMatching(/0000000001\.wal has no valid header/)]);
       expect([...stopped.logs()]).toEqual([]);
     });
     expect(await inspect(openStoppedState, countState)).toEqual({ intact: 2_000, corrupt: 0 });
-    unlinkSync(log);
+    rmSync(log, { recursive: true });
     const { damage } = await inspect(openStoppedLogs, (stopped) => stopped);
     expect(damage).toEqual([expect.stringMatching(/its file was lost, zeroed or replaced/)]);
     expect(await inspect(openStoppedState, countState)).toEqual({ intact: 2_000, corrupt: 0 });

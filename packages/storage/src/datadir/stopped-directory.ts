@@ -6,19 +6,24 @@ import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
 import type { LmdbTable } from '../lmdb/environment.ts';
 import { readShared, type Visit } from '../lmdb/range.ts';
 import { LmdbReader } from '../lmdb/reader.ts';
+import { storedLmdbLogs } from '../lmdb-log/stored-logs.ts';
 import { type KeyRange, outside } from '../state/key-ranges.ts';
 import { decodeAhead, decodeState } from '../state/state-format.ts';
 import { TailJoiner } from '../state/value-tails.ts';
-import { type StoredLog, storedLogs } from '../stored-logs.ts';
-import { checkSentinel, noSentinel } from './data-directory.ts';
+import type { StoredLog } from '../stored-log.ts';
+import { recoverLog, segmentsIn } from '../wal/recovery.ts';
+import { segmentNumbers } from '../wal/segment.ts';
+import { storedLogs } from '../wal/stored-logs.ts';
 import { DataLock } from './data-lock.ts';
 import { DataDirectoryError } from './errors.ts';
 import { type IdentityFile, ifInitialized, readIdentity, type StoreIdentity } from './identity.ts';
+import { checkLogOwner, segmentedLogPath } from './log-directory.ts';
+import { checkSentinel, noIdentity, noSentinel } from './sentinel.ts';
 
 /**
  * Read-only access to the data directory of a stopped store. Unlike `openDataDirectory`, it accepts a corrupt
- * directory, and refuses only one that is in use, has a newer format or holds no store. It opens a single
- * environment, so corruption of the other does not matter.
+ * directory, and refuses only one that is in use, has a newer format or holds no store. It opens either the
+ * log or the state, so corruption of the other does not matter.
  *
  * Some corrupt pages make LMDB crash the process. Callers should use a separate process and print results
  * incrementally.
@@ -57,6 +62,8 @@ interface Opened {
   readonly identity: StoreIdentity | undefined;
   readonly damage: readonly string[];
   readonly reader: LmdbReader | undefined;
+  /** The contents of a segmented log, which needs no reader. */
+  readonly logs?: readonly StoredLog[];
 }
 
 async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
@@ -66,7 +73,13 @@ async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
     const damage: string[] = [];
     const file = await identityOf(path, damage);
     const exists = (each: string): boolean => existsSync(join(path, each, 'data.mdb'));
-    if (file === undefined && damage.length === 0 && !exists('log') && !exists('state')) throw noStore(path);
+    const hasSegments = segmentNumbers(segmentedLogPath(path)).length > 0;
+    const hasData = hasSegments || exists('log') || exists('state');
+    if (file === undefined && damage.length === 0 && !hasData) throw noStore(path);
+    if (name === 'log' && (file === undefined ? hasSegments : file.hasLmdbLog !== true)) {
+      const logs = readSegmentedLogs(path, file, damage);
+      return { lock, identity: file?.identity, damage, reader: undefined, logs };
+    }
     const reader = exists(name) ? openReader(path, name, file, damage) : undefined;
     if (!exists(name) && file?.state === 'established') {
       damage.push(noSentinel(join(path, name), file.identity).message);
@@ -86,6 +99,26 @@ async function identityOf(path: string, damage: string[]): Promise<IdentityFile 
     damage.push(error.message);
     return undefined;
   }
+}
+
+function readSegmentedLogs(path: string, file: IdentityFile | undefined, damage: string[]): StoredLog[] {
+  const where = segmentedLogPath(path);
+  const source = segmentsIn(where);
+  if (file !== undefined && source.numbers.length === 0) {
+    damage.push(noSentinel(where, file.identity).message);
+    return [];
+  }
+  const hasher = new Xxh64();
+  const log = recoverLog(source, hasher);
+  damage.push(...log.problems.map((problem) => join(where, problem)));
+  try {
+    if (file !== undefined) checkLogOwner(path, log, file.identity);
+    else if (damage.length === 0 && log.last?.commits !== 0) throw noIdentity(path, where);
+  } catch (error) {
+    if (!(error instanceof DataDirectoryError)) throw error;
+    damage.push(error.message);
+  }
+  return storedLogs(where, log, hasher);
 }
 
 function openReader(
@@ -131,11 +164,20 @@ class Environment implements StoppedStore {
 }
 
 class Logs extends Environment implements StoppedLogs {
+  readonly #logs: readonly StoredLog[] | undefined;
+
+  constructor(opened: Opened) {
+    super(opened);
+    this.#logs = opened.logs;
+  }
+
   logs(gid?: number): Iterable<StoredLog> {
+    if (this.#logs !== undefined)
+      return this.#logs.filter(({ group }) => gid === undefined || group.gid === gid);
     const { reader } = this;
     const [replicas, hardStates, runs] = ['replicas', 'hard', 'runs'].map((name) => reader?.table(name));
     if (reader === undefined || !replicas || !hardStates || !runs) return [];
-    return storedLogs(reader, { replicas, hardStates, runs }, new Xxh64(), gid);
+    return storedLmdbLogs(reader, { replicas, hardStates, runs }, new Xxh64(), gid);
   }
 }
 

@@ -2,7 +2,7 @@ import { EMPTY_BYTES } from '@flotilla/base';
 import type { LmdbTable } from './environment.ts';
 
 /**
- * Key of the record that every transaction writes: in the main table for the log, in `meta` for the state.
+ * Key of the record that every transaction writes: in the main table for the LMDB log, in `meta` for the state.
  * The value is the transaction number (big-endian float64) and a note that applies until the next
  * transaction. Part of the disk format.
  */

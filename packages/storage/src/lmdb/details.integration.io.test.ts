@@ -1,20 +1,13 @@
-import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { VirtualTime, Xxh64 } from '@flotilla/base';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { openStoppedLogs } from '../datadir/stopped-directory.ts';
 import { checkpointLimits, stateSliceMs, storageTuning } from '../limits.ts';
-import { LmdbLogStore } from '../lmdb-log-store.ts';
 import { isTooCostly } from '../state/lmdb-state-snapshot.ts';
 import { LmdbStateStore } from '../state/lmdb-state-store.ts';
 import { LmdbEnvironment } from './environment.ts';
-import { openLog, pause, type TemporaryDirectory, temporaryDirectory } from './test-harness.ts';
+import { pause, type TemporaryDirectory, temporaryDirectory } from './test-harness.ts';
 
 const MIB = 2 ** 20;
-const group = { gid: 3, incarnation: 9 };
-const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-const start = { index: 0, term: 0, confState };
-const replica = { group, raftId: 1, generation: 1, start, removed: false };
 
 let directory: TemporaryDirectory;
 beforeEach(() => {
@@ -25,157 +18,9 @@ afterEach(() => {
   directory.remove();
 });
 
-const entry = (index: number, bytes: number) => ({
-  index,
-  term: 1,
-  kind: 0 as const,
-  data: new Uint8Array(bytes),
-});
-
 async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await pause();
 }
-
-async function runCount(): Promise<number> {
-  const environment = new LmdbEnvironment(join(directory.path, 'log'));
-  const count = environment.table('runs').getKeysCount({ start: new Uint8Array(1) });
-  await environment.close();
-  return count;
-}
-
-test('compacted and replaced runs are removed, also after a restart', async () => {
-  const store = openLog(directory.path);
-  const commit = (write: Parameters<typeof store.commit>[0][0]): Promise<unknown> =>
-    new Promise((resolve) => store.commit([write], resolve));
-  await commit({ group, replica });
-  const appended: Promise<unknown>[] = [];
-  for (let index = 1; index <= 900; index++) appended.push(commit({ group, entries: [entry(index, 10)] }));
-  await Promise.all(appended);
-  await commit({ group, entries: [entry(901, 10_000)], compactTo: 850 });
-  await store.close();
-  const puts = 2;
-  expect(await runCount()).toBe(901 - storageTuning.garbageDeletesMax - puts);
-
-  const again = openLog(directory.path);
-  expect(again.span(group)).toEqual({ first: 851, last: 901 });
-  await new Promise((resolve) =>
-    again.commit(
-      [{ group, replica: { ...replica, generation: 2, start: { ...start, index: 2_000, term: 1 } } }],
-      resolve,
-    ),
-  );
-  await until(() => again.leftOverRuns === 0);
-  await again.close();
-  expect(await runCount()).toBe(0);
-});
-
-test('a sparse log whose last pages were freed unwritten does not appear truncated', async () => {
-  const environment = new LmdbEnvironment(join(directory.path, 'log'));
-  const options = { timers: new VirtualTime(), hasher: new Xxh64(), mayGrow: () => false };
-  const store = new LmdbLogStore(environment, options);
-  for (const writes of [
-    [{ group, replica }],
-    ...[1, 2, 3, 4].map((index) => [{ group, entries: [entry(index, 10)] }]),
-    [[entry(5, 200_000), entry(6, 200_000)], [entry(5, 10)]].map((entries) => ({ group, entries })),
-  ]) {
-    await new Promise((resolve) => store.commit(writes, resolve));
-  }
-  await store.close();
-  const stopped = await openStoppedLogs(directory.path);
-  await stopped.close();
-  expect(stopped.damage).toEqual([]);
-  expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(MIB);
-});
-
-test('closing the log during a compaction leaves no timer', async () => {
-  const timers = new VirtualTime();
-  const environment = new LmdbEnvironment(join(directory.path, 'log'));
-  const store = new LmdbLogStore(environment, { timers, hasher: new Xxh64() });
-  await new Promise((resolve) => store.commit([{ group, replica, entries: [entry(1, 10)] }], resolve));
-  store.commit([{ group, compactTo: 1 }], () => undefined);
-  await store.close();
-  expect(store.leftOverRuns).toBe(1);
-  expect(timers.waiting).toBe(0);
-});
-
-test('cached entries expire even if the cache is not full', async () => {
-  const store = openLog(directory.path);
-  await new Promise((resolve) => store.commit([{ group, replica, entries: [entry(1, 10)] }], resolve));
-  expect(store.cacheBytes).toBeGreaterThan(0);
-  await until(() => store.cacheBytes === 0);
-  expect(store.entries(group, 1, 2, 1e9)).toEqual([entry(1, 10)]);
-  await store.close();
-});
-
-test('entries are evicted from memory once they are durable, and read back from the disk', async () => {
-  const store = openLog(directory.path, 400_000);
-  await new Promise((resolve) => store.commit([{ group, replica }], resolve));
-  let pending = 0;
-  for (let index = 1; index <= 100; index++) {
-    pending++;
-    store.commit([{ group, entries: [entry(index, 20_000)] }], () => pending--);
-  }
-  expect(store.cacheBytes).toBeGreaterThan(2_000_000);
-  expect(store.entries(group, 1, 101, 1e9)).toHaveLength(100);
-  while (pending > 0) await pause();
-  expect(store.cacheBytes).toBeLessThanOrEqual(400_000);
-  expect(store.entries(group, 1, 101, 1e9).map(({ index }) => index)).toEqual(
-    Array.from({ length: 100 }, (_, at) => at + 1),
-  );
-  await store.close();
-});
-
-test('the cache size stays accurate through truncation, compaction and replacement', async () => {
-  const store = openLog(directory.path);
-  const commit = (write: Parameters<typeof store.commit>[0][0]): Promise<unknown> =>
-    new Promise((resolve) => store.commit([write], resolve));
-  await commit({ group, replica });
-  await commit({ group, entries: [entry(1, 1000), entry(2, 1000), entry(3, 1000), entry(4, 1000)] });
-  const each = store.cacheBytes / 4;
-  await commit({ group, entries: [entry(3, 1000)] });
-  expect(store.cacheBytes).toBe(each * 3);
-  await commit({ group, compactTo: 2 });
-  expect(store.cacheBytes).toBe(each);
-  await commit({ group, replica: { ...replica, generation: 2 } });
-  expect(store.cacheBytes).toBe(0);
-  await store.close();
-});
-
-test('a small cached entry does not retain a large frame', async () => {
-  const store = openLog(directory.path);
-  await new Promise((resolve) => store.commit([{ group, replica }], resolve));
-  const frame = new Uint8Array(1_000_000).fill(7);
-  const part = (index: number, from: number, to: number) => ({
-    ...entry(index, 0),
-    data: frame.subarray(from, to),
-  });
-  const buffersOf = (first: number, last: number): ArrayBufferLike[] =>
-    store.entries(group, first, last + 1, 1e9).map(({ data }) => data.buffer);
-
-  // Entries that fill most of the frame are not copied, even if they are stored as several runs.
-  const most = [part(1, 0, 200_000), part(2, 200_000, 400_000), part(3, 400_000, 600_000)];
-  await new Promise((resolve) => store.commit([{ group, entries: most }], resolve));
-  expect(buffersOf(1, 3).every((buffer) => buffer === frame.buffer)).toBe(true);
-
-  const few = [part(4, 10, 110), part(5, 500, 500), part(6, 900, 950)];
-  await new Promise((resolve) => store.commit([{ group, entries: few }], resolve));
-  expect(buffersOf(4, 6).map(({ byteLength }) => byteLength)).toEqual([150, 150, 150]);
-  expect(store.entries(group, 4, 7, 1e9)).toEqual(few);
-  await store.close();
-});
-
-test('commits of many groups that wait for a transaction share the next one', async () => {
-  const store = openLog(directory.path);
-  let pending = 0;
-  for (let gid = 1; gid <= 50; gid++) {
-    const name = { gid, incarnation: 1 };
-    pending++;
-    store.commit([{ group: name, replica: { ...replica, group: name } }], () => pending--);
-  }
-  while (pending > 0) await pause();
-  expect(store.transactions).toBeLessThanOrEqual(3);
-  await store.close();
-});
 
 function openVirtual(timers: VirtualTime, vacantBytes = Number.POSITIVE_INFINITY): LmdbStateStore {
   const environment = new LmdbEnvironment(join(directory.path, 'state'));

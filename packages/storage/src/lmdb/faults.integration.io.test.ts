@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import type { Entry } from '@flotilla/base';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { openLog } from '../wal/test-harness.ts';
 import { LmdbEnvironment } from './environment.ts';
 import { describeFlags } from './flags.ts';
-import { openLog, openState, type TemporaryDirectory, temporaryDirectory } from './test-harness.ts';
+import { openState, type TemporaryDirectory, temporaryDirectory } from './test-harness.ts';
 
 /** Faults on real files, in child processes. `ulimit -f` makes writes beyond a size fail like disk errors. */
 
@@ -16,12 +17,13 @@ beforeEach(() => {
 afterEach(() => directory.remove());
 
 const harness = JSON.stringify(join(import.meta.dirname, 'test-harness.ts'));
+const logHarness = JSON.stringify(join(import.meta.dirname, '../wal/test-harness.ts'));
 const nodeArguments = ['--conditions=flotilla-source', '--input-type=module'];
 const group = { gid: 1, incarnation: 1 };
 
 const logWriter = `
-  const { openLog } = await import(${harness});
-  const store = openLog(process.argv[1]);
+  const { openLog } = await import(${logHarness});
+  const store = await openLog(process.argv[1] + '/wal');
   const group = ${JSON.stringify(group)};
   const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const replica = { group, raftId: 1, generation: 1, start: { index: 0, term: 0, confState }, removed: false };
@@ -84,8 +86,8 @@ function runUntilDiskFails(writer: string): { acked: number; message: string } {
 test('after a failed log commit all later ones fail, and acknowledged ones survive', async () => {
   const { acked, message } = runUntilDiskFails(logWriter);
   expect(acked).toBeGreaterThan(20);
-  expect(message).toMatch(/commit \d+ to .*log failed: Error: (File too large|Input\/output error)/);
-  const store = openLog(directory.path);
+  expect(message).toMatch(/commit \d+ to .*wal failed: Error: EFBIG/);
+  const store = await openLog(join(directory.path, 'wal'));
   expect(store.damaged()).toEqual([]);
   const { last } = store.span(group);
   expect(last).toBe(acked);
@@ -143,7 +145,7 @@ test('acknowledged commits of log and state survive kill -9 under load', async (
         ...output.split('\n').flatMap((line) => (line.startsWith(what) ? [Number(line.slice(1))] : [])),
       );
     expect(acked('L') + acked('S')).toBeGreaterThan(0);
-    const store = openLog(directory.path);
+    const store = await openLog(join(directory.path, 'wal'));
     expect(store.damaged()).toEqual([]);
     last = store.span(group).last;
     expect(last).toBeGreaterThanOrEqual(acked('L'));

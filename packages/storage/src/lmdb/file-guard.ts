@@ -2,7 +2,7 @@ import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } 
 import { basename, dirname, resolve } from 'node:path';
 import { u64At, viewOf } from '../btree/page.ts';
 import { rootAt } from '../btree/tree.ts';
-import { DataDirectoryError } from '../datadir/errors.ts';
+import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
 import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from './meta-pages.ts';
 
 /**
@@ -101,12 +101,6 @@ export class FileGuard {
   #fail(change: string): void {
     const environment = basename(dirname(this.#path));
     const directory = dirname(dirname(this.#path));
-    this.#fault = new DataDirectoryError(
-      'changed-while-open',
-      `${environment}/data.mdb ${change} while the store was running. If the original files are intact, put them ` +
-        `back in ${directory} and restart the store. Otherwise start it with an empty data directory: groups that ` +
-        'still have a quorum rebuild its replicas',
-      { directory, environment },
-    );
+    this.#fault = changedWhileOpen(directory, environment, 'data.mdb', change);
   }
 }

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Xxh64 } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import { LmdbLogStore } from '../lmdb-log-store.ts';
 import { LmdbStateStore } from '../state/lmdb-state-store.ts';
 import { LmdbEnvironment } from './environment.ts';
 
@@ -41,12 +40,6 @@ export function temporaryDirectory(): TemporaryDirectory {
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
 }
 
-export function openLog(path: string, cacheBytesMax?: number): LmdbLogStore {
-  const environment = new LmdbEnvironment(join(path, 'log'));
-  const options = { timers: realTimers, hasher: new Xxh64() };
-  return new LmdbLogStore(environment, cacheBytesMax === undefined ? options : { ...options, cacheBytesMax });
-}
-
 export function openState(path: string, paceMs = 0): LmdbStateStore {
   const environment = new LmdbEnvironment(join(path, 'state'));
   const options = { timers: realTimers, hasher: new Xxh64(), paceMs };
@@ -55,4 +48,31 @@ export function openState(path: string, paceMs = 0): LmdbStateStore {
 
 export function pause(ms = 1): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+/** Changes the stored values of a closed environment directly. `change` returns undefined to delete. */
+export async function changeValues(
+  path: string,
+  tableName: string,
+  change: (value: Uint8Array, at: number) => Uint8Array | undefined,
+): Promise<void> {
+  const environment = new LmdbEnvironment(path);
+  const table = environment.table(tableName);
+  const pairs = [...table.getRange()].map(
+    ({ key, value }) => [Uint8Array.from(key), Uint8Array.from(value)] as const,
+  );
+  await environment.batch(() => {
+    pairs.forEach(([key, value], at) => {
+      const changed = change(value, at);
+      if (changed === undefined) table.remove(key);
+      else if (changed !== value) table.put(key, changed);
+    });
+  });
+  await environment.close();
+}
+
+export function flipped(value: Uint8Array, bit: number): Uint8Array {
+  const changed = Uint8Array.from(value);
+  changed[bit >> 3] = (changed[bit >> 3] as number) ^ (1 << (bit & 7));
+  return changed;
 }

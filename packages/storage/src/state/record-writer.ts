@@ -1,11 +1,11 @@
 import { CorruptionError, compareBytes, EMPTY_BYTES, hexEncode, keyAfter, Scratch } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
+import { attempt } from '../attempt.ts';
 import { correctOneBit } from '../btree/bit-search.ts';
 import { type CursorOptions, NO_NODE, TreeCursor } from '../btree/cursor.ts';
 import type { Page } from '../btree/page.ts';
 import type { PageFile } from '../btree/page-file.ts';
 import type { LmdbTable } from '../lmdb/environment.ts';
-import { attempt } from '../log-recovery.ts';
 import { RecordVerifier } from './record-verifier.ts';
 import { encodeState, verifiedState } from './state-format.ts';
 import type { StateVersion } from './state-version.ts';

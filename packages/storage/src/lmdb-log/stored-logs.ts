@@ -1,14 +1,9 @@
-import {
-  type CorruptionError,
-  compareBytes,
-  type Entry,
-  type GroupName,
-  type HardState,
-  prefixEnd,
-} from '@flotilla/base';
-import type { Hasher, ReplicaRecord } from '@flotilla/ports';
-import type { LmdbTable } from './lmdb/environment.ts';
-import type { LmdbReader } from './lmdb/reader.ts';
+import { type CorruptionError, compareBytes, prefixEnd } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import { attempt } from '../attempt.ts';
+import type { LmdbTable } from '../lmdb/environment.ts';
+import type { LmdbReader } from '../lmdb/reader.ts';
+import type { StoredLog, StoredRun } from '../stored-log.ts';
 import {
   decodeHardState,
   decodeReplica,
@@ -19,43 +14,16 @@ import {
   positionOfRunKey,
   type Run,
   type StoredReplica,
-} from './log-format.ts';
-import { attempt, chainMismatch } from './log-recovery.ts';
+} from './format.ts';
+import { chainMismatch, type LogTables } from './recovery.ts';
 
 const GID_BYTES = 4;
 
-/** The stored log of one group, for inspection. */
-export interface StoredLog {
-  readonly group: GroupName;
-  /** Undefined if missing or unreadable. */
-  readonly record: ReplicaRecord | undefined;
-  readonly hardState: HardState | undefined;
-  /** Problems with the replica record or the hard state. */
-  readonly damage: readonly string[];
-  /** Yields the stored runs in order. */
-  runs(): Generator<StoredRun>;
-}
-
-/** Entries that were written at once, under one checksum. */
-export interface StoredRun {
-  readonly first: number;
-  /** Empty on a checksum mismatch. */
-  readonly entries: readonly Entry[];
-  /** Why the entries are corrupt or do not follow the preceding run. */
-  readonly damage: string | undefined;
-}
-
-export interface LogTables {
-  readonly replicas: LmdbTable;
-  readonly hardStates: LmdbTable;
-  readonly runs: LmdbTable;
-}
-
 /**
- * Yields the logs of a stopped store, with the checks of `recoverLogs`. Unlike recovery, it continues after a
+ * Yields the logs of a stopped store, with the checks of `recoverLmdbLogs`. Unlike recovery, it continues after a
  * group's first corruption, because the remaining entries help with diagnosis.
  */
-export function* storedLogs(
+export function* storedLmdbLogs(
   reader: LmdbReader,
   tables: LogTables,
   hasher: Hasher,

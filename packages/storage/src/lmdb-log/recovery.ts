@@ -4,47 +4,52 @@ import {
   EMPTY_BYTES,
   type GroupName,
   groupNameText,
+  type HardState,
   must,
   plainBytes,
 } from '@flotilla/base';
-import type { Hasher, ReplicaRecord } from '@flotilla/ports';
-import { GroupMap } from './group-map.ts';
-import type { LmdbTable } from './lmdb/environment.ts';
-import { guardRead, guardWalk } from './lmdb/range.ts';
-import { LmdbLogGroup } from './lmdb-log-group.ts';
+import type { Hasher } from '@flotilla/ports';
+import { attempt } from '../attempt.ts';
+import { GroupMap } from '../group-map.ts';
+import type { LmdbTable } from '../lmdb/environment.ts';
+import { guardRead, guardWalk } from '../lmdb/range.ts';
+import { unknownReplica } from '../replica-codec.ts';
+import type { StoredLog, StoredRun } from '../stored-log.ts';
 import {
   decodeHardState,
   decodeReplica,
   decodeRun,
   GROUP_KEY_BYTES,
+  groupKey,
   groupOfKey,
   originalKeyOf,
   positionOfRunKey,
   RUN_KEY_BYTES,
   type Run,
-} from './log-format.ts';
+  runKey,
+  type StoredReplica,
+} from './format.ts';
 
-/** A stored run that nothing refers to any more. */
-export interface AbandonedRun {
-  /** Key prefix of the group. */
-  readonly group: Uint8Array;
-  readonly epoch: number;
-  readonly first: number;
-  /** Payload size of a compacted run, whose space the log will need again. */
-  readonly bytes?: number | undefined;
+export interface LogTables {
+  readonly replicas: LmdbTable;
+  readonly hardStates: LmdbTable;
+  readonly runs: LmdbTable;
+}
+
+interface FoundGroup extends StoredReplica {
+  hardState?: HardState;
+  corruption?: CorruptionError;
+  /** The first index of each live run. */
+  readonly runs: number[];
 }
 
 /**
- * Reads the whole log at startup and verifies every checksum (rules L5 and L8). A mismatch marks its group as
+ * Reads the whole LMDB log and verifies every checksum (rules L5 and L8). A mismatch marks its group as
  * corrupt; it never truncates or drops a log. Throws `CorruptionError` if missing data cannot be attributed
  * to a group.
  */
-export function recoverLogs(
-  hasher: Hasher,
-  tables: { readonly replicas: LmdbTable; readonly hardStates: LmdbTable; readonly runs: LmdbTable },
-): { readonly groups: GroupMap<LmdbLogGroup>; readonly garbage: AbandonedRun[] } {
-  const groups = new GroupMap<LmdbLogGroup>();
-  const garbage: AbandonedRun[] = [];
+export function recoverLmdbLogs(hasher: Hasher, tables: LogTables): StoredLog[] {
+  const groups = new GroupMap<FoundGroup>();
   /** Groups with a value that is stored under a wrong key and missing under its own. */
   const incomplete: GroupName[] = [];
   const recordMisplaced = (table: LmdbTable, value: Uint8Array): void => {
@@ -63,7 +68,7 @@ export function recoverLogs(
     if (stored instanceof CorruptionError) {
       groups.add(name, unreadable(name, stored));
       recordMisplaced(tables.replicas, value);
-    } else groups.add(name, new LmdbLogGroup(stored.record, stored.epoch));
+    } else groups.add(name, { ...stored, runs: [] });
   }
 
   for (const { key, value } of wholeTable(tables.hardStates, 'hard states', GROUP_KEY_BYTES)) {
@@ -75,42 +80,28 @@ export function recoverLogs(
     } else group.hardState = state;
   }
 
-  let chain: { readonly group: LmdbLogGroup; readonly run: Run } | undefined;
+  let chain: { readonly group: FoundGroup; readonly run: Run } | undefined;
   for (const { key, value } of wholeTable(tables.runs, 'entries', RUN_KEY_BYTES)) {
     const group = groupFor(groups, groupOfKey(key), 'entries');
     const { epoch, first } = positionOfRunKey(key);
     const run = attempt(() => decodeRun(hasher, key, plainBytes(value)));
     // Check garbage too: a corrupt key can make a live run look unreferenced.
     if (run instanceof CorruptionError) recordMisplaced(tables.runs, value);
-    if (group.corruption !== undefined) {
-      remember(group, epoch, first);
-      continue;
-    }
-    if (epoch < group.epoch) {
-      garbage.push({ group: group.key, epoch, first });
-      continue;
-    }
+    if (group.corruption !== undefined || epoch < group.epoch) continue;
     if (run instanceof CorruptionError) {
       group.corruption = run;
-      remember(group, epoch, first);
       continue;
     }
     const before = chain?.group === group ? chain.run : undefined;
     chain = { group, run };
     const last = first + run.entries.length - 1;
     if (last <= group.record.start.index && epoch === group.epoch) {
-      const bytes = run.entries.reduce((sum, { data }) => sum + data.length, 0);
-      garbage.push({ group: group.key, epoch, first, bytes });
       chain = undefined;
       continue;
     }
     const wrong = chainMismatch(group, run, before);
-    if (wrong === undefined) {
-      group.adopt(first, run.sum, run.entries);
-      continue;
-    }
-    group.corruption = inconsistentLog(group.name, `entries from ${first} on: ${wrong}`);
-    remember(group, epoch, first);
+    if (wrong === undefined) group.runs.push(first);
+    else group.corruption = inconsistentLog(group.record.group, `entries from ${first} on: ${wrong}`);
   }
 
   for (const name of incomplete) {
@@ -120,7 +111,25 @@ export function recoverLogs(
       `there is ${what}, and none under its own`,
     );
   }
-  return { groups, garbage };
+  return Array.from(groups.values(), (found) => ({
+    group: found.record.group,
+    record: found.record.raftId === 0 ? undefined : found.record,
+    hardState: found.hardState,
+    damage: found.corruption === undefined ? [] : [found.corruption.message],
+    runs: () => liveRuns(hasher, tables.runs, found),
+  }));
+}
+
+function* liveRuns(
+  hasher: Hasher,
+  table: LmdbTable,
+  { record, epoch, runs }: FoundGroup,
+): Generator<StoredRun> {
+  for (const first of runs) {
+    const key = runKey(groupKey(record.group), epoch, first);
+    const value = guardRead(table, () => table.getBinary(key)) ?? EMPTY_BYTES;
+    yield { first, entries: decodeRun(hasher, key, plainBytes(value)).entries, damage: undefined };
+  }
 }
 
 /**
@@ -150,11 +159,7 @@ function* wholeTable(
 }
 
 /** Returns why the run cannot follow its predecessor, or undefined if it can. */
-export function chainMismatch(
-  group: Pick<LmdbLogGroup, 'record' | 'epoch'>,
-  run: Run,
-  before: Run | undefined,
-): string | undefined {
+export function chainMismatch(group: StoredReplica, run: Run, before: Run | undefined): string | undefined {
   const { start } = group.record;
   if (run.epoch !== group.epoch)
     return `they have epoch ${run.epoch}, but the replica record has epoch ${group.epoch}`;
@@ -181,7 +186,7 @@ export function chainMismatch(
 }
 
 /** A group with data but no readable replica record is corrupt, not unknown. */
-function groupFor(groups: GroupMap<LmdbLogGroup>, name: GroupName, what: string): LmdbLogGroup {
+function groupFor(groups: GroupMap<FoundGroup>, name: GroupName, what: string): FoundGroup {
   const known = groups.get(name);
   if (known !== undefined) return known;
   const group = unreadable(name, inconsistentLog(name, `there is ${what} without a replica record`));
@@ -198,24 +203,6 @@ function inconsistentLog(group: GroupName, what: string): CorruptionError {
   );
 }
 
-function unreadable(name: GroupName, corruption: CorruptionError): LmdbLogGroup {
-  const noMembers = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-  const start = { index: 0, term: 0, confState: noMembers };
-  const record: ReplicaRecord = { group: name, raftId: 0, generation: 0, start, removed: false };
-  const group = new LmdbLogGroup(record, 0);
-  group.corruption = corruption;
-  return group;
-}
-
-function remember(group: LmdbLogGroup, epoch: number, first: number): void {
-  group.found.push({ epoch, first });
-}
-
-export function attempt<T>(decode: () => T): T | CorruptionError {
-  try {
-    return decode();
-  } catch (error) {
-    if (error instanceof CorruptionError) return error;
-    throw error;
-  }
+function unreadable(name: GroupName, corruption: CorruptionError): FoundGroup {
+  return { record: unknownReplica(name), epoch: 0, corruption, runs: [] };
 }

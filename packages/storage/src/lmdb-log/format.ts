@@ -1,5 +1,4 @@
 import {
-  type ConfState,
   CorruptionError,
   DecodeError,
   type Entry,
@@ -11,9 +10,10 @@ import {
   Writer,
 } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
+import { readHardState, readReplica, writeHardState, writeReplica } from '../replica-codec.ts';
 
 /**
- * Disk format of the log. A change needs a decision record and a new version.
+ * The LMDB log of storage format 1. It is read for conversion and inspection, and written only by a rollback.
  *
  * Key   = gid (4), group incarnation (8), and for runs: epoch (4), first index (8). Big-endian, so that
  *         runs sort by index. The epoch counts resets of the log; runs of an earlier epoch than the
@@ -21,15 +21,14 @@ import type { Hasher, ReplicaRecord } from '@flotilla/ports';
  * Value = xxh64 (8) of the rest; version (1); kind (1); gid (4); incarnation (8); body.
  *         The checksummed group name detects misdirected reads and writes.
  */
-export const LOG_FORMAT_VERSION = 1;
+const LOG_FORMAT_VERSION = 1;
 
 const Kind = { replica: 1, hardState: 2, run: 3 } as const;
 type Kind = (typeof Kind)[keyof typeof Kind];
 
 export const GROUP_KEY_BYTES = 12;
 export const RUN_KEY_BYTES = 24;
-const BODY_AT = 22;
-const RAFT_IDS_MAX = 1_000;
+const CHECKSUM_BYTES = 8;
 
 /** A run's position, with its predecessor's last term and the low half of its predecessor's checksum. */
 export interface RunHead {
@@ -48,9 +47,6 @@ export interface StoredReplica {
   readonly record: ReplicaRecord;
   readonly epoch: number;
 }
-
-const RUN_HEAD_BYTES = BODY_AT + 4 + 8 + 8 + 4 + 4;
-const ENTRY_HEAD_BYTES = 13;
 
 export function groupKey(group: GroupName): Uint8Array {
   const key = new Uint8Array(GROUP_KEY_BYTES);
@@ -95,31 +91,23 @@ export function originalKeyOf(hasher: Hasher, value: Uint8Array): Uint8Array | u
 }
 
 export function encodeRun(
-  take: (bytes: number) => Uint8Array,
   hasher: Hasher,
   group: GroupName,
   head: RunHead,
   entries: readonly Entry[],
 ): Uint8Array {
-  let payload = 0;
-  for (const entry of entries) payload += entry.data.length;
-  const bytes = take(RUN_HEAD_BYTES + entries.length * ENTRY_HEAD_BYTES + payload);
-  putHead(bytes, Kind.run, group);
-  let at = BODY_AT;
-  at = putU32(bytes, at, head.epoch);
-  at = putCount(bytes, at, head.first);
-  at = putCount(bytes, at, head.prevTerm);
-  at = putU32(bytes, at, head.prevSum);
-  at = putU32(bytes, at, entries.length);
-  for (const entry of entries) {
-    at = putCount(bytes, at, entry.term);
-    bytes[at++] = entry.kind;
-    at = putU32(bytes, at, entry.data.length);
-    bytes.set(entry.data, at);
-    at += entry.data.length;
-  }
-  seal(bytes, hasher);
-  return bytes;
+  return encodeValue(hasher, Kind.run, group, (out) => {
+    out.u32(head.epoch);
+    out.u53(head.first);
+    out.u53(head.prevTerm);
+    out.u32(head.prevSum);
+    out.u32(entries.length);
+    for (const entry of entries) {
+      out.u53(entry.term);
+      out.u8(entry.kind);
+      out.bytes32(entry.data);
+    }
+  });
 }
 
 /** The low half of the checksum, which the next run repeats. */
@@ -154,55 +142,25 @@ export function decodeRun(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): R
   });
 }
 
-export function encodeHardState(
-  take: (bytes: number) => Uint8Array,
-  hasher: Hasher,
-  group: GroupName,
-  state: HardState,
-): Uint8Array {
-  const bytes = take(BODY_AT + 24);
-  putHead(bytes, Kind.hardState, group);
-  let at = putCount(bytes, BODY_AT, state.term);
-  at = putCount(bytes, at, state.vote);
-  putCount(bytes, at, state.commit);
-  seal(bytes, hasher);
-  return bytes;
+export function encodeHardState(hasher: Hasher, group: GroupName, state: HardState): Uint8Array {
+  return encodeValue(hasher, Kind.hardState, group, (out) => writeHardState(out, state));
 }
 
 export function decodeHardState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): HardState {
   const group = groupOfKey(key);
   return guard(`hard state of group ${groupNameText(group)}`, { group: groupNameText(group) }, () => {
     const from = open(bytes, hasher, Kind.hardState, group);
-    const state = { term: from.u53(), vote: from.u53(), commit: from.u53() };
+    const state = readHardState(from);
     from.expectEnd();
     return state;
   });
 }
 
 export function encodeReplica(hasher: Hasher, record: ReplicaRecord, epoch: number): Uint8Array {
-  const out = new Writer(128);
-  out.reserve(BODY_AT);
-  out.u32(epoch);
-  out.u53(record.raftId);
-  out.u53(record.generation);
-  out.bool(record.removed);
-  out.u53(record.start.index);
-  out.u53(record.start.term);
-  const { confState } = record.start;
-  for (const ids of [
-    confState.voters,
-    confState.votersOutgoing,
-    confState.learners,
-    confState.learnersNext,
-  ]) {
-    out.u32(ids.length);
-    for (const id of ids) out.u53(id);
-  }
-  out.bool(confState.autoLeave);
-  const bytes = out.finish();
-  putHead(bytes, Kind.replica, record.group);
-  seal(bytes, hasher);
-  return bytes;
+  return encodeValue(hasher, Kind.replica, record.group, (out) => {
+    out.u32(epoch);
+    writeReplica(out, record);
+  });
 }
 
 export function decodeReplica(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): StoredReplica {
@@ -210,31 +168,24 @@ export function decodeReplica(hasher: Hasher, key: Uint8Array, bytes: Uint8Array
   return guard(`replica record of group ${groupNameText(group)}`, { group: groupNameText(group) }, () => {
     const from = open(bytes, hasher, Kind.replica, group);
     const epoch = from.u32();
-    const raftId = from.u53();
-    const generation = from.u53();
-    const removed = from.bool();
-    const index = from.u53();
-    const term = from.u53();
-    const ids = (): number[] => Array.from({ length: from.count(RAFT_IDS_MAX, 8) }, () => from.u53());
-    const voters = ids();
-    const votersOutgoing = ids();
-    const learners = ids();
-    const learnersNext = ids();
-    const confState: ConfState = { voters, votersOutgoing, learners, learnersNext, autoLeave: from.bool() };
+    const record = readReplica(from, group);
     from.expectEnd();
-    return { epoch, record: { group, raftId, generation, removed, start: { index, term, confState } } };
+    return { epoch, record };
   });
 }
 
-function putHead(bytes: Uint8Array, kind: Kind, group: GroupName): void {
-  bytes[8] = LOG_FORMAT_VERSION;
-  bytes[9] = kind;
-  putCount(bytes, putU32(bytes, 10, group.gid), group.incarnation);
-}
-
-function seal(bytes: Uint8Array, hasher: Hasher): void {
-  hasher.hash(bytes.subarray(8));
-  putU32(bytes, putU32(bytes, 0, hasher.low), hasher.high);
+function encodeValue(hasher: Hasher, kind: Kind, group: GroupName, body: (out: Writer) => void): Uint8Array {
+  const out = new Writer();
+  out.reserve(CHECKSUM_BYTES);
+  out.u8(LOG_FORMAT_VERSION);
+  out.u8(kind);
+  out.u32(group.gid);
+  out.u53(group.incarnation);
+  body(out);
+  hasher.hash(out.bytes.subarray(CHECKSUM_BYTES, out.length));
+  out.patchU32(0, hasher.low);
+  out.patchU32(4, hasher.high);
+  return out.take();
 }
 
 /** Verifies checksum, version, kind and group. Returns a reader positioned at the body. */
@@ -254,7 +205,7 @@ function openAny(bytes: Uint8Array, hasher: Hasher): Reader {
   const from = new Reader(bytes);
   const low = from.u32();
   const high = from.u32();
-  hasher.hash(bytes.subarray(8));
+  hasher.hash(bytes.subarray(CHECKSUM_BYTES));
   if (low !== hasher.low || high !== hasher.high) throw new DecodeError('the checksum does not match');
   const version = from.u8();
   if (version !== LOG_FORMAT_VERSION) throw new DecodeError(`format ${version} is unknown`);
@@ -273,18 +224,6 @@ function guard<T>(where: string, details: Readonly<Record<string, unknown>>, dec
       { cause },
     );
   }
-}
-
-function putU32(bytes: Uint8Array, at: number, value: number): number {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-  return at + 4;
-}
-
-function putCount(bytes: Uint8Array, at: number, value: number): number {
-  return putU32(bytes, putU32(bytes, at, value % 0x1_0000_0000), Math.floor(value / 0x1_0000_0000));
 }
 
 function putCountBigEndian(view: DataView, at: number, value: number): void {

@@ -1,0 +1,180 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { CorruptionError } from '@flotilla/base';
+import type { Hasher, LogSink, Timers } from '@flotilla/ports';
+import { logLimits, preallocationFreeBytesMin } from '../limits.ts';
+import { commitCounter } from '../lmdb/commit-record.ts';
+import type { LmdbEnvironment } from '../lmdb/environment.ts';
+import { recoverLmdbLogs } from '../lmdb-log/recovery.ts';
+import { logTablesOf } from '../lmdb-log/write-logs.ts';
+import type { LogWriterOptions } from '../wal/log-writer.ts';
+import { type RecoveredLog, recoverLog, segmentsIn } from '../wal/recovery.ts';
+import { segmentNumbers } from '../wal/segment.ts';
+import { SegmentFiles } from '../wal/segment-files.ts';
+import { writeSegmentedLogs } from '../wal/write-logs.ts';
+import { SampledDiskSpace } from './disk-space.ts';
+import { DataDirectoryError } from './errors.ts';
+import { type IdentityFile, type StoreIdentity, writeIdentity } from './identity.ts';
+import {
+  checkIncarnation,
+  noIdentity,
+  noSentinel,
+  openEnvironment,
+  openOrExplain,
+  unreadable,
+} from './sentinel.ts';
+import { syncDirectory } from './sync-directory.ts';
+
+/** Finds, creates or converts the log of a locked data directory. */
+
+const SEGMENTED_LOG = 'wal';
+const LMDB_LOG = 'log';
+const PROGRESS_BYTES = 256 * 1024 * 1024;
+
+export interface OpenLogOptions {
+  readonly timers: Timers;
+  readonly hasher: Hasher;
+  readonly log?: LogSink;
+  readonly segmentBytes?: number;
+}
+
+export function segmentedLogPath(directory: string): string {
+  return join(directory, SEGMENTED_LOG);
+}
+
+export function lmdbLogPath(directory: string): string {
+  return join(directory, LMDB_LOG);
+}
+
+/** A directory that is not established must not have commits in either kind of log. */
+export async function refuseUsedLog(
+  path: string,
+  file: IdentityFile | undefined,
+  hasher: Hasher,
+): Promise<void> {
+  if (existsSync(join(lmdbLogPath(path), 'data.mdb'))) await withLmdbLog(path, file, () => undefined);
+  if (segmentNumbers(segmentedLogPath(path)).length === 0) return;
+  if (readIntactLog(path, hasher).last?.commits !== 0) throw noIdentity(path, segmentedLogPath(path));
+}
+
+/**
+ * Returns the contents of the segmented log, which this creates or converts if necessary. A conversion takes
+ * effect when the identity file is replaced, so after a crash one of the two logs is complete and counts.
+ */
+export async function openLog(
+  path: string,
+  file: IdentityFile,
+  options: OpenLogOptions,
+): Promise<RecoveredLog> {
+  const { identity, state } = file;
+  if (state !== 'established') await ensureEmptyLog(path, identity, options);
+  else if (file.hasLmdbLog === true) await convertLmdbLog(path, file, options);
+  if (file.hasLmdbLog === true) await writeIdentity(path, { identity, state });
+  const log = readOwnLog(path, identity, options.hasher);
+  if (log.tornBlocks.length > 0) options.log?.log('warn', 'log-tail-discarded', { ...log.tornBlocks[0] });
+  await removeLog(path, lmdbLogPath(path));
+  return log;
+}
+
+/** Throws `DataDirectoryError` unless the segmented log exists, can be used and belongs to this identity. */
+export function readOwnLog(path: string, identity: StoreIdentity, hasher: Hasher): RecoveredLog {
+  if (segmentNumbers(segmentedLogPath(path)).length === 0) throw noSentinel(segmentedLogPath(path), identity);
+  const log = readIntactLog(path, hasher);
+  checkLogOwner(path, log, identity);
+  return log;
+}
+
+export function checkLogOwner(path: string, { segments, next }: RecoveredLog, identity: StoreIdentity): void {
+  for (const segment of [...segments, ...(next === undefined ? [] : [next])]) {
+    checkIncarnation(path, SEGMENTED_LOG, segment.incarnation, identity);
+  }
+}
+
+/** Durably removes one of the two logs, if it exists. */
+export async function removeLog(directory: string, path: string): Promise<void> {
+  if (!existsSync(path)) return;
+  await rm(path, { recursive: true });
+  await syncDirectory(directory);
+}
+
+export function notConverted(path: string, cause: unknown): DataDirectoryError {
+  return new DataDirectoryError(
+    'not-converted',
+    `the log in ${path} could not be converted: ${String(cause)}. The data is unchanged. Make sure that the ` +
+      'disk has space for a second copy of the log, and try again',
+    { directory: path },
+    { cause },
+  );
+}
+
+function readIntactLog(path: string, hasher: Hasher): RecoveredLog {
+  try {
+    const log = recoverLog(segmentsIn(segmentedLogPath(path)), hasher);
+    if (log.problems[0] !== undefined) throw new CorruptionError(log.problems[0]);
+    return log;
+  } catch (cause) {
+    throw unreadable(path, SEGMENTED_LOG, cause);
+  }
+}
+
+/** Keeps a log of the same incarnation, so that the directory also opens on a full disk. */
+async function ensureEmptyLog(path: string, identity: StoreIdentity, options: OpenLogOptions): Promise<void> {
+  const log = segmentedLogPath(path);
+  const [first] = recoverLog(segmentsIn(log), options.hasher).segments;
+  if (first?.incarnation === identity.incarnation) await syncDirectory(path);
+  else await new SegmentFiles(log, writerOptions(path, identity, options)).createLog(0);
+}
+
+async function convertLmdbLog(path: string, file: IdentityFile, options: OpenLogOptions): Promise<void> {
+  const { hasher, log } = options;
+  let total = 0;
+  const onProgress = (bytes: number): void => {
+    total += bytes;
+    if (total % PROGRESS_BYTES < bytes) log?.log('info', 'log-conversion-progress', { bytes: total });
+  };
+  await withLmdbLog(path, file, async (environment) => {
+    log?.log('info', 'log-conversion-started', { data: path });
+    const logs = openOrExplain(path, LMDB_LOG, () => recoverLmdbLogs(hasher, logTablesOf(environment)));
+    // Peers compare the commit count with the one that they recorded (decision 64).
+    const commits = commitCounter(environment.main) ?? 0;
+    try {
+      const writing = { ...writerOptions(path, file.identity, options), onProgress };
+      await writeSegmentedLogs(segmentedLogPath(path), logs, commits, writing);
+    } catch (cause) {
+      await rm(segmentedLogPath(path), { recursive: true, force: true });
+      throw notConverted(path, cause);
+    }
+    log?.log('info', 'log-converted', { groups: logs.length, bytes: total });
+  });
+}
+
+async function withLmdbLog(
+  path: string,
+  file: IdentityFile | undefined,
+  use: (environment: LmdbEnvironment) => Promise<void> | void,
+): Promise<void> {
+  const opened: LmdbEnvironment[] = [];
+  try {
+    await use(openEnvironment(path, LMDB_LOG, file, opened).environment);
+  } finally {
+    for (const environment of opened) await environment.close();
+  }
+}
+
+function writerOptions(
+  path: string,
+  { incarnation }: StoreIdentity,
+  options: OpenLogOptions,
+): LogWriterOptions {
+  const { timers, hasher, segmentBytes = logLimits.segmentBytes } = options;
+  const disk = new SampledDiskSpace(path, () => 0);
+  disk.close();
+  return {
+    timers,
+    hasher,
+    incarnation,
+    segmentBytes,
+    mayGrow: () => disk.vacantBytes() > preallocationFreeBytesMin,
+  };
+}

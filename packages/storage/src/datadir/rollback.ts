@@ -1,0 +1,90 @@
+import { existsSync } from 'node:fs';
+import { Xxh64 } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import { LmdbEnvironment } from '../lmdb/environment.ts';
+import { writeLmdbLogs } from '../lmdb-log/write-logs.ts';
+import { storedLogs } from '../wal/stored-logs.ts';
+import { DataLock } from './data-lock.ts';
+import { DataDirectoryError } from './errors.ts';
+import {
+  type IdentityFile,
+  INITIAL_STORAGE_FORMAT,
+  ifInitialized,
+  readIdentity,
+  writeIdentity,
+} from './identity.ts';
+import {
+  lmdbLogPath,
+  notConverted,
+  readOwnLog,
+  refuseUsedLog,
+  removeLog,
+  segmentedLogPath,
+} from './log-directory.ts';
+import { writeSentinel } from './sentinel.ts';
+import { syncDirectory } from './sync-directory.ts';
+
+/**
+ * Converts the log of a stopped store back to LMDB, so that a format 1 binary can open the directory. The
+ * conversion takes effect when the identity file is replaced. Returns false if there was nothing to convert.
+ */
+export async function rollBackDirectory(path: string): Promise<boolean> {
+  // Taking the lock creates files, so first make sure that this is a data directory.
+  await identityForRollback(path);
+  const lock = await DataLock.take(path);
+  try {
+    const file = await identityForRollback(path);
+    if (file.hasLmdbLog === true) return false;
+    const hasher = new Xxh64();
+    const former = { ...file, hasLmdbLog: true };
+    if (file.state === 'established') await convertSegmentedLog(path, former, hasher);
+    else await refuseUsedLog(path, ifInitialized(file), hasher);
+    await writeIdentity(path, former);
+    await removeLog(path, segmentedLogPath(path));
+    return true;
+  } finally {
+    await lock.release();
+  }
+}
+
+async function identityForRollback(path: string): Promise<IdentityFile> {
+  const file = existsSync(path) ? await readIdentity(path) : undefined;
+  if (file === undefined) {
+    throw new DataDirectoryError(
+      'no-store',
+      `${path} is not a data directory: it has no identity.json. Specify the directory that the store was ` +
+        'started with (--data)',
+      { directory: path },
+    );
+  }
+  const { formatVersion } = file.identity;
+  if (formatVersion === INITIAL_STORAGE_FORMAT) return file;
+  throw new DataDirectoryError(
+    'finalized',
+    `${path} has storage format ${formatVersion}, because its cluster was finalized or created in that format. ` +
+      'It cannot be rolled back: start this version again',
+    { directory: path, formatVersion },
+  );
+}
+
+async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Hasher): Promise<void> {
+  const log = readOwnLog(path, file.identity, hasher);
+  await removeLog(path, lmdbLogPath(path));
+  try {
+    const environment = new LmdbEnvironment(lmdbLogPath(path));
+    try {
+      const logs = storedLogs(segmentedLogPath(path), log, hasher);
+      await writeLmdbLogs(environment, hasher, logs, log.last?.commits ?? 0);
+      await writeSentinel({ environment, meta: environment.table('meta') }, file);
+    } finally {
+      await environment.close();
+    }
+    await syncDirectory(path);
+  } catch (error) {
+    // LMDB delivers the cause of a failed commit in a second promise, which must be handled.
+    const { commitError } = error as { readonly commitError?: Promise<never> };
+    const cause = (await commitError?.catch((reason: unknown) => reason)) ?? error;
+    await removeLog(path, lmdbLogPath(path));
+    throw notConverted(path, cause);
+  }
+}

@@ -1,0 +1,133 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { assert, CorruptionError } from '@flotilla/base';
+import { checkDataFile } from '../btree/check-file.ts';
+import { commitCounter } from '../lmdb/commit-record.ts';
+import { LmdbEnvironment, type LmdbTable } from '../lmdb/environment.ts';
+import { DataDirectoryError } from './errors.ts';
+import { decodeIdentity, encodeIdentity, type IdentityFile, type StoreIdentity } from './identity.ts';
+import { syncDirectory } from './sync-directory.ts';
+
+/** Checks that the data in a directory belongs to its identity file (rule L7). */
+
+const SENTINEL_KEY = new TextEncoder().encode('sentinel');
+
+export interface CheckedEnvironment {
+  readonly environment: LmdbEnvironment;
+  readonly meta: LmdbTable;
+}
+
+export async function writeSentinel(
+  { environment, meta }: CheckedEnvironment,
+  file: IdentityFile,
+): Promise<void> {
+  const sentinel = new TextEncoder().encode(encodeIdentity(file));
+  const durable = await environment.batch(() => void meta.put(SENTINEL_KEY, sentinel));
+  assert(durable, () => `${environment.path}: the sentinel was not stored`);
+  // The file must exist from now on, and LMDB does not sync its directory entry.
+  await syncDirectory(environment.path);
+}
+
+/** Opens one environment and makes sure that its sentinel and the identity file agree. */
+export function openEnvironment(
+  path: string,
+  name: 'log' | 'state',
+  file: IdentityFile | undefined,
+  opened: LmdbEnvironment[],
+): CheckedEnvironment {
+  const where = join(path, name);
+  const established = file?.state === 'established';
+  const data = join(where, 'data.mdb');
+  if (established && !existsSync(data)) throw noSentinel(where, file.identity);
+  let environment: LmdbEnvironment;
+  let meta: LmdbTable;
+  try {
+    if (established) checkDataFile(data, name);
+    environment = new LmdbEnvironment(where);
+    opened.push(environment);
+    meta = environment.table('meta');
+  } catch (cause) {
+    throw cause instanceof DataDirectoryError ? cause : unreadable(path, name, cause);
+  }
+  checkSentinel(path, name, file, meta);
+  // The LMDB log keeps its commit record outside `meta`.
+  if (!established && commitCounter(environment.main) !== undefined) throw noIdentity(path, where);
+  return { environment, meta };
+}
+
+/** Converts corruption during `open` to a `DataDirectoryError` with recovery advice. */
+export function openOrExplain<Store>(path: string, name: string, open: () => Store): Store {
+  try {
+    return open();
+  } catch (cause) {
+    throw cause instanceof CorruptionError ? unreadable(path, name, cause) : cause;
+  }
+}
+
+export function unreadable(path: string, name: string, cause: unknown): DataDirectoryError {
+  return new DataDirectoryError(
+    'unreadable',
+    `${join(path, name)} cannot be opened: ${String(cause)}. If the data is corrupt, move ${path} away: ` +
+      'the store then starts empty and its replicas are rebuilt from the other stores',
+    { directory: path, environment: name },
+    { cause },
+  );
+}
+
+/** Throws `DataDirectoryError` unless the environment holds the data of the store that the identity file names. */
+export function checkSentinel(
+  path: string,
+  name: string,
+  file: IdentityFile | undefined,
+  meta: LmdbTable,
+): void {
+  const where = join(path, name);
+  const stored = meta.get(SENTINEL_KEY);
+  if (stored === undefined) {
+    if (file?.state === 'established') throw noSentinel(where, file.identity);
+    const used = meta.getKeysCount({ start: new Uint8Array(1) }) > 0;
+    if (used) throw noIdentity(path, where);
+    return;
+  }
+  if (file === undefined) throw noIdentity(path, where);
+  const sentinel = decodeIdentity(new TextDecoder().decode(stored));
+  if (typeof sentinel === 'string') {
+    throw new DataDirectoryError(
+      'sentinel-damaged',
+      `${where}: the store identity record is invalid: ${sentinel}. Move ` +
+        `${path} away: the store then starts empty and its replicas are rebuilt from the other stores`,
+      { directory: path, environment: name },
+    );
+  }
+  checkIncarnation(path, name, sentinel.identity.incarnation, file.identity);
+}
+
+export function checkIncarnation(path: string, name: string, found: string, identity: StoreIdentity): void {
+  if (found === identity.incarnation) return;
+  throw new DataDirectoryError(
+    'other-incarnation',
+    `${join(path, name)} holds data of incarnation ${found}, but the identity file of ${path} ` +
+      `says ${identity.incarnation}. Parts of two data directories were mixed. Check the mounts, or move ` +
+      'the whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
+    { directory: path, environment: name, found, expected: identity.incarnation },
+  );
+}
+
+export function noSentinel(where: string, identity: StoreIdentity): DataDirectoryError {
+  return new DataDirectoryError(
+    'sentinel-missing',
+    `the directory belongs to store "${identity.storeId}", but ${where} is empty: its file was lost, zeroed or ` +
+      'replaced. Starting could lose votes and acknowledged writes. Move the ' +
+      'whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
+    { environment: where, storeId: identity.storeId, incarnation: identity.incarnation },
+  );
+}
+
+export function noIdentity(path: string, where: string): DataDirectoryError {
+  return new DataDirectoryError(
+    'identity-missing',
+    `${where} holds data, but ${path} has no identity.json. Move the whole directory away: ` +
+      'the store then starts empty and its replicas are rebuilt from the other stores',
+    { directory: path, environment: where },
+  );
+}

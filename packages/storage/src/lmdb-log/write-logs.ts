@@ -1,0 +1,79 @@
+import { assert, type Entry } from '@flotilla/base';
+import type { Hasher, ReplicaRecord } from '@flotilla/ports';
+import { putCommit } from '../lmdb/commit-record.ts';
+import type { LmdbEnvironment, LmdbTable } from '../lmdb/environment.ts';
+import type { StoredLog } from '../stored-log.ts';
+import { encodeHardState, encodeReplica, encodeRun, groupKey, runKey, sumOf } from './format.ts';
+import type { LogTables } from './recovery.ts';
+
+const EPOCH = 1;
+const TRANSACTION_BYTES = 4 * 1024 * 1024;
+/** The format cannot mark a group as corrupt, but an invalid hard state has that effect. */
+const INVALID_HARD_STATE = new Uint8Array(1);
+
+type Put = readonly [table: LmdbTable, key: Uint8Array, value: Uint8Array];
+
+export function logTablesOf(environment: LmdbEnvironment): LogTables {
+  return {
+    replicas: environment.table('replicas'),
+    hardStates: environment.table('hard'),
+    runs: environment.table('runs'),
+  };
+}
+
+/** Fills an empty environment with the logs and the commit count, in several transactions. */
+export async function writeLmdbLogs(
+  environment: LmdbEnvironment,
+  hasher: Hasher,
+  logs: readonly StoredLog[],
+  commits: number,
+): Promise<void> {
+  const tables = logTablesOf(environment);
+  const puts: Put[] = [];
+  let bytes = 0;
+  const flush = async (): Promise<void> => {
+    const isDurable = await environment.batch(() => {
+      for (const [table, key, value] of puts.splice(0)) table.put(key, value);
+      putCommit(environment.main, commits);
+    });
+    assert(isDurable, () => `${environment.path}: a transaction was refused`);
+    bytes = 0;
+  };
+  for (const log of logs) {
+    for (const put of putsOf(hasher, tables, log)) {
+      puts.push(put);
+      bytes += put[2].length;
+      if (bytes >= TRANSACTION_BYTES) await flush();
+    }
+  }
+  await flush();
+}
+
+function* putsOf(hasher: Hasher, tables: LogTables, log: StoredLog): Generator<Put> {
+  const { group, record, hardState } = log;
+  const key = groupKey(group);
+  if (record !== undefined) yield [tables.replicas, key, encodeReplica(hasher, record, EPOCH)];
+  if (hardState !== undefined) yield [tables.hardStates, key, encodeHardState(hasher, group, hardState)];
+  const isIntact =
+    record !== undefined && log.damage.length === 0 && (yield* runPuts(hasher, tables.runs, log, record));
+  if (!isIntact) yield [tables.hardStates, key, INVALID_HARD_STATE];
+}
+
+/** Stops and returns false at a corrupt run. */
+function* runPuts(
+  hasher: Hasher,
+  table: LmdbTable,
+  log: StoredLog,
+  { group, start }: ReplicaRecord,
+): Generator<Put, boolean> {
+  let prevTerm = start.term;
+  let prevSum = 0;
+  for (const { first, entries, damage } of log.runs()) {
+    if (damage !== undefined) return false;
+    const value = encodeRun(hasher, group, { epoch: EPOCH, first, prevTerm, prevSum }, entries);
+    yield [table, runKey(groupKey(group), EPOCH, first).slice(), value];
+    prevTerm = (entries.at(-1) as Entry).term;
+    prevSum = sumOf(value);
+  }
+  return true;
+}

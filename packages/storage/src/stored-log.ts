@@ -1,0 +1,23 @@
+import type { Entry, GroupName, HardState } from '@flotilla/base';
+import type { ReplicaRecord } from '@flotilla/ports';
+
+/** The stored log of one group, for inspection and conversion. */
+export interface StoredLog {
+  readonly group: GroupName;
+  /** Undefined if missing or unreadable. */
+  readonly record: ReplicaRecord | undefined;
+  readonly hardState: HardState | undefined;
+  /** Problems with the replica record or the hard state. */
+  readonly damage: readonly string[];
+  /** Yields the stored runs in order. */
+  runs(): Generator<StoredRun>;
+}
+
+/** Entries that were written at once, under one checksum. */
+export interface StoredRun {
+  readonly first: number;
+  /** Empty on a checksum mismatch. */
+  readonly entries: readonly Entry[];
+  /** Why the entries are corrupt or do not follow the preceding run. */
+  readonly damage: string | undefined;
+}

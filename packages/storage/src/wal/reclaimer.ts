@@ -1,0 +1,89 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import type { GroupMap } from '../group-map.ts';
+import { logLimits } from '../limits.ts';
+import type { LogGroup } from './log-group.ts';
+import { type NewRecord, RecordKind, type Run } from './records.ts';
+import type { RunReader } from './run-reader.ts';
+import type { Segment } from './segment.ts';
+
+export interface ReclaimerOptions {
+  /** The writer's list, which changes in place. */
+  readonly segments: readonly Segment[];
+  readonly groups: GroupMap<LogGroup>;
+  readonly reader: RunReader;
+  readonly segmentBytes: number;
+  readonly liveBytes: () => number;
+  readonly mayGrow: () => boolean;
+}
+
+/**
+ * Frees segments, oldest first: a record may cancel older ones, so it must outlive them. Compaction usually
+ * leaves nothing live in the oldest segment. Otherwise its live runs are written again, but only once the log
+ * is much larger than its live data.
+ */
+export class Reclaimer {
+  readonly #options: ReclaimerOptions;
+  /** The oldest segment that is needed once all queued records are durable. */
+  #oldest: number;
+  /** The runs of that segment before this position are dead or queued. */
+  #cursor = 0;
+
+  constructor(options: ReclaimerOptions) {
+    this.#options = options;
+    this.#oldest = (options.segments[0] as Segment).number;
+  }
+
+  /**
+   * Adds records that move up to about `bytesMax` and `runsMax`, and the caller must queue them at once.
+   * Returns the new oldest segment if they complete one.
+   */
+  step(records: NewRecord[], bytesMax: number, runsMax: number): number | undefined {
+    const { segments, groups } = this.#options;
+    const active = (segments.at(-1) as Segment).number;
+    if (this.#oldest === active) return undefined;
+    const at = this.#oldest - (segments[0] as Segment).number;
+    const { runs } = segments[at] as Segment;
+    let bytes = 0;
+    let moved = 0;
+    for (; this.#cursor < runs.length; this.#cursor++) {
+      const run = runs[this.#cursor] as Run;
+      if (!run.isLive) continue;
+      if (bytes >= bytesMax || moved >= runsMax || (moved === 0 && !this.#isTooLarge(at))) return undefined;
+      if (!this.#move(run, records)) return undefined;
+      bytes += run.bytes;
+      moved++;
+    }
+    for (const group of groups.values()) {
+      if (group.stateSegment <= this.#oldest) records.push(group.stateRecord(active));
+    }
+    this.#cursor = 0;
+    return ++this.#oldest;
+  }
+
+  #isTooLarge(from: number): boolean {
+    const { segments, segmentBytes, liveBytes, mayGrow } = this.#options;
+    const { liveFactor, spareSegments } = mayGrow() ? logLimits.space : logLimits.lowSpace;
+    let bytes = 0;
+    for (let at = from; at < segments.length; at++) bytes += (segments[at] as Segment).end;
+    return bytes > liveFactor * liveBytes() + spareSegments * segmentBytes;
+  }
+
+  #move(run: Run, records: NewRecord[]): boolean {
+    let payload: Uint8Array | undefined;
+    try {
+      payload = this.#options.reader.payload(run);
+    } catch {
+      // The file cannot be opened. A later step tries again, and the guard reports a missing file.
+      return false;
+    }
+    if (payload === undefined) run.isCorrupt = true;
+    records.push({
+      kind: RecordKind.move,
+      group: run.group,
+      run,
+      count: run.count,
+      source: payload ?? EMPTY_BYTES,
+    });
+    return true;
+  }
+}

@@ -1,0 +1,102 @@
+import { CorruptionError, type GroupName, groupNameText, type HardState } from '@flotilla/base';
+import { GroupMap } from '../group-map.ts';
+import { unknownReplica } from '../replica-codec.ts';
+import { corruptLog, LogGroup } from './log-group.ts';
+import { RecordKind, type Run, type StateRecord, type StoredRecord } from './records.ts';
+
+/**
+ * One group during a replay. The replay begins in the middle of its history, and moved runs follow newer
+ * ones, so the state and the runs are complete only at the end.
+ */
+interface PartialGroup {
+  readonly name: GroupName;
+  state: StateRecord | undefined;
+  stateSegment: number;
+  hardState: HardState | undefined;
+  /** By first index. */
+  readonly runs: Map<number, Run>;
+  /** No run reaches this index. */
+  end: number;
+}
+
+export interface ReplayedGroup {
+  readonly log: LogGroup;
+  /** Problems other than those that `runProblem` reports. */
+  readonly damage: readonly string[];
+}
+
+/** Rebuilds the index of each group from the records of the log. */
+export class Replay {
+  readonly #groups = new GroupMap<PartialGroup>();
+
+  take(record: StoredRecord, segment: number): void {
+    const group = this.#groupOf(record.group);
+    if ('run' in record) {
+      const { run } = record;
+      if (record.kind === RecordKind.append && run.first < group.end) truncate(group, run.first);
+      group.runs.set(run.first, run);
+      group.end = Math.max(group.end, run.first + run.count);
+      return;
+    }
+    group.hardState = record.hardState;
+    if (record.kind === RecordKind.hardState) return;
+    group.state = record;
+    group.stateSegment = segment;
+    if (record.kind === RecordKind.reset) truncate(group, 0);
+  }
+
+  finish(): ReplayedGroup[] {
+    return Array.from(this.#groups.values(), finishGroup);
+  }
+
+  #groupOf(name: GroupName): PartialGroup {
+    const known = this.#groups.get(name);
+    if (known !== undefined) return known;
+    const group = { name, state: undefined, stateSegment: 0, hardState: undefined, runs: new Map(), end: 0 };
+    this.#groups.add(name, group);
+    return group;
+  }
+}
+
+function truncate(group: PartialGroup, index: number): void {
+  for (const run of group.runs.values()) {
+    if (run.first >= index) group.runs.delete(run.first);
+    else run.count = Math.min(run.count, index - run.first);
+  }
+  group.end = index;
+}
+
+function finishGroup({ name, state, stateSegment, hardState, runs }: PartialGroup): ReplayedGroup {
+  const record = state?.replica ?? unknownReplica(name);
+  const live = [...runs.values()].filter(({ first, count }) => first + count > record.start.index + 1);
+  live.sort((left, right) => left.first - right.first);
+  const log = new LogGroup(record, live);
+  log.hardState = hardState;
+  log.stateSegment = stateSegment;
+  if (state === undefined) log.corruption = corruptLog(name, 'there is no replica record: a write was lost');
+  else if (state.damage !== undefined) {
+    log.corruption = new CorruptionError(state.damage, { group: groupNameText(name) });
+  }
+  const damage = log.corruption === undefined ? [] : [log.corruption.message];
+  for (let at = 0; at < live.length && log.corruption === undefined; at++) {
+    const problem = runProblem(log, at);
+    if (problem !== undefined) log.corruption = corruptLog(name, problem);
+  }
+  return { log, damage };
+}
+
+/** Why the run at this position is corrupt or cannot follow its predecessor. */
+export function runProblem({ runs, record: { start } }: LogGroup, at: number): string | undefined {
+  const run = runs[at] as Run;
+  const before = runs[at - 1];
+  const end = before === undefined ? start.index : before.first + before.count - 1;
+  const term = before?.term ?? start.term;
+  let problem: string | undefined;
+  if (run.isCorrupt) problem = 'the checksum does not match';
+  else if (before === undefined ? run.first > end + 1 : run.first !== end + 1) {
+    problem = `the preceding entries end at ${end}`;
+  } else if (run.term < term || (run.first <= start.index && run.term !== term)) {
+    problem = `they have term ${run.term}, and entry ${end} has term ${term}`;
+  }
+  return problem && `entries from ${run.first} on: ${problem}`;
+}

@@ -1,0 +1,53 @@
+import { closeSync, openSync, readSync } from 'node:fs';
+import type { Entry } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import { Arena } from '../lmdb/arena.ts';
+import { unlessInvalid } from './frame.ts';
+import { type Run, readPayload } from './records.ts';
+import { segmentPath } from './segment.ts';
+
+/** Reads durable runs. It keeps only one file open, because a log can have hundreds. */
+export class RunReader {
+  readonly #path: string;
+  readonly #hasher: Hasher;
+  readonly #arena = new Arena();
+  #open: { readonly segment: number; readonly fd: number } | undefined;
+
+  constructor(path: string, hasher: Hasher) {
+    this.#path = path;
+    this.#hasher = hasher;
+  }
+
+  /** Undefined if the run is corrupt. */
+  entries(run: Run): Entry[] | undefined {
+    const payload = this.payload(run);
+    return payload && unlessInvalid(() => readPayload(payload, run));
+  }
+
+  /** Undefined if the run is corrupt. Throws on an error that says nothing about the data. */
+  payload(run: Run): Uint8Array | undefined {
+    if (run.isCorrupt) return undefined;
+    const bytes = this.#arena.take(run.bytes);
+    try {
+      if (readSync(this.#fdOf(run.segment), bytes, 0, bytes.length, run.offset) < bytes.length)
+        return undefined;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EIO') return undefined;
+      throw error;
+    }
+    return (this.#hasher.hash(bytes) | 0) === run.sum ? bytes : undefined;
+  }
+
+  /** A later read opens its file again. */
+  close(): void {
+    if (this.#open !== undefined) closeSync(this.#open.fd);
+    this.#open = undefined;
+  }
+
+  #fdOf(segment: number): number {
+    if (this.#open?.segment === segment) return this.#open.fd;
+    this.close();
+    this.#open = { segment, fd: openSync(segmentPath(this.#path, segment), 'r') };
+    return this.#open.fd;
+  }
+}

@@ -1,0 +1,295 @@
+import { assert, type Entry, type GroupName, groupNameText, type HardState, must } from '@flotilla/base';
+import type { Hasher, LogStore, LogWrite, ReplicaRecord, TimerId, Timers } from '@flotilla/ports';
+import { GroupMap } from '../group-map.ts';
+import { logLimits, storageTuning } from '../limits.ts';
+import { unknownReplica } from '../replica-codec.ts';
+import { corruptLog, LogGroup } from './log-group.ts';
+import { LogWriter } from './log-writer.ts';
+import { ReadPages } from './read-pages.ts';
+import { Reclaimer } from './reclaimer.ts';
+import type { NewRecord, Run } from './records.ts';
+import type { RecoveredLog } from './recovery.ts';
+import { RunReader } from './run-reader.ts';
+
+/** Runs that one call reads from disk: about 1 ms of work. The caller continues with another call. */
+const RUNS_READ_MAX = 256;
+/** Above 1, so that old segments are freed faster than new ones fill under any load. */
+const MOVED_PER_WRITTEN = 2;
+
+export interface SegmentedLogOptions {
+  readonly timers: Timers;
+  readonly hasher: Hasher;
+  /** While this returns false, a commit fails an assertion. */
+  readonly ready?: () => boolean;
+  /** Returns false while disk space is low. New segments are then sparse, and old ones are freed sooner. */
+  readonly mayGrow?: () => boolean;
+  readonly cacheBytesMax?: number;
+  /** A multiple of 4 KiB. */
+  readonly segmentBytes?: number | undefined;
+}
+
+/**
+ * The logs of all groups in one write-ahead log (decision 79). An index of every log and the recent entries
+ * stay in memory, so only lagging followers cause disk reads.
+ */
+export class SegmentedLogStore implements LogStore {
+  readonly #timers: Timers;
+  readonly #ready: (() => boolean) | undefined;
+  readonly #groups = new GroupMap<LogGroup>();
+  readonly #writer: LogWriter;
+  readonly #reader: RunReader;
+  readonly #reclaimer: Reclaimer;
+  readonly #cacheBytesMax: number;
+  #cacheBytes = 0;
+  #liveBytes = 0;
+  readonly #pages = new ReadPages<LogGroup>();
+  /** Groups with cached entries; the one that was appended to least recently comes first. */
+  readonly #recent = new Set<LogGroup>();
+  #reclaimTimer: TimerId | undefined;
+  #ageTimer: TimerId | undefined;
+
+  /** `recovered` must have no problems. */
+  constructor(path: string, recovered: RecoveredLog, options: SegmentedLogOptions) {
+    const { timers, hasher, mayGrow = () => true, segmentBytes = logLimits.segmentBytes } = options;
+    assert(recovered.problems.length === 0, 'a corrupt log cannot be opened');
+    this.#timers = timers;
+    this.#ready = options.ready;
+    this.#cacheBytesMax = options.cacheBytesMax ?? storageTuning.entryCacheBytesMax;
+    for (const { log } of recovered.groups) {
+      this.#groups.add(log.name, log);
+      this.#liveBytes += log.bytes;
+    }
+    this.#reader = new RunReader(path, hasher);
+    this.#writer = new LogWriter(path, recovered, {
+      timers,
+      hasher,
+      mayGrow,
+      segmentBytes,
+      incarnation: must(recovered.segments[0], 'a segment').incarnation,
+      onRelease: () => this.#reader.close(),
+    });
+    this.#reclaimer = new Reclaimer({
+      segments: this.#writer.segments,
+      groups: this.#groups,
+      reader: this.#reader,
+      segmentBytes,
+      liveBytes: () => this.#liveBytes,
+      mayGrow,
+    });
+    this.#reclaimLater();
+  }
+
+  replicas(): readonly ReplicaRecord[] {
+    return [...this.#groups.values()].flatMap((group) => (group.record.raftId === 0 ? [] : [group.record]));
+  }
+
+  damaged(): readonly GroupName[] {
+    return [...this.#groups.values()].flatMap((group) =>
+      group.corruption === undefined ? [] : [group.name],
+    );
+  }
+
+  hardState(group: GroupName): HardState | undefined {
+    return this.#readable(group)?.hardState;
+  }
+
+  span(group: GroupName): { readonly first: number; readonly last: number } {
+    const log = this.#readable(group);
+    return log === undefined ? { first: 1, last: 0 } : { first: log.first, last: log.last };
+  }
+
+  term(group: GroupName, index: number): number | undefined {
+    return this.#readable(group)?.term(index);
+  }
+
+  entries(group: GroupName, lo: number, hi: number, bytesMax: number): readonly Entry[] {
+    if (lo === hi) return [];
+    const log = must(this.#readable(group), () => `no log of group ${groupNameText(group)}`);
+    assert(
+      lo >= log.first && lo < hi && hi <= log.last + 1,
+      () => `${log.text}: entries [${lo}, ${hi}) are not all in ${log.first}..${log.last}`,
+    );
+    const page = lo < log.cache.first ? this.#pages.from(log, lo) : undefined;
+    const isFitting = page !== undefined && page.bytes <= bytesMax && lo + page.entries.length <= hi;
+    const found: Entry[] = isFitting ? page.entries.slice() : [];
+    let bytes = isFitting ? page.bytes : 0;
+    const end = (): readonly Entry[] => {
+      const isRead = lo < log.cache.first && found.length > (page?.entries.length ?? 0);
+      if (isRead) this.#pages.keep(log, { first: lo, entries: found.slice(), bytes });
+      return found;
+    };
+    let reads = 0;
+    for (let index = lo + found.length; index < hi; ) {
+      // An oversized entry has already exceeded the limit, so do not read the next run.
+      if (bytes > bytesMax) return end();
+      const cached = index >= log.cache.first;
+      if (!cached && reads++ === RUNS_READ_MAX) return end();
+      const run = cached ? undefined : log.runOf(index);
+      const source = run === undefined ? log.cache.entries : this.#readRun(run);
+      const offset = run?.first ?? log.cache.first;
+      for (let at = index - offset; at < source.length && index < hi; at++) {
+        const entry = must(source[at], 'an entry');
+        if (bytes + entry.data.length > bytesMax && found.length > 0) return end();
+        bytes += entry.data.length;
+        found.push(entry);
+        index++;
+      }
+    }
+    return end();
+  }
+
+  commit(writes: readonly LogWrite[], done: (failure: Error | undefined) => void): void {
+    assert(
+      this.#ready?.() !== false,
+      'the data directory has no identity yet; establish it before any commit',
+    );
+    for (const { group, replica } of writes) {
+      const damage = this.#groups.get(group)?.corruption;
+      if (damage !== undefined && replica === undefined) throw damage;
+    }
+    const records: NewRecord[] = [];
+    const logs = writes.map((write) => this.#apply(write, records));
+    const oldestSegment = this.#reclaimer.step(
+      records,
+      storageTuning.garbageQuietBytesMax + MOVED_PER_WRITTEN * payloadBytes(records),
+      storageTuning.garbageDeletesMax + MOVED_PER_WRITTEN * records.length,
+    );
+    const settle = (failure: Error | undefined): void => {
+      if (failure === undefined) this.#durable(logs);
+      done(failure);
+    };
+    this.#writer.submit({
+      records,
+      bytes: payloadBytes(records),
+      isCommit: true,
+      oldestSegment,
+      done: settle,
+    });
+  }
+
+  bytes(group: GroupName): number {
+    return this.#groups.get(group)?.bytes ?? 0;
+  }
+
+  /** Bytes of entries in memory. */
+  get cacheBytes(): number {
+    return this.#cacheBytes;
+  }
+
+  /** Number of runs that are no longer needed but still occupy a segment. */
+  get leftOverRuns(): number {
+    return this.#writer.segments.reduce((sum, { runs }) => sum + runs.filter((run) => !run.isLive).length, 0);
+  }
+
+  /** Durable writes with at least one commit since the data directory was created. */
+  get transactions(): number {
+    return this.#writer.commits;
+  }
+
+  /** Set if another process changed the files of the log. */
+  fileFault(): Error | undefined {
+    return this.#writer.fileFault();
+  }
+
+  /** Writes what was committed and then closes the files. */
+  async close(): Promise<void> {
+    await this.#writer.close();
+    for (const timer of [this.#reclaimTimer, this.#ageTimer])
+      if (timer !== undefined) this.#timers.clear(timer);
+    this.#reader.close();
+  }
+
+  #apply(write: LogWrite, records: NewRecord[]): LogGroup {
+    const log = this.#groups.get(write.group) ?? this.#create(write);
+    const first = write.entries?.[0]?.index ?? log.last + 1;
+    if (write.replica !== undefined || write.compactTo !== undefined || first <= log.last)
+      this.#pages.drop(log);
+    const cacheBytes = log.cache.bytes;
+    const liveBytes = log.bytes;
+    log.apply(write, this.#writer.active.number, records);
+    this.#cacheBytes += log.cache.bytes - cacheBytes;
+    this.#liveBytes += log.bytes - liveBytes;
+    if (write.entries !== undefined) {
+      this.#recent.delete(log);
+      this.#recent.add(log);
+    }
+    return log;
+  }
+
+  #create({ group, replica }: LogWrite): LogGroup {
+    assert(replica !== undefined, () => `group ${groupNameText(group)} must begin with a replica record`);
+    const log = new LogGroup(unknownReplica(group));
+    this.#groups.add(group, log);
+    return log;
+  }
+
+  #readable(group: GroupName): LogGroup | undefined {
+    const log = this.#groups.get(group);
+    if (log?.corruption !== undefined) throw log.corruption;
+    return log;
+  }
+
+  #readRun(run: Run): readonly Entry[] {
+    const entries = this.#reader.entries(run);
+    if (entries !== undefined) return entries;
+    throw corruptLog(run.group, `entries from ${run.first} on: the checksum does not match`);
+  }
+
+  #durable(logs: readonly LogGroup[]): void {
+    for (const log of logs) log.cache.unpin();
+    this.#evict();
+    this.#ageLater();
+    this.#reclaimLater();
+  }
+
+  #evict(): void {
+    if (this.#cacheBytes <= this.#cacheBytesMax) return;
+    const goal = this.#cacheBytesMax * 0.75;
+    for (const log of this.#recent) {
+      if (this.#cacheBytes <= goal) return;
+      this.#shrink(log, () => log.cache.evict(this.#cacheBytes - goal));
+    }
+  }
+
+  #ageLater(): void {
+    if (this.#recent.size === 0) return;
+    this.#ageTimer ??= this.#timers.set(storageTuning.entryCacheMs, () => {
+      this.#ageTimer = undefined;
+      for (const log of this.#recent) this.#shrink(log, () => log.cache.age());
+      this.#ageLater();
+    });
+  }
+
+  #shrink(log: LogGroup, drop: () => void): void {
+    const before = log.cache.bytes;
+    drop();
+    this.#cacheBytes += log.cache.bytes - before;
+    if (log.cache.bytes === 0) this.#recent.delete(log);
+  }
+
+  /** Commits free segments as they go. An idle log continues in paced steps until nothing is due. */
+  #reclaimLater(): void {
+    if (this.#reclaimTimer !== undefined || this.#writer.segments.length === 1) return;
+    const { commits } = this.#writer;
+    this.#reclaimTimer = this.#timers.set(storageTuning.garbageDelayMs, () => {
+      this.#reclaimTimer = undefined;
+      if (this.#writer.commits !== commits) this.#reclaimLater();
+      else if (this.#writer.isWritable) this.#reclaim();
+    });
+  }
+
+  #reclaim(): void {
+    const records: NewRecord[] = [];
+    const { garbageBytesMax, garbageDeletesMax } = storageTuning;
+    const oldestSegment = this.#reclaimer.step(records, garbageBytesMax, garbageDeletesMax);
+    if (records.length === 0 && oldestSegment === undefined) return;
+    const done = (): void => this.#reclaimLater();
+    this.#writer.submit({ records, bytes: payloadBytes(records), isCommit: false, oldestSegment, done });
+  }
+}
+
+function payloadBytes(records: readonly NewRecord[]): number {
+  let bytes = 0;
+  for (const record of records) if ('run' in record) bytes += record.run.bytes;
+  return bytes;
+}

@@ -1,0 +1,39 @@
+import { Xxh64 } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import type { StoredLog, StoredRun } from '../stored-log.ts';
+import type { LogGroup } from './log-group.ts';
+import { type RecoveredLog, recoverLog, segmentsIn } from './recovery.ts';
+import { runProblem } from './replay.ts';
+import { RunReader } from './run-reader.ts';
+
+/** Reads a `wal` directory without the lock. While its store runs, the result may show false corruption. */
+export function readStoredLogs(path: string): StoredLog[] {
+  const hasher = new Xxh64();
+  return storedLogs(path, recoverLog(segmentsIn(path), hasher), hasher);
+}
+
+/** The logs of all groups, in order of their names. Entries after a corrupt run are included for diagnosis. */
+export function storedLogs(path: string, recovered: RecoveredLog, hasher: Hasher): StoredLog[] {
+  const logs = recovered.groups.map(({ log, damage }) => ({
+    group: log.name,
+    record: log.record.raftId === 0 ? undefined : log.record,
+    hardState: log.hardState,
+    damage,
+    runs: () => storedRuns(new RunReader(path, hasher), log),
+  }));
+  return logs.sort(
+    ({ group: left }, { group: right }) => left.gid - right.gid || left.incarnation - right.incarnation,
+  );
+}
+
+function* storedRuns(reader: RunReader, log: LogGroup): Generator<StoredRun> {
+  try {
+    for (const [at, run] of log.runs.entries()) {
+      const entries = reader.entries(run);
+      if (entries === undefined) run.isCorrupt = true;
+      yield { first: run.first, entries: entries ?? [], damage: runProblem(log, at) };
+    }
+  } finally {
+    reader.close();
+  }
+}
