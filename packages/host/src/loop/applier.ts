@@ -347,8 +347,7 @@ export class Applier {
 
   /**
    * The size limit of a log retained for followers after a snapshot. It grows with the snapshot, so any
-   * snapshot succeeds if it is sent faster than the group writes. It is capped by the free space, because the
-   * log file never shrinks.
+   * snapshot succeeds if it is sent faster than the group writes. It is capped by the free space.
    */
   #retentionBytes({ retention }: Replica): number {
     const { logHoldBytes, diskFullBytes } = this.#tuning;

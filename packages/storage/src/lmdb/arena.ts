@@ -2,8 +2,7 @@ const chunkBytes = 256 * 1024;
 const ownBytes = 64 * 1024;
 
 /**
- * Allocates short-lived values as slices of large buffers, such as the values that LMDB's writer thread reads
- * until their transaction is written. A chunk is garbage collected with its last slice.
+ * Allocates short-lived values as slices of large buffers. A chunk is garbage collected with its last slice.
  */
 export class Arena {
   #chunk: Uint8Array = new Uint8Array(0);

@@ -32,7 +32,7 @@ export function initialMapBytes(
   const minimum = bytesAfterTransaction(usedBytes + ADDED_BYTES_MAX / 2);
   const fault = mapFault(path, minimum, space);
   if (fault !== undefined) throw fault;
-  // A store has two files, and the first must leave space for the second.
+  // Leaves space for a second map: a compacted copy, or an LMDB log that is being converted.
   const share = (space.freeBytes - RESERVED_BYTES - minimum) / 4;
   const headroom = Math.min(share, Math.max(usedBytes, LIMITED_HEADROOM_BYTES));
   return minimum + Math.floor(headroom / MIB) * MIB;
