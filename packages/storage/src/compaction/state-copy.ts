@@ -51,9 +51,7 @@ export class StateCopy {
       {
         timers: options.timers,
         limits: checkpointLimits,
-        sliced: true,
         ready: undefined,
-        preallocation: () => 'hole',
       },
     );
   }

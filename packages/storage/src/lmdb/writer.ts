@@ -2,7 +2,7 @@ import { assert } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
 import { commitCounter, putCommit } from './commit-record.ts';
 import type { LmdbEnvironment, LmdbTable } from './environment.ts';
-import { type PreallocationKind, Preallocator } from './preallocation.ts';
+import { Preallocator } from './preallocation.ts';
 
 /** One pending commit. */
 export interface WriterWork {
@@ -13,10 +13,10 @@ export interface WriterWork {
 
 export interface WriterClient<Work extends WriterWork> {
   /**
-   * Writes the commits in order, inside a transaction. A generator may pause the open transaction by yielding
-   * a delay in ms, and aborts it by throwing. Any other implementation must not throw.
+   * Writes the commits in order, inside a transaction. The generator may pause the open transaction by yielding
+   * a delay in ms, and aborts it by throwing.
    */
-  write(works: readonly Work[]): Generator<number> | undefined;
+  write(works: readonly Work[]): Generator<number>;
   /** Returns the note for the commit record, at the end of every transaction. */
   note?(): Uint8Array;
   /** Called when the commits are durable, before their callbacks. */
@@ -39,7 +39,7 @@ const CAUSE_MS_MAX = 100;
  *
  * 1. Commits A and B are queued.
  * 2. The sync of A fails, and A is lost.
- * 3. B succeeds, which leaves a gap in the log.
+ * 3. B succeeds, which leaves a gap in the state.
  *
  * The writer therefore submits B only once A is durable, and writes nothing after a failure.
  */
@@ -47,9 +47,7 @@ export class LmdbWriter<Work extends WriterWork> {
   readonly #client: WriterClient<Work>;
   readonly #timers: Timers;
   readonly #limits: TransactionLimits;
-  readonly #sliced: boolean;
   readonly #ready: (() => boolean) | undefined;
-  readonly #preallocation: () => PreallocationKind;
   #environment: LmdbEnvironment;
   #commitTable: LmdbTable;
   #preallocator: Preallocator;
@@ -60,7 +58,6 @@ export class LmdbWriter<Work extends WriterWork> {
   #failure: Error | undefined;
   #background = false;
   #backgroundLast = false;
-  #grewLast = false;
   #closing: (() => void) | undefined;
   #closed = false;
   #counter: number;
@@ -72,9 +69,6 @@ export class LmdbWriter<Work extends WriterWork> {
     options: {
       readonly timers: Timers;
       readonly limits: TransactionLimits;
-      /** The client's `write` is a generator. */
-      readonly sliced: boolean;
-      readonly preallocation: () => PreallocationKind;
       readonly ready: (() => boolean) | undefined;
     },
   ) {
@@ -83,9 +77,7 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#client = client;
     this.#timers = options.timers;
     this.#limits = options.limits;
-    this.#sliced = options.sliced;
     this.#ready = options.ready;
-    this.#preallocation = options.preallocation;
     this.#preallocator = this.#preallocatorOf(environment);
     this.#counter = commitCounter(commitTable) ?? 0;
   }
@@ -180,7 +172,6 @@ export class LmdbWriter<Work extends WriterWork> {
   #preallocatorOf(environment: LmdbEnvironment): Preallocator {
     return new Preallocator(
       environment.path,
-      this.#preallocation,
       () => environment.usedBytes(),
       () => this.#ready?.() !== false,
     );
@@ -225,11 +216,7 @@ export class LmdbWriter<Work extends WriterWork> {
 
   /** Starts a preallocation step if one is due. Returns true if it did. */
   #grow(): boolean {
-    // Queued commits wait for at most one step.
-    const isDue = this.#queue.length === 0 || !this.#grewLast;
-    const need = isDue && this.#closing === undefined ? this.#preallocator.need() : 'none';
-    this.#grewLast = need === 'now' || (need === 'soon' && this.#queue.length === 0);
-    if (!this.#grewLast) return false;
+    if (this.#closing !== undefined || !this.#preallocator.isDue()) return false;
     this.#running = true;
     this.#preallocator.grow(() => {
       this.#running = false;
@@ -259,16 +246,10 @@ export class LmdbWriter<Work extends WriterWork> {
     const count = (): void => {
       putCommit(this.#commitTable, counter, this.#client.note?.());
     };
-    const promise = this.#sliced
-      ? this.#environment.transaction(function* () {
-          const steps = write();
-          if (steps !== undefined) yield* steps;
-          count();
-        })
-      : this.#environment.batch(() => {
-          write();
-          count();
-        });
+    const promise = this.#environment.transaction(function* () {
+      yield* write() ?? [];
+      count();
+    });
     promise.then(
       (durable) =>
         this.#settled(works, counter, durable ? undefined : new Error('LMDB refused the transaction')),

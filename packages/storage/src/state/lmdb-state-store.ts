@@ -115,9 +115,7 @@ class LmdbStateFile implements StateFile {
       {
         timers: options.timers,
         limits: checkpointLimits,
-        sliced: true,
         ready: options.ready,
-        preallocation: () => 'hole',
       },
     );
     this.compactor = new LmdbStateCompactor({
