@@ -23,10 +23,11 @@ export interface HostTuning {
   /** Spacing between the pre-votes of successive voters after the leader disconnects. */
   readonly failoverRankMs: number;
   readonly failoverJitterMs: number;
-  /** How long queued writes wait for more after a commit of at least `gatherBytesMin`. */
+  /** @deprecated Has no effect: log commits are not delayed. */
   readonly gatherMs: number;
+  /** @deprecated Has no effect. */
   readonly gatherBytesMin: number;
-  /** A batch of this size is committed without that delay. */
+  /** @deprecated Has no effect. */
   readonly gatherBytesMax: number;
   /** A slower log commit makes the store transfer its leaderships. */
   readonly commitSlowMs: number;
@@ -113,9 +114,9 @@ export const hostTuning: HostTuning = {
   clockStepMs: 50,
   failoverRankMs: 10,
   failoverJitterMs: 2,
-  gatherMs: 1,
-  gatherBytesMin: 1_024,
-  gatherBytesMax: 131_072,
+  gatherMs: 0,
+  gatherBytesMin: 0,
+  gatherBytesMax: 0,
   commitSlowMs: 3_000,
   commitStuckMs: 20_000,
   stateSlowMs: 20_000,

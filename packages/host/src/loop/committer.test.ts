@@ -81,7 +81,6 @@ test('commits are split in order at the byte and write limits, and hold at least
   for (let at = 0; at < 4; at++) {
     byBytes.committer.start();
     byBytes.commits[at]?.done();
-    byBytes.wait(hostTuning.gatherMs);
   }
   expect(byBytes.commits.map(({ writes }) => gidsOf(writes))).toEqual([[600, 300], [600], [5_000], [1]]);
   const byCount = bench({ ...hostTuning, commitWritesMax: 4 });
@@ -133,54 +132,13 @@ test('corruption during a commit fails the store, and an invariant violation pro
   expect(() => wrong.committer.start()).toThrow('a gap');
 });
 
-test('the next commit is delayed after a large commit but not after a small one', () => {
-  const { committer, commits, wait } = bench();
-  const { gatherBytesMin, gatherMs } = hostTuning;
-  committer.add(work(1));
-  committer.start();
-  committer.add(work(1, gatherBytesMin));
-  commits[0]?.done();
-  committer.start();
-  expect(commits.length).toBe(2);
-  committer.add(work(1));
-  commits[1]?.done();
-  committer.start();
-  committer.add(work(2));
-  committer.start();
-  expect(commits.length).toBe(2);
-  wait(gatherMs);
-  expect(commits[2]?.writes.length).toBe(2);
-});
-
-test('a large batch is not delayed', () => {
+test('a stopped committer starts no commit', () => {
   const { committer, commits } = bench();
-  committer.add(work(1, hostTuning.gatherBytesMin));
-  committer.start();
-  committer.add(work(1, hostTuning.gatherBytesMax));
-  commits[0]?.done();
-  committer.start();
-  expect(commits.length).toBe(2);
-});
-
-test('a write to an idle disk is committed immediately, regardless of the previous commit', () => {
-  const { committer, commits } = bench();
-  committer.add(work(1, hostTuning.gatherBytesMin));
-  committer.start();
-  commits[0]?.done();
   committer.add(work(1));
-  committer.start();
-  expect(commits.length).toBe(2);
-});
-
-test('a stopped committer starts no commit, including a delayed one', () => {
-  const { committer, commits, wait } = bench();
-  committer.add(work(1, hostTuning.gatherBytesMin));
   committer.start();
   committer.add(work(3));
   commits[0]?.done();
-  committer.start();
   committer.stop();
-  wait(10);
   committer.start();
   expect(commits.length).toBe(1);
 });

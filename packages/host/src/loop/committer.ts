@@ -4,6 +4,9 @@ import { entriesBytes } from '@flotilla/raft';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
 
+/** The delay of the failpoint `log-commit-later`. */
+const LATER_MS = 1;
+
 /** A log write of one replica, and the messages that may be sent once it is durable. */
 export interface AppendWork {
   readonly replica: Replica;
@@ -14,9 +17,7 @@ export interface AppendWork {
 
 /**
  * Group commit for the log: one commit at a time for all groups. Writes that arrive during a sync form the
- * next commit, so an idle store commits immediately and a busy one batches. If writes are already queued when
- * a sizeable commit ends, they wait briefly for more, because on a fast disk the overhead of a commit exceeds
- * the cost of its sync.
+ * next commit, so an idle store commits immediately and a busy one batches.
  */
 export class Committer {
   /** Time from submitting a commit until it is durable. */
@@ -30,8 +31,6 @@ export class Committer {
   readonly #rare: Failpoints;
   #queue: AppendWork[] = [];
   #startedAt: number | undefined;
-  #endedAt: number = Number.NEGATIVE_INFINITY;
-  #lastBytes = 0;
   #delaying = false;
   #stopped = false;
 
@@ -65,23 +64,13 @@ export class Committer {
 
   #shouldDelay(): boolean {
     if (this.#delaying) return true;
-    const left = this.#delayLeftMs();
-    if (left <= 0) return false;
+    if (!this.#rare.take('log-commit-later')) return false;
     this.#delaying = true;
-    this.#timers.set(left, () => {
+    this.#timers.set(LATER_MS, () => {
       this.#delaying = false;
-      this.#lastBytes = 0;
       this.start();
     });
     return true;
-  }
-
-  #delayLeftMs(): number {
-    if (this.#rare.take('log-commit-later')) return this.#tuning.gatherMs;
-    if (this.#lastBytes < this.#tuning.gatherBytesMin) return 0;
-    const bytes = this.#queue.reduce((sum, { write }) => sum + entriesBytes(write?.entries ?? []), 0);
-    if (bytes >= this.#tuning.gatherBytesMax) return 0;
-    return this.#tuning.gatherMs - (this.#now() - this.#endedAt);
   }
 
   /** Whether the most recently queued write has entries of this replica and has not been submitted. */
@@ -112,11 +101,7 @@ export class Committer {
     try {
       this.#logStore.commit(writes, (failure) => {
         this.#startedAt = undefined;
-        this.#endedAt = this.#now();
-        // The next writes come from the clients that waited for this commit, so a delay would not enlarge the
-        // batch.
-        if (this.#queue.length === 0) this.#lastBytes = 0;
-        this.syncMs.observe(this.#endedAt - startedAt);
+        this.syncMs.observe(this.#now() - startedAt);
         if (failure === undefined) this.#durable(work);
         else this.#failed(failure);
       });
@@ -141,7 +126,6 @@ export class Committer {
       if (count > 0 && (isOne || isFull)) break;
       count++;
     }
-    this.#lastBytes = bytes;
     return this.#queue.splice(0, count);
   }
 }
