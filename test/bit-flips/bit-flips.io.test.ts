@@ -146,6 +146,16 @@ test('a root pointer that changes under an open store is reported as corruption'
   expect(await specimen.trial({ environment: 'state', bit, isOpen: true })).toBe('start refused');
 });
 
+test('free space is still sampled when LMDB cannot count the pages of a corrupt file', async () => {
+  await specimen.withStore(async ({ stateStore, disk }) => {
+    specimen.files.state.flip(8 * regionOf('root pointer', 1, 'main').at + 20);
+    stateStore.environment.refresh();
+    const sample = vi.spyOn(stateStore, 'reusableBytes');
+    await vi.waitFor(() => expect(sample.mock.results[0]?.type).toBe('throw'), 20_000);
+    expect(disk.freeBytes()).toBeGreaterThan(0);
+  });
+});
+
 test('an impossible page count in a meta page of an open store is reported as corruption', async () => {
   for (const { at } of specimen.files.state.layout.find('file', 'commit id')) {
     // The number of the last page precedes the ID.

@@ -44,12 +44,21 @@ export class SampledDiskSpace implements DiskSpace {
     clearInterval(this.#timer);
   }
 
+  #reusableBytes(): number {
+    try {
+      return this.#idleBytes();
+    } catch {
+      // LMDB cannot count the pages of a corrupt file. Reads and checkpoints report the corruption.
+      return 0;
+    }
+  }
+
   #recordSample({ bavail, blocks, bsize, frsize }: StatsFs): void {
     // Counts are in units of `frsize`, which older Node.js versions omit. On virtiofs, `bsize` is far larger.
     const blockBytes = frsize || bsize;
     const availableBytes = bavail * blockBytes;
     const beyondLogBytes = availableBytes - freeSpaceLimits.logReserveBytes;
-    const idleBytes = Math.max(0, this.#idleBytes() - freeSpaceLimits.neededBytes);
+    const idleBytes = Math.max(0, this.#reusableBytes() - freeSpaceLimits.neededBytes);
     const usableBytes = Math.max(0, beyondLogBytes + idleBytes);
     // The log is a separate file and cannot use the state file's free pages.
     const isScarce = availableBytes < freeSpaceLimits.availableBytesMin;
