@@ -3,6 +3,7 @@ import { startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
 import { beginRecovery, finishRecovery, prepareRecovery } from '@flotilla/server/recovery';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { contentsOf } from '../process/harness/directory-contents.ts';
 import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
 import { settled } from '../process/harness/shards.ts';
 import { until } from '../process/harness/waits.ts';
@@ -100,10 +101,12 @@ describe.each(recordedReleases())('a data directory that %s left after SIGKILL',
   });
 
   test('can be exported, and keeps its records, sessions and TTLs through a recovery', async () => {
+    const before = contentsOf(data);
     const dumped = (await workingTree.output(['dump', '--from-disk', data])).trim().split('\n');
     expect(dumped.map((line) => JSON.parse(line).key).sort()).toEqual(Object.keys(expected.records).sort());
     // The command would find nothing to recover, because the only store survives.
     const recovery = await prepareRecovery([data], undefined);
+    expect(contentsOf(data), 'the files after an export and a plan').toEqual(before);
     await beginRecovery(recovery);
     await finishRecovery(recovery);
     expected = { ...expected, clusterId: recovery.plan.clusterId };

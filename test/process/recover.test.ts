@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
-import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beginRecovery, finishRecovery, prepareRecovery } from '@flotilla/server/recovery';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { contentsOf } from './harness/directory-contents.ts';
 import { runStep, stepsOf } from './harness/guide-steps.ts';
 import { call } from './harness/in-process.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
@@ -36,19 +36,6 @@ async function expectRecords(...stores: readonly number[]): Promise<void> {
 
 async function expectRefusal(args: readonly string[], message: string): Promise<void> {
   expect(await call(['recover', ...args])).toMatchObject({ code: 1, err: expect.stringContaining(message) });
-}
-
-/** Hashes every file but those of locks. */
-function contentsOf(directory: string): string[] {
-  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
-    .filter((name) => !name.includes('lock') && statSync(join(directory, name)).isFile())
-    .map(
-      (name) =>
-        `${name} ${createHash('sha256')
-          .update(readFileSync(join(directory, name)))
-          .digest('hex')}`,
-    )
-    .sort();
 }
 
 beforeAll(async () => {

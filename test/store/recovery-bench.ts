@@ -1,7 +1,7 @@
 import { utf8Decode, Xxh64 } from '@flotilla/base';
 import {
   exportRecords,
-  type OfflineStore,
+  type WritableOfflineStore,
   planRecovery,
   type RecoveryPlan,
   rebuildStore,
@@ -14,7 +14,7 @@ import type { MoveBench } from './moves-bench.ts';
 
 /** Recovery from a lost quorum on the in-memory disks of a bench. */
 
-export function offline({ log, state }: BenchStore): OfflineStore {
+export function offline({ log, state }: BenchStore): WritableOfflineStore {
   return { logStore: log, stateStore: state, hasher: new Xxh64(), codec: new PlainControlCodec() };
 }
 

@@ -3,7 +3,7 @@ export type { ControlCodec, ControlValue } from './control-codec.ts';
 export type { DiskSpace } from './disk-space.ts';
 export { type Failpoint, type Failpoints, failpointDescriptions, noFailpoints } from './failpoints.ts';
 export type { Hasher } from './hash.ts';
-export type { LogStore, LogWrite, ReplicaRecord } from './log-store.ts';
+export type { LogReader, LogStore, LogWrite, ReplicaRecord } from './log-store.ts';
 export type { Listener, Network, Socket, SocketHandler, SocketPath, TrustLevel } from './network.ts';
 export type { LogFields, LogLevel, LogSink } from './observe.ts';
 export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';

@@ -55,3 +55,6 @@ export interface LogStore {
   /** The size of the group's log, including overhead; used for compaction decisions. */
   bytes(group: GroupName): number;
 }
+
+/** The part of the port that needs no write access. */
+export type LogReader = Omit<LogStore, 'commit' | 'bytes'>;

@@ -10,7 +10,7 @@ import {
   sameGroup,
   utf8Decode,
 } from '@flotilla/base';
-import type { LogStore, LogWrite, ReplicaRecord, StateStore, StateView } from '@flotilla/ports';
+import type { LogReader, LogWrite, ReplicaRecord, StateStore, StateView } from '@flotilla/ports';
 import { changeMembership, decodeConfChange } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
 import { brokenKey, decodeMeta, MetaEncoder, metaKey, type ReplicaMeta } from '../replica/layout.ts';
@@ -46,7 +46,7 @@ export function quarantineReason(state: StateView, { group, generation }: Replic
  * may have acknowledged them. The effects stay in the open state transaction, and the metadata is not updated.
  */
 export function replayReplica(
-  { logStore, stateStore }: { readonly logStore: LogStore; readonly stateStore: StateView },
+  { logStore, stateStore }: { readonly logStore: LogReader; readonly stateStore: StateView },
   { group, generation }: ReplicaRecord,
   machine: GroupMachine,
   onEntry?: (entry: Entry) => void,
@@ -106,7 +106,7 @@ export function putForcedMeta(
 }
 
 /** Replaces the log with an empty one. A store holds one replica per gid, so a removed group must make way. */
-export function forcedLogWrites(logStore: LogStore, forced: ForcedReplica): LogWrite[] {
+export function forcedLogWrites(logStore: LogReader, forced: ForcedReplica): LogWrite[] {
   const { group, raftId, generation, index, term, voters } = forced;
   const start = { index, term, confState: initialMembership(voters).confState };
   const tombstones = logStore
@@ -118,7 +118,7 @@ export function forcedLogWrites(logStore: LogStore, forced: ForcedReplica): LogW
 }
 
 /** Returns the record of a replica that must exist. */
-export function recordOf(logStore: LogStore, group: GroupName): ReplicaRecord {
+export function recordOf(logStore: LogReader, group: GroupName): ReplicaRecord {
   const record = logStore.replicas().find((each) => sameGroup(each.group, group));
   return must(record, () => `the store has a replica of group ${groupNameText(group)}`);
 }

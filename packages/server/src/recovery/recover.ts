@@ -9,7 +9,7 @@ import {
   surveyStore,
 } from '@flotilla/store';
 import { checkNotFenced, checkNotRecovering, readJournal, removeJournal, writeJournal } from './markers.ts';
-import { type OfflineDirectory, withOfflineDirectory } from './offline-directory.ts';
+import { type OfflineDirectory, withOfflineDirectory, withWritableDirectory } from './offline-directory.ts';
 
 /** Recovery from a lost quorum, on the data directories of stopped stores. */
 
@@ -113,7 +113,7 @@ function isUnchanged({ store, identity }: OfflineDirectory, reports: readonly Su
 function checkUnchanged(opened: OfflineDirectory, reports: readonly SurvivorReport[]): void {
   if (isUnchanged(opened, reports)) return;
   throw new UsageError(
-    `${opened.directory.path} has changed since it was read: keep all survivors stopped, and begin the recovery again`,
+    `${opened.path} has changed since it was read: keep all survivors stopped, and begin the recovery again`,
   );
 }
 
@@ -131,7 +131,7 @@ export async function beginRecovery({ reports, untouched }: PreparedRecovery): P
 export async function finishRecovery({ plan, untouched, begun }: PreparedRecovery): Promise<void> {
   const paths = [...begun, ...untouched];
   for (const path of paths) {
-    await withOfflineDirectory(path, async ({ store, identity, directory }) => {
+    await withWritableDirectory(path, async (store, identity, directory) => {
       await new Promise<void>((resolve, reject) =>
         rebuildStore(store, identity.storeId, plan, (failure) => (failure ? reject(failure) : resolve())),
       );

@@ -1,7 +1,18 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { CorruptionError, must } from '@flotilla/base';
+import { CorruptionError, must, Xxh64 } from '@flotilla/base';
+import type { LogReader } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
 import {
@@ -15,6 +26,7 @@ import { GROUP_KEY_BYTES } from '../lmdb-log/format.ts';
 import { LogWriter } from '../wal/log-writer.ts';
 import { allEntries, commit, entriesOf, flipBit, replicaOf, storedRun } from '../wal/test-harness.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
+import { readDataDirectory } from './read-directory.ts';
 import { rollBackDirectory } from './rollback.ts';
 import { openStoppedLogs } from './stopped-directory.ts';
 
@@ -98,6 +110,41 @@ test('a rollback and a new conversion preserve all logs, the identity and the co
   expect(identityFile()).toMatchObject({ formatVersion: 2, activeFormat: 1 });
   expect(logFolders()).toEqual(['wal']);
 });
+
+test('a log folder that links to another disk is converted, and used again by a rollback', async () => {
+  await fill();
+  const before = await contents();
+  await rollBackDirectory(path);
+  const elsewhere = join(temporary.path, 'elsewhere');
+  renameSync(join(path, 'log'), elsewhere);
+  symlinkSync(elsewhere, join(path, 'log'));
+  expect(await contents()).toEqual(before);
+  expect(readdirSync(elsewhere)).toEqual([]);
+  await rollBackDirectory(path);
+  expect(readdirSync(elsewhere)).toContain('data.mdb');
+  expect(await contents()).toEqual(before);
+});
+
+test.each(['wal', 'log'])(
+  'reading a directory with its log in %s/ shows what a start would',
+  async (folder) => {
+    await fill();
+    await withDirectory(({ logStore }) =>
+      commit(logStore, { group, compactTo: 2, entries: entriesOf(7, 12, 3) }),
+    );
+    flipBit(join(path, 'wal'), storedRun(join(path, 'wal'), other, 1));
+    const view = ({ logStore }: { readonly logStore: LogReader }): unknown => {
+      expect(() => logStore.span(other)).toThrow(CorruptionError);
+      const terms = [13, 12, 7, 6, 3, 2, 1].map((index) => logStore.term(group, index));
+      const states = [group, removed].map((name) => [logStore.hardState(name), logStore.span(name)]);
+      return [logStore.replicas(), logStore.damaged(), states, terms, allEntries(logStore, group)];
+    };
+    if (folder === 'log') await rollBackDirectory(path);
+    const read = await readDataDirectory(path, { timers: realTimers, hasher: new Xxh64() }, view);
+    expect(logFolders()).toEqual([folder]);
+    expect(read).toEqual(await withDirectory(view));
+  },
+);
 
 describe('after a crash', () => {
   let before: unknown;

@@ -119,8 +119,12 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
 
 /** The identity of a directory that must already belong to a cluster. */
 export async function requireIdentity(directory: string): Promise<StoreIdentity> {
+  return (await requireIdentityFile(directory)).identity;
+}
+
+export async function requireIdentityFile(directory: string): Promise<IdentityFile> {
   const file = ifInitialized(await readIdentity(directory));
-  if (file !== undefined) return file.identity;
+  if (file !== undefined) return file;
   throw new DataDirectoryError(
     'no-store',
     `${directory} is not the data directory of a store that has joined a cluster. Specify the directory that the ` +

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CorruptionError } from '@flotilla/base';
 import type { Hasher, LogSink, Timers } from '@flotilla/ports';
@@ -8,10 +8,12 @@ import { commitCounter } from '../lmdb/commit-record.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { recoverLmdbLogs } from '../lmdb-log/recovery.ts';
 import { logTablesOf } from '../lmdb-log/write-logs.ts';
+import type { StoredLog } from '../stored-log.ts';
 import type { LogWriterOptions } from '../wal/log-writer.ts';
 import { type RecoveredLog, recoverLog, segmentsIn } from '../wal/recovery.ts';
 import { segmentNumbers } from '../wal/segment.ts';
 import { SegmentFiles } from '../wal/segment-files.ts';
+import { storedLogs } from '../wal/stored-logs.ts';
 import { writeSegmentedLogs } from '../wal/write-logs.ts';
 import { SampledDiskSpace } from './disk-space.ts';
 import { DataDirectoryError } from './errors.ts';
@@ -73,7 +75,7 @@ export async function openLog(
   if (file.hasLmdbLog === true) await writeIdentity(path, { identity, state });
   const log = readOwnLog(path, identity, options.hasher);
   if (log.tornBlocks.length > 0) options.log?.log('warn', 'log-tail-discarded', { ...log.tornBlocks[0] });
-  await removeLog(path, lmdbLogPath(path));
+  await removeLmdbLog(path);
   return log;
 }
 
@@ -91,11 +93,29 @@ export function checkLogOwner(path: string, { segments, next }: RecoveredLog, id
   }
 }
 
-/** Durably removes one of the two logs, if it exists. */
-export async function removeLog(directory: string, path: string): Promise<void> {
+/** Calls `use` with the logs in whichever format counts, and changes nothing. */
+export async function withStoredLogs<T>(
+  path: string,
+  file: IdentityFile,
+  hasher: Hasher,
+  use: (logs: readonly StoredLog[]) => Promise<T>,
+): Promise<T> {
+  if (file.state !== 'established') {
+    await refuseUsedLog(path, file, hasher);
+    return use([]);
+  }
+  if (file.hasLmdbLog === true)
+    return withLmdbLog(path, file, (environment) => use(lmdbLogs(path, environment, hasher)));
+  return use(storedLogs(segmentedLogPath(path), readOwnLog(path, file.identity, hasher), hasher));
+}
+
+export async function removeLmdbLog(directory: string): Promise<void> {
+  const path = lmdbLogPath(directory);
   if (!existsSync(path)) return;
-  await rm(path, { recursive: true });
-  await syncDirectory(directory);
+  for (const name of ['data.mdb', 'lock.mdb']) await rm(join(path, name), { force: true });
+  await syncDirectory(path);
+  // The folder stays if it is a mount point or a link, or holds files of the operator.
+  await rmdir(path).catch(() => undefined);
 }
 
 export function notConverted(path: string, cause: unknown): DataDirectoryError {
@@ -135,7 +155,7 @@ async function convertLmdbLog(path: string, file: IdentityFile, options: OpenLog
   };
   await withLmdbLog(path, file, async (environment) => {
     log?.log('info', 'log-conversion-started', { data: path });
-    const logs = openOrExplain(path, LMDB_LOG, () => recoverLmdbLogs(hasher, logTablesOf(environment)));
+    const logs = lmdbLogs(path, environment, hasher);
     // Peers compare the commit count with the one that they recorded (decision 64).
     const commits = commitCounter(environment.main) ?? 0;
     try {
@@ -149,14 +169,18 @@ async function convertLmdbLog(path: string, file: IdentityFile, options: OpenLog
   });
 }
 
-async function withLmdbLog(
+function lmdbLogs(path: string, environment: LmdbEnvironment, hasher: Hasher): StoredLog[] {
+  return openOrExplain(path, LMDB_LOG, () => recoverLmdbLogs(hasher, logTablesOf(environment)));
+}
+
+async function withLmdbLog<T>(
   path: string,
   file: IdentityFile | undefined,
-  use: (environment: LmdbEnvironment) => Promise<void> | void,
-): Promise<void> {
+  use: (environment: LmdbEnvironment) => Promise<T> | T,
+): Promise<T> {
   const opened: LmdbEnvironment[] = [];
   try {
-    await use(openEnvironment(path, LMDB_LOG, file, opened).environment);
+    return await use(openEnvironment(path, LMDB_LOG, file, opened).environment);
   } finally {
     for (const environment of opened) await environment.close();
   }

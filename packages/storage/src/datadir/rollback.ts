@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
@@ -18,7 +19,7 @@ import {
   notConverted,
   readOwnLog,
   refuseUsedLog,
-  removeLog,
+  removeLmdbLog,
   segmentedLogPath,
 } from './log-directory.ts';
 import { writeSentinel } from './sentinel.ts';
@@ -40,7 +41,7 @@ export async function rollBackDirectory(path: string): Promise<boolean> {
     if (file.state === 'established') await convertSegmentedLog(path, former, hasher);
     else await refuseUsedLog(path, ifInitialized(file), hasher);
     await writeIdentity(path, former);
-    await removeLog(path, segmentedLogPath(path));
+    await rm(segmentedLogPath(path), { recursive: true, force: true });
     return true;
   } finally {
     await lock.release();
@@ -69,7 +70,7 @@ async function identityForRollback(path: string): Promise<IdentityFile> {
 
 async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Hasher): Promise<void> {
   const log = readOwnLog(path, file.identity, hasher);
-  await removeLog(path, lmdbLogPath(path));
+  await removeLmdbLog(path);
   try {
     const environment = new LmdbEnvironment(lmdbLogPath(path));
     try {
@@ -84,7 +85,7 @@ async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Has
     // LMDB delivers the cause of a failed commit in a second promise, which must be handled.
     const { commitError } = error as { readonly commitError?: Promise<never> };
     const cause = (await commitError?.catch((reason: unknown) => reason)) ?? error;
-    await removeLog(path, lmdbLogPath(path));
+    await removeLmdbLog(path);
     throw notConverted(path, cause);
   }
 }

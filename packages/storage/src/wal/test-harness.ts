@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { type Entry, EntryKind, type GroupName, must, Xxh64 } from '@flotilla/base';
-import type { Hasher, LogStore, LogWrite, ReplicaRecord } from '@flotilla/ports';
+import type { Hasher, LogReader, LogStore, LogWrite, ReplicaRecord } from '@flotilla/ports';
 import { logLimits } from '../limits.ts';
 import { realTimers } from '../lmdb/test-harness.ts';
 import { unknownReplica } from '../replica-codec.ts';
@@ -48,7 +48,7 @@ export function entriesOf(from: number, to: number, term = 1, bytes = 20): Entry
   }));
 }
 
-export function allEntries(store: LogStore, group: GroupName): Entry[] {
+export function allEntries(store: LogReader, group: GroupName): Entry[] {
   const { first, last } = store.span(group);
   const entries: Entry[] = [];
   while (first + entries.length <= last)

@@ -2,16 +2,20 @@ import { CorruptionError, DecodeError } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import { isNewerFormat, machinePrefix } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import type { ControlCodec, Hasher, LogStore, ReplicaRecord, StateStore } from '@flotilla/ports';
+import type { ControlCodec, Hasher, LogReader, LogStore, ReplicaRecord, StateStore } from '@flotilla/ports';
 import { type ClusterConfig, limits } from '@flotilla/wire';
 import { ConfigHolder } from '../config/holder.ts';
 
 /** The storage of a stopped store. */
 export interface OfflineStore {
-  readonly logStore: LogStore;
+  readonly logStore: LogReader;
   readonly stateStore: StateStore;
   readonly hasher: Hasher;
   readonly codec: ControlCodec;
+}
+
+export interface WritableOfflineStore extends OfflineStore {
+  readonly logStore: LogStore;
 }
 
 /** The newest config that the store has saved; number 0 if none. */

@@ -10,7 +10,7 @@ import {
 import { assignShards, DataGroup } from '@flotilla/kv';
 import { sameReplicas } from '@flotilla/wire';
 import { saveConfig } from '../config/holder.ts';
-import { type OfflineStore, offlineMachine } from './offline-store.ts';
+import { type OfflineStore, offlineMachine, type WritableOfflineStore } from './offline-store.ts';
 import type { Rebuild, RecoveryPlan } from './plan.ts';
 
 /**
@@ -18,7 +18,7 @@ import type { Rebuild, RecoveryPlan } from './plan.ts';
  * done, so the call can be repeated after a crash. The store must not start in between.
  */
 export function rebuildStore(
-  store: OfflineStore,
+  store: WritableOfflineStore,
   storeId: StoreId,
   plan: RecoveryPlan,
   done: (failure: Error | undefined) => void,

@@ -1,0 +1,97 @@
+import {
+  CorruptionError,
+  type Entry,
+  type GroupName,
+  groupNameText,
+  type HardState,
+  must,
+} from '@flotilla/base';
+import type { LogReader, ReplicaRecord } from '@flotilla/ports';
+import { GroupMap } from './group-map.ts';
+import type { StoredLog, StoredRun } from './stored-log.ts';
+
+interface CheckedLog {
+  readonly log: StoredLog;
+  readonly last: number;
+  readonly damage: string | undefined;
+}
+
+interface Cursor {
+  readonly log: StoredLog;
+  readonly runs: Generator<StoredRun>;
+  run: StoredRun | undefined;
+}
+
+/** Reads the logs of a stopped store in either format. It holds one run in memory, and suits reads in ascending order. */
+export class StoredLogReader implements LogReader {
+  readonly #groups = new GroupMap<CheckedLog>();
+  #cursor: Cursor | undefined;
+
+  constructor(logs: readonly StoredLog[]) {
+    for (const log of logs) {
+      let last = log.record?.start.index ?? 0;
+      let [damage] = log.damage;
+      for (const run of log.runs()) {
+        damage ??= run.damage && `log of group ${groupNameText(log.group)}: ${run.damage}`;
+        last = run.first + run.entries.length - 1;
+      }
+      this.#groups.add(log.group, { log, last, damage });
+    }
+  }
+
+  replicas(): readonly ReplicaRecord[] {
+    return [...this.#groups.values()].flatMap(({ log }) => log.record ?? []);
+  }
+
+  damaged(): readonly GroupName[] {
+    return [...this.#groups.values()].flatMap(({ log, damage }) => (damage === undefined ? [] : [log.group]));
+  }
+
+  hardState(group: GroupName): HardState | undefined {
+    return this.#readable(group)?.log.hardState;
+  }
+
+  span(group: GroupName): { readonly first: number; readonly last: number } {
+    const found = this.#readable(group);
+    return { first: (found?.log.record?.start.index ?? 0) + 1, last: found?.last ?? 0 };
+  }
+
+  term(group: GroupName, index: number): number | undefined {
+    const start = this.#readable(group)?.log.record?.start;
+    if (index === start?.index) return start.term;
+    const { first, last } = this.span(group);
+    return index < first || index > last ? undefined : this.#entry(group, index).term;
+  }
+
+  entries(group: GroupName, lo: number, hi: number): readonly Entry[] {
+    return lo === hi ? [] : [this.#entry(group, lo)];
+  }
+
+  close(): void {
+    this.#cursor?.runs.return(undefined);
+    this.#cursor = undefined;
+  }
+
+  #readable(group: GroupName): CheckedLog | undefined {
+    const found = this.#groups.get(group);
+    if (found?.damage !== undefined) throw new CorruptionError(found.damage, { group: groupNameText(group) });
+    return found;
+  }
+
+  #entry(group: GroupName, index: number): Entry {
+    const { log } = must(this.#readable(group), () => `no log of group ${groupNameText(group)}`);
+    if (this.#cursor?.log !== log || index < (this.#cursor.run?.first ?? 0)) this.close();
+    this.#cursor ??= { log, runs: log.runs(), run: undefined };
+    for (const cursor = this.#cursor; ; ) {
+      const entry = cursor.run?.entries[index - cursor.run.first];
+      if (entry !== undefined) return entry;
+      const next = cursor.runs.next();
+      if (next.done === true || next.value.damage !== undefined) {
+        this.close();
+        const text = groupNameText(group);
+        throw new CorruptionError(`log of group ${text}: entry ${index} cannot be read`, { group: text });
+      }
+      cursor.run = next.value;
+    }
+  }
+}
