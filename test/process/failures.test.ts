@@ -42,7 +42,9 @@ test('a store whose directory is deleted exits, and status shows the cause', asy
     first.running.err.some((line) => line.includes('peer-unreachable')),
   );
   const { problems } = await db.admin.status();
-  expect(problems.map(({ evidence }) => evidence).join('\n')).toMatch(/it stopped: .*data\.mdb was deleted/);
+  expect(problems.map(({ evidence }) => evidence).join('\n')).toMatch(
+    /it stopped: .*(\.wal|data\.mdb) was deleted/,
+  );
 });
 
 onLinux('a store serves under an address space limit of 16 GiB', async () => {

@@ -1,11 +1,11 @@
 import { utf8Decode, Xxh64 } from '@flotilla/base';
 import {
   exportRecords,
-  type WritableOfflineStore,
   planRecovery,
   type RecoveryPlan,
   rebuildStore,
   surveyStore,
+  type WritableOfflineStore,
 } from '@flotilla/store';
 import { PlainControlCodec } from '@flotilla/transport';
 import { expect } from 'vitest';
