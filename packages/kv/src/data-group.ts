@@ -7,6 +7,7 @@ import {
   EntryBody,
   type EntryHead,
   entryBodyOf,
+  everyShard,
   isBackupRead,
   isSupportedFormat,
   limits,
@@ -18,14 +19,17 @@ import {
   readMoveEntry,
   readTimeBody,
   type ShardDigests,
+  Status,
   type TimeShare,
   writeMoveOutcome,
   writeRefused,
+  writeStatus,
 } from '@flotilla/wire';
 import { BackupTable } from './backup/backup-table.ts';
 import { BatchApplier, writeNoSuchShard, writeNotServing, writeRestoring } from './commands/batch.ts';
 import { isWellFormedBatch } from './commands/batch-validation.ts';
 import { Executor } from './commands/executor.ts';
+import { MergedScan } from './commands/merged-scan.ts';
 import { executeRead, type ReadContext } from './commands/shard-reads.ts';
 import { timeEntry } from './entries.ts';
 import { MoveApplier } from './moves/applier.ts';
@@ -409,19 +413,50 @@ export class DataGroup {
 
   /** Executes one read on the applied state and writes one result. */
   read(read: Read, out: Writer, context?: ReadContext): void {
-    const shard = this.#shards.get(read.shard);
-    if (read.shard >= this.#shards.shardCount) {
-      writeNoSuchShard(out, read.shard, this.#shards.shardCount, this.#format);
-    } else if (shard?.state !== ShardState.serving || shard.epoch !== read.epoch) {
+    if (read.otherShards !== undefined) {
+      this.#readMerged(read, out, context);
+      return;
+    }
+    const shard = this.#admitRead(read.shard, read.epoch, out);
+    if (shard === undefined) return;
+    const before = out.length;
+    executeRead(this.#store, this.#records, shard, read, this.#now(shard), context, out);
+    shard.operations++;
+    shard.trafficBytes += read.key.length + out.length - before;
+  }
+
+  /** Whatever stands in the way of one shard, the client learns it from a scan of that shard alone. */
+  #readMerged(read: Read, out: Writer, context: ReadContext | undefined): void {
+    const before = out.length;
+    const shards: Shard[] = [];
+    const isAdmitted = everyShard(read, (field, epoch) => {
+      const shard = this.#admitRead(field, epoch, out);
+      return shard !== undefined && shards.push(shard) > 0;
+    });
+    if (
+      isAdmitted &&
+      new MergedScan(this.#store, read, (shard) => this.#now(shard), context).run(shards, out)
+    ) {
+      for (const shard of shards) shard.operations++;
+      return;
+    }
+    out.length = before;
+    writeStatus(out, Status.notMerged);
+  }
+
+  /** Returns the shard that a read names, or writes why it cannot be read here. */
+  #admitRead(field: number, epoch: number, out: Writer): Shard | undefined {
+    const shard = this.#shards.get(field);
+    if (field >= this.#shards.shardCount) {
+      writeNoSuchShard(out, field, this.#shards.shardCount, this.#format);
+    } else if (shard?.state !== ShardState.serving || shard.epoch !== epoch) {
       writeNotServing(out, this.#gid, shard);
     } else if (shard.restoring !== undefined) {
       writeRestoring(out);
     } else {
-      const before = out.length;
-      executeRead(this.#store, this.#records, shard, read, this.#now(shard), context, out);
-      shard.operations++;
-      shard.trafficBytes += read.key.length + out.length - before;
+      return shard;
     }
+    return undefined;
   }
 
   /** Returns the earliest log time at which an item may expire, or undefined if none will. */

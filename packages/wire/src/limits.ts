@@ -12,6 +12,8 @@ export const limits = {
   batchCommands: 4096,
   scanPageRecords: 1000,
   scanPageBytes: 1_048_576,
+  /** Shards that one merged scan may name. */
+  mergedScanShards: 128,
   rangeDeleteKeys: 1000,
   /** Keys in a store's in-flight range deletes, plus one per command: under 100 ms of work per replica. */
   rangeDeleteKeysInFlight: 16_000,

@@ -3,6 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { limits } from './limits.ts';
 import {
   emptyRead,
+  encodeOtherShards,
+  everyShard,
   type Read,
   ReadKind,
   ReadLevel,
@@ -56,6 +58,30 @@ describe('reads', () => {
   test('are rejected if their kind is unknown', () => {
     expect(() => readBack({ ...scan, kind: 5 as ReadKind })).toThrow(/read kind 5/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
+  });
+
+  test('name the shards of a merged scan with their depths and epochs', () => {
+    const otherShards = encodeOtherShards([
+      { shard: 3, epoch: 9 },
+      { shard: 5, depth: 1, epoch: 2 },
+    ]);
+    const read = readBack({ ...scan, otherShards });
+    expect(read).toEqual({ ...scan, otherShards });
+    const named: number[][] = [];
+    expect(everyShard(read, (shard, epoch) => named.push([shard, epoch]) > 0)).toBe(true);
+    expect(named).toEqual([
+      [scan.shard, scan.epoch],
+      [3, 9],
+      [4101, 2],
+    ]);
+  });
+
+  test('are rejected if they merge too many shards, part of one, or a get', () => {
+    const merging = (shards: number): Read => ({ ...scan, otherShards: new Uint8Array(6 * (shards - 1)) });
+    expect(readBack(merging(limits.mergedScanShards))).toEqual(merging(limits.mergedScanShards));
+    expect(() => readBack(merging(limits.mergedScanShards + 1))).toThrow(DecodeError);
+    expect(() => readBack({ ...scan, otherShards: new Uint8Array(7) })).toThrow(/list of shards/);
+    expect(() => readBack({ ...merging(2), kind: ReadKind.get })).toThrow(/read kind 129/);
   });
 
   test('have a header that round-trips', () => {

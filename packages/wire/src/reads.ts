@@ -1,4 +1,4 @@
-import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
+import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { limits } from './limits.ts';
 import { shardField } from './placement.ts';
 
@@ -10,7 +10,13 @@ import { shardField } from './placement.ts';
  * and one read: kind u8 · shard u16 · epoch u32, then for a get: key bytes16; for a scan of one shard: from
  * bytes16 · hasEnd u8 · to bytes16 · reverse u8 · limit u16 · bytes u32. A scan continues after the last key
  * of its page: forward from that key + 0x00, reverse up to that key exclusive.
+ *
+ * Since protocol 2, a scan can merge several shards of the group into one page. Its kind then has the bit
+ * `MERGED`, and it ends with the further shards as bytes16: (shard u16 · epoch u32)…
  */
+
+const MERGED = 0x80;
+const OTHER_SHARD_BYTES = 6;
 
 export const ReadKind = {
   get: 1,
@@ -48,6 +54,26 @@ export interface Read {
   reverse: boolean;
   limit: number;
   bytesMax: number;
+  /** The further shards of a merged scan, from {@link encodeOtherShards}. */
+  otherShards?: Uint8Array | undefined;
+}
+
+export function encodeOtherShards(shards: readonly Pick<Read, 'shard' | 'depth' | 'epoch'>[]): Uint8Array {
+  const out = new Writer(OTHER_SHARD_BYTES * shards.length);
+  for (const each of shards) {
+    out.u16(shardField(each));
+    out.u32(each.epoch);
+  }
+  return out.take();
+}
+
+/** Tests the shards of a decoded read, in order, until one fails. */
+export function everyShard(read: Read, test: (shard: number, epoch: number) => boolean): boolean {
+  if (!test(read.shard, read.epoch)) return false;
+  for (const from = new Reader(read.otherShards ?? EMPTY_BYTES); from.remaining > 0; ) {
+    if (!test(from.u16(), from.u32())) return false;
+  }
+  return true;
 }
 
 export function emptyRead(): Read {
@@ -61,6 +87,7 @@ export function emptyRead(): Read {
     reverse: false,
     limit: 0,
     bytesMax: 0,
+    otherShards: undefined,
   };
 }
 
@@ -85,7 +112,7 @@ export function readReadHead(from: Reader): ReadHead {
 }
 
 export function writeRead(out: Writer, read: Read): void {
-  out.u8(read.kind);
+  out.u8(read.otherShards === undefined ? read.kind : read.kind | MERGED);
   out.u16(shardField(read));
   out.u32(read.epoch);
   out.bytes16(read.key);
@@ -95,21 +122,28 @@ export function writeRead(out: Writer, read: Read): void {
   out.bool(read.reverse);
   out.u16(read.limit);
   out.u32(read.bytesMax);
+  if (read.otherShards !== undefined) out.bytes16(read.otherShards);
 }
 
 /** Decodes the next read into `read`. Throws `DecodeError` if it is malformed or exceeds a limit. */
 export function readRead(from: Reader, read: Read): void {
-  read.kind = from.u8() as ReadKind;
+  const kind = from.u8();
+  read.kind = (kind & ~MERGED) as ReadKind;
+  read.otherShards = undefined;
   read.shard = from.u16();
   read.epoch = from.u32();
   read.key = from.bytes16(limits.keyBytes + 1);
-  if (read.kind === ReadKind.get) return;
+  if (kind === ReadKind.get) return;
   // An unknown kind has an unknown length, so it cannot be skipped.
   if (read.kind < ReadKind.scan || read.kind > ReadKind.scanWithTtl)
-    throw new DecodeError(`unknown read kind ${read.kind}`);
+    throw new DecodeError(`unknown read kind ${kind}`);
   read.hasEnd = from.bool();
   read.to = from.bytes16(limits.keyBytes + 1);
   read.reverse = from.bool();
   read.limit = from.u16();
   read.bytesMax = from.u32();
+  if (kind === read.kind) return;
+  read.otherShards = from.bytes16(OTHER_SHARD_BYTES * (limits.mergedScanShards - 1));
+  if (read.otherShards.length % OTHER_SHARD_BYTES !== 0)
+    throw new DecodeError(`a list of shards cannot have ${read.otherShards.length} bytes`);
 }

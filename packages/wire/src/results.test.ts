@@ -124,7 +124,7 @@ describe('a result', () => {
   });
 
   test('is rejected if its status is unknown', () => {
-    expect(() => readBack((out) => out.u8(Status.split + 1))).toThrow(/status 21 is not known/);
+    expect(() => readBack((out) => out.u8(Status.notMerged + 1))).toThrow(/status 22 is not known/);
     expect(() => readBack((out) => out.u8(255))).toThrow(DecodeError);
   });
 });

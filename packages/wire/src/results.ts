@@ -45,6 +45,8 @@ export const Status = {
   pageWithTtl: 19,
   /** The shard has split since the request's depth: its depth u8 · epoch u32 · revision at the split u53. Since protocol 2. */
   split: 20,
+  /** Read: a merged scan is not possible now; scan each of its shards separately. Since protocol 2. */
+  notMerged: 21,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
   transactionFailed: 64,
   /** The shard has no such feed, or not all events after the position. Since format 2. */
@@ -125,6 +127,7 @@ export type Result =
         | typeof Status.tooLarge
         | typeof Status.cursorExpired
         | typeof Status.tooManyFeeds
+        | typeof Status.notMerged
         | typeof Status.absent;
     };
 
@@ -181,6 +184,7 @@ export function writeStatus(
     | typeof Status.tooLarge
     | typeof Status.cursorExpired
     | typeof Status.tooManyFeeds
+    | typeof Status.notMerged
     | typeof Status.absent,
 ): void {
   out.u8(status);
@@ -299,6 +303,7 @@ export function readResult(from: Reader): Result {
     case Status.tooLarge:
     case Status.cursorExpired:
     case Status.tooManyFeeds:
+    case Status.notMerged:
     case Status.absent:
       return { status };
     default:

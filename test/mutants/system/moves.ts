@@ -14,7 +14,7 @@ const source = changeOf('kv/moves/source.ts');
 const target = changeOf('kv/moves/target.ts');
 
 const notServing = 'if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {';
-const readNotHere = '} else if (shard?.state !== ShardState.serving || shard.epoch !== read.epoch) {';
+const readNotHere = '} else if (shard?.state !== ShardState.serving || shard.epoch !== epoch) {';
 const pageOfRows = 'if (next === undefined && kind <= ItemKind.row) {';
 const skipDigestCheck = target(
   'if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {',
@@ -51,7 +51,7 @@ const rows: readonly Row[] = [
     { ...hot, faults: ['deaf', 'move-leader'] },
     dataGroup(
       readNotHere,
-      '} else if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.frozen) || shard.epoch !== read.epoch) {',
+      '} else if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.frozen) || shard.epoch !== epoch) {',
     ),
   ],
   [
@@ -61,7 +61,7 @@ const rows: readonly Row[] = [
     { ...movingLong, thinkMs: 25 },
     dataGroup(
       readNotHere,
-      '} else if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.importing) || shard.epoch !== read.epoch) {',
+      '} else if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.importing) || shard.epoch !== epoch) {',
     ),
   ],
   [

@@ -13,6 +13,7 @@ import { type ClientOptions, type ClientPorts, type Settings, settingsOf, tuning
 import { fullJitterMs } from './retry/backoff.ts';
 import type { Session } from './retry/session.ts';
 import { Routes } from './routing/routes.ts';
+import { ShardSets } from './routing/shard-sets.ts';
 
 interface RouteWait {
   readonly done: (failure: ClientFailure | undefined) => void;
@@ -29,6 +30,7 @@ export class ClientCore implements LinkOwner {
   readonly ports: ClientPorts;
   readonly settings: Settings;
   readonly routes: Routes = new Routes();
+  readonly shardSets: ShardSets = new ShardSets(this.routes);
   readonly links: Links;
   /** The running watches, which end with the client. */
   readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();

@@ -2,10 +2,13 @@ import { type VirtualTime, Writer, Xxh64 } from '@flotilla/base';
 import {
   type ClusterConfig,
   defaultPolicy,
+  everyShard,
   limits,
   MovePhase,
   newGroupRecord,
+  type Read,
   type ShardRecord,
+  Status,
   shardOf,
   writeConfig,
 } from '@flotilla/wire';
@@ -76,6 +79,18 @@ export class FakeCluster {
   /** Accepts the shard field of a request. */
   shard(number: number): FakeShard {
     return this.shards[number % limits.shardCountMax] as FakeShard;
+  }
+
+  /** Answers a merged scan from a temporary shard that holds the records of all those named. */
+  serveMerged(out: Writer, gid: number, read: Read): void {
+    const all = Object.assign(new FakeShard(), { owner: gid, epoch: read.epoch });
+    const isServed = everyShard(read, (field, epoch) => {
+      const shard = this.shard(field);
+      for (const [name, record] of shard.records) all.records.set(name, record);
+      return shard.gaps === 0 && shard.admit(new Writer(), gid, { shard: field, epoch });
+    });
+    if (isServed) all.serveRead(out, gid, read);
+    else out.u8(Status.notMerged);
   }
 
   /** Splits every shard. Clients learn of it from replies, or from the next config that is pushed. */

@@ -98,7 +98,7 @@ export class FakeShard {
 
   /** Executes one command as a state machine would and writes its result. */
   execute(out: Writer, gid: number, session: string, floor: number, seq: number, command: Command): void {
-    if (!this.#admit(out, gid, command)) return;
+    if (!this.admit(out, gid, command)) return;
     const row = this.rows.get(session) ?? { floor: 0, results: new Map<number, Uint8Array>() };
     const kept = row.results.get(seq);
     if (kept !== undefined) {
@@ -119,7 +119,7 @@ export class FakeShard {
   }
 
   serveRead(out: Writer, gid: number, read: Read): void {
-    if (!this.#admit(out, gid, read)) return;
+    if (!this.admit(out, gid, read)) return;
     if (read.kind === ReadKind.get) {
       const record = this.records.get(hexEncode(read.key));
       if (record === undefined) out.u8(Status.absent);
@@ -156,7 +156,7 @@ export class FakeShard {
   }
 
   /** Writes a rejection and returns false unless the group serves the shard at this epoch. */
-  #admit(out: Writer, gid: number, { shard, epoch }: Command | Read): boolean {
+  admit(out: Writer, gid: number, { shard, epoch }: Pick<Read, 'shard' | 'epoch'>): boolean {
     const { move } = this;
     const splitAt = this.splits[depthOfField(shard)];
     if (gid === this.owner && splitAt !== undefined) {

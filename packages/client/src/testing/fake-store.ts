@@ -82,6 +82,7 @@ export class FakeStore implements FakePeer {
   /** If set, the store rejects handshakes. */
   refusal: { code: string; message: string } | undefined;
   knowsConfig = true;
+  protocol = 1;
   issuesSessions = true;
   onAdmin: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
   onPoll: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
@@ -149,7 +150,7 @@ export class FakeStore implements FakePeer {
     const session = makeSession(cluster.time.wallMs(), { u32: () => number });
     this.#send(end, FrameKind.welcome, (out) =>
       writeClientWelcome(out, {
-        protocol: 1,
+        protocol: this.protocol,
         clusterId: cluster.clusterId,
         storeId: this.id,
         session: this.issuesSessions ? session : EMPTY_BYTES,
@@ -214,7 +215,8 @@ export class FakeStore implements FakePeer {
     };
     this.#respond(end, seen, request, reads.length, (out, at) => {
       const read = reads[at] as Read;
-      this.#cluster.shard(read.shard).serveRead(out, gid, read);
+      if (read.otherShards === undefined) this.#cluster.shard(read.shard).serveRead(out, gid, read);
+      else this.#cluster.serveMerged(out, gid, read);
     });
   }
 

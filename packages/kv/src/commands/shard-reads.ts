@@ -22,6 +22,7 @@ import {
   recordCreateVersion,
   recordExpiresAt,
   recordValue,
+  recordValueBytes,
   recordVersion,
 } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
@@ -29,10 +30,10 @@ import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import { keySpan, rangeSpan, type Span } from '../transactions/spans.ts';
 
 /** Overhead of a record in a page, excluding key and value. */
-const PAGE_RECORD_BYTES = 22;
+export const PAGE_RECORD_BYTES = 22;
 
 /** Maximum expired records that one scan skips: a few milliseconds of work. */
-const EXPIRED_MAX = 4_096;
+export const EXPIRED_MAX = 4_096;
 /** Maximum bytes of expired records skipped. At least one record is skipped, so that scans make progress. */
 const EXPIRED_BYTES_MAX = 4_194_304;
 
@@ -99,12 +100,9 @@ function executeScan(
   const head = shard.recordHead;
   const from = keyUnder(head, read.key);
   const to = read.hasEnd ? keyUnder(head, read.to) : kindPrefixEnd(head);
-  // 0 means that the caller has no limit of its own.
-  const countMax = read.limit === 0 ? limits.scanPageRecords : Math.min(read.limit, limits.scanPageRecords);
-  const bytesMax = read.bytesMax === 0 ? limits.scanPageBytes : Math.min(read.bytesMax, limits.scanPageBytes);
+  const { countMax, bytesMax } = pageLimits(read);
   const begin = out.length;
-  const withTtl = read.kind !== ReadKind.scan;
-  const countAt = beginPage(out, withTtl);
+  const countAt = beginPage(out, read.kind !== ReadKind.scan);
   let expiredLeft = EXPIRED_MAX;
   let expiredBytes = 0;
   let gapEnd: Uint8Array | undefined;
@@ -132,21 +130,13 @@ function executeScan(
           else gapEnd = key.slice(head.length);
           return false;
         }
-        const value = recordValue(record);
         // Omitted values count too: the limit also bounds the bytes read.
-        const size = PAGE_RECORD_BYTES + key.length - head.length + value.length;
+        const size = PAGE_RECORD_BYTES + key.length - head.length + recordValueBytes(record);
         if (count === countMax || (count > 0 && bytes + size > bytesMax)) {
           more = true;
           return false;
         }
-        writePageRecord(
-          out,
-          key.subarray(head.length),
-          recordVersion(record),
-          recordCreateVersion(record),
-          read.kind === ReadKind.scanKeys ? EMPTY_BYTES : value,
-        );
-        if (withTtl) out.u53(expiresAt === 0 ? 0 : Math.max(1, expiresAt - Math.max(now, clockMs)));
+        writeScanned(out, read, key.subarray(head.length), record, Math.max(now, clockMs));
         count++;
         bytes += size;
         return true;
@@ -171,8 +161,31 @@ function executeScan(
   }
 }
 
+/** In a read, 0 means that the caller has no limit of its own. */
+export function pageLimits({ limit, bytesMax }: Read): { countMax: number; bytesMax: number } {
+  return {
+    countMax: limit === 0 ? limits.scanPageRecords : Math.min(limit, limits.scanPageRecords),
+    bytesMax: bytesMax === 0 ? limits.scanPageBytes : Math.min(bytesMax, limits.scanPageBytes),
+  };
+}
+
+/** Adds a stored record to a page. Its remaining TTL is counted from `nowMs`. */
+export function writeScanned(
+  out: Writer,
+  { kind }: Read,
+  name: Uint8Array,
+  record: Uint8Array,
+  nowMs: number,
+): void {
+  const value = kind === ReadKind.scanKeys ? EMPTY_BYTES : recordValue(record);
+  writePageRecord(out, name, recordVersion(record), recordCreateVersion(record), value);
+  if (kind === ReadKind.scan) return;
+  const expiresAt = recordExpiresAt(record);
+  out.u53(expiresAt === 0 ? 0 : Math.max(1, expiresAt - nowMs));
+}
+
 /** The keys that a page reports on, including the absent ones, which a transaction may be about to insert. */
-function scannedSpan({ key, to, hasEnd, reverse }: Read, stoppedAt: Uint8Array | undefined): Span {
+export function scannedSpan({ key, to, hasEnd, reverse }: Read, stoppedAt: Uint8Array | undefined): Span {
   const end = hasEnd ? to : undefined;
   if (stoppedAt === undefined) return rangeSpan(key, end);
   return reverse ? rangeSpan(stoppedAt, end) : rangeSpan(key, stoppedAt);

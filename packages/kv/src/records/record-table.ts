@@ -47,6 +47,10 @@ export function recordValue(record: Uint8Array): Uint8Array {
   return record.subarray(valueAt(record), record.length - HASH_BYTES);
 }
 
+export function recordValueBytes(record: Uint8Array): number {
+  return record.length - HASH_BYTES - valueAt(record);
+}
+
 /** Returns whether the bytes are a well-formed stored record. */
 export function isValidRecord(stored: Uint8Array): boolean {
   const flags = stored[0];

@@ -200,6 +200,13 @@ export const decoders: readonly Decoder[] = [
     written((out) => writeRead(out, { ...emptyRead(), kind: ReadKind.scan, key: utf8Encode('k') })),
   ],
   [
+    'merged scan',
+    (bytes) => readRead(new Reader(bytes), emptyRead()),
+    written((out) =>
+      writeRead(out, { ...emptyRead(), kind: ReadKind.scan, otherShards: new Uint8Array(12) }),
+    ),
+  ],
+  [
     'read head',
     (bytes) => readReadHead(new Reader(bytes)),
     written((out) =>

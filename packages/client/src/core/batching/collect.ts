@@ -1,4 +1,4 @@
-import { commandFormat, ENTRY_FORMAT, hasSession, ReadKind } from '@flotilla/wire';
+import { commandFormat, ENTRY_FORMAT, hasSession, ReadKind, Status } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { failure, retryReasons } from '../failure.ts';
 import type { Operation, ReadOperation, WriteOperation } from '../operations/operation.ts';
@@ -119,6 +119,11 @@ export function collectReads(
   while (list.length < countMax) {
     const operation = nextOf(dispatcher, lane) as ReadOperation | undefined;
     if (operation === undefined) break;
+    if (link.protocol < 2 && operation.otherShards !== undefined) {
+      operation.result = { status: Status.notMerged };
+      dispatcher.settle(operation);
+      continue;
+    }
     if (link.protocol < 2 && operation.kind > ReadKind.scan) {
       if (operation.needsTtl) {
         const message = `the version of Flotilla on ${link.storeId} does not report TTLs: upgrade the stores first`;

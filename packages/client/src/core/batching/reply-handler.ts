@@ -369,6 +369,7 @@ function isServed({ status }: Result): boolean {
     status !== Status.wrongGroup &&
     status !== Status.moved &&
     status !== Status.notReady &&
+    status !== Status.notMerged &&
     status !== Status.refused
   );
 }

@@ -88,12 +88,13 @@ export abstract class ReadOperation extends Operation implements Read {
   reverse = false;
   limit = 0;
   bytesMax = 0;
+  otherShards: Uint8Array | undefined;
   level: ReadLevel = ReadLevel.linearizable;
   maxAgeMs = 0;
   /** The read must fail at a store that does not report TTLs. */
   needsTtl = false;
 
   measure(): void {
-    this.bytes = 64 + this.key.length + this.to.length;
+    this.bytes = 64 + this.key.length + this.to.length + (this.otherShards?.length ?? 0);
   }
 }

@@ -3,14 +3,17 @@ import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
+import { type ShardSet, setOfOne } from '../routing/shard-sets.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
 import { ReadOperation } from './operation.ts';
 import { isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
 
 /**
- * Scans a range in key order. Keys are hashed across shards, so the cursor pages through each shard and
- * merges the pages. When one shard's buffer is empty, it refills all nearly empty buffers, with one frame per
- * group.
+ * Scans a range in key order. Keys are hashed across shards, so the cursor merges several streams of pages.
+ * When one stream's buffer is empty, it refills all nearly empty buffers, with one frame per group.
+ *
+ * A stream begins with a set of shards, which their group merges. It divides into one stream per shard if
+ * the group declines, or if the scan turns out to be long (decision 81).
  *
  * A scan is not a snapshot: each page reflects its shard at the time of the read. If a shard moves, the scan
  * resumes at the new group after the last key received.
@@ -34,6 +37,7 @@ export interface ScanOptions extends ReadChoice {
   readonly expected?: number;
   /** The only shard that can hold keys of the range is the one of this key. */
   readonly shardKey?: Uint8Array;
+  /** With this option, every shard is read separately. */
   readonly onPage?: (page: ScannedPage) => void;
 }
 
@@ -57,10 +61,9 @@ class Page extends ReadOperation {
   }
 }
 
-/** The scan state of one shard. */
+/** The scan state of one set of shards. */
 interface Stream {
-  readonly shard: number;
-  depth: number;
+  set: ShardSet;
   records: readonly PageRecord[];
   at: number;
   /** Size of the records from `at` on. */
@@ -68,8 +71,10 @@ interface Stream {
   from: Uint8Array;
   to: Uint8Array | undefined;
   limit: number;
-  /** The shard may have records beyond those buffered. */
+  /** The shards may have records beyond those buffered. */
   more: boolean;
+  /** The last page was as large as a page can be. */
+  wasFull: boolean;
   pending: Page | undefined;
 }
 
@@ -78,7 +83,7 @@ export class ScanCursor {
   readonly #core: ClientCore;
   readonly #range: KeyRange;
   readonly #options: ScanOptions;
-  #streams: Stream[] = [];
+  readonly #streams: Stream[] = [];
   /** Non-empty streams, as a binary heap ordered by first key. */
   readonly #heap: Stream[] = [];
   /** Empty streams that may have more records. The merge waits for them. */
@@ -87,8 +92,10 @@ export class ScanCursor {
   #started = false;
   #closed = false;
   #waiter: (() => void) | undefined;
-  #pageRecordsMax: number = limits.scanPageRecords;
-  #pageBytesMax: number = limits.scanPageBytes;
+  #shardCount = 0;
+  /** The limits of a page, for each shard that it covers. */
+  #shardRecordsMax = 0;
+  #shardBytesMax = 0;
 
   constructor(core: ClientCore, range: KeyRange, options: ScanOptions) {
     this.#core = core;
@@ -162,12 +169,11 @@ export class ScanCursor {
       return;
     }
     if (result?.status === Status.split) {
-      // Both halves resume where the shard had got to. The records already buffered stay with the first.
-      const [first, second] = this.#core.routes.children(stream);
-      stream.depth = first.depth;
-      this.#streams.push({ ...stream, ...second, records: [], at: 0, heldBytes: 0 });
-      this.#missing++;
-      this.#fetch();
+      this.#divide(stream, this.#core.routes.children(stream.set), this.#deadlineMs());
+      return;
+    }
+    if (result?.status === Status.notMerged && page.otherShards !== undefined) {
+      this.#divide(stream, [stream.set, ...stream.set.others], page.deadlineMs);
       return;
     }
     if (result?.status === Status.gap) {
@@ -186,6 +192,7 @@ export class ScanCursor {
     stream.at = 0;
     for (const record of result.records) stream.heldBytes += bytesOf(record);
     stream.more = result.more;
+    stream.wasFull = result.records.length < page.limit || page.limit === limits.scanPageRecords;
     const last = result.records.at(-1);
     if (last !== undefined) this.#resumeAfter(stream, last.key);
     this.#report(page, result.records, result.more);
@@ -203,8 +210,8 @@ export class ScanCursor {
     const end = hasEnd ? to : undefined;
     const from = more && reverse ? (stream.to as Uint8Array) : key;
     onPage({
-      shard: stream.shard,
-      depth: stream.depth,
+      shard: stream.set.shard,
+      depth: stream.set.depth,
       from,
       to: more && !reverse ? stream.from : end,
       records,
@@ -217,62 +224,101 @@ export class ScanCursor {
 
   #start(): void {
     this.#started = true;
-    const core = this.#core;
-    const shards = core.routes.shards(core.ports.hasher, this.#options.shardKey ?? taggedPrefix(this.#range));
-    const share = (whole: number): number => Math.floor(whole / shards.length);
-    this.#pageRecordsMax = Math.min(
-      limits.scanPageRecords,
-      Math.max(PAGE_RECORDS_MIN, share(BUFFER_RECORDS)),
-    );
-    this.#pageBytesMax = Math.min(limits.scanPageBytes, Math.max(PAGE_BYTES_MIN, share(BUFFER_BYTES)));
-    // With a limit, request 1.5 times each shard's share; a shard that has more is read again.
-    const fair = Math.ceil(((this.#options.expected ?? this.#remaining) / shards.length) * 1.5) + 2;
-    this.#streams = shards.map((id) => ({
-      ...id,
-      records: [],
-      at: 0,
-      heldBytes: 0,
-      from: this.#range.from,
-      to: this.#range.to,
-      limit: Math.min(this.#pageRecordsMax, fair),
-      more: true,
-      pending: undefined,
-    }));
-    this.#missing = shards.length;
+    const { routes, shardSets, ports } = this.#core;
+    const key = this.#options.shardKey ?? taggedPrefix(this.#range);
+    const sets =
+      key === undefined && this.#options.onPage === undefined
+        ? shardSets.all(ports.hasher)
+        : routes.shards(ports.hasher, key).map(setOfOne);
+    for (const set of sets) this.#shardCount += sizeOf(set);
+    this.#shardRecordsMax = Math.max(PAGE_RECORDS_MIN, Math.floor(BUFFER_RECORDS / this.#shardCount));
+    this.#shardBytesMax = Math.max(PAGE_BYTES_MIN, Math.floor(BUFFER_BYTES / this.#shardCount));
+    for (const set of sets) this.#open(set, this.#range);
     this.#fetch();
   }
 
-  /** Requests the next page of every nearly empty stream. */
+  #open(set: ShardSet, { from, to }: Pick<KeyRange, 'from' | 'to'>): Stream {
+    const stream: Stream = {
+      set,
+      records: [],
+      at: 0,
+      heldBytes: 0,
+      from,
+      to,
+      limit: this.#firstLimit(set),
+      more: true,
+      wasFull: false,
+      pending: undefined,
+    };
+    this.#streams.push(stream);
+    this.#missing++;
+    return stream;
+  }
+
+  /** Each part resumes where the stream had got to. The records already buffered stay with the first. */
+  #divide(stream: Stream, [first, ...others]: readonly [ShardId, ...ShardId[]], deadlineMs: number): void {
+    stream.set = setOfOne(first);
+    stream.limit = this.#firstLimit(stream.set);
+    const parts = [stream, ...others.map((id) => this.#open(setOfOne(id), stream))];
+    for (const part of parts) this.#request(part, deadlineMs);
+  }
+
+  /** The set's share of the records, plus two standard deviations. A set that has more is read again. */
+  #firstLimit(set: ShardSet): number {
+    const records = Math.min(this.#options.expected ?? this.#remaining, BUFFER_RECORDS);
+    const fraction = sizeOf(set) / this.#shardCount;
+    const share = records * fraction;
+    return Math.min(this.#pageRecordsMax(set), Math.ceil(share + 2 * Math.sqrt(share * (1 - fraction))) + 1);
+  }
+
+  #pageRecordsMax(set: ShardSet): number {
+    return Math.min(limits.scanPageRecords, this.#shardRecordsMax * sizeOf(set));
+  }
+
+  #deadlineMs(): number {
+    return this.#core.deadlineMs(this.#options.timeoutMs);
+  }
+
   #fetch(): void {
-    const { level, maxAgeMs, reverse, timeoutMs, keysOnly = false, withTtl = false } = this.#options;
-    const deadlineMs = this.#core.deadlineMs(timeoutMs);
-    for (const stream of this.#streams) {
-      const held = stream.records.length - stream.at;
-      const limit = Math.min(stream.limit, this.#remaining - held);
-      const isNearlyEmpty = held * 2 <= stream.limit && stream.heldBytes * 2 <= this.#pageBytesMax;
-      if (!stream.more || stream.pending !== undefined || !isNearlyEmpty || limit <= 0) continue;
-      // The stream already holds its share of the remaining limit.
-      if (held > 0 && held * this.#streams.length >= this.#remaining) continue;
-      const page = new Page(this, stream);
-      page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
-      page.needsTtl = withTtl;
-      page.shard = stream.shard;
-      page.depth = stream.depth;
-      page.key = stream.from;
-      page.hasEnd = stream.to !== undefined;
-      if (stream.to !== undefined) page.to = stream.to;
-      page.reverse = reverse;
-      page.limit = limit;
-      page.bytesMax = this.#pageBytesMax;
-      page.level = level;
-      page.maxAgeMs = maxAgeMs;
-      page.deadlineMs = deadlineMs;
-      stream.pending = page;
-      stream.limit = Math.min(this.#pageRecordsMax, stream.limit * 2);
-      this.#core.submit(page);
-      // A client at capacity rejects synchronously, which ends the scan.
-      if (this.failure !== undefined) return;
+    const deadlineMs = this.#deadlineMs();
+    for (const stream of this.#streams) this.#request(stream, deadlineMs);
+  }
+
+  /** Requests the next page if the stream is nearly empty. */
+  #request(stream: Stream, deadlineMs: number): void {
+    // A client at capacity rejects a page synchronously, which ends the scan.
+    if (this.isDone || !stream.more || stream.pending !== undefined) return;
+    const { set } = stream;
+    const held = stream.records.length - stream.at;
+    const limit = Math.min(stream.limit, this.#remaining - held);
+    const bytesMax = Math.min(limits.scanPageBytes, this.#shardBytesMax * sizeOf(set));
+    if (held * 2 > stream.limit || stream.heldBytes * 2 > bytesMax || limit <= 0) return;
+    // The stream already holds its share of the remaining limit.
+    if (held * this.#shardCount >= this.#remaining * sizeOf(set)) return;
+    if (stream.wasFull && set.others.length > 0) {
+      // Separate pages carry more records per seek and per round trip.
+      this.#divide(stream, [set, ...set.others], deadlineMs);
+      return;
     }
+    const { level, maxAgeMs, reverse, keysOnly = false, withTtl = false } = this.#options;
+    const page = new Page(this, stream);
+    page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
+    page.needsTtl = withTtl;
+    page.shard = set.shard;
+    page.depth = set.depth;
+    page.otherShards = set.otherShards;
+    page.key = stream.from;
+    page.hasEnd = stream.to !== undefined;
+    if (stream.to !== undefined) page.to = stream.to;
+    page.reverse = reverse;
+    page.limit = limit;
+    page.bytesMax = bytesMax;
+    page.level = level;
+    page.maxAgeMs = maxAgeMs;
+    page.deadlineMs = deadlineMs;
+    stream.pending = page;
+    stream.limit = Math.min(this.#pageRecordsMax(set), stream.limit * 2);
+    this.#core.submit(page);
   }
 
   #resumeAfter(stream: Stream, key: Uint8Array): void {
@@ -343,6 +389,10 @@ export class ScanCursor {
     }
     heap[at] = moving;
   }
+}
+
+function sizeOf({ others }: ShardSet): number {
+  return 1 + others.length;
 }
 
 function bytesOf({ key, value }: PageRecord): number {

@@ -1,0 +1,200 @@
+import { compareBytes, keyAfter, Prng, Reader, Writer } from '@flotilla/base';
+import {
+  CheckKind,
+  encodeOtherShards,
+  Flag,
+  limits,
+  MoveStep,
+  Op,
+  type PageRecord,
+  type Part,
+  type Read,
+  ReadKind,
+  readResult,
+  Status,
+  shardField,
+  stampEntry,
+  transactionFields,
+} from '@flotilla/wire';
+import { describe, expect, test } from 'vitest';
+import { recoveryEntry, upgradeEntry } from '../entries.ts';
+import { bytes, EPOCH, Rig, read, sessionOf } from '../testing/rig.ts';
+
+const NOT_MERGED = { status: Status.notMerged };
+
+/** A scan of shard 0 and the given others. */
+function merging(others: readonly number[], part: Partial<Read> = {}): Partial<Read> {
+  const otherShards = encodeOtherShards(others.map((shard) => ({ shard, epoch: EPOCH })));
+  return { kind: ReadKind.scan, otherShards, ...part };
+}
+
+function pageOf(rig: Rig, part: Partial<Read>) {
+  const result = rig.read(part);
+  if (result.status !== Status.page) throw new Error(`status ${result.status}`);
+  return { ...result, keys: result.records.map(({ key }) => String.fromCharCode(...key)) };
+}
+
+function allPages(rig: Rig, first: Partial<Read>): PageRecord[] {
+  const found: PageRecord[] = [];
+  for (let part = first; ; ) {
+    const { records, more } = pageOf(rig, part);
+    expect(records.length).toBeLessThanOrEqual(part.limit || limits.scanPageRecords);
+    const size = records.reduce((sum, { key, value }) => sum + 22 + key.length + value.length, 0);
+    if (records.length > 1) expect(size).toBeLessThanOrEqual(part.bytesMax || limits.scanPageBytes);
+    found.push(...records);
+    if (!more) return found;
+    const { key } = records.at(-1) as PageRecord;
+    part = part.reverse === true ? { ...part, hasEnd: true, to: key } : { ...part, key: keyAfter(key) };
+  }
+}
+
+test.each([1, 2, 3, 4])('merged pages equal the sorted scans of the shards (seed %i)', (seed) => {
+  const random = new Prng(seed);
+  const shards = Array.from({ length: 2 + random.below(12) }, (_, shard) => shard);
+  const rig = Rig.serving(shards, { shardCount: 16 });
+  const anyKey = () =>
+    Uint8Array.from({ length: 1 + random.below(5) }, () => [0, 1, 97, 255][random.below(4)] as number);
+  for (let writes = 0; writes < 500; writes++) {
+    const key = anyKey();
+    // Keys that begin with 97 form one long run in shard 1.
+    const shard = key[0] === 97 ? 1 : rig.hasher.hash(key) % shards.length;
+    const expiry = random.chance(0.3) ? { flags: Flag.ttl, ttl: 1 + random.below(200) } : {};
+    const value = new Uint8Array(random.below(200)).fill(writes);
+    expect(rig.run({ op: Op.put, shard, key, value, ...expiry }).status).toBe(Status.ok);
+  }
+  rig.time([], rig.now + 100);
+  let total = 0;
+  for (let round = 0; round < 60; round++) {
+    const range = {
+      kind: [ReadKind.scan, ReadKind.scanKeys, ReadKind.scanWithTtl][random.below(3)] as ReadKind,
+      key: random.chance(0.5) ? anyKey() : bytes(''),
+      hasEnd: random.chance(0.5),
+      to: anyKey(),
+      reverse: random.chance(0.5),
+    };
+    const expected = shards
+      .flatMap((shard) => allPages(rig, { ...range, shard }))
+      .sort((left, right) => compareBytes(left.key, right.key) * (range.reverse ? -1 : 1));
+    const sizes = { limit: random.below(60), bytesMax: random.chance(0.5) ? random.below(3_000) : 0 };
+    expect(allPages(rig, merging(shards.slice(1), { ...range, ...sizes }))).toEqual(expected);
+    total += expected.length;
+  }
+  expect(total).toBeGreaterThan(2_000);
+});
+
+function filled(): Rig {
+  const rig = Rig.serving([0, 1, 2]);
+  rig.apply(upgradeEntry(2));
+  for (const [at, key] of [...'acegik'].entries()) rig.put(key, 'v', { shard: at % 3 });
+  return rig;
+}
+
+test('a merged scan reads only the shards that it names, and counts as an operation of each', () => {
+  const rig = filled();
+  rig.restart();
+  expect(pageOf(rig, merging([2]))).toMatchObject({ keys: ['a', 'e', 'g', 'k'], more: false });
+  expect([...rig.group.loads()].map(({ operations, bytes }) => [operations, bytes])).toEqual([
+    [1, 48],
+    [0, 0],
+    [1, 48],
+  ]);
+});
+
+describe('a merged scan is declined', () => {
+  test.each([
+    ['another epoch', { shard: 1, epoch: EPOCH + 1 }],
+    ['another depth', { shard: 1, depth: 1, epoch: EPOCH }],
+    ['a shard of another group', { shard: 3, epoch: EPOCH }],
+    ['a shard that does not exist', { shard: 77, epoch: EPOCH }],
+  ])('if it names %s', (_, wrong) => {
+    const rig = filled();
+    expect(rig.read(merging([2], { shard: shardField(wrong), epoch: wrong.epoch }))).toEqual(NOT_MERGED);
+    expect(rig.read(merging([], { otherShards: encodeOtherShards([wrong]) }))).toEqual(NOT_MERGED);
+  });
+
+  test('if a shard is frozen', () => {
+    const rig = filled();
+    const move = { shard: 2, moveId: 9, epoch: EPOCH + 1 };
+    rig.step({ step: MoveStep.beginExport, ...move });
+    expect(pageOf(rig, merging([1, 2])).keys).toHaveLength(6);
+    rig.step({ step: MoveStep.freeze, ...move, pos: rig.group.shard(2)?.revision ?? 0, target: 9 });
+    expect(rig.read(merging([1, 2]))).toEqual(NOT_MERGED);
+    expect(pageOf(rig, merging([1])).keys).toEqual(['a', 'c', 'g', 'i']);
+  });
+
+  test('if the first records of the shards are too large', () => {
+    const rig = Rig.serving([0, 1, 2]);
+    for (const shard of [0, 1, 2])
+      rig.run({ op: Op.put, shard, key: bytes(`k${shard}`), value: new Uint8Array(limits.valueBytes) });
+    expect(pageOf(rig, merging([1]))).toMatchObject({ keys: ['k0'], more: true });
+    expect(rig.read(merging([1, 2]))).toEqual(NOT_MERGED);
+  });
+
+  test('at a long run of expired records, unless it can end the page before them', () => {
+    const rig = filled();
+    for (let at = 0; at <= 4_096; at++) rig.put(`j${at}`, 'v', { shard: 1, flags: Flag.ttl, ttl: 1 });
+    for (const key of ['c1', 'c2', 'c3']) rig.put(key, 'v', { shard: 1 });
+    rig.time([], rig.now + 1);
+    expect(rig.read(merging([1, 2], { key: bytes('j') }))).toEqual(NOT_MERGED);
+    expect(pageOf(rig, merging([1, 2], { limit: 9 }))).toMatchObject({
+      keys: ['a', 'c', 'c1', 'c2', 'c3'],
+      more: true,
+    });
+  });
+});
+
+describe('a merged scan and a prepared transaction', () => {
+  function prepare(rig: Rig, part: Part): void {
+    const attempt = { session: sessionOf(rig.now), floor: 0, seq: 0 };
+    const command = { op: Op.prepare, attempt, priority: 1, home: 3, patienceMs: 1_000, part } as const;
+    const fields = { ...transactionFields(part.shard, command), epoch: EPOCH };
+    const entry = recoveryEntry([fields]);
+    stampEntry(entry, rig.now);
+    expect(readResult(rig.apply(entry)).status).toBe(Status.ok);
+  }
+
+  function staleStatus(rig: Rig): Status {
+    const out = new Writer();
+    rig.group.read(read(merging([1, 2])), out, { clock: () => 0, isStale: true });
+    return readResult(new Reader(out.finish())).status;
+  }
+
+  test.each([
+    ['f', 3, 3],
+    ['e', 2, 3],
+    ['g', 3, 2],
+  ])('a pending write of %s stops only the pages that cover it', (key, forward, backward) => {
+    const rig = filled();
+    const shard = key === 'g' ? 0 : 2;
+    prepare(rig, { shard, checks: [], writes: [{ key: bytes(key), value: bytes('new'), ttl: 0 }] });
+    for (const [reverse, limit] of [
+      [false, forward],
+      [true, backward],
+    ] as const) {
+      expect(pageOf(rig, merging([1, 2], { reverse, limit })).keys).toHaveLength(limit);
+      expect(rig.read(merging([1, 2], { reverse, limit: limit + 1 }))).toEqual(NOT_MERGED);
+    }
+    expect(staleStatus(rig)).toBe(Status.page);
+  });
+
+  test('a pending insert after the last record stops the last page', () => {
+    const rig = filled();
+    prepare(rig, { shard: 1, checks: [], writes: [{ key: bytes('z'), value: bytes('new'), ttl: 0 }] });
+    expect(rig.read(merging([1, 2]))).toEqual(NOT_MERGED);
+  });
+
+  test('a checked record is not seen to expire', () => {
+    const rig = filled();
+    const written = rig.put('lease', 'v', { shard: 1, flags: Flag.ttl, ttl: 100 });
+    const version = written.status === Status.ok ? written.version : 0;
+    prepare(rig, {
+      shard: 1,
+      checks: [{ kind: CheckKind.version, key: bytes('lease'), version }],
+      writes: [],
+    });
+    expect(pageOf(rig, merging([1, 2])).keys).toContain('lease');
+    rig.time([], rig.now + 100);
+    expect(rig.read(merging([1, 2]))).toEqual(NOT_MERGED);
+    expect(staleStatus(rig)).toBe(Status.page);
+  });
+});
