@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createBackup } from '../../packages/cli/src/backup/create.ts';
@@ -9,9 +9,10 @@ import { Cluster, devArgs } from './harness/cluster.ts';
 import { runStep, stepsOf } from './harness/guide-steps.ts';
 import { call } from './harness/in-process.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
-import { endAll, flotilla } from './harness/running.ts';
+import { endAll, flotilla, root } from './harness/running.ts';
 import { hasS3Server, startS3Server } from './harness/s3-server.ts';
 import { makeShellContext } from './harness/shell.ts';
+import { until } from './harness/waits.ts';
 
 // Takes backups of one cluster, and restores them into new ones.
 
@@ -109,6 +110,24 @@ test('the backup and restore guides work, and unusable backups and targets are r
   expect(await contentsOf([target])).toBe(contents);
 });
 
+async function metricOf(name: string): Promise<number> {
+  const metrics = await (await fetch(`http://${source.endpoints[0]}/metrics`)).text();
+  return Number(new RegExp(`^${name} (.*)$`, 'm').exec(metrics)?.[1]);
+}
+
+test("the commands in the alert's runbook reset the backup age", async () => {
+  const runbook = readFileSync(join(root, 'docs/runbooks/backup-too-old.md'), 'utf8');
+  const commands = [...runbook.matchAll(/(?<=^|`)flotilla [^`\n]+/gm)].map(([command]) => command);
+  expect(commands).toContain('flotilla backup create DEST');
+  const shell = makeShellContext(source.endpoints);
+  const startedAt = Math.floor(Date.now() / 1000);
+  for (const command of commands) await runStep({ command, expected: [] }, shell);
+  await until(
+    'a newer backup time',
+    async () => (await metricOf('flotilla_backup_last_success_timestamp_seconds')) >= startedAt || undefined,
+  );
+});
+
 test('a damaged backup starts no cluster, and is not used as a base', async () => {
   const backups = temporaryDirectory();
   const { id } = await backUp(backups);
@@ -140,8 +159,7 @@ test('an interrupted backup leaves no files and no marks', async () => {
   const backup = createBackup({ database, store, output, signal: stop.signal }, false);
   await expect(backup.finally(() => database.close())).rejects.toMatchObject({ code: 'FLOTILLA_ABORTED' });
   expect(readdirSync(store.location)).toEqual([]);
-  const metrics = await (await fetch(`http://${source.endpoints[0]}/metrics`)).text();
-  expect(metrics).toMatch(/^flotilla_backup_marks 0$/m);
+  expect(await metricOf('flotilla_backup_marks')).toBe(0);
 });
 
 test.skipIf(!hasS3Server)('backups in S3 are created, pruned and restored with dev --restore', async () => {
