@@ -31,8 +31,11 @@ afterAll(async () => {
 async function moveShards(fleet: Fleet, signal: AbortSignal): Promise<number> {
   let changes = 0;
   for (; !signal.aborted; changes++) {
-    const change = [changes % 2 === 0 ? 'join' : 'leave', String(3 + Math.floor(changes / 2))];
-    expect(await fleet.run([...change, '--wait', '--timeout', '2m'])).toMatchObject({ code: 0 });
+    const gid = String(3 + Math.floor(changes / 2));
+    // Automatic placement refuses while one of the three stores is down.
+    const change = changes % 2 === 0 ? ['join', gid, '--stores', fleet.ids.join(',')] : ['leave', gid];
+    const { code, err } = await fleet.run([...change, '--wait', '--timeout', '2m']);
+    expect(code, err).toBe(0);
   }
   return changes;
 }
