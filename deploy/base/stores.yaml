@@ -134,6 +134,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           # No CPU limit: throttling stalls the event loop, which expires leases and triggers elections.
+          # The store sizes its buffers and cache for 75% of the memory limit, unless FLOTILLA_MEMORY is set.
           resources:
             requests:
               cpu: "1"

@@ -17,8 +17,8 @@ import {
 /** The usual TTL of cluster DNS records. */
 export const DNS_TTL_SECONDS = 30;
 
-/** A store under load, checkpoint pages, and client buffers. See "Memory" in docs/reference/limits.md. */
-const STORE_MEBIBYTES = 330 + 448 + 384;
+/** The smallest container that "Memory" in docs/reference/limits.md recommends. */
+const STORE_MEBIBYTES = 1_280;
 
 /** Returns one message per violation. */
 export function checkManifests(resources: readonly Resource[]): string[] {

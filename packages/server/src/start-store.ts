@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { Xxh64 } from '@flotilla/base';
 import type { LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
-import { type DataDirectory, openDataDirectory, openFilesLimit } from '@flotilla/storage';
+import { type DataDirectory, openDataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
 import { StoreNode } from '@flotilla/store';
 import {
   createWasmHasher,
@@ -19,6 +19,7 @@ import { Authenticator } from './access/authenticator.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
 import { AddressBookFile } from './address-book-file.ts';
+import { defaultMemoryBytes } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
@@ -31,7 +32,7 @@ import { httpHandlers } from './http-handlers.ts';
 import { resolveZone } from './kubernetes-zone.ts';
 import { openListener } from './listen.ts';
 import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
-import { hostTuningOf } from './tuning.ts';
+import { applyTuningOf, hostTuningOf } from './tuning.ts';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { readonly version: string };
 
@@ -64,11 +65,19 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
   // WebAssembly reserves gigabytes of address space, which `ulimit -v` may not allow.
   const hasher = await createWasmHasher().catch(() => new Xxh64());
   const timers = new NodeTimers();
-  const directory = await openDataDirectory(config.data, { storeId }, { timers, hasher, log });
+  const memory = config.memory ?? defaultMemoryBytes();
+  const stateSizes = stateSizesOf(memory);
+  const directory = await openDataDirectory(config.data, { storeId }, { timers, hasher, log, stateSizes });
   try {
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);
-    return await compose(config, { pages: new Map(), ...hooks, log }, directory, timers, hasher);
+    return await compose(
+      { ...config, memory },
+      { pages: new Map(), ...hooks, log },
+      directory,
+      timers,
+      hasher,
+    );
   } catch (error) {
     timers.stop();
     await directory.close();
@@ -77,7 +86,7 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
 }
 
 async function compose(
-  config: StoreConfig,
+  config: StoreConfig & { readonly memory: number },
   { onFatal, log, pages }: Required<StartHooks>,
   directory: DataDirectory,
   timers: NodeTimers,
@@ -194,7 +203,7 @@ async function compose(
       clusterId,
       bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,
       shardCount: config.shards,
-      tuning: hostTuningOf(config),
+      tuning: { ...hostTuningOf(config), ...applyTuningOf(stateSizesOf(config.memory)) },
       integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },
       onClusterId: (newClusterId, done) => {
         identityStored = directory.establish(newClusterId).then(
@@ -260,6 +269,7 @@ async function compose(
     incarnation,
     clusterId: clusterId ?? '',
     data: directory.path,
+    memoryBytes: config.memory,
   });
 
   const skipDrain = Promise.withResolvers<void>();

@@ -1,4 +1,5 @@
-import type { HostTuning } from '@flotilla/host';
+import { type HostTuning, hostTuning } from '@flotilla/host';
+import type { StateSizes } from '@flotilla/storage';
 import type { StoreConfig } from './config/settings.ts';
 
 /** Identical on all stores, because a leader's lease relies on its followers' vote promises. */
@@ -23,5 +24,14 @@ export function hostTuningOf(
     leaseMs: lease ? LEASE_MS : Math.floor(promiseMs * (LEASE_MS / PROMISE_MS)),
     leaseEnabled: lease,
     stallMs: Math.max(STALL_MS, 2 * heartbeat),
+  };
+}
+
+/** Lets apply continue while one full memtable is written and the next one fills. */
+export function applyTuningOf({ memtableBytes }: StateSizes): Partial<HostTuning> {
+  const { replayBytesMax, stateBytesPendingMax } = hostTuning;
+  return {
+    replayBytesMax: Math.max(replayBytesMax, 2 * memtableBytes),
+    stateBytesPendingMax: Math.max(stateBytesPendingMax, 2 * memtableBytes),
   };
 }

@@ -19,6 +19,7 @@ export type { MemoryWorld } from './memory/commits.ts';
 export { MemoryLogStore } from './memory/log-store.ts';
 export { MemoryStateStore, type StateCopy } from './memory/state-store.ts';
 export { MemoryTableStore } from './memory/table-store.ts';
+export { type StateSizes, stateSizesOf } from './memory-budget.ts';
 export type { LmdbStateOptions } from './state/lmdb-state-store.ts';
 export { LmdbStateStore } from './state/lmdb-state-store.ts';
 export type { StoredLog, StoredRun } from './stored-log.ts';

@@ -97,12 +97,12 @@ export const logLimits: {
   lowSpace: { liveFactor: 1.25, spareSegments: 2 },
 };
 
-/** A memtable is sealed after the commit that reaches `bytesMax` or `putsMax`. */
+/** A memtable is sealed after the commit that reaches `bytesMax` or `putsMax`, unless `pageSharingLimits` apply. */
 export interface CheckpointLimits extends TransactionLimits {
   /** Default interval between the starts of two checkpoints. */
   readonly paceMs: number;
   /**
-   * A checkpoint that takes two steps lowers the key limit, down to `putsMin`. A full one within one step
+   * A checkpoint whose sync takes two steps lowers the key limit, down to `putsMin`. A full one within one step
    * raises it.
    */
   readonly stepMs: number;
@@ -146,17 +146,41 @@ export const checkpointLimits: CheckpointLimits = {
   aheadBytesMin: mebibyte / 2,
 };
 
+/** A memtable outgrows `checkpointLimits` while that lets more of its keys share a page of the state file. */
+export const pageSharingLimits: {
+  /** Keys of the memtable per page of the file. Below this range few pages are shared, and above it little is left to gain. */
+  readonly keysPerPageMin: number;
+  readonly keysPerPageMax: number;
+  /** Free disk space for two of the largest checkpoints and their log entries. */
+  readonly vacantBytesMin: number;
+  /** Below half of that space, apply pauses at this size of all memtables, which the disk reserve covers (decision 6). */
+  readonly scarcePendingBytesMax: number;
+} = {
+  keysPerPageMin: 1 / 8,
+  keysPerPageMax: 8,
+  vacantBytesMin: 2_048 * mebibyte,
+  scarcePendingBytesMax: 64 * mebibyte,
+};
+
+/**
+ * A checkpoint writes `keysPerNewKey` keys for each one that the next memtable receives, which leaves a third of that
+ * memtable for the sync. To keep up, it extends its time slices to `sliceMs`.
+ */
+export const checkpointLead: { readonly keysPerNewKey: number; readonly sliceMs: number } = {
+  keysPerNewKey: 1.5,
+  sliceMs: 8,
+};
+
 /**
  * The value that reaches `bytesMax` is still cached. Above `valueBytesMax`, copying costs more than the
  * lookup.
  */
 export const recordCacheLimits: {
+  /** For a store without a memory budget. */
   readonly bytesMax: number;
-  readonly keysMax: number;
   readonly valueBytesMax: number;
 } = {
   bytesMax: 32 * mebibyte,
-  keysMax: 131_072,
   valueBytesMax: 8_192,
 };
 

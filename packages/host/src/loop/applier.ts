@@ -280,8 +280,9 @@ export class Applier {
   commit(): void {
     if (this.#uncommitted.size === 0) return;
     // Entries that write little, such as failed conditions, fill the replay budget without the state store
-    // noticing.
-    const isFilling = this.#bytesPending >= this.#tuning.replayBytesMax / 2;
+    // noticing. A checkpoint in progress is about to release its part of that budget.
+    const isFilling =
+      this.#stateStore.isGathering !== false && this.#bytesPending >= this.#tuning.replayBytesMax / 2;
     const isAwaited = [...this.#uncommitted].some((replica) => replica.awaitsDurable);
     this.#commit(isFilling || isAwaited ? 'timely' : 'relaxed');
   }

@@ -1,15 +1,18 @@
 import { CONTROLLER_GID, parseStoreId, UsageError } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { z } from 'zod';
+import { MEMORY_BYTES_MIN } from './memory.ts';
 import {
   addressText,
   isLoopback,
   isWildcard,
   parseAddress,
   parseAddresses,
+  parseBytes,
   parseDuration,
   parseSecretPath,
   resolveDataPath,
+  sizeText,
 } from './texts.ts';
 
 /**
@@ -52,6 +55,8 @@ export interface StoreConfig {
   readonly drainTimeout: number;
   /** 0 disables the background scrub. */
   readonly scrubInterval?: number;
+  /** Budget for anonymous memory, in bytes. Derived from the container or the machine by default. */
+  readonly memory?: number | undefined;
 }
 
 export interface Setting<T> {
@@ -123,6 +128,14 @@ const connectionCount = parsed((text) => {
   const count = Number(text);
   if (/^\d+$/.test(text) && count >= 1 && count <= limits.connections) return count;
   throw new UsageError(`"${text}" is not a number of connections: use 1 to ${limits.connections}`);
+});
+
+const memoryBytes = parsed((text) => {
+  const bytes = parseBytes(text);
+  if (bytes >= MEMORY_BYTES_MIN) return bytes;
+  throw new UsageError(
+    `"${text}" is too little memory for a store: use at least ${sizeText(MEMORY_BYTES_MIN)}`,
+  );
 });
 
 const origins = parsed((text) => {
@@ -296,6 +309,14 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     fallback: '24h',
     placeholder: 'TIME',
     help: 'time between background integrity checks of all replicas; 0s disables them',
+  },
+  memory: {
+    schema: memoryBytes,
+    fallback: undefined,
+    placeholder: 'SIZE',
+    help:
+      'memory budget, which sizes the write buffers and the cache, like 4GiB; defaults to 75% of the ' +
+      'container limit, or else of the machine but at most 2GiB',
   },
 };
 

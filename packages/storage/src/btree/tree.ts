@@ -9,11 +9,21 @@ export interface Tree {
   /** 0 if the tree is empty. */
   readonly depth: number;
   readonly entries: number;
+  /** Branch, leaf and overflow pages. Not checked, so fit only for estimates. */
+  readonly pageCount: number;
   readonly pages: LivePages;
 }
 
 export const TREE_RECORD_BYTES = 48;
-const TreeField = { flags: 4, depth: 6, entries: 32, root: 40 } as const;
+const TreeField = {
+  flags: 4,
+  depth: 6,
+  branchPages: 8,
+  leafPages: 16,
+  overflowPages: 24,
+  entries: 32,
+  root: 40,
+} as const;
 const DEPTH_MAX = 32;
 /** Flags that change how LMDB orders keys and values. The free list keeps the flags of the environment beside them. */
 const ORDER_FLAGS = 0x7e;
@@ -39,7 +49,11 @@ export function decodeTree(
   if (!hasValidFlags || depth > DEPTH_MAX || isEmpty !== (depth === 0) || isEmpty !== (entries === 0)) {
     throw corruptPage(source, 'has an invalid table descriptor');
   }
-  return { role, root: rootAt(view, at), depth, entries, pages };
+  const pageCount =
+    u64At(view, at + TreeField.branchPages) +
+    u64At(view, at + TreeField.leafPages) +
+    u64At(view, at + TreeField.overflowPages);
+  return { role, root: rootAt(view, at), depth, entries, pageCount, pages };
 }
 
 /** The pages that a commit may refer to. A freed page keeps its old contents, valid checksums included. */

@@ -57,6 +57,10 @@ export class LmdbStateCompactor implements StateCompactor {
     return this.#replacedBytes;
   }
 
+  get isRunning(): boolean {
+    return this.#running !== undefined;
+  }
+
   usage(): StateFileUsage {
     const environment = this.#source.environment();
     const fileBytes = environment.file.usedBytes;

@@ -5,6 +5,7 @@ import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
 import { removeCopyDirectory } from '../compaction/copy-directory.ts';
 import { preallocationFreeBytesMin, statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
+import type { StateSizes } from '../memory-budget.ts';
 import { LmdbStateStore } from '../state/lmdb-state-store.ts';
 import type { RecoveredLog } from '../wal/recovery.ts';
 import { SegmentedLogStore } from '../wal/segmented-log-store.ts';
@@ -39,6 +40,8 @@ export interface DirectoryOptions {
   readonly log?: LogSink;
   /** The size of log segments, a multiple of 4 KiB. Default: 16 MiB. */
   readonly segmentBytes?: number;
+  /** From `stateSizesOf`. */
+  readonly stateSizes?: StateSizes;
 }
 
 /** An open data directory. This process holds its lock until `close`. */
@@ -151,7 +154,13 @@ class OpenDirectory implements DataDirectory {
     this.stateStore = openOrExplain(
       path,
       'state',
-      () => new LmdbStateStore(state.environment, state.meta, { ...common, vacantBytes, paceMs }),
+      () =>
+        new LmdbStateStore(state.environment, state.meta, {
+          ...common,
+          vacantBytes,
+          paceMs,
+          sizes: options.stateSizes,
+        }),
     );
     // Must follow the opening of all tables, because it counts their pages.
     this.disk = new SampledDiskSpace(path, () => this.stateStore.reusableBytes());

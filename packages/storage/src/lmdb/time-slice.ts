@@ -18,10 +18,14 @@ export class TimeSlice {
     this.#steps = 0;
   }
 
+  get elapsedMs(): number {
+    return performance.now() - this.#begunAt;
+  }
+
   /** Records a step that processed `bytes`. Returns true if the task should yield. */
   isOver(bytes = 0): boolean {
     if (++this.#steps % STEPS_PER_CHECK !== 0 && bytes < LARGE_STEP_BYTES) return false;
-    return performance.now() - this.#begunAt >= this.#msMax;
+    return this.elapsedMs >= this.#msMax;
   }
 }
 

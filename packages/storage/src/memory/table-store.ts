@@ -71,6 +71,7 @@ class MemoryFile implements StateFile {
   }
 
   write(write: TableWrite): void {
+    write.syncing?.();
     if (this.#queue.push(write) === 1) this.#begin();
   }
 

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import { recordCacheLimits } from '../limits.ts';
+import { BYTES_PER_KEY } from '../memory-budget.ts';
 import { PackedKey } from './packed-key.ts';
 import { RecordCache } from './record-cache.ts';
 
-const { bytesMax, keysMax, valueBytesMax } = recordCacheLimits;
+const { bytesMax, valueBytesMax } = recordCacheLimits;
+const keysMax = bytesMax / BYTES_PER_KEY;
 const packed = new PackedKey();
 const key = (number: number): PackedKey => packed.set(Uint8Array.of(number >> 16, number >> 8, number));
 

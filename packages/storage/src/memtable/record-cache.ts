@@ -1,4 +1,5 @@
 import { recordCacheLimits } from '../limits.ts';
+import { BYTES_PER_KEY } from '../memory-budget.ts';
 import { KeyIndex, NO_ITEM } from './key-index.ts';
 import type { PackedKey } from './packed-key.ts';
 import { ValueCells } from './value-cells.ts';
@@ -23,7 +24,12 @@ const MISSES_PER_KEY = 4;
 export class RecordCache {
   readonly #keys = new KeyIndex(FIELD_COUNT);
   readonly #values = new ValueCells();
+  readonly #bytesMax: number;
   #missesWhileFull = 0;
+
+  constructor(bytesMax: number = recordCacheLimits.bytesMax) {
+    this.#bytesMax = bytesMax;
+  }
 
   get bytes(): number {
     return this.#keys.bytes + this.#values.bytes;
@@ -41,7 +47,7 @@ export class RecordCache {
   /** Offers the latest value (undefined if absent) of a key that `get` has just missed. */
   offer(key: PackedKey, value: Uint8Array | undefined): void {
     const keys = this.#keys;
-    if (keys.size >= recordCacheLimits.keysMax || this.bytes >= recordCacheLimits.bytesMax) {
+    if (Math.max(keys.size * BYTES_PER_KEY, this.bytes) >= this.#bytesMax) {
       if (++this.#missesWhileFull >= MISSES_PER_KEY * keys.size) this.clear();
       return;
     }
@@ -57,8 +63,7 @@ export class RecordCache {
     const length = keys.field(item, Field.length);
     if (length >= 0) this.#values.free(keys.field(item, Field.cell), length);
     // A value of the same length reuses the cell that was just freed.
-    const hasCapacity =
-      value === undefined || value.length === length || this.bytes < recordCacheLimits.bytesMax;
+    const hasCapacity = value === undefined || value.length === length || this.bytes < this.#bytesMax;
     if (hasCapacity) this.#fill(item, value);
     else keys.setField(item, Field.length, UNKNOWN);
   }

@@ -29,10 +29,14 @@ export class TableStack {
   #active = new Memtable();
   /** The active memtable, then the sealed ones, newest first. */
   readonly #pending: Memtable[] = [this.#active];
-  readonly #cache = new RecordCache();
+  readonly #cache: RecordCache;
   #spare: Memtable | undefined;
   readonly #key = new PackedKey();
   readonly #tombstones = new TombstoneRanges();
+
+  constructor(cacheBytes?: number) {
+    this.#cache = new RecordCache(cacheBytes);
+  }
 
   get active(): Omit<Memtable, 'write' | 'seal' | 'clear'> {
     return this.#active;
@@ -101,7 +105,9 @@ export class TableStack {
   /** Called when the oldest sealed memtable is durable. */
   retire(): void {
     assert(this.sealedCount > 0, 'only a sealed table becomes durable');
-    this.#spare = this.#pending.pop();
+    const retired = this.#pending.pop();
+    // The memory budget covers two memtables.
+    this.#spare = this.sealedCount === 0 ? retired : undefined;
     this.#spare?.clear();
     this.#tombstones.clear();
   }

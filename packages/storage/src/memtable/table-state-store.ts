@@ -1,9 +1,10 @@
 import { assert, compareBytes } from '@flotilla/base';
 import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from '@flotilla/ports';
-import { checkpointLimits, earlyWriteBytesOf, keyBytesMax } from '../limits.ts';
+import { checkpointLead, checkpointLimits, earlyWriteBytesOf, keyBytesMax } from '../limits.ts';
+import { fixedStateSizes, type StateSizes } from '../memory-budget.ts';
 import { CheckpointPace } from '../state/checkpoint-pace.ts';
-import { CheckpointSize } from '../state/checkpoint-size.ts';
 import type { KeyRange } from '../state/key-ranges.ts';
+import { type FileExtent, MemtableLimit } from '../state/memtable-limit.ts';
 import { FilledRanges } from './filled-ranges.ts';
 import type { Memtable } from './memtable.ts';
 import { type Stored, TableStack } from './table-stack.ts';
@@ -18,6 +19,10 @@ export interface TableWrite {
   readonly ahead: readonly KeyRange[] | undefined;
   /** True if a caller is waiting or the next write is already due. */
   readonly isUrgent: () => boolean;
+  /** How many keys should have been written by now, so that the checkpoint ends before the next memtable is full. */
+  readonly keysDue?: () => number;
+  /** To be called when the file has taken all keys of a checkpoint and begins to sync them. */
+  readonly syncing?: () => void;
   readonly done: (failure: Error | undefined) => void;
 }
 
@@ -30,6 +35,8 @@ export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'releas
   /** Asserts that the caller may commit. */
   assertOpen(): void;
   readonly hasFailed: boolean;
+  /** Undefined if the file has no pages. */
+  readonly extent?: FileExtent;
 }
 
 interface Release extends KeyRange {
@@ -45,8 +52,8 @@ interface Release extends KeyRange {
 export class TableStateStore implements StateStore {
   readonly #file: StateFile;
   readonly #pace: CheckpointPace;
-  readonly #size: CheckpointSize;
-  readonly #memtables = new TableStack();
+  readonly #limit: MemtableLimit;
+  readonly #memtables: TableStack;
   readonly #filled: FilledRanges;
   readonly #releases: Release[] = [];
   /** Size of the keys and values in the open transaction. */
@@ -62,15 +69,20 @@ export class TableStateStore implements StateStore {
   #writeBack: (() => void) | undefined;
 
   /** `paceMs` is the default interval between the starts of two checkpoints. */
-  constructor(file: StateFile, timers: Timers, paceMs: number) {
+  constructor(file: StateFile, timers: Timers, paceMs: number, sizes: StateSizes = fixedStateSizes) {
     this.#file = file;
+    this.#memtables = new TableStack(sizes.cacheBytes);
     this.#pace = new CheckpointPace(
       timers,
       paceMs,
-      () => this.#memtables.active.bytes,
+      {
+        bytes: () => this.#memtables.active.bytes,
+        isSharingPages: () => this.#limit.isSharingPages(this.#memtables.active),
+        sharingBytesMax: sizes.memtableBytes,
+      },
       () => this.#writeIfDue(),
     );
-    this.#size = new CheckpointSize(timers);
+    this.#limit = new MemtableLimit(timers, sizes, () => file.extent);
     this.#filled = new FilledRanges(earlyWriteBytesOf(paceMs));
     // Tombstones hide the orphans until the next checkpoint removes them, so startup needs no write.
     for (const key of file.orphans()) this.#memtables.write(key, undefined);
@@ -148,10 +160,12 @@ export class TableStateStore implements StateStore {
     return this.#memtables.pendingBytes;
   }
 
-  /** One table is being written, and the next is full. */
+  /** One table is being written, and the next is full; or the disk is too full for more. */
   get isCongested(): boolean {
     const { sealedCount } = this.#memtables;
-    return sealedCount > 1 || (sealedCount === 1 && this.#isFull);
+    return (
+      sealedCount > 1 || (sealedCount === 1 && this.#isFull) || this.#limit.exceedsDisk(this.pendingBytes)
+    );
   }
 
   get isGathering(): boolean {
@@ -190,8 +204,7 @@ export class TableStateStore implements StateStore {
   }
 
   get #isFull(): boolean {
-    const { keyCount, bytes } = this.#memtables.active;
-    return keyCount >= this.#size.keysMax || bytes >= checkpointLimits.bytesMax;
+    return this.#limit.isFull(this.#memtables.active);
   }
 
   #writeIfDue(): void {
@@ -227,13 +240,18 @@ export class TableStateStore implements StateStore {
     this.#deletions = 0;
     this.#filled.sealed();
     this.#pace.begun();
-    this.#size.begun(table.keyCount);
+    const next = this.#memtables.active;
+    let synced: (() => void) | undefined;
     this.#file.write({
       table,
       ahead: undefined,
       isUrgent: () => isAwaited || (this.#pendingCommits.length > 0 && this.#pace.isDue),
+      keysDue: () => checkpointLead.keysPerNewKey * next.keyCount,
+      syncing: () => {
+        synced = this.#limit.syncing(table);
+      },
       done: (failure) => {
-        this.#size.ended();
+        synced?.();
         if (failure === undefined) {
           this.#durableTransaction = transaction;
           this.#memtables.retire();

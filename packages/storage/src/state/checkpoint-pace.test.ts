@@ -1,10 +1,14 @@
 import { VirtualTime } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { checkpointLimits } from '../limits.ts';
-import { CheckpointPace } from './checkpoint-pace.ts';
+import { CheckpointPace, type PacedTable } from './checkpoint-pace.ts';
 
 const { paceMs, busyBytesMin, savedBytesMin, writtenBytesMax } = checkpointLimits;
 const steady = Array.from({ length: 100 }, () => busyBytesMin);
+
+function tableOf(bytes: number): PacedTable {
+  return { bytes: () => bytes, isSharingPages: () => false, sharingBytesMax: 2 * writtenBytesMax };
+}
 
 test.each([
   ['with few overwrites wait for one interval', steady, busyBytesMin - savedBytesMin + 1, 1],
@@ -24,12 +28,7 @@ test.each([
   ['that reach the replay limit do not wait', [writtenBytesMax], 0, 0],
 ])('writes %s', (_, bytesOfEachPace, heldBytes, paces) => {
   const time = new VirtualTime();
-  const pace = new CheckpointPace(
-    time,
-    paceMs,
-    () => heldBytes,
-    () => {},
-  );
+  const pace = new CheckpointPace(time, paceMs, tableOf(heldBytes), () => {});
   pace.begun();
   let waited = 0;
   for (const bytes of bytesOfEachPace) {
@@ -44,12 +43,7 @@ test.each([
 
 test('a timely commit is due at the end of its interval, and the next memtable is deferred again', () => {
   const time = new VirtualTime();
-  const pace = new CheckpointPace(
-    time,
-    paceMs,
-    () => 0,
-    () => {},
-  );
+  const pace = new CheckpointPace(time, paceMs, tableOf(0), () => {});
   const dues = (['timely', 'relaxed'] as const).flatMap((urgency) => {
     pace.begun();
     pace.committed(1, urgency);

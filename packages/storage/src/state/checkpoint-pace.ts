@@ -1,22 +1,30 @@
 import type { CommitUrgency, TimerId, Timers } from '@flotilla/ports';
 import { checkpointLimits } from '../limits.ts';
 
+/** What the pace needs to know about the active memtable. */
+export interface PacedTable {
+  readonly bytes: () => number;
+  /** While this is true, the memtable is deferred without overwrites, and up to `sharingBytesMax` written. */
+  readonly isSharingPages: () => boolean;
+  readonly sharingBytesMax: number;
+}
+
 /** Decides when the commits in the memtable are due for a checkpoint. */
 export class CheckpointPace {
   readonly #timers: Timers;
   readonly #paceMs: number;
-  readonly #memtableBytes: () => number;
+  readonly #table: PacedTable;
   readonly #elapsed: () => void;
   #timer: TimerId | undefined;
   #bytes = 0;
   #isAwaited = false;
   #isLastInterval = false;
 
-  /** `heldBytes` returns the memtable's size. `elapsed` is called when the checkpoint interval ends. */
-  constructor(timers: Timers, paceMs: number, heldBytes: () => number, elapsed: () => void) {
+  /** `elapsed` is called when the checkpoint interval ends. */
+  constructor(timers: Timers, paceMs: number, table: PacedTable, elapsed: () => void) {
     this.#timers = timers;
     this.#paceMs = paceMs;
-    this.#memtableBytes = heldBytes;
+    this.#table = table;
     this.#elapsed = elapsed;
   }
 
@@ -27,7 +35,9 @@ export class CheckpointPace {
 
   /** The next checkpoint should not wait. */
   get isDue(): boolean {
-    return this.#isAwaited || this.#timer === undefined || this.#bytes >= checkpointLimits.writtenBytesMax;
+    if (this.#isAwaited || this.#timer === undefined) return true;
+    if (this.#bytes < checkpointLimits.writtenBytesMax) return false;
+    return this.#bytes >= this.#table.sharingBytesMax || !this.#table.isSharingPages();
   }
 
   /** Bytes of keys and values written since the last checkpoint began. */
@@ -57,15 +67,16 @@ export class CheckpointPace {
   }
 
   /**
-   * Repeats the interval while the memtable is busy and absorbs overwrites, until `writtenBytesMax` is
-   * reached.
+   * Repeats the interval while the memtable is busy and absorbs overwrites or shares pages, until the limit of
+   * written bytes is reached.
    */
   #wait(): void {
     const formerBytes = this.#bytes;
     this.#timer = this.#timers.set(this.#paceMs, () => {
       this.#timer = undefined;
       const isBusy = this.#bytes - formerBytes >= checkpointLimits.busyBytesMin;
-      const isSaving = this.#bytes - this.#memtableBytes() >= checkpointLimits.savedBytesMin;
+      const isSaving =
+        this.#bytes - this.#table.bytes() >= checkpointLimits.savedBytesMin || this.#table.isSharingPages();
       if (isBusy && isSaving && !this.#isLastInterval) this.#wait();
       else this.#elapsed();
     });

@@ -10,7 +10,8 @@ const TURN_MS = 50;
 function onDisk(keysPerSecond: number) {
   const time = new VirtualTime();
   const disk = { keysPerSecond, freeAt: 0, keyCounts: [] as number[] };
-  const write = ({ table, done }: TableWrite): void => {
+  const write = ({ table, syncing, done }: TableWrite): void => {
+    syncing?.();
     disk.keyCounts.push(table.keyCount);
     disk.freeAt = Math.max(disk.freeAt, time.monoMs()) + (1_000 * table.keyCount) / disk.keysPerSecond;
     time.set(disk.freeAt - time.monoMs(), () => done(undefined));

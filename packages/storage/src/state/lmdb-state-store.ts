@@ -3,14 +3,24 @@ import type { Hasher, StateCompactor, StateSnapshot, Timers } from '@flotilla/po
 import type { CursorOptions } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
 import { LmdbStateCompactor } from '../compaction/lmdb-state-compactor.ts';
-import { checkpointLimits, statePauseMs, statePausesMsMax, stateSliceMs, storageTuning } from '../limits.ts';
+import { addressSpace } from '../datadir/process-limits.ts';
+import {
+  checkpointLead,
+  checkpointLimits,
+  statePauseMs,
+  statePausesMsMax,
+  stateSliceMs,
+  storageTuning,
+} from '../limits.ts';
 import type { LmdbEnvironment, LmdbTable } from '../lmdb/environment.ts';
 import { TimeSlice } from '../lmdb/time-slice.ts';
 import { LmdbWriter, type WriterWork } from '../lmdb/writer.ts';
+import { fitSizes, type StateSizes } from '../memory-budget.ts';
 import { NO_ITEM } from '../memtable/key-index.ts';
 import { type StateFile, TableStateStore, type TableWrite } from '../memtable/table-state-store.ts';
 import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
+import type { FileExtent } from './memtable-limit.ts';
 import { RecordReader } from './record-reader.ts';
 import { RecordWriter, type TableWriter } from './record-writer.ts';
 import { encodeAhead } from './state-format.ts';
@@ -34,6 +44,7 @@ export interface LmdbStateOptions {
   /** Returns the free space in the file system. Unlimited by default. */
   readonly vacantBytes?: () => number;
   readonly paceMs?: number;
+  readonly sizes?: StateSizes | undefined;
 }
 
 /** The state of all replicas: memtables over one LMDB environment. */
@@ -42,7 +53,9 @@ export class LmdbStateStore extends TableStateStore {
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbStateOptions) {
     const file = new LmdbStateFile(environment, meta, options);
-    super(file, options.timers, options.paceMs ?? checkpointLimits.paceMs);
+    const sizes =
+      options.sizes && fitSizes(options.sizes, environment.pageBytes(), addressSpace().limitBytes);
+    super(file, options.timers, options.paceMs ?? checkpointLimits.paceMs, sizes);
     this.#file = file;
   }
 
@@ -89,6 +102,8 @@ class LmdbStateFile implements StateFile {
   #releasing = false;
   /** What reads see; undefined after a commit, until it is needed. */
   #version: StateVersion | undefined;
+  /** Pages of the version that was read last. */
+  #pageCount: number;
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbStateOptions) {
     this.#environment = environment;
@@ -98,6 +113,7 @@ class LmdbStateFile implements StateFile {
     const tables = this.#tablesOf(environment);
     this.#pages = environment.pages();
     this.#version = readStateVersion(this.#pages, this.#hasher);
+    this.#pageCount = pageCountOf(this.#version);
     this.#reader = new RecordReader(this.#pages, this.#hasher, this.#version, readCache);
     this.#records = this.#recordWriter(this.#version, tables);
     for (const range of this.#version.ahead) this.#ahead.add(range);
@@ -135,6 +151,15 @@ class LmdbStateFile implements StateFile {
 
   get environment(): LmdbEnvironment {
     return this.#environment;
+  }
+
+  get extent(): FileExtent {
+    return {
+      pages: this.#pageCount,
+      pageBytes: this.#pages.pageBytes,
+      vacantBytes: this.#vacantBytes(),
+      isCompacting: this.compactor.isRunning,
+    };
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -242,6 +267,7 @@ class LmdbStateFile implements StateFile {
   #currentVersion(): StateVersion {
     if (this.#version === undefined) {
       this.#version = readStateVersion(this.#pages, this.#hasher);
+      this.#pageCount = pageCountOf(this.#version);
       this.#reader.reset(this.#version);
     }
     return this.#version;
@@ -278,16 +304,22 @@ class LmdbStateFile implements StateFile {
   *#write(writes: readonly TableWrite[]): Generator<number> {
     const slice = new TimeSlice(stateSliceMs);
     const pausesUntil = performance.now() + statePausesMsMax;
-    for (const { table, ahead, isUrgent } of writes) {
+    for (const { table, ahead, isUrgent, keysDue } of writes) {
+      let written = 0;
+      const isBehind = (): boolean => written < (keysDue?.() ?? 0);
       const walks = ahead?.flatMap((range) => (this.#claim(range) ? [table.ahead(range)] : []));
       for (const next of walks ?? [table.remaining()]) {
-        while (this.#writeSlice(table, next, slice)) {
-          yield isUrgent() ? 0 : this.#pauseMs(pausesUntil);
+        for (let item = next(); item !== NO_ITEM; item = next()) {
+          written++;
+          if (!slice.isOver(this.#writeItem(table, item))) continue;
+          if (isBehind() && slice.elapsedMs < checkpointLead.sliceMs) continue;
+          yield isUrgent() || isBehind() ? 0 : this.#pauseMs(pausesUntil);
           slice.begin();
         }
       }
       if (ahead === undefined) this.#ahead.clear();
     }
+    for (const { syncing } of writes) syncing?.();
   }
 
   /** Accepts only an empty range, so that clearing it undoes the early write. */
@@ -295,16 +327,13 @@ class LmdbStateFile implements StateFile {
     return this.#records.first(range.from, range.to) === undefined && this.#ahead.add(range);
   }
 
-  /** Returns true if the time slice ended first. */
-  #writeSlice(table: TableWrite['table'], next: () => number, slice: TimeSlice): boolean {
-    for (let item = next(); item !== NO_ITEM; item = next()) {
-      const key = table.key(item);
-      const value = table.value(item);
-      if (value === undefined) this.#records.remove(key);
-      else this.#records.put(key, value);
-      if (slice.isOver(value?.length)) return true;
-    }
-    return false;
+  /** Returns the size of the value. */
+  #writeItem(table: TableWrite['table'], item: number): number {
+    const key = table.key(item);
+    const value = table.value(item);
+    if (value === undefined) this.#records.remove(key);
+    else this.#records.put(key, value);
+    return value?.length ?? 0;
   }
 
   /** Pauses in favour of client requests, unless another transaction or a shutdown is waiting. */
@@ -342,4 +371,8 @@ class LmdbStateFile implements StateFile {
       slice.begin();
     }
   }
+}
+
+function pageCountOf({ records, tails }: StateVersion): number {
+  return records.pageCount + tails.pageCount;
 }

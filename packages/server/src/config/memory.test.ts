@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { loadConfig } from './load.ts';
+import { defaultMemoryBytes } from './memory.ts';
+
+const MIB = 2 ** 20;
+
+test.each([
+  ['a container', 2_048, 65_536, 1_536],
+  ['a large container', 16_384, 65_536, 12_288],
+  ['a container below the minimum', 256, 65_536, 512],
+  ['a large machine', 0, 65_536, 2_048],
+  ['a small machine', 0, 2_048, 1_536],
+  ['a control group without a limit', 2 ** 44, 65_536, 2_048],
+])('the default budget in %s', (_, limit, machine, budget) => {
+  expect(defaultMemoryBytes(limit * MIB, machine * MIB)).toBe(budget * MIB);
+});
+
+function memoryOf(text: string | undefined): number | undefined {
+  const flags = { id: 's1', data: '/data' };
+  return loadConfig({ flags, environment: { FLOTILLA_MEMORY: text }, file: undefined }).config.memory;
+}
+
+test('the budget is an optional size of at least 512 MiB', () => {
+  expect([undefined, '512MiB', '1.5GiB'].map(memoryOf)).toEqual([undefined, 512 * MIB, 1_536 * MIB]);
+  expect(() => memoryOf(`${512 * MIB - 1}B`)).toThrow(/FLOTILLA_MEMORY: .* use at least 512MiB/);
+  expect(() => memoryOf('2048')).toThrow('is not a size');
+});
