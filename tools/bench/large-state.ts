@@ -1,0 +1,144 @@
+// Measures random overwrites and cold reads at the level of the state store, in one process. Linux only.
+//
+//   node tools/bootstrap.mjs tools/bench/large-state.ts --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
+import { LmdbEnvironment } from '../../packages/storage/src/lmdb/environment.ts';
+import { stateSizesOf } from '../../packages/storage/src/memory-budget.ts';
+import { LmdbStateStore } from '../../packages/storage/src/state/lmdb-state-store.ts';
+import { createWasmHasher, NodeTimers } from '../../packages/transport/src/index.ts';
+import { bytesOf, positiveOption, printLine, readOptions, refuse } from './program.ts';
+
+const PUTS_PER_TURN = 256;
+const COLD_GETS = 200;
+const COLD_PUTS = 1_000;
+
+const options = readOptions('Reads and overwrites random records of one state store, as apply does.', {
+  data: { fallback: '', help: 'directory for the state; loaded if it does not exist (required)' },
+  keys: { fallback: '1000000', help: 'stored records, with 46-byte keys and 150-byte values' },
+  puts: { fallback: '2000000', help: 'overwrites to measure, including their checkpoints' },
+  memory: { fallback: '2048MiB', help: 'memory budget' },
+  cold: { fallback: false, help: 'instead, measure the bytes read from disk with an empty page cache' },
+});
+if (options.data === '') refuse('--data must name a directory');
+const keyCount = positiveOption(options, 'keys');
+const hasher = await createWasmHasher();
+const timers = new NodeTimers();
+const key = Buffer.alloc(46, 1);
+const value = Buffer.alloc(150, 2);
+
+function keyOf(number: number): Uint8Array {
+  key.writeUInt32BE(number, key.length - 4);
+  return key;
+}
+
+const randomKey = (): Uint8Array => keyOf(Math.floor(Math.random() * keyCount));
+
+function counter(file: 'io' | 'status', name: string): number {
+  return Number(
+    new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(readFileSync(`/proc/self/${file}`, 'latin1'))?.[1],
+  );
+}
+
+async function withStore(use: (store: LmdbStateStore) => Promise<void>): Promise<void> {
+  const environment = new LmdbEnvironment(options.data);
+  const sizes = stateSizesOf(bytesOf(options.memory));
+  const store = new LmdbStateStore(environment, environment.table('meta'), { timers, hasher, sizes });
+  await use(store);
+  await store.close();
+}
+
+function checkpoint(store: LmdbStateStore): Promise<void> {
+  return new Promise((resolve) =>
+    store.commit((failure) => (failure ? refuse(failure.message) : resolve()), 'soon'),
+  );
+}
+
+/** Commits and yields like the host. Returns the longest write stall in ms. */
+async function write(store: LmdbStateStore, count: number, put: (number: number) => void): Promise<number> {
+  let longestMs = 0;
+  for (let done = 0; done < count; ) {
+    for (const end = Math.min(count, done + PUTS_PER_TURN); done < end; done++) put(done);
+    store.commit(() => {});
+    const since = performance.now();
+    await turn();
+    while (store.isCongested) await sleep(1);
+    longestMs = Math.max(longestMs, performance.now() - since);
+  }
+  await checkpoint(store);
+  return longestMs;
+}
+
+function overwrite(store: LmdbStateStore): void {
+  const chosen = randomKey();
+  if (store.get(chosen) === undefined) refuse(`${options.data} holds fewer than ${keyCount} records`);
+  store.put(chosen, value);
+}
+
+async function measurePuts(store: LmdbStateStore): Promise<void> {
+  const puts = positiveOption(options, 'puts');
+  const delays = monitorEventLoopDelay({ resolution: 1 });
+  let anonymousKib = 0;
+  const sampler = setInterval(() => {
+    anonymousKib = Math.max(anonymousKib, counter('status', 'RssAnon'));
+  }, 100);
+  const [startedAt, written, cpu] = [performance.now(), counter('io', 'wchar'), process.cpuUsage()];
+  delays.enable();
+  const writeStallMs = await write(store, puts, () => overwrite(store));
+  delays.disable();
+  clearInterval(sampler);
+  const { user, system } = process.cpuUsage(cpu);
+  report({
+    putsPerSecond: (1_000 * puts) / (performance.now() - startedAt),
+    cpuUsPerPut: (user + system) / puts,
+    bytesPerPut: (counter('io', 'wchar') - written) / puts,
+    loopStallMs: delays.max / 1e6,
+    writeStallMs,
+    anonymousMib: anonymousKib / 1_024,
+    fileMib: store.environment.usedBytes() / 2 ** 20,
+  });
+}
+
+/** Returns the KiB read from disk, and the duration. */
+async function cold(use: (store: LmdbStateStore) => unknown): Promise<{ kib: number; ms: number }> {
+  const result = { kib: 0, ms: 0 };
+  execFileSync('dd', [`if=${join(options.data, 'data.mdb')}`, 'iflag=nocache', 'count=0', 'status=none']);
+  await withStore(async (store) => {
+    const [startedAt, before] = [performance.now(), counter('io', 'read_bytes')];
+    await use(store);
+    result.kib = (counter('io', 'read_bytes') - before) / 1_024;
+    result.ms = performance.now() - startedAt;
+  });
+  return result;
+}
+
+async function measureColdReads(): Promise<void> {
+  const gets = await cold((store) => {
+    for (let left = COLD_GETS; left > 0; left--) store.get(randomKey());
+  });
+  const puts = await cold((store) => write(store, COLD_PUTS, () => overwrite(store)));
+  const scan = await cold((store) => store.scan(keyOf(0), undefined, () => true));
+  report({
+    kibPerGet: gets.kib / COLD_GETS,
+    kibPerPut: puts.kib / COLD_PUTS,
+    scanMib: scan.kib / 1_024,
+    scanMs: scan.ms,
+  });
+}
+
+function report(figures: Readonly<Record<string, number>>): void {
+  const rounded = Object.entries(figures).map(([name, figure]) => [name, Number(figure.toFixed(1))]);
+  printLine(JSON.stringify({ bench: 'large-state', keys: keyCount, ...Object.fromEntries(rounded) }));
+}
+
+if (!existsSync(options.data)) {
+  printLine(`loading ${keyCount} records`);
+  await withStore(
+    async (store) => void (await write(store, keyCount, (number) => store.put(keyOf(number), value))),
+  );
+}
+await (options.cold ? measureColdReads() : withStore(measurePuts));
+timers.stop();
