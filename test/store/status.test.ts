@@ -12,8 +12,8 @@ beforeEach(() => {
 });
 
 /** Requests the status through a client of the given store. */
-function status(asked: BenchStore = bench.store('s1')): StatusPage {
-  const slot = bench.client(asked).admin('status', { after: '' });
+function status(asked: BenchStore = bench.store('s1'), after = ''): StatusPage {
+  const slot = bench.client(asked).admin('status', { after });
   bench.until(() => slot.value !== undefined);
   const reply = slot.value as unknown as { result: never };
   return parseAdminResult('status', reply.result);
@@ -36,6 +36,18 @@ test('a healthy cluster reports no problems', () => {
     problems: [],
   });
   expect(status().stores[0]).toMatchObject({ version: '1.0.0', up: true, diskFreeBytes: 1e12 });
+});
+
+test('later pages reuse the survey of the first page for a second', () => {
+  const isUp = (after: string): boolean | undefined =>
+    status(bench.store('s1'), after).stores.find(({ storeId }) => storeId === 's3')?.up;
+  expect(isUp('')).toBe(true);
+  bench.store('s3').crash();
+  expect(isUp('1')).toBe(true);
+  expect(isUp('')).toBe(false);
+  bench.store('s3').start();
+  bench.run(3_000);
+  expect(isUp('1')).toBe(true);
 });
 
 test('a killed store is reported with the groups at risk and the command that starts it', () => {

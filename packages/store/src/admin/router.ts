@@ -45,14 +45,14 @@ import { encodeReply, failure, objectOf, type Respond, success } from './replies
 import type { LoadMeter } from './status/load-meter.ts';
 import { makeOverview } from './status/overview.ts';
 import { decodeReport, makeReport, reportReply, type StoreReport } from './status/report.ts';
-import { makeStatus, wholeStatus } from './status/status.ts';
+import { makeStatus, type StatusSurvey, wholeStatus } from './status/status.ts';
 import { transitionsPage } from './status/transitions.ts';
 import type { Usage } from './status/usage.ts';
 import type { Vitals } from './status/vitals.ts';
 import { Survey } from './survey.ts';
 import { transferLeader } from './transfer-leader.ts';
 
-/** How long later pages of moves reuse the last survey, which collects every move from every store. */
+/** How long later pages of the status or of moves reuse the last survey, which collects everything from every store. */
 const PAGING_MS = 1_000;
 
 export interface AdminRouterOptions {
@@ -90,6 +90,7 @@ export class AdminRouter {
   readonly #survey: Survey;
   readonly #changes: Changes;
   readonly #upgrades: UpgradeAdmin;
+  #lastStatus: (StatusSurvey & { readonly atMs: number }) | undefined;
   #lastMoves: (MovesSurvey & { readonly atMs: number }) | undefined;
 
   constructor(options: AdminRouterOptions) {
@@ -334,9 +335,15 @@ export class AdminRouter {
   }
 
   #status(after: string, reply: Respond): void {
-    const { clusterId, config } = this.#options;
+    const { clusterId, config, now } = this.#options;
+    const last = this.#lastStatus;
+    if (after !== '' && last !== undefined && now() - last.atMs < PAGING_MS) {
+      reply(success(makeStatus({ ...last, after })));
+      return;
+    }
     this.reports((reports) => {
-      reply(success(makeStatus({ clusterId: clusterId(), config: config(), reports, after })));
+      this.#lastStatus = { clusterId: clusterId(), config: config(), reports, atMs: now() };
+      reply(success(makeStatus({ ...this.#lastStatus, after })));
     });
   }
 

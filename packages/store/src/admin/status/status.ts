@@ -25,14 +25,14 @@ const SHARDS_SHOWN_MAX = 30;
 const MOVES_SHOWN_MAX = 100;
 const PROBLEMS_SHOWN_MAX = 50;
 
-interface Survey {
+export interface StatusSurvey {
   readonly clusterId: string;
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
 }
 
 /** Builds the cluster status by comparing the stores' reports with the config. */
-export function wholeStatus({ clusterId, config, reports }: Survey): Omit<StatusPage, 'next'> {
+export function wholeStatus({ clusterId, config, reports }: StatusSurvey): Omit<StatusPage, 'next'> {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
   const groups = records.map((record) => groupStatus(record, config, reports));
   const stores = config.stores.map((store) => storeStatus(store, groups, reports.get(store.storeId)));
@@ -51,7 +51,7 @@ export function wholeStatus({ clusterId, config, reports }: Survey): Omit<Status
 }
 
 /** Returns one page of the status. Stores and groups are paginated; the other lists are on the first page. */
-export function makeStatus({ after, ...survey }: Survey & { readonly after: string }): StatusPage {
+export function makeStatus({ after, ...survey }: StatusSurvey & { readonly after: string }): StatusPage {
   const whole = wholeStatus(survey);
   const begin = after === '' ? 0 : Number(after);
   const end = begin + ITEMS_PER_PAGE;
