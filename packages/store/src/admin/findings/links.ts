@@ -18,6 +18,8 @@ export function findInLinks(context: FindingContext): void {
   const { reports } = context;
   for (const [storeId, { vitals }] of reports) {
     for (const link of vitals.links) {
+      // Searching the other end's report for every link would be cubic in the number of stores.
+      if (link.isUp && !isUnacknowledged(link)) continue;
       const back = reports.get(link.storeId)?.vitals.links.find((each) => each.storeId === storeId);
       if (back === undefined) continue;
       const forward: LinkEnd = { from: storeId, to: link.storeId, link };
