@@ -6,7 +6,7 @@ import { CheckFailure } from './checkers/failure.ts';
 import { REPLICAS } from './cluster-shape.ts';
 import { EntryWatch } from './entry-watch.ts';
 import { SimClient, type SimClientOverrides } from './world/sim-client.ts';
-import { type DiskQuality, type DiskSabotage, SimStore } from './world/sim-store.ts';
+import { type DiskQuality, type DiskSabotage, SimStore, type SimStoreOptions } from './world/sim-store.ts';
 import { SimWorld } from './world/sim-world.ts';
 
 export interface ClusterOptions {
@@ -18,6 +18,7 @@ export interface ClusterOptions {
   readonly tuning: Partial<HostTuning>;
   readonly pieceBytes: number;
   readonly moveTuning?: Partial<MoveTuning>;
+  readonly integrityTuning?: SimStoreOptions['integrityTuning'];
   readonly checkpointMs?: number | undefined;
   readonly sabotage?: DiskSabotage | undefined;
 }
@@ -66,6 +67,7 @@ export class SimCluster {
         tuning: options.tuning,
         pieceBytes: options.pieceBytes,
         moveTuning: options.moveTuning ?? {},
+        integrityTuning: options.integrityTuning,
         onApplied: (store, replica, entry, changes) => this.entries.applied(store, replica, entry, changes),
         checkpointMs: options.checkpointMs,
         sabotage: options.sabotage,

@@ -8,7 +8,7 @@ import {
   type MemoryWorld,
   type StateCopy,
 } from '@flotilla/storage';
-import { type MoveTuning, StoreNode } from '@flotilla/store';
+import { type IntegrityTuning, type MoveTuning, StoreNode } from '@flotilla/store';
 import { type MemoryNetwork, MsgpackControlCodec, PeerMesh, RunLengthCompressor } from '@flotilla/transport';
 import { type AddressEntry, entryFormats, type Lineage } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
@@ -45,6 +45,8 @@ export interface SimStoreOptions {
   /** Chunk size for shard moves. */
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
+  /** Defaults to frequent checks. */
+  readonly integrityTuning?: Partial<IntegrityTuning> | undefined;
   readonly disk: DiskQuality;
   /** Memtable checkpoint interval. If undefined, every state commit goes to disk. */
   readonly checkpointMs?: number | undefined;
@@ -259,7 +261,7 @@ export class SimStore {
         pieceBytes: this.#options.pieceBytes,
         moveTuning: this.#options.moveTuning,
         // Frequent checks in small slices, so that they overlap with faults and a false finding fails the seed.
-        integrityTuning: {
+        integrityTuning: this.#options.integrityTuning ?? {
           scrubIntervalMs: 4_000,
           sliceBytes: 2_048,
           rebuildDelayMs: 2_000,
