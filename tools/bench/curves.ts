@@ -1,7 +1,6 @@
-// Measures throughput by concurrency, value size, group count and data size, and latency by offered load.
+// Measures throughput by concurrency, value size and group count, and latency by offered load.
 //
-//   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,data,load] [--seconds 4]
-//     [--data-max 1GB]
+//   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,load] [--seconds 4]
 //
 // Each curve uses a fresh three-store `flotilla dev` cluster on the same machine as the callers, and is
 // written to docs/reference/performance as a data file and a plot.
@@ -17,7 +16,7 @@ import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
 import { type Plot, plotSvg, type Series } from './plot.ts';
-import { bytesOf, printLine, readOptions } from './program.ts';
+import { printLine, readOptions } from './program.ts';
 
 const FOLDER = fileURLToPath(new URL('../../docs/reference/performance/', import.meta.url));
 const KEYS = 100_000;
@@ -30,9 +29,8 @@ const COMPILING_SECONDS = { put: 20, get: 3 } as const;
 const options = readOptions(
   'Measures how cost grows, and writes data files and plots to docs/reference/performance.',
   {
-    only: { fallback: 'callers,values,groups,data,load', help: 'the curves to measure' },
+    only: { fallback: 'callers,values,groups,load', help: 'the curves to measure' },
     seconds: { fallback: '4', help: 'duration of each point' },
-    'data-max': { fallback: '1GB', help: 'maximum data size for the data curve' },
   },
 );
 
@@ -133,21 +131,6 @@ const curves: Record<string, () => Promise<Plot>> = {
       withDb(groups, async (db) => run(db, await filled(db, {}))),
     ),
   }),
-
-  data: async () => {
-    const xs = [1e7, 1e8, 1e9, 4e9].filter((bytes) => bytes <= bytesOf(options['data-max']));
-    const valueBytes = 4_096;
-    return {
-      title: `Throughput over data, values of ${valueBytes} bytes, ${CALLERS} callers`,
-      x: 'bytes of all records',
-      y: 'operations a second',
-      series: await withDb(2, (db) =>
-        putsAndGets(xs, async (bytes, run) =>
-          run(db, await filled(db, { keys: Math.round(bytes / valueBytes), valueBytes })),
-        ),
-      ),
-    };
-  },
 
   load: async () => {
     const percentiles = { p50: 50, p99: 99 } as const;

@@ -1,6 +1,6 @@
 // Measures puts, gets and scans against their targets. docs/reference/performance.md describes the method.
 //
-//   npm run bench:compare -- [--rows put1,scan64] [--rounds 3] [--seconds 4] [--warmup 4] [--keys 100000]
+//   npm run bench:compare -- [--rows put1,scan64] [--rounds 3] [--seconds 3] [--warmup 4] [--keys 100000]
 //                            [--large 1000000,5000000] [--data DIR]
 import { resolve } from 'node:path';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
@@ -18,8 +18,8 @@ const options = readOptions(
   {
     rows: { fallback: rowIds.join(), help: 'rows to measure' },
     rounds: { fallback: '3', help: 'measurements of each row' },
-    seconds: { fallback: '4', help: 'duration of a measurement; times 4 for large, and 1.5 for cpu' },
-    warmup: { fallback: '4', help: 'seconds of load before it; times 2 for large, and 3 for cpu' },
+    seconds: { fallback: '3', help: 'duration of a measurement; times 4 for large, and 1.5 for cpu' },
+    warmup: { fallback: '4', help: 'seconds of load before it; times 1.5 for large, and 4 for cpu' },
     keys: { fallback: '100000', help: `stored keys, a multiple of ${SCAN_RECORDS}` },
     large: { fallback: '1000000,5000000', help: 'stored keys in the rows large' },
     data: { fallback: '', help: 'directory that keeps the data sets of the rows large for later runs' },

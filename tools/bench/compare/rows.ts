@@ -45,13 +45,21 @@ const usual = { warmup: 1, seconds: 1 };
 /** etcd has no JIT compiler to warm up. */
 const compiled = { warmup: 0.25, seconds: 1 };
 /** Covers several checkpoints. */
-const sustained = { warmup: 2, seconds: 4 };
-/** Nine processes share the cores while they compile. */
-const crowded = { warmup: 3, seconds: 1.5 };
+const sustained = { warmup: 1.5, seconds: 4 };
 
 /** Three groups, whatever the number of stores. */
-export function spreadSubject(stores: number): Subject {
+function spreadSubject(stores: number): Subject {
   return { name: `${stores} stores`, system: 'flotilla', layout: { ...layout, stores, groups: 3 } };
+}
+
+/** In the order of execution. The first has a long warm-up, because up to nine processes compile on the same cores. */
+export function spreadCases(stores: number, keys: number): Record<'put2048' | 'put512' | 'get', Case> {
+  const subject = spreadSubject(stores);
+  return {
+    put2048: { subject, load: loadOf('put', 2_048, keys), stretch: { warmup: 4, seconds: 1.5 } },
+    put512: { subject, load: loadOf('put', 512, keys), stretch: { warmup: 0.5, seconds: 1.5 } },
+    get: { subject, load: loadOf('get', 512, keys), stretch: usual },
+  };
 }
 
 export function planOf(keys: number, largeKeys: readonly number[]): Plan {
@@ -81,12 +89,7 @@ export function planOf(keys: number, largeKeys: readonly number[]): Plan {
     stretch: sustained,
   });
   const [small, large] = [stored(keys), largeKeys.map(stored)];
-  const spread = (stores: number): Case => ({
-    subject: spreadSubject(stores),
-    load: loadOf('put', 512, keys),
-    stretch: crowded,
-  });
-  const [three, nine] = [spread(3), spread(9)];
+  const [three, nine] = [spreadCases(3, keys), spreadCases(9, keys)];
 
   const row = (id: string, name: string, field: Row['field'], of: Case, to: Case, target?: Target): Row => ({
     id,
@@ -106,8 +109,7 @@ export function planOf(keys: number, largeKeys: readonly number[]): Plan {
       shardedScan,
       small,
       ...large,
-      three,
-      nine,
+      ...[three, nine].flatMap(({ put2048, put512 }) => [put2048, put512]),
     ],
     rows: [
       row('put1', 'Put p50, 1 caller, to etcd', 'p50Ms', ours.put1, theirs.put1, { most: 1 }),
@@ -124,7 +126,10 @@ export function planOf(keys: number, largeKeys: readonly number[]): Plan {
           row('large', `Put p99, ${sizes}`, 'p99Ms', each, small, { most: 2 }),
         ];
       }),
-      row('cpu', "Busiest store's CPU per put, 3 stores to 9", 'busiestUs', three, nine, { least: 2.5 }),
+      ...(['put512', 'put2048'] as const).map((load) => {
+        const name = `Busiest store's CPU per put, ${formatCount(three[load].load.callers)} callers, 3 stores to 9`;
+        return row('cpu', name, 'busiestUs', three[load], nine[load], { least: 2.5 });
+      }),
     ],
   };
 }

@@ -17,7 +17,7 @@ const SEED = 1;
 const SHARDS = 1_024;
 /** Longer than groups take to quiesce. */
 const SETTLE_MS = 7_000;
-const IDLE_MS = 10_000;
+const IDLE_MS = 5_000;
 /** Covers an event and its aftermath. */
 const EVENT_MS = 3_000;
 const TIMEOUT_MS = 30_000;
@@ -89,10 +89,13 @@ class MeasuredCluster {
     return Math.max(...this.#cluster.stores.map(({ node }) => node?.host.replica(0)?.raft.commitIndex ?? 0));
   }
 
-  /** Lets the cluster become idle, and then counts from the start of `event` until at least `ms` later. */
+  settle(): void {
+    this.#cluster.world.time.advance(SETTLE_MS);
+  }
+
+  /** Counts from the start of `event` until at least `ms` later. */
   costOf(ms: number, event: () => void = () => {}): Cost {
     const { time } = this.#cluster.world;
-    time.advance(SETTLE_MS);
     const [startMs, entries] = [time.monoMs(), this.controllerEntries];
     this.#sent = new Map();
     event();
@@ -171,15 +174,17 @@ function measure(stores: number): Record<string, string> {
     progress(`  ${name}`);
     return cluster.costOf(ms, event);
   };
+  cluster.settle();
   const idle = step('idle', IDLE_MS);
   const leaderSent = must(idle.sent.get(cluster.controllerLeader.id), "the controller's leader sent nothing");
   const entriesAtStart = cluster.controllerEntries;
   const encoded = new Writer(4096);
   writeConfig(encoded, cluster.config);
   const status = step('status', EVENT_MS, () => cluster.readStatus());
-  const writes = step('writes', EVENT_MS, () => cluster.write());
   const move = step('move', EVENT_MS, () => cluster.moveShard());
+  cluster.settle();
   const restart = step('restart', EVENT_MS, () => cluster.restartStore());
+  const writes = step('writes', 0, () => cluster.write());
 
   const perSecond = (count: number): number => Math.round((1_000 * count) / idle.ms);
   const rate = ({ messages, bytes }: Traffic): string =>

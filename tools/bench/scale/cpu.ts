@@ -1,11 +1,11 @@
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import type { Round } from '../compare/report.ts';
-import { type Case, spreadSubject } from '../compare/rows.ts';
+import { type Case, spreadCases } from '../compare/rows.ts';
 import { Runner } from '../compare/runner.ts';
-import { loadOf, type Timing } from '../load.ts';
+import type { Timing } from '../load.ts';
 import { median, printTable, progress } from '../program.ts';
 
-const CALLERS = 512;
+const KEYS = 100_000;
 
 /** Prints the CPU time of the busiest store per put and per get, and how much lower it is than at the first size. */
 export async function printStoreCpu(
@@ -13,10 +13,7 @@ export async function printStoreCpu(
   timing: Timing,
   roundCount: number,
 ): Promise<void> {
-  const clusters = sizes.map(spreadSubject).map((subject): Case[] => [
-    { subject, load: loadOf('put', CALLERS), stretch: { warmup: 1, seconds: 1 } },
-    { subject, load: loadOf('get', CALLERS), stretch: { warmup: 0.5, seconds: 1 } },
-  ]);
+  const clusters = sizes.map((stores) => Object.values(spreadCases(stores, KEYS)));
   const runner = new Runner(clusters.flat(), timing, temporaryDirectory());
   const rounds: Round[] = [];
   while (rounds.length < roundCount) {
@@ -34,5 +31,9 @@ export async function printStoreCpu(
       ];
     }),
   ]);
-  printTable(['Stores', 'CPU per put (µs)', 'Gain', 'CPU per get (µs)', 'Gain'], rows);
+  const titles = (clusters[0] ?? []).flatMap(({ load }) => [
+    `µs per ${load.workload}, ${load.callers} callers`,
+    'Gain',
+  ]);
+  printTable(['Stores', ...titles], rows);
 }

@@ -15,8 +15,8 @@ const options = readOptions(
     only: { fallback: parts.join(), help: 'tables to print' },
     stores: { fallback: '3,6,9', help: 'sizes of the real clusters, for cpu' },
     rounds: { fallback: '3', help: 'runs of each real cluster' },
-    seconds: { fallback: '4', help: 'duration of each measurement' },
-    warmup: { fallback: '12', help: 'seconds of puts before it; gets warm up for half as long' },
+    seconds: { fallback: '3', help: 'duration of a measurement; times 1.5 for puts' },
+    warmup: { fallback: '4', help: 'seconds of load before it; times 4 after a cluster has started' },
     simulated: { fallback: '25,50,100', help: 'sizes of the simulated clusters, for control' },
   },
 );
