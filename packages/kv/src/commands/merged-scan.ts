@@ -1,8 +1,8 @@
-import { compareBytes, keyAfter, Writer } from '@flotilla/base';
+import { compareBytes, keyAfter, Scratch, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { beginPage, endPage, limits, type Read, ReadKind } from '@flotilla/wire';
 import { getU32 } from '../records/fields.ts';
-import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import { kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, recordExpiresAt, recordValueBytes } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import {
@@ -24,6 +24,9 @@ const ITEM_HEAD_BYTES = 8;
  * Merges do not overlap, so all groups share it.
  */
 let buffer = new Writer(BUFFER_BYTES);
+
+const fromScratch = new Scratch();
+const toScratch = new Scratch();
 
 /** One shard of a merge. Its unmerged records lie in the buffer from `at` to `end`. */
 interface Source {
@@ -152,8 +155,8 @@ export class MergedScan {
     const read = this.#read;
     const head = source.shard.recordHead;
     const last = source.last < 0 ? undefined : keyOf(source.last);
-    const from = last === undefined || read.reverse ? keyUnder(head, read.key) : keyAfter(last);
-    const end = read.hasEnd ? keyUnder(head, read.to) : kindPrefixEnd(head);
+    const from = last === undefined || read.reverse ? bound(fromScratch, head, read.key) : keyAfter(last);
+    const end = read.hasEnd ? bound(toScratch, head, read.to) : kindPrefixEnd(head);
     const to = last !== undefined && read.reverse ? last : end;
     this.#source = source;
     this.#now = this.#timeOf(source.shard);
@@ -225,6 +228,14 @@ export class MergedScan {
     }
     heap[at] = moving;
   }
+}
+
+/** The stored key of `name`, valid until the scratch space is used again. */
+function bound(scratch: Scratch, head: Uint8Array, name: Uint8Array): Uint8Array {
+  const key = scratch.take(head.length + name.length);
+  key.set(head);
+  key.set(name, head.length);
+  return key;
 }
 
 function keyOf(item: number): Uint8Array {

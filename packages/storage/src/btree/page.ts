@@ -44,11 +44,15 @@ export class Page {
   readonly view: DataView;
   /** One flag per node, for the reader to remember verified checksums. Cleared when the page is loaded. */
   readonly verified: Uint8Array;
+  /** Views are made from the buffer, which avoids the overhead of `subarray`. */
+  readonly #buffer: ArrayBuffer;
 
   constructor(pageBytes: number) {
-    this.bytes = new Uint8Array(pageBytes);
+    const flags = pageBytes / NODE_HEADER_BYTES;
+    this.#buffer = new ArrayBuffer(pageBytes + flags);
+    this.bytes = new Uint8Array(this.#buffer, 0, pageBytes);
     this.view = viewOf(this.bytes);
-    this.verified = new Uint8Array(pageBytes / NODE_HEADER_BYTES);
+    this.verified = new Uint8Array(this.#buffer, pageBytes, flags);
   }
 
   get number(): number {
@@ -136,8 +140,7 @@ export class Page {
 
   /** A view. `keyBytes` overrides the stored key length. */
   key(index: number, keyBytes: number = this.keyBytes(index)): Uint8Array {
-    const at = this.#keyAt(index);
-    return this.bytes.subarray(at, at + keyBytes);
+    return this.#viewAt(this.#keyAt(index), keyBytes);
   }
 
   valueBytes(index: number): number {
@@ -146,8 +149,12 @@ export class Page {
 
   /** A view. `keyBytes` overrides the stored key length. */
   inlineValue(index: number, keyBytes: number = this.keyBytes(index)): Uint8Array {
-    const at = this.#keyAt(index) + keyBytes;
-    return this.bytes.subarray(at, at + this.valueBytes(index));
+    return this.#viewAt(this.#keyAt(index) + keyBytes, this.valueBytes(index));
+  }
+
+  /** A view of an inline value from byte `from` on. */
+  inlineValueFrom(index: number, from: number): Uint8Array {
+    return this.#viewAt(this.#keyAt(index) + this.keyBytes(index) + from, this.valueBytes(index) - from);
   }
 
   /** Undefined if the value is inline. */
@@ -191,6 +198,12 @@ export class Page {
   #referenceAt(at: number): OverflowReference {
     const { view } = this;
     return { number: u64At(view, at), transaction: u64At(view, at + 8), pages: u64At(view, at + 16) };
+  }
+
+  /** Ends with the page, if a corrupt length points beyond it. */
+  #viewAt(at: number, length: number): Uint8Array {
+    const end = this.bytes.length;
+    return at + length <= end ? new Uint8Array(this.#buffer, at, length) : this.bytes.subarray(at);
   }
 
   #nodeAt(index: number): number {

@@ -26,10 +26,11 @@ export class TableCursor {
   /** `tables`: the newest first. `to` undefined: to the end. */
   constructor(tables: readonly Memtable[], from: Uint8Array, to: Uint8Array | undefined, reverse: boolean) {
     const start = reverse ? to : from;
-    const packed = start === undefined ? undefined : packedStart.set(start);
+    const filled = tables.filter(({ keyCount }) => keyCount > 0);
+    const packed = start === undefined || filled.length === 0 ? undefined : packedStart.set(start);
     this.#end = reverse ? from : to;
     this.#reverse = reverse;
-    this.#parts = tables.map((table) => ({
+    this.#parts = filled.map((table) => ({
       table,
       next: table.walk(packed, reverse),
       item: NO_ITEM,

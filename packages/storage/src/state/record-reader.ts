@@ -40,7 +40,12 @@ export class RecordReader implements Stored {
     return undefined;
   }
 
-  walk(...[from, to, reverse, visit]: Parameters<Stored['walk']>): void {
+  walk(
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    reverse: boolean,
+    visit: Parameters<Stored['walk']>[3],
+  ): void {
     const cursor = this.#cursor;
     if (reverse) this.#seekEnd(from, to);
     else this.#seekStart(from, to);
@@ -52,7 +57,7 @@ export class RecordReader implements Stored {
         if (this.#isSuspect(index)) this.#checkUnrelated(index, reverse ? 'below' : 'above', from, to);
         return;
       }
-      const value = this.#records.value(index, key);
+      const value = this.#records.cachedValue(index, key);
       // A newer write may hide a corrupt value, but not a corrupt key: the record belongs elsewhere.
       if (
         value === undefined &&

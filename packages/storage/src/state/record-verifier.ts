@@ -4,7 +4,7 @@ import { attempt } from '../attempt.ts';
 import { correctOneBit } from '../btree/bit-search.ts';
 import { type CursorOptions, TreeCursor } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
-import { keyMatcher, verifiedState } from './state-format.ts';
+import { keyMatcher, SUM_BYTES, verifiedState } from './state-format.ts';
 import type { StateVersion } from './state-version.ts';
 import { TailJoiner } from './value-tails.ts';
 
@@ -40,6 +40,16 @@ export class RecordVerifier {
       if (error instanceof CorruptionError) return undefined;
       throw error;
     }
+  }
+
+  /** Like `value`, but verifies an inline record only once while its leaf stays cached. */
+  cachedValue(index: number, key: Uint8Array): Uint8Array | undefined {
+    const { leaf } = this.cursor;
+    if (leaf.verified[index] === 1 && leaf.overflow(index) === undefined)
+      return leaf.inlineValueFrom(index, SUM_BYTES);
+    const value = this.value(index, key);
+    if (value !== undefined) leaf.verified[index] = 1;
+    return value;
   }
 
   /** True if the checksum proves that the record was written under its stored key. */

@@ -6,7 +6,7 @@ import type { KeyRange } from './key-ranges.ts';
  * Disk format of a state value: a checksum of key and value (4 bytes, little-endian), then the value.
  * Including the key detects a misplaced value.
  */
-const SUM_BYTES = 4;
+export const SUM_BYTES = 4;
 /**
  * Key bytes shown in errors: enough for group, replica and shard, but none of the user's key. These errors
  * appear in logs, reports and the unauthenticated `/readyz` response.
