@@ -25,7 +25,8 @@ test.each([512, 960, 1_457, 1_458, 1_536, 2_048, 3_072, 65_536])(
     const sizes = stateSizesOf(mebibytes * MIB);
     // Every page splits, until LMDB writes dirty pages early.
     const dirtyBytes = 4_096 * Math.min(2 * sizes.checkpointPages, 131_072);
-    expect(PROCESS_BYTES + dirtyBytes + bufferBytesOf(sizes)).toBeLessThanOrEqual(mebibytes * MIB);
+    const bufferBytes = bufferBytesOf(sizes) + sizes.leafCacheBytes;
+    expect(PROCESS_BYTES + dirtyBytes + bufferBytes).toBeLessThanOrEqual(mebibytes * MIB);
     expect(Math.min(sizes.memtableBytes, sizes.cacheBytes)).toBeGreaterThan(15 * MIB);
     expect(sizes.checkpointPages).toBeGreaterThan(checkpointLimits.putsMin);
   },

@@ -7,6 +7,8 @@ export interface StateSizes {
   /** A memtable can grow to this size while its keys share pages of the state file. */
   readonly memtableBytes: number;
   readonly cacheBytes: number;
+  /** Memory for the validated leaves that scans keep. */
+  readonly leafCacheBytes: number;
   /** Existing pages of 4 KiB that one checkpoint may copy. LMDB holds them in memory until it commits. */
   readonly checkpointPages: number;
 }
@@ -15,6 +17,7 @@ export interface StateSizes {
 export const fixedStateSizes: StateSizes = {
   memtableBytes: checkpointLimits.bytesMax,
   cacheBytes: recordCacheLimits.bytesMax,
+  leafCacheBytes: 2 * MIB,
   checkpointPages: checkpointLimits.putsMax,
 };
 
@@ -37,6 +40,10 @@ const MEMTABLE_SHARE = 0.3;
 const MEMTABLE_BYTES_MAX = 128 * MIB;
 /** Doubling the index of a larger cache would stall the event loop for longer than a lease. */
 const CACHE_BYTES_MAX = 512 * MIB;
+/** Of what the memtables leave. */
+const LEAF_CACHE_SHARE = 0.25;
+/** Every checkpoint empties the leaf cache, so scans would not fill a larger one. */
+const LEAF_CACHE_BYTES_MAX = 96 * MIB;
 
 /** Divides a budget of at least 512 MiB for the anonymous memory of a store (decision 80). */
 export function stateSizesOf(memoryBytes: number): StateSizes {
@@ -44,9 +51,12 @@ export function stateSizesOf(memoryBytes: number): StateSizes {
   const dirtyBytes = Math.min(DIRTY_SHARE * stateBytes, DIRTY_BYTES_MAX);
   const countedBytes = (stateBytes - dirtyBytes) / ALLOCATION_FACTOR;
   const memtableBytes = Math.floor(Math.min(MEMTABLE_SHARE * countedBytes, MEMTABLE_BYTES_MAX));
+  const restBytes = ALLOCATION_FACTOR * (countedBytes - 2 * memtableBytes);
+  const leafCacheBytes = Math.floor(Math.min(LEAF_CACHE_SHARE * restBytes, LEAF_CACHE_BYTES_MAX));
   return {
     memtableBytes,
-    cacheBytes: Math.floor(Math.min(countedBytes - 2 * memtableBytes, CACHE_BYTES_MAX)),
+    cacheBytes: Math.floor(Math.min((restBytes - leafCacheBytes) / ALLOCATION_FACTOR, CACHE_BYTES_MAX)),
+    leafCacheBytes,
     checkpointPages:
       dirtyBytes === DIRTY_BYTES_MAX
         ? checkpointLimits.putsMax
@@ -63,6 +73,7 @@ export function fitSizes(sizes: StateSizes, pageBytes: number, addressLimitBytes
   return {
     memtableBytes: Math.min(sizes.memtableBytes, most.memtableBytes),
     cacheBytes: Math.min(sizes.cacheBytes, most.cacheBytes),
+    leafCacheBytes: Math.min(sizes.leafCacheBytes, most.leafCacheBytes),
     checkpointPages: Math.floor((sizes.checkpointPages * PAGE_BYTES) / pageBytes),
   };
 }

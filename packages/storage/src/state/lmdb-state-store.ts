@@ -15,7 +15,7 @@ import {
 import type { LmdbEnvironment, LmdbTable } from '../lmdb/environment.ts';
 import { TimeSlice } from '../lmdb/time-slice.ts';
 import { LmdbWriter, type WriterWork } from '../lmdb/writer.ts';
-import { fitSizes, type StateSizes } from '../memory-budget.ts';
+import { fitSizes, fixedStateSizes, type StateSizes } from '../memory-budget.ts';
 import { NO_ITEM } from '../memtable/key-index.ts';
 import { type StateFile, TableStateStore, type TableWrite } from '../memtable/table-state-store.ts';
 import { type KeyRange, KeyRanges } from './key-ranges.ts';
@@ -28,6 +28,8 @@ import { readStateVersion, type StateTable, type StateVersion } from './state-ve
 
 /** With 4 KiB pages: at most 8 MiB for each branch level, and 1 MiB of leaves. */
 const readCache: CursorOptions = { branchSlots: 2_048, leafSlots: 256 };
+/** Memory per byte of a cached leaf, with its flags, its objects and its share of the branch pages. */
+const LEAF_MEMORY_FACTOR = 1.5;
 
 type RecordTables = Readonly<Record<'records' | 'tails', TableWriter>>;
 
@@ -52,9 +54,9 @@ export class LmdbStateStore extends TableStateStore {
   readonly #file: LmdbStateFile;
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbStateOptions) {
-    const file = new LmdbStateFile(environment, meta, options);
     const sizes =
       options.sizes && fitSizes(options.sizes, environment.pageBytes(), addressSpace().limitBytes);
+    const file = new LmdbStateFile(environment, meta, { ...options, sizes });
     super(file, options.timers, options.paceMs ?? checkpointLimits.paceMs, sizes);
     this.#file = file;
   }
@@ -97,7 +99,10 @@ class LmdbStateFile implements StateFile {
   readonly #ahead = new KeyRanges();
   #environment: LmdbEnvironment;
   #pages: PageFile;
+  readonly #scanCache: CursorOptions;
   #reader: RecordReader;
+  /** Has its own leaves, so that point reads, which have the record cache, do not allocate or evict them. */
+  #scanner: RecordReader;
   #records: RecordWriter;
   #releasing = false;
   /** What reads see; undefined after a commit, until it is needed. */
@@ -115,6 +120,10 @@ class LmdbStateFile implements StateFile {
     this.#version = readStateVersion(this.#pages, this.#hasher);
     this.#pageCount = pageCountOf(this.#version);
     this.#reader = new RecordReader(this.#pages, this.#hasher, this.#version, readCache);
+    const { leafCacheBytes } = options.sizes ?? fixedStateSizes;
+    const leafSlots = Math.ceil(leafCacheBytes / (LEAF_MEMORY_FACTOR * this.#pages.pageBytes));
+    this.#scanCache = { branchSlots: Math.ceil(leafSlots / 16), leafSlots };
+    this.#scanner = new RecordReader(this.#pages, this.#hasher, this.#version, this.#scanCache);
     this.#records = this.#recordWriter(this.#version, tables);
     for (const range of this.#version.ahead) this.#ahead.add(range);
     this.#writer = new LmdbWriter(
@@ -169,12 +178,13 @@ class LmdbStateFile implements StateFile {
 
   walk(...range: Parameters<StateFile['walk']>): void {
     this.#currentVersion();
-    this.#reader.walk(...range);
+    this.#scanner.walk(...range);
   }
 
   orphans(): readonly Uint8Array[] {
     const keys: Uint8Array[] = [];
-    for (const { from, to } of this.#ahead.all) this.walk(from, to, false, (key) => keys.push(key) > 0);
+    for (const { from, to } of this.#ahead.all)
+      this.walk(from, to, false, (key) => keys.push(key.slice()) > 0);
     return keys;
   }
 
@@ -260,6 +270,7 @@ class LmdbStateFile implements StateFile {
     this.#pages = environment.pages();
     this.#version = version;
     this.#reader = new RecordReader(this.#pages, this.#hasher, version, readCache);
+    this.#scanner = new RecordReader(this.#pages, this.#hasher, version, this.#scanCache);
     this.#records = this.#recordWriter(version, this.#tablesOf(environment));
     return [...this.#snapshots];
   }
@@ -269,6 +280,7 @@ class LmdbStateFile implements StateFile {
       this.#version = readStateVersion(this.#pages, this.#hasher);
       this.#pageCount = pageCountOf(this.#version);
       this.#reader.reset(this.#version);
+      this.#scanner.reset(this.#version);
     }
     return this.#version;
   }

@@ -52,7 +52,7 @@ export class RecordReader implements Stored {
     for (;;) {
       const index = reverse ? cursor.previous() : cursor.next();
       if (index === NO_NODE) return;
-      const key = cursor.leaf.key(index).slice();
+      const key = cursor.leaf.key(index);
       if (reverse ? compareBytes(key, from) < 0 : to !== undefined && compareBytes(key, to) >= 0) {
         if (this.#isSuspect(index)) this.#checkUnrelated(index, reverse ? 'below' : 'above', from, to);
         return;
