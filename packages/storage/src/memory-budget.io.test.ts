@@ -45,6 +45,7 @@ test('an address space limit keeps the buffers at their fixed sizes', () => {
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
+/** Needs a process of its own: in a shared worker, objects of earlier test files can be freed between two calls. */
 function liveBytes(): number {
   // The second collection waits until the buffers of the first have been freed.
   collectGarbage();
