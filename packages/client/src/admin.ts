@@ -16,26 +16,20 @@ import {
   shardOf,
   type UpgradeStatus,
 } from '@flotilla/wire';
+import { AuthAdmin } from './auth/auth-admin.ts';
 import type { BackupInfo } from './backup/backup-info.ts';
 import { type BackupOptions, createBackup } from './backup/create-backup.ts';
 import { openCut } from './backup/cut.ts';
 import { openBackup } from './backup/open-backup.ts';
 import type { BackupStore, RestoreSource } from './backup/ports.ts';
 import { type RestoreClusterOptions, type RestoreResult, restoreCluster } from './backup/restore-cluster.ts';
+import { adminCall } from './calls/admin-call.ts';
 import { type CompactOptions, type CompactResult, followCompaction } from './compact.ts';
 import type { ClientCore } from './core/index.ts';
-import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
+import { InvalidArgumentError, ProtocolError } from './errors.ts';
 import { checkOptions, typeName } from './options/check.ts';
-import {
-  adminChangeRules,
-  adminPlanRules,
-  adminReadRules,
-  backupRules,
-  compactRules,
-  policyRules,
-  restoreRules,
-} from './options/rules.ts';
-import { type CallOptions, checkSignal, timeoutOf, watchSignal } from './promise-operations.ts';
+import { backupRules, compactRules, policyRules, restoreRules } from './options/rules.ts';
+import type { CallOptions } from './promise-operations.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
 
@@ -76,10 +70,12 @@ export interface KeyPlace {
 
 /** The cluster administration API. */
 export class Admin {
+  readonly auth: AuthAdmin;
   readonly #core: ClientCore;
 
   constructor(core: ClientCore) {
     this.#core = core;
+    this.auth = new AuthAdmin(core);
   }
 
   /** Creates groups on the given stores: `join({ 3: ['s1', 's2', 's3'] })`. Idempotent. */
@@ -370,25 +366,7 @@ export class Admin {
     params: AdminParams[M],
     options: CallOptions,
   ): Promise<AdminResults[M]> {
-    return new Promise((resolve, reject) => {
-      const isChange = 'requestId' in params || method === 'finalizeUpgrade';
-      checkOptions(
-        `admin.${method}`,
-        options,
-        'plan' in params ? adminPlanRules : isChange ? adminChangeRules : adminReadRules,
-      );
-      checkSignal(options.signal);
-      let unwatch: (() => void) | undefined;
-      let isDone = false;
-      const deadlineMs = this.#core.deadlineMs(timeoutOf(options));
-      const call = this.#core.admin(method, params, deadlineMs, (ended) => {
-        isDone = true;
-        unwatch?.();
-        if (ended.failure !== undefined) reject(errorOf(ended.failure));
-        else resolve(ended.result as AdminResults[M]);
-      });
-      if (!isDone) unwatch = watchSignal(options.signal, call);
-    });
+    return adminCall(this.#core, method, params, options);
   }
 }
 

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES } from '@flotilla/base';
-import { Op } from '@flotilla/wire';
+import { type Identity, Op } from '@flotilla/wire';
 import { Admin } from './admin.ts';
+import { adminCall } from './calls/admin-call.ts';
 import { deleteMany, type Entries, getMany, type PutManyOptions, putMany } from './calls/many-keys.ts';
 import { count, deleteRange, type ScanRange, scan, scanKeys, ttlOf } from './calls/ranges.ts';
 import type { Scope } from './calls/scope.ts';
@@ -49,6 +50,11 @@ export class Db implements AsyncDisposable {
     const view = new Db(core);
     view.#scope = { core, keys: keys.nested(prefix) };
     return view;
+  }
+
+  /** Returns the user that this client's token or certificate identifies. It needs no role. */
+  whoami(options: CallOptions = {}): Promise<Identity> {
+    return adminCall(this.#scope.core, 'whoami', {}, options);
   }
 
   /** Sets the value of a key. */

@@ -116,6 +116,12 @@ export class RefusedError extends ClientError {
   }
 }
 
+/** The user's roles do not allow the call, or its credential has been revoked. */
+export class PermissionDeniedError extends ClientError {
+  override readonly code = 'FLOTILLA_PERMISSION_DENIED';
+  override readonly retry = 'never';
+}
+
 /** The protocols of client and store are incompatible. */
 export class ProtocolError extends ClientError {
   override readonly code = 'FLOTILLA_PROTOCOL';
@@ -171,6 +177,7 @@ const classOf = {
   overloaded: OverloadedError,
   invalid: InvalidArgumentError,
   refused: RefusedError,
+  denied: PermissionDeniedError,
   protocol: ProtocolError,
   unsupported: UnsupportedError,
   'cluster-mismatch': ClusterMismatchError,

@@ -8,6 +8,7 @@ export type {
   ConfigSummary,
   GroupStatus,
   HotShard,
+  Identity,
   MembersResult,
   MovePlan,
   MoveProgress,
@@ -32,6 +33,15 @@ export {
   type PlanOptions,
   type RestoreOptions,
 } from './admin.ts';
+export type {
+  AuthAdmin,
+  AuthInfo,
+  RoleGrants,
+  RoleInfo,
+  UserGrants,
+  UserInfo,
+  UserRevocations,
+} from './auth/auth-admin.ts';
 export { BackupError, type BackupErrorReason } from './backup/backup-error.ts';
 export { type BackupInfo, readBackupBase, readBackupInfo } from './backup/backup-info.ts';
 export { BACKUP_INCREMENTS_MAX } from './backup/chain.ts';
@@ -63,6 +73,7 @@ export {
   NotJsonError,
   OverflowError,
   OverloadedError,
+  PermissionDeniedError,
   ProtocolError,
   RefusedError,
   SessionExpiredError,

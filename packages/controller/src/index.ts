@@ -1,3 +1,4 @@
+export { changeAuth } from './auth/change-auth.ts';
 export type {
   BootstrapCommand,
   CancelReplaceCommand,

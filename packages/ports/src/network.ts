@@ -1,4 +1,5 @@
 import type { StoreId } from '@flotilla/base';
+import type { Credential } from './credential.ts';
 
 /**
  * Message-oriented sockets that deliver complete messages in order until they close. The layers above
@@ -55,6 +56,8 @@ export interface Socket {
   readonly remoteAddress: string;
   /** The authenticated store ID of the remote end; undefined if the network does not authenticate. */
   readonly provenStoreId?: StoreId | undefined;
+  /** What an accepted client proved; undefined if the network does not authenticate. */
+  readonly credential?: Credential | undefined;
 }
 
 export interface Listener {

@@ -33,6 +33,8 @@ export interface StoreOptions {
   readonly bootstrap: readonly StoreId[] | undefined;
   /** The shard count of a cluster bootstrapped by this store. It cannot change later. */
   readonly shardCount: number;
+  /** How long the store serves users without confirming their rights with the controller; 0 for no limit. */
+  readonly authMaxAgeMs?: number | undefined;
   readonly tuning?: Partial<HostTuning>;
   /** Maximum bytes of items in one page of an outgoing shard, unless a single item is larger. */
   readonly pieceBytes?: number;

@@ -10,6 +10,7 @@ import {
   isAllowedOnFullDisk,
   type MoveProgress,
 } from '@flotilla/wire';
+import type { Access } from './auth/access.ts';
 import { ConfigHolder } from './config/holder.ts';
 import { lineageReadiness } from './lineage/conflicts.ts';
 import { checkOptions } from './node/check-options.ts';
@@ -98,6 +99,11 @@ export class StoreNode {
     this.#scheduleTick();
   }
 
+  /** Returns the rights of a client that the server handles itself, such as a browser. */
+  accessOf(client: Pick<Socket, 'credential' | 'remoteAddress'>): Access {
+    return this.#components.authorizer.accessOf(client);
+  }
+
   /** Returns the handler for a socket accepted on `/client`, or undefined to reject it. */
   acceptClient(socket: Socket): SocketHandler | undefined {
     // An outdated copy would serve old data and report its healthy peers as down.
@@ -127,6 +133,8 @@ export class StoreNode {
   /** A ready store is registered and not shutting down, and all its voters are caught up and making progress. */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] } {
     const reasons = readinessFailures(this.#context, this.#components.health, this.#drain.hasStarted);
+    const staleness = this.#components.authorizer.staleness();
+    if (staleness !== undefined) reasons.push(staleness);
     return { ready: reasons.length === 0, reasons };
   }
 
@@ -257,6 +265,7 @@ export class StoreNode {
   }
 
   #reconcile(): void {
+    this.#components.authorizer.reconcile();
     const { peers, replicas, leaderPlacement } = this.#components;
     peers.reconcile();
     replicas.reconcile();

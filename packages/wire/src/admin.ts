@@ -1,5 +1,12 @@
 import { GID_MAX, Reader, type Retry, type StoreId, type Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
+import {
+  type AuthChange,
+  type Identity,
+  readAuthChange,
+  readEncodedPolicy,
+  readIdentity,
+} from './auth/messages.ts';
 import { backupLimits } from './backup-messages.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
 import type { ClusterPolicy } from './config.ts';
@@ -180,6 +187,9 @@ export interface AdminParams {
   /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
   readonly compact: { readonly store: StoreId };
   readonly compaction: CompactionParams;
+  readonly whoami: Record<never, never>;
+  readonly authPolicy: Record<never, never>;
+  readonly changeAuth: Change & { readonly change: AuthChange };
   readonly upgradeStatus: Record<never, never>;
   /** Idempotent, so it needs no request id. */
   readonly finalizeUpgrade: Record<never, never>;
@@ -210,6 +220,10 @@ export interface AdminResults {
   readonly verify: VerifyStatus;
   readonly compact: ChangeResult;
   readonly compaction: CompactionStatus;
+  readonly whoami: Identity;
+  /** Includes the hashes of tokens. */
+  readonly authPolicy: { readonly policy: string | undefined };
+  readonly changeAuth: ChangeResult;
   readonly upgradeStatus: UpgradeStatus;
   readonly finalizeUpgrade: ChangeResult;
 }
@@ -373,6 +387,13 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
     }
     case 'status':
       return { method: 'status', params: { after: text(params.after, 'params.after') } };
+    case 'changeAuth':
+      return {
+        method: 'changeAuth',
+        params: { requestId: requestId(), change: readAuthChange(params.change) },
+      };
+    case 'whoami':
+    case 'authPolicy':
     case 'upgradeStatus':
     case 'finalizeUpgrade':
       return { method: request.method, params: {} };
@@ -530,6 +551,9 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   verify: readVerifyStatus,
   compact: changeResult,
   compaction: readCompactionStatus,
+  whoami: readIdentity,
+  authPolicy: (value) => ({ policy: optional(fields(value, 'result').policy, readEncodedPolicy) }),
+  changeAuth: changeResult,
   upgradeStatus: readUpgradeStatus,
   finalizeUpgrade: changeResult,
 };

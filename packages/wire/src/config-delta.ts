@@ -183,7 +183,9 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
     storesGone: stores.gone,
     policy: samePolicy(from.policy, to.policy) ? undefined : to.policy,
     format: clusterFormat(to),
-    ...extendedBy(to.extensions),
+    ...extendedBy(
+      to.extensions?.auth === from.extensions?.auth ? { ...to.extensions, auth: undefined } : to.extensions,
+    ),
   };
 }
 
@@ -222,7 +224,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     policy: delta.policy ?? config.policy,
     format: delta.format ?? clusterFormat(config),
     ...(config.depth === undefined ? {} : { depth: config.depth }),
-    ...extendedBy(delta.extensions),
+    ...extendedBy({ auth: config.extensions?.auth, ...delta.extensions }),
   };
 }
 

@@ -1,4 +1,5 @@
-import { Reader, type StoreId, Writer } from '@flotilla/base';
+import { concatBytes, putU32, Reader, type StoreId, Writer } from '@flotilla/base';
+import { authLimits } from './auth/policy.ts';
 import { backupLimits } from './backup-messages.ts';
 import { limits } from './limits.ts';
 
@@ -36,10 +37,17 @@ export interface ConfigExtensions {
   /** The backup that completed last. `timeMs` is the log time of its instant. */
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
   readonly compaction?: CompactionRecord | undefined;
+  /** Users and roles, from `encodeAuthPolicy`. Clients never receive it, and a delta has it only if it changed. */
+  readonly auth?: string | undefined;
 }
 
 /** Tags 1 to 127. */
 const configFields: FieldTable<ConfigExtensions> = {
+  auth: {
+    tag: 20,
+    write: (out, policy) => out.text(policy),
+    read: (from) => from.text(authLimits.policyBytes),
+  },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {
@@ -177,4 +185,20 @@ export function readExtensions(
     extended: extendedBy(readFields(section, configFields)),
     policy: readFields(section, policyFields),
   };
+}
+
+/** Removes the users and roles from an encoded config or delta whose section starts at `at`. */
+export function withoutAuth(encoded: Uint8Array, at: number): Uint8Array {
+  const from = new Reader(encoded, at);
+  const sectionBytes = from.u32();
+  for (const end = from.at + sectionBytes; from.at < end; ) {
+    const start = from.at;
+    const tag = from.u8();
+    from.skip(from.u32());
+    if (tag !== configFields.auth.tag) continue;
+    const rest = concatBytes(encoded.subarray(0, start), encoded.subarray(from.at));
+    putU32(rest, at, sectionBytes - (from.at - start));
+    return rest;
+  }
+  return encoded;
 }

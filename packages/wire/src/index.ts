@@ -1,4 +1,6 @@
 export * from './admin.ts';
+export * from './auth/messages.ts';
+export * from './auth/policy.ts';
 export * from './backup-items.ts';
 export * from './backup-messages.ts';
 export * from './cluster-id.ts';

@@ -45,6 +45,8 @@ export const BatchStatus = {
   malformed: 6,
   /** The replica cannot serve the requested read level now: retry after ms u32 · reason text. */
   notNow: 7,
+  /** The caller lacks the permission for a poll or a backup step: reason text. Since protocol 2. */
+  denied: 8,
 } as const;
 export type BatchStatus = (typeof BatchStatus)[keyof typeof BatchStatus];
 
@@ -62,7 +64,11 @@ export type BatchReply =
       readonly retryAfterMs: number;
       readonly why: string;
     }
-  | { readonly request: number; readonly status: typeof BatchStatus.malformed; readonly why: string }
+  | {
+      readonly request: number;
+      readonly status: typeof BatchStatus.malformed | typeof BatchStatus.denied;
+      readonly why: string;
+    }
   | {
       readonly request: number;
       readonly status: typeof BatchStatus.noGroup | typeof BatchStatus.unknown | typeof BatchStatus.expired;
@@ -105,6 +111,12 @@ export function writeMalformed(out: Writer, request: number, why: string): void 
   out.text(why);
 }
 
+export function writeBatchDenied(out: Writer, request: number, why: string): void {
+  out.u32(request);
+  out.u8(BatchStatus.denied);
+  out.text(why);
+}
+
 export function writeBatchStatus(
   out: Writer,
   request: number,
@@ -132,6 +144,7 @@ export function readBatchReply(from: Reader, makeReader: (bytes: Uint8Array) => 
     case BatchStatus.notNow:
       return { request, status, retryAfterMs: from.u32(), why: from.text(1024) };
     case BatchStatus.malformed:
+    case BatchStatus.denied:
       return { request, status, why: from.text(1024) };
     case BatchStatus.noGroup:
     case BatchStatus.unknown:

@@ -47,6 +47,8 @@ export const Status = {
   split: 20,
   /** Read: a merged scan is not possible now; scan each of its shards separately. Since protocol 2. */
   notMerged: 21,
+  /** The caller lacks a permission: reason text. Since protocol 2. */
+  denied: 28,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
   transactionFailed: 64,
   /** The shard has no such feed, or not all events after the position. Since format 2. */
@@ -102,7 +104,7 @@ export type Result =
       readonly epoch: number;
     }
   | { readonly status: WaitStatus; readonly retryAfterMs: number }
-  | { readonly status: typeof Status.refused; readonly why: string }
+  | { readonly status: typeof Status.refused | typeof Status.denied; readonly why: string }
   | {
       readonly status: typeof Status.rangeDeleted;
       readonly version: number;
@@ -169,6 +171,12 @@ export function writeWait(out: Writer, status: WaitStatus, retryAfterMs: number)
 
 export function writeRefused(out: Writer, why: string): void {
   out.u8(Status.refused);
+  out.text(why);
+}
+
+/** A protocol 1 client receives the same text as a refusal. */
+export function writeDenied(out: Writer, why: string, protocol: number): void {
+  out.u8(protocol > 1 ? Status.denied : Status.refused);
   out.text(why);
 }
 
@@ -256,6 +264,7 @@ export function readResult(from: Reader): Result {
     case Status.throttled:
       return { status, retryAfterMs: from.u16() };
     case Status.refused:
+    case Status.denied:
       return { status, why: from.text(1024) };
     case Status.rangeDeleted:
       return { status, version: from.u53(), count: from.u32(), next: from.bytes16(limits.keyBytes + 1) };

@@ -9,6 +9,7 @@ export type FailureCode =
   | 'overloaded'
   | 'invalid'
   | 'refused'
+  | 'denied'
   | 'protocol'
   | 'unsupported'
   | 'cluster-mismatch'
@@ -34,6 +35,7 @@ const retryOf: { readonly [code in FailureCode]: Retry } = {
   overloaded: 'backoff',
   invalid: 'never',
   refused: 'never',
+  denied: 'never',
   protocol: 'never',
   unsupported: 'never',
   'cluster-mismatch': 'never',

@@ -7,6 +7,7 @@ import {
   type PolicyExtensions,
   REQUEST_ID_LENGTH_MAX,
   type ReplicaPlace,
+  readAuthChange,
   type StoreInfo,
 } from '@flotilla/wire';
 import { CONTROLLER_ENTRY_FORMAT, controllerLimits } from '../format.ts';
@@ -248,6 +249,9 @@ export function parseControllerCommand(
         id: text(from.id, 'id', backupLimits.idLength, 1),
         timeMs: count(from.timeMs, 'timeMs'),
       };
+    case 'changeAuth':
+      if (format < 2) break;
+      return { kind, change: readAuthChange(from.change) };
     case 'compact':
       if (format < 2) break;
       return {

@@ -1,6 +1,6 @@
 import { type RaftId, type StoreId, Writer } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
-import type { JoinGroup, PolicyExtensions, ReplicaPlace, StoreInfo } from '@flotilla/wire';
+import type { AuthChange, JoinGroup, PolicyExtensions, ReplicaPlace, StoreInfo } from '@flotilla/wire';
 import { CONTROLLER_ENTRY_FORMAT } from '../format.ts';
 
 /** Commands of the controller group. Their preconditions are checked at apply. */
@@ -133,6 +133,12 @@ export interface RecordBackupCommand {
   readonly timeMs: number;
 }
 
+/** Changes users or roles. Since format 2. */
+export interface ChangeAuthCommand {
+  readonly kind: 'changeAuth';
+  readonly change: AuthChange;
+}
+
 /** Tells a store to compact its state file. Since format 2. */
 export interface CompactCommand {
   readonly kind: 'compact';
@@ -191,6 +197,7 @@ export type ControllerCommand =
   | SetReplicasCommand
   | RepairCommand
   | RecordBackupCommand
+  | ChangeAuthCommand
   | CompactCommand
   | CancelReplaceCommand
   | DrainCommand
@@ -207,7 +214,7 @@ export interface ControllerRequest {
 /** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */
 export function entryFormatOf(command: ControllerCommand): number {
   if (command.kind === 'setReplicas' || command.kind === 'repair') return 2;
-  if (command.kind === 'recordBackup') return 2;
+  if (command.kind === 'recordBackup' || command.kind === 'changeAuth') return 2;
   if (command.kind === 'compact') return 2;
   if (command.kind === 'policy' && command.extensions !== undefined) return 2;
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;

@@ -1,3 +1,4 @@
+import { changeAuth } from '../auth/change-auth.ts';
 import { drain, undrain } from '../membership/drain.ts';
 import { forget } from '../membership/forget.ts';
 import { cancelReplace, endChange, replace } from '../membership/members.ts';
@@ -54,6 +55,8 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
       return repair(view.config, command);
     case 'recordBackup':
       return recordBackup(view.config, command);
+    case 'changeAuth':
+      return changeAuth(view.config, command.change);
     case 'compact':
       return compact(view.config, command);
     case 'cancelReplace':

@@ -34,6 +34,17 @@ export type RefusalCode =
   | 'store-in-use'
   /** Only one store compacts at a time. */
   | 'compaction-running'
+  | 'user-exists'
+  | 'role-exists'
+  | 'unknown-user'
+  | 'unknown-role'
+  | 'role-in-use'
+  /** The token or certificate belongs to another user. */
+  | 'credential-in-use'
+  /** A revocation names something that was not granted. */
+  | 'not-granted'
+  /** No admin could connect after the change. */
+  | 'last-admin'
   | 'unknown-group'
   | 'unknown-shard'
   /** No such move is open. */

@@ -66,6 +66,7 @@ export type ChangeRequest = Extract<
       | 'forget'
       | 'setReplicas'
       | 'recordBackup'
+      | 'changeAuth'
       | MembersMethod;
   }
 >;
@@ -434,6 +435,8 @@ function commandOf(
     case 'undrain':
     case 'forget':
       return { kind: method, store: params.store };
+    case 'changeAuth':
+      return { kind: method, change: params.change };
     case 'recordBackup':
       return { kind: method, id: params.id, timeMs: params.timeMs };
     case 'policy': {

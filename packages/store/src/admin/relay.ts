@@ -50,7 +50,12 @@ export class Relay {
 
   /** Forwards a request that only this store can serve. A missing response is not retryable. */
   toStore(store: StoreId, request: ControlValue, hops: number, reply: Respond): void {
-    const { codec, forwarding, storeId } = this.#options;
+    const { codec, forwarding, storeId, config } = this.#options;
+    // Without a config, this store cannot know whether the client's request was permitted.
+    if (config().number === 0) {
+      reply(failure('no-leader', `store ${storeId} has no config yet: try again`, 'backoff'));
+      return;
+    }
     const options = { hops, timeoutMs: FORWARD_MS };
     forwarding().request(store, codec.encode(request), options, (outcome) => {
       if (outcome.kind === 'answer') reply(readReply(codec, outcome.cold, store));

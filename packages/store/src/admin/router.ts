@@ -21,6 +21,10 @@ import {
   parseAdminResult,
   readDigestRequest,
 } from '@flotilla/wire';
+import type { Access } from '../auth/access.ts';
+import { AuthAdmin } from '../auth/auth-admin.ts';
+import type { Authorizer } from '../auth/authorizer.ts';
+import { checkAdmin } from '../auth/check-admin.ts';
 import { CompactionAdmin } from '../compaction/compaction-admin.ts';
 import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { Health } from '../health.ts';
@@ -77,6 +81,7 @@ export interface AdminRouterOptions {
   readonly health: Health;
   readonly integrity: Integrity;
   readonly compaction: CompactionDriver;
+  readonly authorizer: Authorizer;
 }
 
 /**
@@ -85,6 +90,7 @@ export interface AdminRouterOptions {
  */
 export class AdminRouter {
   readonly compactions: CompactionAdmin;
+  readonly auth: AuthAdmin;
   readonly #options: AdminRouterOptions;
   readonly #relay: Relay;
   readonly #survey: Survey;
@@ -102,6 +108,11 @@ export class AdminRouter {
       relay: this.#relay,
       reports: (done) => this.reports(done),
     });
+    this.auth = new AuthAdmin({
+      ...options,
+      survey: this.#survey,
+      execute: (request, author, reply) => this.#handle(request, author, 0, reply),
+    });
     this.#upgrades = new UpgradeAdmin({ ...options, survey: this.#survey, changes: this.#changes });
     this.compactions = new CompactionAdmin({
       ...options,
@@ -114,7 +125,7 @@ export class AdminRouter {
   /** Handles a client's request. Returns false, after replying with an error, if it is malformed. */
   fromClient(
     payload: Uint8Array,
-    author: string,
+    access: Access,
     protocol: number,
     answer: (payload: Uint8Array) => void,
   ): boolean {
@@ -122,12 +133,13 @@ export class AdminRouter {
     let request: AdminRequest | undefined;
     try {
       request = parseAdminRequest(this.#options.codec.decode(payload));
-      this.#handle(
+      const respond = checkAdmin(
+        access,
         request,
-        author,
-        0,
         request.method === 'config' ? configResponder(reply, protocol) : reply,
       );
+      if (respond !== undefined && !this.auth.serve(request, access, respond))
+        this.#handle(request, access.author, 0, respond);
     } catch (cause) {
       reply(refusalFor(cause));
     }
@@ -149,6 +161,7 @@ export class AdminRouter {
         value.internal === 'report' ||
         value.internal === 'moves' ||
         value.internal === 'formats' ||
+        value.internal === 'auth' ||
         value.internal === 'compaction';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
         const { about } = value;
@@ -164,6 +177,8 @@ export class AdminRouter {
         reply(this.#upgrades.report(value.raiseTo));
       } else if (value.internal === 'compaction') {
         reply(this.compactions.report());
+      } else if (value.internal === 'auth') {
+        reply(this.auth.report());
       } else if (value.internal === 'digests') {
         reply(this.#options.integrity.digests(readDigestRequest(value)));
       } else if (value.internal === 'command') {
@@ -263,6 +278,9 @@ export class AdminRouter {
       case 'compaction':
         this.compactions.progress(request.params, hops, reply);
         return;
+      case 'whoami':
+      case 'authPolicy':
+        throw new DecodeError(`${request.method} is never forwarded`);
       case 'transitions':
         this.#transitions(request, author, hops, reply);
         return;

@@ -7,6 +7,7 @@ import { AdminRouter } from '../admin/router.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
 import { collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
+import { Authorizer } from '../auth/authorizer.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { ConfigHolder } from '../config/holder.ts';
@@ -46,6 +47,7 @@ export class StoreComponents {
   readonly logClock: LogClock;
   readonly format: StoreFormat;
   readonly moves: Moves;
+  readonly authorizer: Authorizer;
   readonly service: RpcService;
   readonly relay: ClientRelay;
   readonly transactions: TransactionRecovery;
@@ -80,11 +82,18 @@ export class StoreComponents {
       random: ports.random.fork('moves'),
       tuning: { ...moveTuning, ...options.moveTuning },
     });
+    this.authorizer = new Authorizer(context, {
+      holder,
+      commitFailed,
+      latestConfig: (done) => this.admin.auth.latestConfig(() => done(undefined), done),
+      onChange: () => this.service.polls.recheck(),
+    });
     this.service = new RpcService({
       ...context,
       stamps: this.logClock,
       throttle: this.moves.throttle,
       wallMs: () => ports.clock.wallMs(),
+      accessOf: (socket) => this.authorizer.accessOf(socket),
       newSession: sessionIssuer(context, this.logClock),
       config: () => ({ number: holder.config.number, encoded: holder.encoded }),
       shardCount,
@@ -156,6 +165,7 @@ export class StoreComponents {
     this.admin = new AdminRouter({
       ...context,
       format: this.format,
+      authorizer: this.authorizer,
       forwarding: () => this.forwarding,
       integrity: this.integrity,
       compaction: this.compaction,

@@ -27,6 +27,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.upgrades,
     components.bootstrapper,
     components.subscriber,
+    components.authorizer,
     new Registrar({ ...context, self: { storeId, incarnation, address, addressVersion, zone }, format }),
     components.moves,
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.

@@ -14,6 +14,7 @@ import { ShardState } from '@flotilla/kv';
 import {
   type ClusterConfig,
   clusterFormat,
+  extendedBy,
   type GroupRecord,
   readConfig,
   recoveredClusterId,
@@ -261,7 +262,7 @@ function recoveredConfig(
   );
   return {
     ...former,
-    ...(extensions?.lastBackup && { extensions: { lastBackup: extensions.lastBackup } }),
+    ...extendedBy({ lastBackup: extensions?.lastBackup, auth: extensions?.auth }),
     number: nextConfigNumber(former, reports),
     cause: 'recover from a lost quorum',
     author: 'flotilla recover',

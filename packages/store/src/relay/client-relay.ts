@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { PeerLinks, Socket, SocketHandler } from '@flotilla/ports';
-import { decodeRelayFrame, FrameKind, RelayEvent } from '@flotilla/wire';
+import { decodeRelayedCaller, decodeRelayFrame, FrameKind, RelayEvent } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
 import { sendClose, type Tunnel, type TunnelName, type TunnelOwner } from './tunnel.ts';
 import { ClientEnd, type RelayedClient, StoreEnd } from './tunnel-ends.ts';
@@ -54,8 +54,8 @@ export class ClientRelay implements TunnelOwner {
     const frame = decodeRelayFrame(body);
     const isRequest = kind === FrameKind.relayRequest;
     const name = { peer, id: frame.tunnel, kind: isRequest ? FrameKind.relayReply : FrameKind.relayRequest };
-    const isFirst = isRequest && frame.sequence === 0 && frame.event === RelayEvent.message;
-    const tunnel = this.#tunnels.get(keyOf(name)) ?? (isFirst ? this.#serve(name) : undefined);
+    const isFirst = isRequest && frame.sequence === 0 && frame.event === RelayEvent.open;
+    const tunnel = this.#tunnels.get(keyOf(name)) ?? (isFirst ? this.#serve(name, frame.message) : undefined);
     if (tunnel !== undefined) tunnel.receive(frame);
     else if (frame.event !== RelayEvent.close) sendClose(this.links, name, 0);
     return true;
@@ -73,9 +73,9 @@ export class ClientRelay implements TunnelOwner {
     return this.links.clusterOf(peer) === this.#context.clusterId();
   }
 
-  #serve(name: TunnelName): StoreEnd | undefined {
+  #serve(name: TunnelName, caller: Uint8Array): StoreEnd | undefined {
     if (!this.#isMember(name.peer)) return undefined;
-    const end = new StoreEnd(this, name, this.#context.timers);
+    const end = new StoreEnd(this, name, this.#context.timers, decodeRelayedCaller(caller));
     end.handler = this.#accept(end);
     if (end.handler === undefined) return undefined;
     this.#tunnels.set(keyOf(name), end);

@@ -1,5 +1,5 @@
-import type { Socket, SocketHandler, Timers, TrustLevel } from '@flotilla/ports';
-import { RelayEvent, type RelayFrame } from '@flotilla/wire';
+import type { Credential, Socket, SocketHandler, Timers, TrustLevel } from '@flotilla/ports';
+import { encodeRelayedCaller, RelayEvent, type RelayedCaller, type RelayFrame } from '@flotilla/wire';
 import { Tunnel, type TunnelName, type TunnelOwner } from './tunnel.ts';
 
 /** The relaying store reports at least this often, so that a lost close frame cannot leave a connection open. */
@@ -13,6 +13,7 @@ const trustLevels: readonly (TrustLevel | undefined)[] = [undefined, 'guest', 'c
 
 /** The client's connection at the relaying store. */
 export interface RelayedClient {
+  readonly access: RelayedCaller;
   /** Bytes that the client has not read yet. */
   readonly waitingBytes: number;
   /** Passes on a frame, and the trust that the serving store has granted since the last one. */
@@ -30,6 +31,11 @@ export class ClientEnd extends Tunnel {
   constructor(owner: TunnelOwner, name: TunnelName, client: RelayedClient) {
     super(owner, name);
     this.#client = client;
+  }
+
+  /** Must precede the first message. */
+  open(): void {
+    this.#report(RelayEvent.open, encodeRelayedCaller(this.#client.access));
   }
 
   forward(message: Uint8Array): void {
@@ -66,6 +72,7 @@ export class ClientEnd extends Tunnel {
 /** The end at the serving store, which treats it as the client's socket. */
 export class StoreEnd extends Tunnel implements Socket {
   readonly remoteAddress: string;
+  readonly credential: Credential;
   handler: SocketHandler | undefined;
   readonly #timers: Timers;
   #sentBytes = 0;
@@ -73,11 +80,12 @@ export class StoreEnd extends Tunnel implements Socket {
   #heardAtMs: number;
   #trust = 0;
 
-  constructor(owner: TunnelOwner, name: TunnelName, timers: Timers) {
+  constructor(owner: TunnelOwner, name: TunnelName, timers: Timers, caller: RelayedCaller) {
     super(owner, name);
     this.#timers = timers;
     this.#heardAtMs = owner.now();
-    this.remoteAddress = `a client of store ${name.peer}`;
+    this.remoteAddress = `${caller.address} through store ${name.peer}`;
+    this.credential = caller.credential;
   }
 
   get bufferedBytes(): number {

@@ -15,6 +15,5 @@ export function serveAdminFrame(router: AdminRouter, connection: ClientConnectio
   };
   // Each request may fan out to all stores, so the in-flight limit applies here too.
   if (connection.inFlight > limits.inFlightRequests) router.overloaded(reply);
-  else if (router.fromClient(payload, connection.remoteAddress, connection.protocol, reply))
-    connection.vouch();
+  else if (router.fromClient(payload, connection.access, connection.protocol, reply)) connection.vouch();
 }

@@ -2,6 +2,7 @@ import { EMPTY_BYTES, utf8Encode, VirtualTime, Writer } from '@flotilla/base';
 import type { Socket } from '@flotilla/ports';
 import { beginFrame, FrameKind, protocol, Role, sealFrame, writeHello } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { openAccess } from '../auth/access.fixture.ts';
 import { Backlog, type BackloggedClient } from './backlog.ts';
 import { ClientConnection } from './client-connection.ts';
 
@@ -82,6 +83,7 @@ describe('client connections', () => {
     wallMs: () => 0,
     newSession: () => EMPTY_BYTES,
     config: () => ({ number: 1, encoded: EMPTY_BYTES }),
+    accessOf: openAccess,
     relay: () => undefined,
     onFrame: () => {},
     onReplies: () => {},

@@ -24,6 +24,8 @@ import {
   writeClientWelcome,
   writeRefusal,
 } from '@flotilla/wire';
+import type { Access } from '../auth/access.ts';
+import { assignSession } from '../auth/session-owner.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
@@ -52,6 +54,7 @@ export interface ConnectionOwner {
   readonly storeId: string;
   readonly wallMs: () => number;
   readonly newSession: () => Uint8Array;
+  readonly accessOf: (socket: Socket) => Access;
   readonly config: () => { readonly number: number; readonly encoded: Uint8Array };
   readonly onFrame: (connection: ClientConnection, kind: number, body: Uint8Array) => void;
   readonly onClosed: (connection: ClientConnection) => void;
@@ -68,6 +71,7 @@ export interface ConnectionOwner {
  * and closes only this connection.
  */
 export class ClientConnection implements SocketHandler, BackloggedClient, RelayedClient {
+  readonly access: Access;
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #failpoints: Failpoints;
@@ -91,6 +95,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   constructor(owner: ConnectionOwner, socket: Socket) {
     this.#owner = owner;
     this.#socket = socket;
+    this.access = owner.accessOf(socket);
     this.#failpoints = owner.rare ?? noFailpoints;
     this.#helloTimer = owner.timers.set(HELLO_MS, () => this.disconnect('no hello in time'));
     beginFrame(this.#replies);
@@ -207,6 +212,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   /** Sends only the delta if the client has the config that it is based on. */
   pushConfig(change: ConfigChange): void {
     if (this.#state !== 'open' || this.#failpoints.take('client-config-skipped')) return;
+    if (!this.access.has('user')) return;
     const isNext = change.delta !== undefined && this.#sentConfig === change.from;
     if (isNext && !this.#failpoints.take('client-config-whole')) {
       this.sendFrame(FrameKind.configDelta, configForProtocol(change.delta, this.protocol));
@@ -237,6 +243,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     const cluster = this.#owner.clusterId();
     if (hello.role !== Role.client) {
       this.#refuse('wrong-role', 'this path accepts only clients');
+    } else if (!this.access.has('user')) {
+      this.#refuse('unauthenticated', this.access.deny('connect', 'user'));
     } else if (hello.protocolMin > protocol.max || hello.protocolMax < protocol.min) {
       const theirs = `${hello.protocolMin} to ${hello.protocolMax}`;
       this.#refuse(
@@ -272,6 +280,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     }
     this.#owner.timers.clear(this.#helloTimer);
     this.#state = 'relaying';
+    this.#tunnel.open();
   }
 
   #welcome(version: number): void {
@@ -287,7 +296,9 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
       protocol: version,
       clusterId: owner.clusterId(),
       storeId: owner.storeId,
-      session: this.#failpoints.take('session-withheld') ? EMPTY_BYTES : owner.newSession(),
+      session: this.#failpoints.take('session-withheld')
+        ? EMPTY_BYTES
+        : assignSession(owner.newSession(), this.access.rights),
       wallMs: owner.wallMs(),
       config: configForProtocol(config.encoded, version),
     });

@@ -14,6 +14,7 @@ import {
   writeStatus,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import { openAccess } from '../auth/access.fixture.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { ClientReadBatch } from './read-batch.ts';
 import type { BatchOwner } from './write-batch.ts';
@@ -49,7 +50,13 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
   out.raw(junk);
   const replies = new Writer();
   let vouched = 0;
-  const connection = { replies, isCrowded: () => false, replied: () => {}, vouch: () => vouched++ };
+  const connection = {
+    access: openAccess(),
+    replies,
+    isCrowded: () => false,
+    replied: () => {},
+    vouch: () => vouched++,
+  };
   const owner = { now: () => machine.nowMs, readAnswered: () => {} };
   const work = new ClientReadBatch(
     owner as unknown as BatchOwner,

@@ -15,6 +15,7 @@ import {
   writeMalformed,
   writeWait,
 } from '@flotilla/wire';
+import { checkRead } from '../auth/check-requests.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { BatchOwner } from './write-batch.ts';
 
@@ -91,6 +92,7 @@ export class ClientReadBatch implements ReadBatch {
           writeWait(out, Status.notReady, 0);
           continue;
         }
+        if (!checkRead(this.#connection, read, out)) continue;
         machine.read(read, out, context);
         // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
         if (read.kind !== ReadKind.get || machine.expiredBytesRead >= timedFrom)

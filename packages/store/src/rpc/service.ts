@@ -18,6 +18,8 @@ import {
   writeMalformed,
   writeNotLeader,
 } from '@flotilla/wire';
+import { checkFrame } from '../auth/check-requests.ts';
+import { checkWrites } from '../auth/check-writes.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import type { LogClock } from '../log-clock.ts';
@@ -153,6 +155,7 @@ export class RpcService implements BatchOwner {
   }
 
   #onFrame(connection: ClientConnection, kind: number, body: Uint8Array): void {
+    if (!checkFrame(connection, kind, body)) return;
     switch (kind) {
       case FrameKind.write:
         this.#write(connection, body);
@@ -175,8 +178,6 @@ export class RpcService implements BatchOwner {
         }
         connection.sendFrame(FrameKind.pong, body);
         break;
-      default:
-      // Ignore unknown frames, which a newer client may send.
     }
     // Send immediate rejections now, because no turn may follow to flush them.
     this.flush();
@@ -199,7 +200,12 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
-    const entry = body.subarray(WRITE_HEAD_BYTES);
+    const checked = checkWrites(connection, request, body.subarray(WRITE_HEAD_BYTES), connection.replies);
+    if (checked === undefined) {
+      connection.replied();
+      return;
+    }
+    const { entry, denials } = checked;
     const group = replica.machine as DataGroup;
     if (isSupportedFormat(entry[0]) && entry[0] > group.format) {
       // The config is ahead of a group until its leader has proposed the upgrade entry.
@@ -230,7 +236,10 @@ export class RpcService implements BatchOwner {
     }
     this.stats.writes += entryCount(entry);
     const rangeKeys = ranges.keys - keysBefore;
-    this.#options.host.propose(replica, new WriteBatch(this, replica, connection, request, entry, rangeKeys));
+    this.#options.host.propose(
+      replica,
+      new WriteBatch(this, replica, connection, request, entry, rangeKeys, denials),
+    );
   }
 
   #read(connection: ClientConnection, body: Uint8Array): void {

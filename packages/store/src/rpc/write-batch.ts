@@ -9,6 +9,7 @@ import {
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
+import { type Denials, insertDenials } from '../auth/check-writes.ts';
 import type { ClientConnection } from './client-connection.ts';
 
 /** What batches need from the service. */
@@ -31,6 +32,7 @@ export class WriteBatch implements Proposal {
   readonly #connection: ClientConnection;
   readonly #request: number;
   readonly #rangeKeys: number;
+  readonly #denials: Denials | undefined;
   #resultsAt = -1;
 
   constructor(
@@ -40,6 +42,7 @@ export class WriteBatch implements Proposal {
     request: number,
     entry: Uint8Array,
     rangeKeys: number,
+    denials?: Denials,
   ) {
     this.#owner = owner;
     this.#replica = replica;
@@ -47,6 +50,7 @@ export class WriteBatch implements Proposal {
     this.#request = request;
     this.data = entry;
     this.#rangeKeys = rangeKeys;
+    this.#denials = denials;
   }
 
   spares(): boolean {
@@ -64,7 +68,9 @@ export class WriteBatch implements Proposal {
   }
 
   applied(): void {
-    endResults(this.#connection.replies, this.#resultsAt);
+    const { replies } = this.#connection;
+    if (this.#denials !== undefined) insertDenials(replies, this.#resultsAt + 4, this.#denials);
+    endResults(replies, this.#resultsAt);
     this.#replied();
   }
 

@@ -9,6 +9,7 @@ import {
   type Poll,
   writeBatchWait,
 } from '@flotilla/wire';
+import { checkPoll } from '../auth/check-requests.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 
 /** How long a poll waits for the leader to confirm its leadership. */
@@ -55,6 +56,8 @@ export class PollRead implements ReadBatch {
     const { poll, connection, replica, arrivedAt } = this.#open;
     const out = this.#out;
     out.reset();
+    this.#events = 0;
+    if (!checkPoll(connection.access, poll, out)) return;
     const lengthAt = beginResults(out, poll.request);
     out.u32(Math.floor(this.#startedAt - arrivedAt));
     const bytesMax = connection.isCrowded() ? 0 : Math.min(poll.bytesMax, POLL_BYTES_MAX);

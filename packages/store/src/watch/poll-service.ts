@@ -9,6 +9,7 @@ import {
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
+import { checkPoll } from '../auth/check-requests.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import { type OpenPoll, type PollOwner, PollRead, pollReplied } from './poll-read.ts';
 
@@ -131,6 +132,11 @@ export class PollService implements PollOwner {
     }
   }
 
+  /** Ends all waits at the next tick, so that a watch learns at once that its permission was revoked. */
+  recheck(): void {
+    this.#releaseAt = 0;
+  }
+
   writeNotLeader(out: Writer, request: number, replica: Replica): void {
     this.#options.writeNotLeader(out, request, replica);
   }
@@ -157,7 +163,7 @@ export class PollService implements PollOwner {
       this.#pollsRefused++;
       const why = 'this store has too many open watches';
       writeBatchWait(replies, poll.request, BatchStatus.overloaded, OVERLOADED_RETRY_MS, why);
-    } else {
+    } else if (checkPoll(connection.access, poll, replies)) {
       return replica;
     }
     pollReplied(connection);

@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/base';
-import type { Socket, SocketHandler, SocketPath } from '@flotilla/ports';
+import type { Credential, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import type { MemoryListener, MemoryNetwork, MemoryNetworkHub } from './network.ts';
 
 /**
@@ -92,6 +92,7 @@ export class Direction {
 export class End implements Socket {
   readonly node: string;
   readonly remoteAddress: string;
+  credential: Credential | undefined;
   network: MemoryNetwork | undefined;
   handler: SocketHandler | undefined;
   state: 'opening' | 'open' | 'closed' = 'opening';
@@ -186,6 +187,7 @@ export class Connection {
     this.dialler.network = from;
     this.dialler.handler = handler;
     this.acceptor = new End(this, toNode, from.node);
+    this.acceptor.credential = hub.credentials.get(from.node);
     this.#toAcceptor = new Direction(hub, this.dialler, this.acceptor);
     this.#toDialler = new Direction(hub, this.acceptor, this.dialler);
   }

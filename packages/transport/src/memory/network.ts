@@ -1,5 +1,13 @@
 import { EMPTY_BYTES } from '@flotilla/base';
-import type { Listener, Network, Socket, SocketHandler, SocketPath, Timers } from '@flotilla/ports';
+import type {
+  Credential,
+  Listener,
+  Network,
+  Socket,
+  SocketHandler,
+  SocketPath,
+  Timers,
+} from '@flotilla/ports';
 import { Connection } from './connection.ts';
 
 /**
@@ -36,6 +44,8 @@ export class MemoryNetworkHub {
   readonly timers: Timers;
   readonly systemBufferBytes: number;
   readonly dialTimeoutMs: number;
+  /** What each node proves when it dials. */
+  readonly credentials: Map<string, Credential> = new Map();
   readonly #connections = new Set<Connection>();
   readonly #listeners = new Map<string, MemoryListener>();
   readonly #networks = new Map<string, MemoryNetwork>();

@@ -1,5 +1,5 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
-import { readExtensions } from '../config-extensions.ts';
+import { readExtensions, withoutAuth } from '../config-extensions.ts';
 
 /**
  * The header of an encoded config or config delta.
@@ -37,11 +37,16 @@ export function readConfigHeader(
   throw new DecodeError(`${what} format ${layout} is not known here`, { format: layout });
 }
 
-/** Converts an encoded config or delta for a client. Protocol 1 clients reject every layout but the first. */
+/**
+ * Converts an encoded config or delta for a client, which must not receive the users and roles. Protocol 1 clients
+ * reject every layout but the first.
+ */
 export function configForProtocol(encoded: Uint8Array, protocol: number): Uint8Array {
-  if (protocol > 1 || encoded[0] !== Layout.withFormat) return encoded;
+  if (encoded.length === 0 || encoded[0] === Layout.withoutFormat) return encoded;
   const from = new Reader(encoded);
-  readExtensions(from, readConfigHeader(from, 'config').format);
+  const { format } = readConfigHeader(from, 'config');
+  if (protocol > 1 || encoded[0] !== Layout.withFormat) return withoutAuth(encoded, from.at);
+  readExtensions(from, format);
   const out = new Writer(encoded.length);
   writeConfigHeader(out, 1);
   out.raw(from.raw(from.remaining));

@@ -166,6 +166,9 @@ class GroupCall<T> {
       case BatchStatus.overloaded:
         this.#retry(storeId, reply.why, reply.retryAfterMs);
         return;
+      case BatchStatus.denied:
+        this.end({ failure: failure('denied', reply.why) });
+        return;
       case BatchStatus.notNow:
       case BatchStatus.malformed:
         this.#skip(storeId, reply.why);

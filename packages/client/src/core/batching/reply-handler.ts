@@ -81,6 +81,10 @@ export class ReplyHandler implements BatchOwner {
         operation.phase = Phase.waiting;
         dispatcher.fail(operation, 'refused', `shard ${operation.shard} refused the command: ${result.why}`);
         return;
+      case Status.denied:
+        operation.phase = Phase.waiting;
+        dispatcher.fail(operation, 'denied', result.why);
+        return;
       default:
         operation.result = result;
         dispatcher.settle(operation);
@@ -130,6 +134,10 @@ export class ReplyHandler implements BatchOwner {
         return;
       case BatchStatus.notNow:
         this.#notNow(batch, reply.retryAfterMs, reply.why);
+        return;
+      case BatchStatus.denied:
+        for (const operation of batch.list)
+          this.onResult(batch, operation, { status: Status.denied, why: reply.why });
         return;
       case BatchStatus.malformed:
         for (const operation of batch.list) {
@@ -370,6 +378,7 @@ function isServed({ status }: Result): boolean {
     status !== Status.moved &&
     status !== Status.notReady &&
     status !== Status.notMerged &&
+    status !== Status.denied &&
     status !== Status.refused
   );
 }

@@ -6,6 +6,7 @@ import {
   beginFrame,
   FrameKind,
   isUnknownMethod,
+  PERMISSION_DENIED,
   parseAdminReply,
   parseAdminResult,
   writeAdmin,
@@ -105,7 +106,8 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
         this.#lastError = this.#unsupportedText();
         this.#retryAfter(0);
       } else if (reply.retry === 'never') {
-        this.failure = { ...failure('refused', reply.message, this.#outcome(), { reason: reply.code }) };
+        const code = reply.code === PERMISSION_DENIED ? 'denied' : 'refused';
+        this.failure = failure(code, reply.message, this.#outcome(), { reason: reply.code });
         this.#finish();
       } else {
         this.#mayBeApplied ||= unknownOutcomeCodes.includes(reply.code);

@@ -176,6 +176,7 @@ export class TransactionCommit {
     if (!this.#steps.delete(step) || attempt === undefined) return;
     const { result } = step;
     if (step.failure !== undefined) {
+      if (step.failure.code === 'denied' && !step.doubtful) attempt.mayCommit = false;
       this.#fail(step.failure);
     } else if (result?.status === Status.transactionFailed) {
       this.#refused(attempt, step, result);

@@ -10,6 +10,7 @@ import {
   type Poll,
   type Result,
   readPollResult,
+  Status,
   writePoll,
 } from '@flotilla/wire';
 import type { Link, Pending } from '../connection/link.ts';
@@ -58,6 +59,8 @@ export class PollRequest implements Pending {
     let response: PollResponse | undefined;
     try {
       if (reply.status === BatchStatus.results) response = this.#decode(reply.results);
+      else if (reply.status === BatchStatus.denied)
+        response = { waitedMs: 0, results: [{ status: Status.denied, why: reply.why }] };
     } finally {
       // A decode error closes the connection, and the poll must still be repeated.
       this.#end(response);

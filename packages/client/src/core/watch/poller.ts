@@ -1,6 +1,6 @@
 import { type ShardEvent, Status, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import type { ClientFailure } from '../failure.ts';
+import { type ClientFailure, failure } from '../failure.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
 import { historyLost } from './feed-commands.ts';
 import { LeaderSearch } from './leader-search.ts';
@@ -135,6 +135,10 @@ export class Poller {
       const source = sources[at] as Source;
       if (result.status === Status.cursorExpired) {
         this.#owner.onFailure(historyLost(source.shard));
+        return;
+      }
+      if (result.status === Status.denied) {
+        this.#owner.onFailure(failure('denied', result.why));
         return;
       }
       if (result.status === Status.split) {

@@ -1,0 +1,194 @@
+import { createHash } from 'node:crypto';
+import { DecodeError, hexDecode, hexEncode, must } from '@flotilla/base';
+import {
+  type AuthChange,
+  type AuthPolicy,
+  type ChangeResult,
+  decodeAuthPolicy,
+  type RoleRecord,
+  readAuthChange,
+  type UserFields,
+} from '@flotilla/wire';
+import { adminCall } from '../calls/admin-call.ts';
+import type { ClientCore } from '../core/index.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { typeName } from '../options/check.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { type Bytes, bytesOf } from '../values.ts';
+
+const TOKEN_ID_LENGTH = 12;
+
+/** Key prefixes. The empty prefix covers all keys. */
+export interface RoleGrants {
+  readonly read?: readonly Bytes[];
+  readonly write?: readonly Bytes[];
+}
+
+export interface UserGrants {
+  /** Names of roles, including the built-in `admin` and `monitor`. */
+  readonly roles?: readonly string[];
+  /** The `NAME` of certificates for `flotilla://CLUSTER/client/NAME`. */
+  readonly certificates?: readonly string[];
+  /** Long random secrets. Only their hashes are sent and stored. */
+  readonly tokens?: readonly string[];
+}
+
+export interface UserRevocations extends UserGrants {
+  /** Selects tokens by the IDs that `list` reports. */
+  readonly tokenIds?: readonly string[];
+}
+
+export interface UserInfo {
+  readonly name: string;
+  readonly roles: readonly string[];
+  readonly certificates: readonly string[];
+  /** The first 12 hexadecimal digits of each token's SHA-256, oldest first. */
+  readonly tokenIds: readonly string[];
+}
+
+export interface RoleInfo {
+  readonly name: string;
+  readonly read: readonly Uint8Array[];
+  readonly write: readonly Uint8Array[];
+}
+
+export interface AuthInfo {
+  readonly enabled: boolean;
+  readonly users: readonly UserInfo[];
+  /** Without the built-in roles. */
+  readonly roles: readonly RoleInfo[];
+}
+
+/** Manages users and roles. When a change resolves, its message names any store that does not enforce it yet. */
+export class AuthAdmin {
+  readonly #core: ClientCore;
+
+  constructor(core: ClientCore) {
+    this.#core = core;
+  }
+
+  /** Starts enforcing roles. This client must be an admin, and every store must be reachable. */
+  enable(options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'enable' }, options);
+  }
+
+  /** Gives all rights to every client that can connect. Users and roles are kept. */
+  disable(options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'disable' }, options);
+  }
+
+  async list(options: CallOptions = {}): Promise<AuthInfo> {
+    const { enabled, users, roles } = await this.#policy(options);
+    const prefixOf = (hex: string): Uint8Array => must(hexDecode(hex), 'a prefix is hexadecimal');
+    return {
+      enabled,
+      users: users.map(({ id: _, tokens, ...user }) => ({ ...user, tokenIds: tokens.map(tokenId) })),
+      roles: roles.map(({ name, read, write }) => ({
+        name,
+        read: read.map(prefixOf),
+        write: write.map(prefixOf),
+      })),
+    };
+  }
+
+  async addUser(name: string, grants: UserGrants = {}, options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'addUser', user: userOf(name, grants) }, options);
+  }
+
+  async grantUser(name: string, grants: UserGrants, options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'grantUser', user: userOf(name, grants) }, options);
+  }
+
+  /** Rejects, and revokes nothing, unless the user has all the grants. */
+  async revokeUser(name: string, grants: UserRevocations, options: CallOptions = {}): Promise<ChangeResult> {
+    checkLists(grants, [...userLists, 'tokenIds']);
+    const { tokenIds = [], ...rest } = grants;
+    const user = userOf(name, rest);
+    const users = tokenIds.length === 0 ? [] : (await this.#policy(options)).users;
+    const hashes = tokenIds.map((id) => {
+      const hash = users.find((each) => each.name === name)?.tokens.find((each) => tokenId(each) === id);
+      if (hash !== undefined) return hash;
+      throw new InvalidArgumentError(`user ${name} has no token with that ID: see flotilla user list`);
+    });
+    return this.#change(
+      { action: 'revokeUser', user: { ...user, tokens: [...user.tokens, ...hashes] } },
+      options,
+    );
+  }
+
+  removeUser(name: string, options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'removeUser', name }, options);
+  }
+
+  async addRole(name: string, grants: RoleGrants = {}, options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'addRole', role: roleOf(name, grants) }, options);
+  }
+
+  async grantRole(name: string, grants: RoleGrants, options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'grantRole', role: roleOf(name, grants) }, options);
+  }
+
+  /** Rejects, and revokes nothing, unless the role was granted exactly these prefixes. */
+  async revokeRole(name: string, grants: RoleGrants, options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'revokeRole', role: roleOf(name, grants) }, options);
+  }
+
+  /** Rejects while a user has the role. */
+  removeRole(name: string, options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#change({ action: 'removeRole', name }, options);
+  }
+
+  async #policy(options: CallOptions): Promise<AuthPolicy> {
+    return decodeAuthPolicy((await adminCall(this.#core, 'authPolicy', {}, options)).policy);
+  }
+
+  async #change(change: AuthChange, options: CallOptions): Promise<ChangeResult> {
+    try {
+      readAuthChange(change);
+    } catch (cause) {
+      throw cause instanceof DecodeError ? new InvalidArgumentError(cause.message, { cause }) : cause;
+    }
+    return adminCall(this.#core, 'changeAuth', { requestId: this.#core.requestId(), change }, options);
+  }
+}
+
+const userLists = ['roles', 'certificates', 'tokens'];
+
+/** A misspelled field would otherwise turn a revocation into a success that changes nothing. */
+function checkLists(grants: object, names: readonly string[]): void {
+  const isValid =
+    typeName(grants) === 'an object' &&
+    Object.entries(grants).every(
+      ([name, list]) => names.includes(name) && (list === undefined || Array.isArray(list)),
+    );
+  if (!isValid)
+    throw new InvalidArgumentError(
+      `the grants must be an object with only these arrays: ${names.join(', ')}`,
+    );
+}
+
+function userOf(name: string, grants: UserGrants): UserFields {
+  checkLists(grants, userLists);
+  const { roles = [], certificates = [], tokens = [] } = grants;
+  return { name, roles, certificates, tokens: tokens.map(hashOf) };
+}
+
+function roleOf(name: string, grants: RoleGrants): RoleRecord {
+  checkLists(grants, ['read', 'write']);
+  const { read = [], write = [] } = grants;
+  const hexOf = (prefix: Bytes): string => hexEncode(bytesOf(prefix, 'a prefix'));
+  return { name, read: read.map(hexOf), write: write.map(hexOf) };
+}
+
+/** Ignores surrounding whitespace, as `connect` does. */
+function hashOf(token: string): string {
+  if (typeof token !== 'string' || !/^[\x21-\x7e]{16,1024}$/.test(token.trim()))
+    throw new InvalidArgumentError(
+      'a token must have 16 to 1,024 printable ASCII characters, without spaces',
+    );
+  return createHash('sha256').update(token.trim()).digest('hex');
+}
+
+function tokenId(hash: string): string {
+  return hash.slice(0, TOKEN_ID_LENGTH);
+}

@@ -1,0 +1,33 @@
+import type { AdminMethod, AdminParams, AdminResults } from '@flotilla/wire';
+import type { ClientCore } from '../core/index.ts';
+import { errorOf } from '../errors.ts';
+import { checkOptions } from '../options/check.ts';
+import { adminChangeRules, adminPlanRules, adminReadRules } from '../options/rules.ts';
+import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
+
+export function adminCall<M extends AdminMethod>(
+  core: ClientCore,
+  method: M,
+  params: AdminParams[M],
+  options: CallOptions,
+): Promise<AdminResults[M]> {
+  return new Promise((resolve, reject) => {
+    const isChange = 'requestId' in params || method === 'finalizeUpgrade';
+    checkOptions(
+      `admin.${method}`,
+      options,
+      'plan' in params ? adminPlanRules : isChange ? adminChangeRules : adminReadRules,
+    );
+    checkSignal(options.signal);
+    let unwatch: (() => void) | undefined;
+    let isDone = false;
+    const deadlineMs = core.deadlineMs(timeoutOf(options));
+    const call = core.admin(method, params, deadlineMs, (ended) => {
+      isDone = true;
+      unwatch?.();
+      if (ended.failure !== undefined) reject(errorOf(ended.failure));
+      else resolve(ended.result as AdminResults[M]);
+    });
+    if (!isDone) unwatch = watchSignal(options.signal, call);
+  });
+}

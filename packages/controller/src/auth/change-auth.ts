@@ -1,0 +1,114 @@
+import {
+  ADMIN_ROLE,
+  type AuthChange,
+  type AuthPolicy,
+  authLimits,
+  type ClusterConfig,
+  decodeAuthPolicy,
+  encodeAuthPolicy,
+  MONITOR_ROLE,
+} from '@flotilla/wire';
+import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
+import { credentialsOf, editPolicy } from './edit-policy.ts';
+
+const builtInRoles: readonly string[] = [ADMIN_ROLE, MONITOR_ROLE];
+
+/** Decides a change of users or roles. The checks apply to the resulting policy, so no kind of change avoids them. */
+export function changeAuth(config: ClusterConfig, change: AuthChange): Decision {
+  const roleName = 'role' in change ? change.role.name : change.action === 'removeRole' ? change.name : '';
+  if (builtInRoles.includes(roleName))
+    return refused('role-exists', `role ${roleName} is built in and cannot be changed`);
+  const before = decodeAuthPolicy(config.extensions?.auth);
+  const after = editPolicy(before, change);
+  if ('kind' in after) return after;
+  const auth = encodeAuthPolicy(after);
+  const problem =
+    sizeProblem(after, auth) ??
+    roleProblem(after, change) ??
+    credentialProblem(after) ??
+    lockoutProblem(after);
+  if (problem !== undefined) return problem;
+  const cause = causeOf(change);
+  if (auth === encodeAuthPolicy(before)) return unchanged(`already done: ${cause}`);
+  return { kind: 'changed', cause, message: cause, extensions: { auth } };
+}
+
+/** Every client receives the cause of a config, so it names no prefix or credential. */
+function causeOf(change: AuthChange): string {
+  switch (change.action) {
+    case 'enable':
+    case 'disable':
+      return `access control ${change.action}d`;
+    case 'addUser':
+      return `user ${change.user.name} added`;
+    case 'grantUser':
+      return `access granted to user ${change.user.name}`;
+    case 'revokeUser':
+      return `access revoked from user ${change.user.name}`;
+    case 'removeUser':
+      return `user ${change.name} removed`;
+    case 'addRole':
+      return `role ${change.role.name} added`;
+    case 'grantRole':
+      return `access granted to role ${change.role.name}`;
+    case 'revokeRole':
+      return `access revoked from role ${change.role.name}`;
+    case 'removeRole':
+      return `role ${change.name} removed`;
+    case 'import':
+      return 'users and roles restored';
+  }
+}
+
+function sizeProblem({ users, roles }: AuthPolicy, encoded: string): Refused | undefined {
+  const { listItems, policyBytes } = authLimits;
+  if (encoded.length > policyBytes)
+    return refused('limit-reached', `users and roles would exceed ${policyBytes} bytes: remove unused ones`);
+  const large = [...users, ...roles].find((record) =>
+    Object.values(record).some((items) => Array.isArray(items) && items.length > listItems),
+  );
+  return (
+    large &&
+    refused(
+      'limit-reached',
+      `${large.name} would have more than ${listItems} grants of one kind: revoke some first`,
+    )
+  );
+}
+
+function roleProblem({ users, roles }: AuthPolicy, { action }: AuthChange): Refused | undefined {
+  const known = new Set([...builtInRoles, ...roles.map(({ name }) => name)]);
+  for (const user of users) {
+    const missing = user.roles.find((role) => !known.has(role));
+    if (missing === undefined) continue;
+    return action === 'removeRole'
+      ? refused('role-in-use', `user ${user.name} has role ${missing}: revoke it first`)
+      : refused('unknown-role', `there is no role ${missing}: see flotilla role list`);
+  }
+  return undefined;
+}
+
+function credentialProblem({ users }: AuthPolicy): Refused | undefined {
+  const owners = new Map<string, string>();
+  for (const user of users) {
+    for (const credential of credentialsOf(user)) {
+      const owner = owners.get(credential);
+      if (owner !== undefined)
+        return refused(
+          'credential-in-use',
+          `users ${owner} and ${user.name} would share a token or certificate: give each its own`,
+        );
+      owners.set(credential, user.name);
+    }
+  }
+  return undefined;
+}
+
+function lockoutProblem({ enabled, users }: AuthPolicy): Refused | undefined {
+  if (!enabled || users.some((user) => user.roles.includes(ADMIN_ROLE) && credentialsOf(user).length > 0))
+    return undefined;
+  return refused(
+    'last-admin',
+    'no admin with a token or certificate would remain: first run flotilla user add NAME --role admin --new-token FILE',
+  );
+}

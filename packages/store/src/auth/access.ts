@@ -1,0 +1,88 @@
+import type { Credential, LogFields } from '@flotilla/ports';
+import type { AuditLog } from './audit-log.ts';
+import { Level, type Rights, type RightsTable } from './rights.ts';
+import type { Need } from './rules.ts';
+
+/** The store's current view of the users and roles. */
+export interface AccessSource {
+  readonly table: RightsTable;
+  readonly audit: AuditLog;
+  /** Why the table is too old to use, if it is. */
+  staleness(): string | undefined;
+}
+
+const needTexts: { readonly [N in Need]: string } = {
+  read: 'read permission for all its keys',
+  write: 'write permission for all its keys',
+  session: 'a session of the same user',
+  user: 'the token or certificate of a user',
+  monitor: 'the monitor or admin role',
+  admin: 'the admin role',
+};
+
+/** What one client may do. It follows changes of users and roles for as long as the connection lasts. */
+export class Access {
+  readonly credential: Credential;
+  readonly address: string;
+  readonly #source: AccessSource;
+  #table: RightsTable;
+  #rights: Rights;
+  /** Kept after a revocation, so that the audit log can name the user. */
+  #userName: string | undefined;
+
+  constructor(source: AccessSource, credential: Credential, address: string) {
+    this.credential = credential;
+    this.address = address;
+    this.#source = source;
+    this.#table = source.table;
+    this.#rights = source.table.of(credential);
+  }
+
+  get rights(): Rights {
+    const { table } = this.#source;
+    if (table !== this.#table) {
+      this.#userName = this.#rights.user?.name ?? this.#userName;
+      this.#table = table;
+      this.#rights = table.of(this.credential);
+    }
+    return this.#rights;
+  }
+
+  /** Names the client without revealing a secret. */
+  get identity(): string {
+    const name = this.rights.user?.name ?? this.#userName;
+    if (name !== undefined) return `user ${name}`;
+    const { kind, id } = this.credential;
+    return { none: 'anonymous', token: 'unassigned token', certificate: `certificate ${id}`, operator: id }[
+      kind
+    ];
+  }
+
+  /** The author of the client's changes in the config history. */
+  get author(): string {
+    const isNamed = this.rights.user !== undefined || this.#table.isEnabled;
+    return isNamed ? `${this.identity} at ${this.address}` : this.address;
+  }
+
+  /** Why the client's requests must wait, if they must. Operators do not depend on the controller. */
+  staleness(): string | undefined {
+    return this.credential.kind === 'operator' ? undefined : this.#source.staleness();
+  }
+
+  has(level: keyof typeof Level): boolean {
+    return this.rights.level >= Level[level];
+  }
+
+  /** Records a denial, and returns the message for the client. */
+  deny(action: string, need: Need): string {
+    const { identity, address: from } = this;
+    const needs = this.has('user') ? need : 'user';
+    this.#source.audit.denied({ identity, from, action, details: { needs } });
+    return `permission denied for ${identity}: ${action} needs ${needTexts[needs]}; ask an admin for access`;
+  }
+
+  /** Records an administrative action. */
+  record(action: string, result: string, details?: LogFields): void {
+    this.#source.audit.record({ identity: this.identity, from: this.address, action, result, details });
+  }
+}

@@ -1,0 +1,51 @@
+import { Reader, type Writer } from '@flotilla/base';
+import {
+  BatchStatus,
+  type Poll,
+  type Read,
+  ReadKind,
+  writeBatchDenied,
+  writeBatchWait,
+  writeDenied,
+} from '@flotilla/wire';
+import type { ClientConnection } from '../rpc/client-connection.ts';
+import type { Access } from './access.ts';
+import { frameRules, readRules } from './rules.ts';
+
+/** Checks of frames, reads and polls. Each returns whether the request may proceed, and otherwise answers it. */
+
+const STALE_RETRY_MS = 100;
+
+export type Caller = Pick<ClientConnection, 'access' | 'protocol'>;
+
+export function checkFrame(connection: ClientConnection, kind: number, body: Uint8Array): boolean {
+  const rule = frameRules[kind];
+  if (rule === undefined) return false;
+  if (rule === 'open' || rule === 'by-method') return true;
+  const { access, replies } = connection;
+  const staleness = access.staleness();
+  if (staleness === undefined && (rule === 'by-key' || access.has(rule))) return true;
+  const request = new Reader(body).u32();
+  if (staleness === undefined) writeBatchDenied(replies, request, access.deny('backup', 'admin'));
+  else writeBatchWait(replies, request, BatchStatus.notNow, STALE_RETRY_MS, staleness);
+  connection.inFlight++;
+  connection.replied();
+  connection.flush();
+  return false;
+}
+
+export function checkRead({ access, protocol }: Caller, read: Read, out: Writer): boolean {
+  const need = readRules[read.kind](access.rights, read);
+  if (need === undefined) return true;
+  writeDenied(out, access.deny(read.kind === ReadKind.get ? 'get' : 'scan', need), protocol);
+  return false;
+}
+
+/** A poll can wait, so it is checked again when it is answered. */
+export function checkPoll(access: Access, { request, filter }: Poll, out: Writer): boolean {
+  const staleness = access.staleness();
+  if (staleness !== undefined) writeBatchWait(out, request, BatchStatus.notNow, STALE_RETRY_MS, staleness);
+  else if (access.rights.read.has(filter.key)) return true;
+  else writeBatchDenied(out, request, access.deny('watch', 'read'));
+  return false;
+}

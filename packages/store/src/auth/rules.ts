@@ -1,0 +1,147 @@
+import {
+  type AdminMethod,
+  CheckKind,
+  type Command,
+  decodeFilter,
+  decodeTransactionCommand,
+  Flag,
+  FrameKind,
+  Op,
+  partsOf,
+  type Read,
+  ReadKind,
+  type TransactionCommand,
+} from '@flotilla/wire';
+import type { PrefixSet } from './prefix-set.ts';
+import { Level, type Rights } from './rights.ts';
+import { ownsSession } from './session-owner.ts';
+
+/** What each operation requires. A new opcode, read kind or admin method does not compile without a row here. */
+
+/** What a denied caller lacks. */
+export type Need = 'read' | 'write' | 'session' | Exclude<keyof typeof Level, 'none'>;
+
+/** Returns undefined if the request is allowed. */
+type Rule<T> = (rights: Rights, request: T) => Need | undefined;
+
+/** A store ignores other frames from clients. The contents of a frame are subject to the tables below. */
+export const frameRules: Readonly<Record<number, 'open' | 'by-method' | 'by-key' | 'admin' | undefined>> = {
+  [FrameKind.ping]: 'open',
+  [FrameKind.admin]: 'by-method',
+  [FrameKind.write]: 'by-key',
+  [FrameKind.read]: 'by-key',
+  [FrameKind.poll]: 'by-key',
+  [FrameKind.backup]: 'admin',
+};
+
+/** A `change` needs the admin role, and is recorded in the audit log. */
+export const adminRules: { readonly [M in AdminMethod]: 'user' | 'monitor' | 'admin' | 'change' } = {
+  whoami: 'user',
+  // Clients route by it.
+  config: 'user',
+  configs: 'monitor',
+  status: 'monitor',
+  moves: 'monitor',
+  transitions: 'monitor',
+  compaction: 'monitor',
+  upgradeStatus: 'monitor',
+  verify: 'admin',
+  authPolicy: 'admin',
+  changeAuth: 'change',
+  join: 'change',
+  leave: 'change',
+  move: 'change',
+  rebalance: 'change',
+  pause: 'change',
+  resume: 'change',
+  cancel: 'change',
+  policy: 'change',
+  replace: 'change',
+  setReplicas: 'change',
+  cancelReplace: 'change',
+  drain: 'change',
+  undrain: 'change',
+  forget: 'change',
+  recordBackup: 'change',
+  transferLeader: 'change',
+  compact: 'change',
+  finalizeUpgrade: 'change',
+};
+
+/** Every other flag is a condition, whose outcome reveals the record. */
+const UNCONDITIONAL_FLAGS = Flag.ttl | Flag.keepTtl;
+
+const readsKey: Rule<{ readonly key: Uint8Array }> = ({ read }, { key }) =>
+  read.has(key) ? undefined : 'read';
+
+const updatesKey: Rule<Command> = (rights, command) =>
+  rights.write.has(command.key) ? readsKey(rights, command) : 'write';
+
+const writesKey: Rule<Command> = (rights, command) => {
+  if ((command.flags & ~UNCONDITIONAL_FLAGS) !== 0) return updatesKey(rights, command);
+  return rights.write.has(command.key) ? undefined : 'write';
+};
+
+/** In a command, an empty end means unbounded. */
+function hasRange(keys: PrefixSet, from: Uint8Array, to: Uint8Array): boolean {
+  return keys.hasRange(from, to.length === 0 ? undefined : to);
+}
+
+/** The result names the next key, so this reads too. */
+const deletesRange: Rule<Command> = ({ read, write }, { key, value }) => {
+  if (!hasRange(write, key, value)) return 'write';
+  return hasRange(read, key, value) ? undefined : 'read';
+};
+
+const transacts: Rule<Command> = (rights, { op, value }) => {
+  const { read, write } = rights;
+  const body = decodeTransactionCommand(op as TransactionCommand['op'], value);
+  for (const { checks, writes } of partsOf(body)) {
+    if (!writes.every(({ key }) => write.has(key))) return 'write';
+    const mayCheck = checks.every((check) =>
+      check.kind === CheckKind.range ? hasRange(read, check.key, check.to) : read.has(check.key),
+    );
+    if (!mayCheck) return 'read';
+  }
+  return 'attempt' in body && !ownsSession(rights, body.attempt.session) ? 'session' : undefined;
+};
+
+const watches: Rule<Command> = (rights, { value }) => {
+  const filter = decodeFilter(value);
+  return filter === undefined ? 'read' : readsKey(rights, filter);
+};
+
+const administers: Rule<Command> = ({ level }) => (level === Level.admin ? undefined : 'admin');
+
+/** A rule throws `DecodeError` if the body of its command is malformed. */
+export const commandRules: { readonly [O in Op]: Rule<Command> } = {
+  [Op.put]: writesKey,
+  [Op.delete]: writesKey,
+  [Op.expire]: writesKey,
+  [Op.append]: updatesKey,
+  [Op.increment]: updatesKey,
+  [Op.deleteRange]: deletesRange,
+  [Op.prepare]: transacts,
+  [Op.commit]: transacts,
+  [Op.reserve]: transacts,
+  // A leader accepts from clients only a `resolve` that aborts, and refuses the other two even to admins.
+  [Op.resolve]: transacts,
+  [Op.settle]: administers,
+  [Op.dropDecision]: administers,
+  [Op.openFeed]: watches,
+  [Op.renewFeed]: watches,
+  [Op.restore]: administers,
+};
+
+const scans: Rule<Read> = ({ level, read }, { key, hasEnd, to }) => {
+  // A watch finds a leader by scanning the range that ends before the first key.
+  if (hasEnd && to.length === 0 && key.length === 0 && level >= Level.user) return undefined;
+  return read.hasRange(key, hasEnd ? to : undefined) ? undefined : 'read';
+};
+
+export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
+  [ReadKind.get]: readsKey,
+  [ReadKind.scan]: scans,
+  [ReadKind.scanKeys]: scans,
+  [ReadKind.scanWithTtl]: scans,
+};
