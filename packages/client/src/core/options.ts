@@ -98,6 +98,12 @@ export const tuning = {
   pingIdle: 5_000,
   deadIdle: 15_000,
   keepalive: 500,
+  /** Interval of the checks for silent leaders. */
+  silenceCheck: 25,
+  /** Wait for a reply before a ping, and for the pong before probing other replicas. A round trip is added to each. */
+  replyWait: 50,
+  /** A slower handshake is taken for a stall and not for distance. */
+  roundTripMax: 300,
   backoffMin: 25,
   backoffMax: 2_000,
   conflictMin: 2,
