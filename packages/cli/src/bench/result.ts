@@ -1,5 +1,6 @@
 import { Latencies } from './latencies.ts';
 import type { LoadResult } from './load.ts';
+import { type BenchSetup, checkSetup } from './setup.ts';
 
 /** The field names and their order are a public interface. */
 export interface BenchResult {
@@ -15,9 +16,11 @@ export interface BenchResult {
   readonly maxMs: number;
 }
 
-/** What `--out` writes and `--compare` reads. */
+/** What `--out` writes and `--compare` and `advise` read. */
 export interface BenchFile {
   readonly result: BenchResult;
+  /** Absent in files of earlier releases. */
+  readonly setup?: BenchSetup | undefined;
   /** Microseconds, as HdrHistogram's compressed base64. */
   readonly latencies: string;
 }
@@ -45,6 +48,7 @@ export function parseBenchFile(text: string): BenchFile {
   if (compared.some((each) => typeof each !== 'number') || typeof file?.latencies !== 'string') {
     throw new Error('the result or the latencies are missing');
   }
+  if (file.setup !== undefined) checkSetup(file.setup);
   Latencies.decode(file.latencies);
   return file as BenchFile;
 }

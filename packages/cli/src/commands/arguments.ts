@@ -1,3 +1,4 @@
+import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 
 /** Parsers for arguments that several commands share. */
@@ -16,6 +17,14 @@ export function numberOf(text: string, what: string): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number;
   throw new CommandFailure(`"${text}" is not ${what}: use a whole number`);
+}
+
+export function integerOption(options: Options, name: string, least: number, most: number): number {
+  const text = String(options[name]);
+  const number = Number(text);
+  if (/^\d+$/.test(text) && number >= least && number <= most) return number;
+  const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  throw new CommandFailure(`--${flag}: "${text}" is not a whole number from ${least} to ${most}`);
 }
 
 export function storeIdOf(text: string, place: string): string {

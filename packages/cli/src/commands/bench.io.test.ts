@@ -24,7 +24,8 @@ function serve(onPut: (number: number) => void = () => {}): void {
     await new Promise((resolve) => setImmediate(resolve));
     onPut(++puts);
   };
-  vi.spyOn(Database, 'open').mockResolvedValue({ put, close: async () => {} } as unknown as Database);
+  const config = () => Promise.reject(new UnavailableError('no leader'));
+  vi.spyOn(Database, 'open').mockResolvedValue({ put, config, close: async () => {} } as unknown as Database);
 }
 
 test('bench prints its result even if --out cannot be written', async () => {

@@ -1,11 +1,13 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { formatChoices, formatCount, plural } from '@flotilla/base';
 import { durationText, parseDuration, resolvePath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { type Distribution, distributions } from '../bench/key-choice.ts';
 import type { LoadPlan, Second } from '../bench/load.ts';
 import type { BenchTarget, OperationsPlan } from '../bench/operations.ts';
+import { readBenchFile } from '../bench/read-file.ts';
 import type { BenchFile, BenchResult } from '../bench/result.ts';
+import { setupOf } from '../bench/setup.ts';
 import { transfer } from '../bench/transfer.ts';
 import { WatchedPuts } from '../bench/watched-puts.ts';
 import { needsPreload, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
@@ -16,20 +18,13 @@ import { parseOption } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { tableLines } from '../text/table.ts';
+import { integerOption } from './arguments.ts';
 
 const CALLERS_MAX = 65_536;
 const RATE_MAX = 10_000_000;
 const CONNECTIONS_MAX = 256;
 /** Warm-up plus duration must fit in a timer: a delay above 596 hours fires immediately. */
 const TIME_MS_MAX = 240 * 3_600_000;
-
-function integerOption(options: Options, name: string, least: number, most: number): number {
-  const text = String(options[name]);
-  const number = Number(text);
-  if (/^\d+$/.test(text) && number >= least && number <= most) return number;
-  const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-  throw new CommandFailure(`--${flag}: "${text}" is not a whole number from ${least} to ${most}`);
-}
 
 function secondsOf(options: Options, name: string, leastMs: number): number {
   const text = String(options[name]);
@@ -93,19 +88,9 @@ function targetOf(database: Database, { globals }: Context): BenchTarget {
   };
 }
 
-async function readBenchFile(path: string): Promise<BenchFile> {
-  const { parseBenchFile } = await import('../bench/result.ts');
-  try {
-    return parseBenchFile(readFileSync(resolvePath(path), 'utf8'));
-  } catch (cause) {
-    const why = (cause as Error).message;
-    throw new CommandFailure(`${path} cannot be compared: ${why}. Use a file written by bench --out`);
-  }
-}
-
 async function compare(output: Output, [before, after]: readonly [string, string]): Promise<void> {
   const { compareRows } = await import('../bench/result.ts');
-  const files = [await readBenchFile(before), await readBenchFile(after)] as const;
+  const files = [await readBenchFile(before, 'compared'), await readBenchFile(after, 'compared')] as const;
   for (const field of ['workload', 'callers'] as const) {
     const [then, now] = files.map(({ result }) => result[field]);
     if (then !== now)
@@ -221,7 +206,10 @@ export const benchCommand: CommandSpec = {
     await (output.json ? output.value(result) : output.line(resultText(result)));
     await output.flush();
     if (options.out !== undefined) {
-      const file: BenchFile = { result, latencies: loaded.latencies.encode() };
+      // The result is worth keeping even if the cluster no longer answers.
+      const config = await databases[0]?.config().catch(() => undefined);
+      const setup = config && setupOf(config, operationsPlan, load);
+      const file: BenchFile = { result, setup, latencies: loaded.latencies.encode() };
       writeFileSync(resolvePath(String(options.out)), `${JSON.stringify(file, undefined, 2)}\n`);
     }
     if (result.operations === 0 && result.errors > 0) throw new QuietExit(ExitCode.unavailable);

@@ -1,3 +1,4 @@
+import { integerOption } from './arguments.ts';
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -23,13 +24,6 @@ function directoryOf({ dir }: Options): string {
   return resolve(
     typeof dir === 'string' ? resolveDataPath(dir, join('s1', 'identity.json')) : DEFAULT_DIRECTORY,
   );
-}
-
-function integerOption(options: Options, name: string, least: number, most: number): number {
-  const text = String(options[name]);
-  const number = Number(text);
-  if (/^\d+$/.test(text) && number >= least && number <= most) return number;
-  throw new CommandFailure(`--${name}: "${text}" is not a whole number from ${least} to ${most}`);
 }
 
 function devOptions(options: Options, directory: string): DevOptions {

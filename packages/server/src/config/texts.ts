@@ -39,6 +39,8 @@ export function durationText(ms: number): string {
 }
 
 const sizes: Readonly<Record<string, number>> = {
+  TiB: 2 ** 40,
+  TB: 1e12,
   GiB: 2 ** 30,
   GB: 1e9,
   MiB: 2 ** 20,
@@ -50,12 +52,12 @@ const sizes: Readonly<Record<string, number>> = {
 
 /** `16MB`, `64KiB`, `1.5GB`, `100B` in bytes. A number without a unit is refused. */
 export function parseBytes(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)([KMG]i?)?B$/i.exec(text.trim());
+  const match = /^(\d+(?:\.\d+)?)([KMGT]i?)?B$/i.exec(text.trim());
   const unit = Object.keys(sizes).find((name) => name.toLowerCase() === `${match?.[2] ?? ''}b`.toLowerCase());
   const bytes =
     match === null ? Number.NaN : Math.round(Number(match[1]) * (sizes[unit as string] as number));
   if (!Number.isSafeInteger(bytes)) {
-    throw new UsageError(`"${text}" is not a size: write a number and B, KB, KiB, MB, MiB, GB or GiB`, {
+    throw new UsageError(`"${text}" is not a size: write a number and B, KB, KiB, MB, MiB, GB, GiB, TB or TiB`, {
       text,
     });
   }
