@@ -56,10 +56,18 @@ export interface ScanOptions {
   readonly withTtl?: boolean;
 }
 
-function readCredentials({ tlsCa, tlsCert, tlsKey, tokenFile }: Access): Partial<ConnectOptions> {
+function readCredentials({
+  tlsCa,
+  tlsCert,
+  tlsKey,
+  tlsPostQuantum: postQuantum,
+  tokenFile,
+}: Access): Partial<ConnectOptions> {
+  if (postQuantum === 'require' && tlsCa === undefined)
+    throw new CommandFailure('--tls-post-quantum require needs TLS: set --tls-ca');
   const cert = tlsCert === undefined ? {} : { cert: readFileSync(tlsCert) };
   const key = tlsKey === undefined ? {} : { key: readFileSync(tlsKey) };
-  const tls = tlsCa === undefined ? {} : { tls: { ca: readFileSync(tlsCa), ...cert, ...key } };
+  const tls = tlsCa === undefined ? {} : { tls: { ca: readFileSync(tlsCa), ...cert, ...key, postQuantum } };
   if (tokenFile === undefined) return tls;
   const text = readFileSync(tokenFile, 'utf8');
   try {

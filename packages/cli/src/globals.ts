@@ -1,4 +1,10 @@
-import { parseAddresses, parseDuration, parseSecretPath } from '@flotilla/server/texts';
+import {
+  type PostQuantum,
+  parseAddresses,
+  parseDuration,
+  parsePostQuantum,
+  parseSecretPath,
+} from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { CommandFailure } from './failure.ts';
 
@@ -22,11 +28,12 @@ export interface Globals {
   readonly access: Access;
 }
 
-/** Paths of the credential files. `store` uses the same flags for its own credentials. */
+/** Paths of the credential files, and the TLS mode. `store` uses the same flags for itself. */
 export interface Access {
   readonly tlsCa: string | undefined;
   readonly tlsCert: string | undefined;
   readonly tlsKey: string | undefined;
+  readonly tlsPostQuantum?: PostQuantum | undefined;
   readonly tokenFile: string | undefined;
 }
 
@@ -48,6 +55,10 @@ export function addGlobals(program: Command): void {
     .option('--tls-ca <file>', 'enable TLS and trust only these CAs (FLOTILLA_TLS_CA)')
     .option('--tls-cert <file>', 'TLS certificate of this client or store (FLOTILLA_TLS_CERT)')
     .option('--tls-key <file>', 'private key for --tls-cert (FLOTILLA_TLS_KEY)')
+    .option(
+      '--tls-post-quantum <mode>',
+      'prefer (default) or require a post-quantum key exchange (FLOTILLA_TLS_POST_QUANTUM)',
+    )
     .option(
       '--token-file <file>',
       'auth tokens, one per line; a client sends the first, a store accepts all (FLOTILLA_TOKEN_FILE)',
@@ -93,10 +104,13 @@ function readAccess(options: Readonly<Record<string, string | undefined>>, envir
       ? undefined
       : parseOption(given === undefined ? name : flag, () => parseSecretPath(text));
   };
+  const mode = options.tlsPostQuantum ?? variable(environment, 'FLOTILLA_TLS_POST_QUANTUM');
+  const modePlace = options.tlsPostQuantum === undefined ? 'FLOTILLA_TLS_POST_QUANTUM' : '--tls-post-quantum';
   const access = {
     tlsCa: path(options.tlsCa, '--tls-ca', 'FLOTILLA_TLS_CA'),
     tlsCert: path(options.tlsCert, '--tls-cert', 'FLOTILLA_TLS_CERT'),
     tlsKey: path(options.tlsKey, '--tls-key', 'FLOTILLA_TLS_KEY'),
+    tlsPostQuantum: mode === undefined ? undefined : parseOption(modePlace, () => parsePostQuantum(mode)),
     tokenFile: path(options.tokenFile, '--token-file', 'FLOTILLA_TOKEN_FILE'),
   };
   if (access.tlsCa !== undefined || (access.tlsCert === undefined && access.tlsKey === undefined))

@@ -12,7 +12,7 @@ import { ClientCore, type ClientOptions, type ClientPorts, settingsOf } from './
 import { Db } from './db.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
 import { checkOptions } from './options/check.ts';
-import { connectRules } from './options/rules.ts';
+import { connectRules, tlsRules } from './options/rules.ts';
 import { sharedHasher } from './shared-hasher.ts';
 import { publishEvent } from './telemetry.ts';
 
@@ -23,6 +23,8 @@ export interface TlsOptions {
   /** The client certificate. Without it and its key, the cluster requires a token. */
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
+  /** `require` refuses any key exchange but X25519MLKEM768, which Node.js 20 lacks. Default: `prefer`. */
+  readonly postQuantum?: 'prefer' | 'require' | undefined;
 }
 
 export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
@@ -85,8 +87,10 @@ function identityProvider(tls: TlsOptions | (() => TlsOptions)): () => TlsIdenti
   let seen = '';
   let identity: TlsIdentity | undefined;
   const latest = (): TlsIdentity => {
-    const { ca, cert, key } = typeof tls === 'function' ? tls() : tls;
-    const material = { ca: pemText(ca) as string, cert: pemText(cert), key: pemText(key) };
+    const given = typeof tls === 'function' ? tls() : tls;
+    checkOptions('tls', given, tlsRules);
+    const { ca, cert, key, postQuantum } = given;
+    const material = { ca: pemText(ca) as string, cert: pemText(cert), key: pemText(key), postQuantum };
     const texts = JSON.stringify(material);
     if (identity === undefined || texts !== seen) identity = new TlsIdentity(material);
     seen = texts;

@@ -39,7 +39,8 @@ export const debugCommand: CommandSpec = {
       config: async () => configJson(await cluster.config()),
       configs: (first) => cluster.configs(first),
       transitions: (store) => cluster.transitions(store),
-      metrics: (address) => metricsPage(address, globals.access.tlsCa, globals.timeoutMs),
+      metrics: (address) =>
+        metricsPage(address, globals.access.tlsCa, globals.timeoutMs, globals.access.tlsPostQuantum),
     });
     const head = {
       format: BUNDLE_FORMAT,

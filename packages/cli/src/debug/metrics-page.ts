@@ -2,12 +2,14 @@ import { readFileSync } from 'node:fs';
 import { get, type IncomingMessage, type RequestOptions } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';
+import type { PostQuantum } from '@flotilla/server/texts';
 
 /** Fetches a store's metrics, which need no authentication. Uses TLS if a CA is given. */
 export async function metricsPage(
   address: string,
   tlsCa: string | undefined,
   timeoutMs: number,
+  postQuantum?: PostQuantum,
 ): Promise<string> {
   const signal = AbortSignal.timeout(timeoutMs);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -15,6 +17,7 @@ export async function metricsPage(
     const secure = {
       ...options,
       ca: tlsCa && readFileSync(tlsCa),
+      ...(postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768', minVersion: 'TLSv1.3' as const } : {}),
       // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
       rejectUnauthorized: true,
       // Store certificates contain no host names. Verifying the CA is enough for a public page.

@@ -32,6 +32,7 @@ const clearedVariables = {
   FLOTILLA_TLS_CA: undefined,
   FLOTILLA_TLS_CERT: undefined,
   FLOTILLA_TLS_KEY: undefined,
+  FLOTILLA_TLS_POST_QUANTUM: undefined,
   FLOTILLA_TOKEN_FILE: undefined,
 };
 

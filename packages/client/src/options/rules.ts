@@ -148,8 +148,8 @@ export const compactRules: OptionRules = {
 };
 
 export const backupRules: OptionRules = {
-  names: ['to', 'base', 'onProgress', 'signal'],
-  essential: ['to', 'base'],
+  names: ['to', 'base', 'signKey', 'onProgress', 'signal'],
+  essential: ['to', 'base', 'signKey'],
   harmful: adviceByName({
     'a backup has no dry run, and would be executed': PREVIEWS,
     'a backup contains the whole cluster': 'prefix keys',
@@ -163,6 +163,7 @@ export const restoreRules: OptionRules = {
   names: ['from', 'id', 'revisionFloor', 'onProgress', ...call],
   essential: ['from', 'id', 'revisionFloor'],
   harmful: adviceByName({
+    'use from: await openBackup(store, id, { verifyKey })': 'verifyKey',
     'a restore has no dry run, and would be executed': PREVIEWS,
     'a restore loads the whole backup into an empty cluster': 'prefix keys force overwrite',
   }),
@@ -202,5 +203,20 @@ export const connectRules: OptionRules = {
     'operationBytesMax',
   ],
   essential: ['tls', 'clusterId'],
-  harmful: adviceByName({ 'call db.namespace(prefix)': 'prefix keyPrefix namespace', 'use "tls"': 'ssl' }),
+  harmful: adviceByName({
+    'call db.namespace(prefix)': 'prefix keyPrefix namespace',
+    'use "tls"': 'ssl',
+    'set it inside the tls option': 'postQuantum tlsPostQuantum',
+  }),
+};
+
+export const tlsRules: OptionRules = {
+  names: ['ca', 'cert', 'key', 'postQuantum'],
+  essential: ['postQuantum'],
+  suggest: () => 'use { ca, cert, key }',
+};
+
+export const openBackupRules: OptionRules = {
+  names: ['verifyKey', 'onProgress', 'signal'],
+  essential: ['verifyKey'],
 };

@@ -11,7 +11,7 @@ const DAY_MS = 86_400_000;
 const WARN_BEFORE_MS = 14 * DAY_MS;
 
 export interface SecretsOptions {
-  readonly config: Pick<StoreConfig, 'id' | 'tlsCert' | 'tlsKey' | 'tlsCa' | 'tokenFile'>;
+  readonly config: Pick<StoreConfig, 'id' | 'tlsCert' | 'tlsKey' | 'tlsCa' | 'tlsPostQuantum' | 'tokenFile'>;
   readonly timers: Timers;
   readonly clock: Clock;
   readonly log: LogSink;
@@ -31,11 +31,11 @@ export class Secrets {
   /** Throws `UsageError` for an unusable file, so that a store never starts unprotected. */
   constructor(options: SecretsOptions) {
     this.#options = options;
-    const { id, tlsCert, tlsKey, tlsCa, tokenFile } = options.config;
+    const { id, tlsCert, tlsKey, tlsCa, tlsPostQuantum: postQuantum, tokenFile } = options.config;
     const watched: Watched[] = [];
     if (tlsCert !== undefined && tlsKey !== undefined && tlsCa !== undefined) {
       const files = new WatchedFiles([tlsCert, tlsKey, tlsCa], ([cert, key, ca]) =>
-        storeIdentity(id, { cert: cert as string, key: key as string, ca: ca as string }),
+        storeIdentity(id, { cert: cert as string, key: key as string, ca: ca as string, postQuantum }),
       );
       this.identity = () => files.value;
       watched.push(files);

@@ -6,10 +6,12 @@ import {
   addressText,
   isLoopback,
   isWildcard,
+  type PostQuantum,
   parseAddress,
   parseAddresses,
   parseBytes,
   parseDuration,
+  parsePostQuantum,
   parseSecretPath,
   resolveDataPath,
   sizeText,
@@ -44,6 +46,7 @@ export interface StoreConfig {
   readonly tlsCert: string | undefined;
   readonly tlsKey: string | undefined;
   readonly tlsCa: string | undefined;
+  readonly tlsPostQuantum?: PostQuantum | undefined;
   /** Undefined disables token authentication. */
   readonly tokenFile: string | undefined;
   readonly connectionsPerAddress: number;
@@ -259,6 +262,12 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     placeholder: 'FILE',
     help: 'CA certificates for verifying stores and clients (PEM)',
   },
+  tlsPostQuantum: {
+    schema: parsed(parsePostQuantum),
+    fallback: undefined,
+    placeholder: 'MODE',
+    help: 'prefer (default) or require a post-quantum key exchange',
+  },
   tokenFile: {
     schema: secretPath,
     fallback: undefined,
@@ -356,6 +365,9 @@ export function crossValidate(config: StoreConfig): readonly SettingError[] {
   if (tls.length > 0 && tls.length < 3) {
     const text = 'TLS needs all three of --tls-cert, --tls-key and --tls-ca';
     errors.push({ setting: tls[0] as keyof StoreConfig, text });
+  }
+  if (config.tlsPostQuantum === 'require' && tls.length === 0) {
+    errors.push({ setting: 'tlsPostQuantum', text: 'it needs TLS: set --tls-cert, --tls-key and --tls-ca' });
   }
   if (!isLoopback(host) && !config.insecure && tls.length === 0) {
     const text =

@@ -57,9 +57,12 @@ export function parseBytes(text: string): number {
   const bytes =
     match === null ? Number.NaN : Math.round(Number(match[1]) * (sizes[unit as string] as number));
   if (!Number.isSafeInteger(bytes)) {
-    throw new UsageError(`"${text}" is not a size: write a number and B, KB, KiB, MB, MiB, GB, GiB, TB or TiB`, {
-      text,
-    });
+    throw new UsageError(
+      `"${text}" is not a size: write a number and B, KB, KiB, MB, MiB, GB, GiB, TB or TiB`,
+      {
+        text,
+      },
+    );
   }
   return bytes;
 }
@@ -164,6 +167,13 @@ export function parseTokens(text: string): string[] {
   });
   if (tokens.length > 0 && tokens.length <= TOKENS_MAX) return tokens;
   throw new UsageError(`the file holds ${tokens.length} tokens: provide 1 to ${TOKENS_MAX}, one per line`);
+}
+
+export type PostQuantum = 'prefer' | 'require';
+
+export function parsePostQuantum(text: string): PostQuantum {
+  if (text === 'prefer' || text === 'require') return text;
+  throw new UsageError(`"${text}" is neither prefer nor require`);
 }
 
 /** Rejects a secret passed in place of its path, because file errors would print it. */

@@ -10,9 +10,12 @@ export interface TlsMaterial {
   /** The leaf certificate, followed by any intermediate certificates. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
+  /** Whether the key exchange must be post-quantum. OpenSSL prefers one by itself since version 3.5. */
+  readonly postQuantum?: 'prefer' | 'require' | undefined;
 }
 
 const MIN_VERSION: SecureVersion = 'TLSv1.3';
+const POST_QUANTUM_GROUP = 'X25519MLKEM768';
 
 /** The certificate and trusted CAs of one endpoint. Immutable: renewal creates a new instance. */
 export class TlsIdentity {
@@ -27,12 +30,13 @@ export class TlsIdentity {
     readonly key: string | undefined;
     readonly minVersion: SecureVersion;
     readonly secureOptions: number;
+    readonly ecdhCurve?: string;
   };
   /** For dials. */
   readonly context: SecureContext;
 
   /** Throws a `UsageError` that names the invalid input and the reason. */
-  constructor({ ca, cert, key }: TlsMaterial) {
+  constructor({ ca, cert, key, postQuantum = 'prefer' }: TlsMaterial) {
     const authorities = certificatesIn(ca, 'the CA certificate');
     const own = cert === undefined ? [] : certificatesIn(cert, 'the certificate');
     if ((cert === undefined) !== (key === undefined)) {
@@ -60,6 +64,7 @@ export class TlsIdentity {
       // A resumed session presents no certificate, so an expired one would keep working. TLS 1.3 still sends
       // tickets, but they only refer to a session cache, which Node does not keep.
       secureOptions: constants.SSL_OP_NO_TICKET,
+      ...keyExchange(postQuantum),
     };
     try {
       this.context = createSecureContext(this.options);
@@ -68,6 +73,19 @@ export class TlsIdentity {
       throw new UsageError(`the key cannot be used with the certificate: ${why}`, {}, { cause });
     }
   }
+}
+
+function keyExchange(postQuantum: string): { readonly ecdhCurve?: string } {
+  if (postQuantum === 'prefer') return {};
+  if (postQuantum !== 'require') throw new UsageError("postQuantum must be 'prefer' or 'require'");
+  const options = { ecdhCurve: POST_QUANTUM_GROUP };
+  try {
+    createSecureContext(options);
+  } catch (cause) {
+    const problem = `a post-quantum key exchange is required, but OpenSSL ${process.versions.openssl} lacks ${POST_QUANTUM_GROUP}`;
+    throw new UsageError(`${problem}: use a Node.js with OpenSSL 3.5 or later`, {}, { cause });
+  }
+  return options;
 }
 
 function certificatesIn(pem: string, what: string): X509Certificate[] {

@@ -181,6 +181,8 @@ function failureText(error: Error & { readonly code?: string }): string {
   if (error instanceof AggregateError) return error.errors.map(failureText).join('; ');
   // Node's errors do not mention a TLS mismatch between the two ends.
   if (error.code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'there is no TLS at the other end';
+  if (error.message.includes('alert handshake failure'))
+    return 'the two ends have no TLS algorithm in common; one may require post-quantum TLS, which needs OpenSSL 3.5';
   if (error.message !== 'socket hang up') return error.message;
   return 'the other end closed the connection without a response; it may require TLS';
 }
