@@ -86,6 +86,9 @@ importers:
       '@flotilla/testkit':
         specifier: workspace:*
         version: link:../testkit
+      '@peculiar/x509':
+        specifier: 3.1.0
+        version: 3.1.0(@peculiar/asn1-schema@3.1.0(asn1js@4.1.0))(asn1js@4.1.0)
       '@streamparser/json':
         specifier: 0.0.26
         version: 0.0.26
@@ -101,6 +104,9 @@ importers:
       p-queue:
         specifier: 10.0.0
         version: 10.0.0
+      reflect-metadata:
+        specifier: 0.2.2
+        version: 0.2.2
 
   packages/client:
     dependencies:

@@ -41,11 +41,13 @@ export const layers: Readonly<Record<string, LayerRow>> = {
     [
       '@aws-sdk/client-s3',
       '@aws-sdk/lib-storage',
+      '@peculiar/x509',
       '@streamparser/json',
       'commander',
       'csv-parse',
       'hdr-histogram-js',
       'p-queue',
+      'reflect-metadata',
     ],
   ),
   testkit: impure(stores, ['js-tokens']),

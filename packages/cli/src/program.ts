@@ -2,6 +2,7 @@ import { Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { backupCommand } from './commands/backup.ts';
 import { benchCommand } from './commands/bench.ts';
+import { certCommand } from './commands/cert.ts';
 import { checkCommand } from './commands/check.ts';
 import { clusterCommands } from './commands/cluster.ts';
 import { compactCommand } from './commands/compact.ts';
@@ -49,6 +50,7 @@ const SERVICE_NOTES_WAIT_MS = 1_000;
 const specs: readonly CommandSpec[] = [
   devCommand,
   storeCommand,
+  certCommand,
   ...dataCommands,
   watchCommand,
   txnCommand,

@@ -8,6 +8,7 @@ import { openSource } from '../restore/open-source.ts';
 import { type Column, tableLines } from '../text/table.ts';
 import { type Listed, listBackups } from './catalog.ts';
 import { createBackup } from './create.ts';
+import { readKeyFile } from './key-file.ts';
 import { openBackupStore } from './open-store.ts';
 import { planPrune, removeBackup } from './prune.ts';
 
@@ -24,12 +25,13 @@ function kindOf({ base }: Pick<BackupInfo, 'base'>): string {
 
 const create: Action = async (context, location, options) => {
   const { output, globals } = context;
+  const signKey = readKeyFile('--sign-key', options.signKey);
   const store = await openBackupStore(location);
   const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : CREATE_TIMEOUT_MS);
   const startedAt = performance.now();
   const incremental = options.incremental === true;
   const backup = await untilSignal((signal) =>
-    createBackup({ database, store, output, signal }, incremental),
+    createBackup({ database, store, output, signal, signKey }, incremental),
   );
   const elapsedMs = performance.now() - startedAt;
   const size = `${plural(backup.records, 'record')}, ${formatBytes(backup.fileBytes)} written`;
@@ -71,12 +73,13 @@ const list: Action = async ({ output }, location) => {
 
 const verify: Action = async ({ output }, location, options) => {
   const startedAt = performance.now();
-  const { backupId: id, shards } = await openSource(output, location, options.id as string | undefined);
+  const { backupId: id, shards, signature } = await openSource(output, location, options);
   const elapsedMs = performance.now() - startedAt;
   const records = shards.reduce((sum, shard) => sum + shard.records, 0);
+  const what = signature === 'verified' ? `${id} and its signature` : id;
   await (output.json
-    ? output.value({ event: 'verified', id, records, seconds: elapsedMs / 1000 })
-    : output.line(`verified backup ${id}: ${plural(records, 'record')} in ${formatDuration(elapsedMs)}`));
+    ? output.value({ event: 'verified', id, records, signature, seconds: elapsedMs / 1000 })
+    : output.line(`verified backup ${what}: ${plural(records, 'record')} in ${formatDuration(elapsedMs)}`));
 };
 
 const prune: Action = async ({ output }, location, options) => {

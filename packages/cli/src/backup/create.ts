@@ -11,10 +11,14 @@ interface Task {
   readonly store: Destination;
   readonly output: Output;
   readonly signal: AbortSignal;
+  readonly signKey?: Uint8Array | undefined;
 }
 
 /** Takes one backup, and removes its files if it fails. */
-async function attempt({ database, store, output, signal }: Task, base?: string): Promise<BackupInfo> {
+async function attempt(
+  { database, store, output, signal, signKey }: Task,
+  base?: string,
+): Promise<BackupInfo> {
   let last: BackupProgress | undefined;
   let progress: LoggedProgress | undefined;
   const onProgress = (now: BackupProgress): void => {
@@ -23,7 +27,7 @@ async function attempt({ database, store, output, signal }: Task, base?: string)
     progress?.update(now.records, now.totalRecords, now.records);
   };
   try {
-    return await database.backup({ to: store, base, signal, onProgress });
+    return await database.backup({ to: store, base, signKey, signal, onProgress });
   } catch (error) {
     // If this fails too, a later prune removes the files.
     if (last !== undefined) await removeBackup(store, last.id).catch(() => {});
@@ -47,7 +51,9 @@ export async function createBackup(task: Task, incremental: boolean): Promise<Ba
       return await attempt(task, choice.base);
     } catch (error) {
       if (!(error instanceof BackupError) || error.reason !== 'unusable-base') throw error;
-      note(`warning: taking a full backup, because backup ${choice.base} is damaged or contains lost writes`);
+      const isUnsigned = error.cause instanceof BackupError && error.cause.reason === 'bad-signature';
+      const problem = isUnsigned ? 'is not signed by this key' : 'is damaged or contains lost writes';
+      note(`warning: taking a full backup, because backup ${choice.base} ${problem}`);
     }
   }
   return attempt(task);

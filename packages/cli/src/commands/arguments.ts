@@ -19,12 +19,16 @@ export function numberOf(text: string, what: string): number {
   throw new CommandFailure(`"${text}" is not ${what}: use a whole number`);
 }
 
+/** `valueSize` as typed: `--value-size`. */
+export function flagOf(name: string): string {
+  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
 export function integerOption(options: Options, name: string, least: number, most: number): number {
   const text = String(options[name]);
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= least && number <= most) return number;
-  const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-  throw new CommandFailure(`--${flag}: "${text}" is not a whole number from ${least} to ${most}`);
+  throw new CommandFailure(`${flagOf(name)}: "${text}" is not a whole number from ${least} to ${most}`);
 }
 
 export function storeIdOf(text: string, place: string): string {

@@ -1,10 +1,11 @@
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { flagOf } from './arguments.ts';
 
 const optionsByAction = {
-  create: ['incremental'],
+  create: ['incremental', 'signKey'],
   list: [],
-  verify: ['id'],
+  verify: ['id', 'verifyKey'],
   prune: ['keep', 'plan'],
 } as const;
 type Action = keyof typeof optionsByAction;
@@ -16,7 +17,7 @@ function actionOf(text: string, options: Options): Action {
   for (const [action, names] of Object.entries(optionsByAction)) {
     const given = names.find((name) => options[name] !== undefined);
     if (given !== undefined && action !== text)
-      throw new CommandFailure(`--${given} is an option of backup ${action}, not of backup ${text}`);
+      throw new CommandFailure(`${flagOf(given)} is an option of backup ${action}, not of backup ${text}`);
   }
   return text as Action;
 }
@@ -31,7 +32,9 @@ export const backupCommand: CommandSpec = {
   options: (command) => {
     command
       .option('--incremental', 'create: store only the values changed since the latest backup, if possible')
+      .option('--sign-key <file>', 'create: sign the backup with this private key from cert backup-key')
       .option('--id <id>', 'verify: the backup to check (default: the latest)')
+      .option('--verify-key <file>', 'verify: require a signature by this public key')
       .option('--keep <count>', 'prune: keep this many backups of each cluster, and those they depend on')
       .option('--plan', 'prune: dry run; show which backups would be removed');
   },

@@ -1,4 +1,3 @@
-import { integerOption } from './arguments.ts';
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -10,9 +9,11 @@ import { Database } from '../database.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { restoreIntoDev, shapeFor } from '../dev/restore.ts';
+import { securePlan } from '../dev/secure.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
 import { openSource } from '../restore/open-source.ts';
+import { integerOption } from './arguments.ts';
 
 /** Defaults for a new cluster. Not passed to commander, so that explicit flags can be detected. */
 const newCluster: Options = { groups: '2', shards: '64' };
@@ -66,23 +67,31 @@ export const devCommand: CommandSpec = {
       .option('--groups <n>', `number of data groups in a new cluster (default: ${newCluster.groups})`)
       .option('--shards <n>', `number of shards in a new cluster (default: ${newCluster.shards})`)
       .option('--ephemeral', 'use a temporary data directory and delete it on exit')
+      .option('--secure', 'use TLS, with certificates that are created in the data directory')
       .option('--restart', 'restart stores that exit')
       .option('--restore <dest>', 'load a backup into the new cluster, which takes its shard count')
-      .option('--id <id>', 'with --restore: the backup to load (default: the latest)');
+      .option('--id <id>', 'with --restore: the backup to load (default: the latest)')
+      .option('--verify-key <file>', 'with --restore: require a signature by this public key');
   },
   async run({ output, globals }, _args, options) {
     const directory = directoryOf(options);
     const { restore: dest, id } = options as Record<string, string | undefined>;
     if (id !== undefined && dest === undefined) throw new CommandFailure('--id needs --restore DEST');
-    const backup = dest === undefined ? undefined : await openSource(output, dest, id);
+    if (options.verifyKey !== undefined && dest === undefined)
+      throw new CommandFailure('--verify-key needs --restore DEST');
+    const secure = options.secure === true;
+    if (options.tlsPostQuantum !== undefined && !secure)
+      throw new CommandFailure('--tls-post-quantum needs --secure');
+    const backup = dest === undefined ? undefined : await openSource(output, dest, options);
     const shape = backup === undefined ? newCluster : shapeFor(backup, newCluster, options);
     const settings = devOptions({ ...shape, ...options }, directory);
     const ephemeral = options.ephemeral === true;
     await checkPortsFree(planDev(settings).endpoints);
     const place = ephemeral ? mkdtempSync(join(tmpdir(), 'flotilla-dev-')) : directory;
-    const plan = planDev({ ...settings, directory: place });
-    const continues = checkData(plan);
+    const layout = planDev({ ...settings, directory: place });
+    const continues = checkData(layout);
     mkdirSync(place, { recursive: true, mode: 0o700 });
+    const plan = secure ? await securePlan(layout, place, globals.access) : layout;
     const ignored = continues ? ignoredFlags(options) : [];
     const forgotten = omittedStores(place, plan).map(
       (id) => `warning: ${place} also holds store ${id}, which is not started: increase --stores to start it`,
@@ -94,7 +103,7 @@ export const devCommand: CommandSpec = {
       temporaryDirectory: ephemeral ? place : undefined,
       output,
       banner: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
-      open: () => Database.open(plan.endpoints, globals.timeoutMs),
+      open: () => Database.open(plan.endpoints, globals.timeoutMs, plan.credentials),
       restore: backup && ((database, signal) => restoreIntoDev(database, output, backup, signal)),
     });
     await supervisor.run();

@@ -17,17 +17,18 @@ export const restoreCommand: CommandSpec = {
   options: (command) => {
     command
       .option('--id <id>', 'the backup to restore (default: the latest)')
+      .option('--verify-key <file>', 'require a signature by this public key')
       .option('--revision-floor <n>', 'new versions exceed this number (default: the time in microseconds)');
   },
   async run(context, args, options) {
     const { output, globals } = context;
-    const { id, revisionFloor: floorText } = options as Record<string, string | undefined>;
+    const { revisionFloor: floorText } = options as Record<string, string | undefined>;
     const revisionFloor = floorOf(floorText);
     // Connect first, because verifying the backup can take long.
     const database = await context.database();
     const timeout = globals.timeoutGiven ? globals.timeoutMs : RESTORE_TIMEOUT_MS;
     await untilSignal(async (signal) => {
-      const from = await openSource(output, args[0] as string, id, signal);
+      const from = await openSource(output, args[0] as string, options, signal);
       await runRestore(database, output, { from, revisionFloor, timeout, signal });
     });
   },

@@ -20,11 +20,21 @@ export interface StorePlan {
   readonly args: readonly string[];
 }
 
+/** Paths of files. */
+export interface DevCredentials {
+  readonly tlsCa: string;
+  readonly tlsCert: string;
+  readonly tlsKey: string;
+  readonly tokenFile: string;
+}
+
 export interface DevPlan {
   readonly stores: readonly StorePlan[];
   readonly endpoints: readonly string[];
   /** The stores of each data group, by gid. */
   readonly groups: Readonly<Record<number, readonly string[]>>;
+  /** What a client needs if the stores use TLS. */
+  readonly credentials?: DevCredentials;
 }
 
 const HOST = '127.0.0.1';

@@ -7,6 +7,7 @@ import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import type { DevPlan, StorePlan } from './plan.ts';
 import { makeReady } from './readiness.ts';
+import { connectionHelp } from './secure.ts';
 import { exitText, type StoreExit, StoreProcess } from './store-process.ts';
 
 /** Starts, monitors and stops the processes of a local cluster. */
@@ -96,17 +97,16 @@ export class Supervisor {
     if (readiness === undefined || this.#stopping) return;
     this.#ready = true;
     const seconds = ((performance.now() - begin) / 1000).toFixed(1);
-    const console = `http://${plan.endpoints[0]}/console`;
+    const { endpoints, credentials } = plan;
+    const console = `${credentials === undefined ? 'http' : 'https'}://${endpoints[0]}/console`;
     const stores = this.#children.map(({ plan: { id, address }, process: { pid } }) => ({
       id,
       pid,
       address,
     }));
-    await this.#report(
-      'ready',
-      { endpoints: plan.endpoints, console, stores },
-      `ready  endpoints ${plan.endpoints.join(',')}  console ${console}  (${seconds} s)`,
-    );
+    const lines = [`ready  endpoints ${endpoints.join(',')}  console ${console}  (${seconds} s)`];
+    if (credentials !== undefined) lines.push(...connectionHelp(endpoints, credentials));
+    await this.#report('ready', { endpoints, console, stores, credentials }, lines.join('\n'));
     if (readiness.notFinalized !== undefined) {
       output.note(`warning: ${readiness.notFinalized}. Then run flotilla upgrade finalize`);
     }

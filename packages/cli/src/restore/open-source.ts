@@ -1,24 +1,31 @@
 import type { RestoreSource } from '@flotilla/client';
+import { readKeyFile } from '../backup/key-file.ts';
 import { openBackupStore } from '../backup/open-store.ts';
+import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 
-/** Verifies the backup with this ID, or the latest, and returns its contents. */
+/** Verifies the backup that `--id` names, or the latest, and returns its contents. Honours `--verify-key`. */
 export async function openSource(
   output: Output,
   dest: string,
-  given: string | undefined,
+  options: Options,
   signal?: AbortSignal,
 ): Promise<RestoreSource> {
   // Loaded lazily, to keep the client out of other commands.
   const { isBackupId, openBackup } = await import('@flotilla/client');
   const { latestBackupId } = await import('../backup/catalog.ts');
+  const verifyKey = readKeyFile('--verify-key', options.verifyKey);
   const store = await openBackupStore(dest);
-  const id = given ?? (await latestBackupId(store));
+  const id = (options.id as string | undefined) ?? (await latestBackupId(store));
   if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
   const progress = new LoggedProgress(output, 'verifying');
-  return openBackup(store, id, {
+  const source = await openBackup(store, id, {
     signal,
+    verifyKey,
     onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
   }).finally(() => progress.clear());
+  if (source.signature === 'unchecked' && !output.json)
+    output.note('warning: the signature of this backup was not checked: add --verify-key');
+  return source;
 }

@@ -5,6 +5,8 @@ export type BackupErrorReason =
   | 'not-found'
   /** A file is absent or fails a check. */
   | 'damaged'
+  /** A verification key was given, and the backup has no valid signature by it. */
+  | 'bad-signature'
   /** A later version of Flotilla wrote the backup. */
   | 'newer-format'
   /** An incremental backup cannot be based on this backup. */

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, generateKeyPairSync } from 'node:crypto';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { compareBytes, must, Prng, utf8Decode, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
 import {
@@ -324,5 +324,49 @@ describe('verification', () => {
     const { to, id } = await chain();
     to.files.set(`${id}/manifest.json`, utf8Encode('{"format":2}'));
     await expect(openBackup(to, id)).rejects.toMatchObject(failure('newer-format', 'upgrade'));
+  });
+});
+
+describe('signatures', () => {
+  function keyPair(): { signKey: string; verifyKey: string } {
+    const { privateKey, publicKey } = generateKeyPairSync('ml-dsa-65');
+    return {
+      signKey: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+      verifyKey: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    };
+  }
+  const { signKey, verifyKey } = keyPair();
+
+  test('a signed chain is verified by its key and by no other', async () => {
+    const { cluster, to } = setUp(10);
+    const base = await createBackup(cluster, { to, signKey });
+    const { id } = await createBackup(cluster, { to, signKey, base: base.id });
+    expect((await openBackup(to, id, { verifyKey })).signature).toBe('verified');
+    expect((await openBackup(to, id)).signature).toBe('unchecked');
+    await expect(openBackup(to, id, { verifyKey: keyPair().verifyKey })).rejects.toMatchObject(
+      failure('bad-signature', 'another key'),
+    );
+    await expect(openBackup(to, id, { verifykey: verifyKey } as never)).rejects.toThrow('"verifyKey"?');
+  });
+
+  test('a rewritten manifest is rejected, with or without its old signature, and cannot be a base', async () => {
+    const { cluster, to } = setUp(10);
+    const { id } = await createBackup(cluster, { to, signKey });
+    const { sha256: _, signature = '', ...contents } = await readManifest(to, id);
+    for (const sign of [() => signature, undefined]) {
+      await writeManifest(to, { ...contents, time: 1 }, sign);
+      await expect(openBackup(to, id, { verifyKey })).rejects.toMatchObject(failure('bad-signature', id));
+      await expect(createBackup(cluster, { to, signKey, base: id })).rejects.toMatchObject(
+        failure('unusable-base', 'not signed by this key'),
+      );
+    }
+  });
+
+  test('an unusable key fails before anything is written', async () => {
+    const { cluster, to } = setUp(1);
+    const classical = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
+    for (const key of ['', verifyKey, classical])
+      await expect(createBackup(cluster, { to, signKey: key })).rejects.toThrow('not an ML-DSA private key');
+    expect(to.files.size).toBe(0);
   });
 });

@@ -6,17 +6,26 @@ import { BackupError } from './backup-error.ts';
 import { type BackupInfo, checkNotRemoved, infoOf, writeStart } from './backup-info.ts';
 import { BACKUP_INCREMENTS_MAX, readChain } from './chain.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
-import { type Manifest, type ManifestContents, type ShardEntry, writeManifest } from './manifest.ts';
+import {
+  type Manifest,
+  type ManifestContents,
+  type ShardEntry,
+  signatureError,
+  writeManifest,
+} from './manifest.ts';
 import { storedRecord } from './merge-records.ts';
 import { checkBackupId, newBackupId, shardFileName } from './names.ts';
 import { verifyChain } from './open-backup.ts';
 import { writePageFile } from './page-file.ts';
 import type { BackupCut, BackupStore } from './ports.ts';
+import { signerOf } from './signature.ts';
 
 export interface BackupOptions extends BackupWorkOptions {
   readonly to: BackupStore;
   /** Makes the backup incremental: the ID of an earlier backup of this cluster in `to`. */
   readonly base?: string | undefined;
+  /** Signs the backup: an ML-DSA private key in PEM form. A base must be signed by the same key. */
+  readonly signKey?: string | Uint8Array | undefined;
 }
 
 /** What a backup needs from a cluster. */
@@ -35,10 +44,13 @@ function unusableBase(id: string, problem: string, options?: ErrorOptions): Back
   );
 }
 
-async function readBase(store: BackupStore, id: string): Promise<Manifest> {
+async function readBase({ to: store, signKey }: BackupOptions, id: string): Promise<Manifest> {
   const chain = await readChain(store, id);
   if (chain.length > BACKUP_INCREMENTS_MAX)
     throw unusableBase(id, `its chain already has ${BACKUP_INCREMENTS_MAX} incremental backups`);
+  // The new signature also vouches for the base.
+  const cause = signKey === undefined ? undefined : signatureError(chain[0], signKey);
+  if (cause !== undefined) throw unusableBase(id, 'it is not signed by this key', { cause });
   return chain[0];
 }
 
@@ -115,12 +127,13 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
   if (typeof store?.write !== 'function' || typeof store.read !== 'function')
     throw new InvalidArgumentError('"to" must be a BackupStore, an object with the methods write and read');
   if (baseId !== undefined) checkBackupId(baseId);
+  const sign = options.signKey === undefined ? undefined : signerOf(options.signKey);
   checkSignal(signal);
   const id = newBackupId(new Date());
   // This also finds an unwritable store before the cluster is involved.
   await writeStart(store, id, baseId);
   onProgress?.({ id, phase: 'copying', records: 0, totalRecords: 0 });
-  const base = baseId === undefined ? undefined : await readBase(store, baseId);
+  const base = baseId === undefined ? undefined : await readBase(options, baseId);
   const moving = await cluster.movingShards();
 
   const cut = await cluster.openCut();
@@ -148,7 +161,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
     }
     await checkNotRemoved(store, id);
     checkSignal(signal);
-    await writeManifest(store, contents);
+    await writeManifest(store, contents, sign);
     completed = { id };
     return infoOf(contents);
   } finally {

@@ -4,6 +4,7 @@ import { limits, type ShardMark } from '@flotilla/wire';
 import { BackupError, damaged, isNotFound } from './backup-error.ts';
 import { checkBackupId, isBackupId, manifestName } from './names.ts';
 import type { BackupStore } from './ports.ts';
+import { isValidSignature } from './signature.ts';
 import { readJson, writeJson } from './store-io.ts';
 
 /** The file that describes a backup. It is written last, so a backup is complete exactly if it exists. */
@@ -36,14 +37,21 @@ export interface ManifestContents {
 export interface Manifest extends ManifestContents {
   /** The checksum of the contents. */
   readonly sha256: string;
+  /** The signature of the checksum, if the backup is signed. */
+  readonly signature?: string | undefined;
 }
 
 function checksumOf(contents: ManifestContents): string {
   return createHash('sha256').update(JSON.stringify(contents)).digest('hex');
 }
 
-export async function writeManifest(store: BackupStore, backup: ManifestContents): Promise<void> {
-  const file = { format: BACKUP_FORMAT, sha256: checksumOf(backup), backup };
+export async function writeManifest(
+  store: BackupStore,
+  backup: ManifestContents,
+  sign?: (text: string) => string,
+): Promise<void> {
+  const sha256 = checksumOf(backup);
+  const file = { format: BACKUP_FORMAT, sha256, signature: sign?.(sha256), backup };
   await writeJson(store, manifestName(backup.id), file);
 }
 
@@ -62,10 +70,20 @@ export async function readManifest(store: BackupStore, id: string): Promise<Mani
     );
   }
   if (!isManifestFile(file)) throw damaged(name, 'it is not a valid manifest');
-  const { sha256, backup } = file;
+  const { sha256, signature, backup } = file;
   if (checksumOf(backup) !== sha256) throw damaged(name, 'its checksum does not match');
   if (backup.id !== id) throw damaged(name, `it belongs to backup ${backup.id}`);
-  return { ...backup, sha256 };
+  return { ...backup, sha256, signature };
+}
+
+/** Returns an error unless the manifest is signed by the key. */
+export function signatureError(
+  { id, sha256, signature }: Manifest,
+  key: string | Uint8Array,
+): BackupError | undefined {
+  if (isValidSignature(key, sha256, signature ?? '')) return undefined;
+  const problem = signature === undefined ? 'is not signed' : 'was changed, or signed by another key';
+  return new BackupError('bad-signature', `backup ${id} ${problem}: check the key, or use another backup`);
 }
 
 type Check = (value: unknown) => boolean;
@@ -125,6 +143,13 @@ const isContents = fields({
   shards: isShardList,
 });
 
-function isManifestFile(file: unknown): file is { sha256: string; backup: ManifestContents } {
-  return fields({ format: (value) => value === BACKUP_FORMAT, sha256: isSha256, backup: isContents })(file);
+function isManifestFile(
+  file: unknown,
+): file is { sha256: string; signature?: string; backup: ManifestContents } {
+  return fields({
+    format: (value) => value === BACKUP_FORMAT,
+    sha256: isSha256,
+    signature: optional(matching(/^[A-Za-z0-9+/]+={0,2}$/)),
+    backup: isContents,
+  })(file);
 }

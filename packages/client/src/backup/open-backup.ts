@@ -1,14 +1,21 @@
 import { must } from '@flotilla/base';
 import { type BackupSystemItem, RecordDigest } from '@flotilla/wire';
+import { checkOptions } from '../options/check.ts';
+import { openBackupRules } from '../options/rules.ts';
 import { sharedHasher } from '../shared-hasher.ts';
 import { damaged } from './backup-error.ts';
 import { readChain } from './chain.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
-import type { ManifestContents } from './manifest.ts';
+import { type ManifestContents, signatureError } from './manifest.ts';
 import { mergeRecords } from './merge-records.ts';
 import { shardFileName } from './names.ts';
 import { readPageFile } from './page-file.ts';
 import type { BackupStore, RestoreSource } from './ports.ts';
+
+export interface OpenBackupOptions extends BackupWorkOptions {
+  /** An ML-DSA public key in PEM form. A backup without a valid signature by it is rejected. */
+  readonly verifyKey?: string | Uint8Array | undefined;
+}
 
 async function* readSystemItems(
   store: BackupStore,
@@ -28,9 +35,16 @@ async function* readSystemItems(
 export async function openBackup(
   store: BackupStore,
   id: string,
-  options: BackupWorkOptions = {},
+  options: OpenBackupOptions = {},
 ): Promise<RestoreSource> {
-  return verifyChain(store, await readChain(store, id), options);
+  checkOptions('openBackup', options, openBackupRules);
+  const { verifyKey } = options;
+  const chain = await readChain(store, id);
+  const error = verifyKey === undefined ? undefined : signatureError(chain[0], verifyKey);
+  if (error !== undefined) throw error;
+  const source = await verifyChain(store, chain, options);
+  if (chain[0].signature === undefined) return source;
+  return { ...source, signature: verifyKey === undefined ? 'unchecked' : 'verified' };
 }
 
 export async function verifyChain(

@@ -1,0 +1,114 @@
+import { isIP } from 'node:net';
+import { formatChoices, formatList, isStoreId } from '@flotilla/base';
+import { resolvePath } from '@flotilla/server/texts';
+import type { Issued } from '../cert/issue.ts';
+import { KeyDirectory } from '../cert/key-directory.ts';
+import type { Algorithm } from '../cert/x509.ts';
+import type { CommandSpec, Options } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
+import { integerOption } from './arguments.ts';
+
+const CA_DAYS = 3_650;
+const LEAF_DAYS = 365;
+const DAYS_MAX = 36_500;
+const DEFAULT_CLUSTER = 'flotilla';
+
+const optionsByAction = {
+  ca: ['cluster', 'days', 'algorithm'],
+  store: ['cluster', 'days', 'hosts'],
+  client: ['cluster', 'days', 'hosts'],
+  renew: ['days'],
+  'backup-key': [],
+} as const;
+type Action = keyof typeof optionsByAction;
+
+function actionOf(text: string, options: Options): Action {
+  if (!Object.hasOwn(optionsByAction, text))
+    throw new CommandFailure(
+      `unknown action "${text}": use cert ${formatChoices(Object.keys(optionsByAction))}`,
+    );
+  const allowed: readonly string[] = optionsByAction[text as Action];
+  const stray = Object.values(optionsByAction)
+    .flat()
+    .find((name) => options[name] !== undefined && !allowed.includes(name));
+  if (stray !== undefined) throw new CommandFailure(`--${stray} is not an option of cert ${text}`);
+  return text as Action;
+}
+
+function nameOf(text: string): string {
+  if (isStoreId(text)) return text;
+  throw new CommandFailure(
+    `"${text}" is not a name: use 1 to 64 of a-z A-Z 0-9 . _ -, starting with a letter or digit`,
+  );
+}
+
+function namesOf(action: Action, words: readonly string[]): string[] {
+  const takesNames = action !== 'ca' && action !== 'backup-key';
+  if (takesNames && words.length === 0) throw new CommandFailure(`cert ${action} needs one or more names`);
+  if (!takesNames && words.length > 0)
+    throw new CommandFailure(`cert ${action} takes no names: see cert --help`);
+  return [...new Set(words.flatMap((word) => word.split(',')).map(nameOf))];
+}
+
+function hostsOf(text: string | undefined): string[] {
+  const hosts = text?.split(',').map((host) => host.trim()) ?? [];
+  const wrong = hosts.find((host) => isIP(host) === 0 && !/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(host));
+  if (wrong === undefined) return hosts;
+  throw new CommandFailure(`--hosts: "${wrong}" is not a host name or an IP address without a port`);
+}
+
+function algorithmOption(text = 'ecdsa'): Algorithm {
+  if (text === 'ecdsa' || text === 'ml-dsa') return text;
+  throw new CommandFailure(`--algorithm: "${text}" is unknown: use ecdsa or ml-dsa`);
+}
+
+async function perform(action: Action, names: readonly string[], options: Options): Promise<Issued[]> {
+  const given = options as Readonly<Record<string, string | undefined>>;
+  const directory = new KeyDirectory(resolvePath(String(given.dir)));
+  const days = integerOption(
+    { days: action === 'ca' ? CA_DAYS : LEAF_DAYS, ...options },
+    'days',
+    1,
+    DAYS_MAX,
+  );
+  const cluster = given.cluster === undefined ? undefined : nameOf(given.cluster);
+  // The X.509 library is slow to load.
+  const { createAuthority, createBackupKey, createLeaves, renewLeaves } = await import('../cert/issue.ts');
+  if (action === 'ca')
+    return [
+      await createAuthority(directory, cluster ?? DEFAULT_CLUSTER, algorithmOption(given.algorithm), days),
+    ];
+  if (action === 'backup-key') return [createBackupKey(directory)];
+  if (action === 'renew') return renewLeaves(directory, names, days);
+  return createLeaves(directory, names, { role: action, days, cluster, hosts: hostsOf(given.hosts) });
+}
+
+function issuedText({ files, subject, expires }: Issued): string {
+  const validity = expires === undefined ? '' : `, valid until ${expires.slice(0, 10)}`;
+  return `wrote ${formatList(files)} for ${subject}${validity}`;
+}
+
+export const certCommand: CommandSpec = {
+  usage: 'cert <action> [names...]',
+  summary: 'create certificates and keys; the actions are ca, store, client, renew and backup-key',
+  examples: ['cert ca --cluster shop', 'cert store s1 s2 s3 --hosts localhost'],
+  options: (command) => {
+    command
+      .option('--dir <directory>', 'directory of the CA and the new files', 'certs')
+      .option(
+        '--cluster <name>',
+        `cluster name in the identities (default: the CA's, or "${DEFAULT_CLUSTER}" for a new CA)`,
+      )
+      .option('--days <n>', `validity (default: ${LEAF_DAYS}, or ${CA_DAYS} for a CA)`)
+      .option(
+        '--hosts <names>',
+        'store, client: comma-separated host names and IP addresses, for browsers and scrapers',
+      )
+      .option('--algorithm <name>', 'ca: ecdsa (default) or ml-dsa, for the CA and all of its certificates');
+  },
+  async run({ output }, [text = '', ...words], options) {
+    const action = actionOf(text, options);
+    for (const issued of await perform(action, namesOf(action, words), options))
+      await (output.json ? output.value(issued) : output.line(issuedText(issued)));
+  },
+};
