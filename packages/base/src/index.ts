@@ -23,6 +23,7 @@ export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageErr
 export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';
 export { chooseStore, quorumDomain } from './failure-domains.ts';
 export { Fifo } from './fifo.ts';
+export { type Forecast, forecast, type HeldOutErrors, HOUR_MS, type SeriesKind } from './forecast.ts';
 export {
   formatBytes,
   formatChoices,

@@ -16,6 +16,7 @@ import type {
   KeyPlace,
   Lease,
   LeaseOptions,
+  LoadHistory,
   MembersResult,
   MoveName,
   MoveProgress,
@@ -286,6 +287,10 @@ export class Database {
   /** Returns the recent Raft role changes of the store's replicas. */
   transitions(store: string): Promise<readonly ReplicaTransitions[]> {
     return this.#db.admin.transitions(store);
+  }
+
+  loadHistory(store: string): Promise<LoadHistory> {
+    return this.#db.admin.loadHistory(store);
   }
 
   upgradeStatus(): Promise<UpgradeStatus> {

@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
+import { adviseCommand } from './commands/advise.ts';
 import { backupCommand } from './commands/backup.ts';
 import { benchCommand } from './commands/bench.ts';
 import { certCommand } from './commands/cert.ts';
@@ -59,6 +60,7 @@ const specs: readonly CommandSpec[] = [
   backupCommand,
   restoreCommand,
   ...healthCommands,
+  adviseCommand,
   verifyCommand,
   compactCommand,
   ...clusterCommands,

@@ -7,6 +7,8 @@ import {
   type ClusterPolicy,
   CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
+  decodeLoadHistory,
+  type LoadHistory,
   limits,
   type MembersResult,
   type MoveProgress,
@@ -252,6 +254,11 @@ export class Admin {
         throw new ProtocolError('replica pagination did not terminate: upgrade the stores');
       after = page.next;
     }
+  }
+
+  /** Returns a store's hourly load and size for up to four weeks. Rejects if the store does not respond. */
+  loadHistory(store: string, options: CallOptions = {}): Promise<LoadHistory> {
+    return this.#call('loadHistory', { store }, options).then(({ history }) => decodeLoadHistory(history));
   }
 
   /** The state of a rolling upgrade. Rejects with `UnsupportedError` if no reachable store supports the request. */

@@ -9,6 +9,8 @@ export type {
   GroupStatus,
   HotShard,
   Identity,
+  LoadHistory,
+  LoadSample,
   MembersResult,
   MovePlan,
   MoveProgress,

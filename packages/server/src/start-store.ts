@@ -25,6 +25,7 @@ import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
 import { processUsage } from './console/process-usage.ts';
 import { LineageFile } from './datadir/lineage-file.ts';
+import { LoadHistoryFile } from './datadir/load-history-file.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
 import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
@@ -99,6 +100,7 @@ async function compose(
   const storageFormat = directory.identity?.formatVersion ?? entryFormats.min;
   const clock = new NodeClock();
   const lineage = new LineageFile(directory, log);
+  const loadHistory = new LoadHistoryFile(directory.path, log);
 
   // Listen first, because the OS may choose the port and other components need it. Connections are refused
   // until the handlers are installed.
@@ -188,6 +190,7 @@ async function compose(
       logStore: directory.logStore,
       stateStore: directory.stateStore,
       stateCompactor: directory.stateStore.compactor,
+      loadHistory,
       links: mesh,
       disk: directory.disk,
       log,
@@ -233,6 +236,7 @@ async function compose(
       },
       onFatal: fatal,
       processUsage,
+      busyMs: () => performance.eventLoopUtilization().active,
       conditionSources: [() => monitor.conditions(), () => descriptors.conditions()],
     },
   );
@@ -282,6 +286,7 @@ async function compose(
     await new Promise<void>((resolve) => listener.close(resolve));
     timers.stop();
     await book.flushed();
+    await loadHistory.flushed();
     await lineage.flushed();
     // A stop during bootstrap must wait for the identity to be written.
     await identityStored;

@@ -3,6 +3,7 @@ import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
 import type { ControlCodec, StateCompactor } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
+import type { LoadHistoryStorage } from './history/load-recorder.ts';
 import type { IntegrityTuning } from './integrity/tuning.ts';
 import type { MoveTuning } from './moves/tuning.ts';
 import type { StorageFormat } from './upgrade/store-format.ts';
@@ -12,6 +13,8 @@ export interface StorePorts extends HostPorts {
   readonly codec: ControlCodec;
   /** Absent if the state has no file. */
   readonly stateCompactor?: StateCompactor | undefined;
+  /** Without it, the load history starts empty. */
+  readonly loadHistory?: LoadHistoryStorage;
 }
 
 export interface StoreOptions {
@@ -52,6 +55,8 @@ export interface StoreOptions {
   readonly conditionSources?: readonly ConditionSource[];
   /** Measures the process, for the console. */
   readonly processUsage?: () => ProcessUsage;
+  /** Total time that the event loop has been busy, for the load history. */
+  readonly busyMs?: () => number;
   /** Notifies observers, such as the simulator, of each applied entry. */
   readonly onApplied?: HostOptions['onApplied'];
 }

@@ -183,6 +183,7 @@ export interface AdminParams {
   readonly configs: { readonly from: number; readonly limit: number };
   readonly status: { readonly after: string };
   readonly transitions: TransitionsParams;
+  readonly loadHistory: { readonly store: StoreId };
   readonly verify: VerifyParams;
   /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
   readonly compact: { readonly store: StoreId };
@@ -217,6 +218,7 @@ export interface AdminResults {
   readonly configs: { readonly configs: readonly ConfigSummary[]; readonly more: boolean };
   readonly status: StatusPage;
   readonly transitions: TransitionsPage;
+  readonly loadHistory: { readonly history: Uint8Array };
   readonly verify: VerifyStatus;
   readonly compact: ChangeResult;
   readonly compaction: CompactionStatus;
@@ -400,7 +402,8 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
     case 'verify':
       return { method: 'verify', params: readVerifyParams(params) };
     case 'compact':
-      return { method: 'compact', params: { store: storeId(params.store, 'params.store') } };
+    case 'loadHistory':
+      return { method: request.method, params: { store: storeId(params.store, 'params.store') } };
     case 'compaction':
       return {
         method: 'compaction',
@@ -548,6 +551,7 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   },
   status: readStatusPage,
   transitions: readTransitionsPage,
+  loadHistory: (value) => ({ history: bytes(fields(value, 'result').history, 'result.history') }),
   verify: readVerifyStatus,
   compact: changeResult,
   compaction: readCompactionStatus,

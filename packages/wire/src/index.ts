@@ -24,6 +24,7 @@ export * from './frames.ts';
 export * from './handshake.ts';
 export * from './limits.ts';
 export * from './lineage.ts';
+export * from './load-history.ts';
 export * from './move-entries.ts';
 export * from './move-messages.ts';
 export * from './placement.ts';

@@ -15,7 +15,7 @@ import {
   replacementsAhead,
 } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
-import type { ControlCodec, ControlValue } from '@flotilla/ports';
+import type { ControlCodec, ControlValue, LogSink } from '@flotilla/ports';
 import {
   type AdminReply,
   type AdminRequest,
@@ -26,6 +26,7 @@ import {
   policyExtensionNames,
 } from '@flotilla/wire';
 import { ControllerProposal } from '../config/controller-proposal.ts';
+import { sourcesWithSpike } from '../history/spikes.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
 import type { Relay } from './relay.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
@@ -81,6 +82,7 @@ export interface ChangesOptions {
   readonly host: Host;
   readonly codec: ControlCodec;
   readonly relay: Relay;
+  readonly log: LogSink;
   readonly stampFor: (replica: Replica) => number;
   /** Surveys all stores. The map contains those that responded. */
   readonly reports: (done: (reports: Reports) => void) => void;
@@ -235,7 +237,10 @@ export class Changes {
       }
       const command = rebalanceCommand(replica, reports);
       const { moves } = machineOf(replica).preview(command);
-      if (moves.length === 0) done();
+      const stores = sourcesWithSpike(moves, reports.values());
+      if (stores.length > 0)
+        this.#options.log.log('info', 'rebalance-deferred', { stores, why: 'load is above the forecast' });
+      if (moves.length === 0 || stores.length > 0) done();
       else this.#propose(replica, command, '', `store ${this.#options.storeId}, by policy`, done);
     });
   }

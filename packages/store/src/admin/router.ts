@@ -6,7 +6,7 @@ import {
   readControllerEntryHead,
 } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
-import type { ControlCodec, ControlValue, PeerLinks, Timers } from '@flotilla/ports';
+import type { ControlCodec, ControlValue, LogSink, PeerLinks, Timers } from '@flotilla/ports';
 import {
   type AdminParams,
   type AdminReply,
@@ -15,7 +15,9 @@ import {
   type ClusterOverview,
   CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
+  encodeLoadHistory,
   isSupportedFormat,
+  type LoadHistory,
   type MoveProgress,
   parseAdminRequest,
   parseAdminResult,
@@ -77,6 +79,9 @@ export interface AdminRouterOptions {
   /** Open and recently ended moves into groups that this store leads. */
   readonly moves: () => readonly MoveProgress[];
   readonly loads: LoadMeter;
+  readonly loadHistory: () => LoadHistory;
+  readonly hasSpike: () => boolean;
+  readonly log: LogSink;
   readonly watch: MoveStallDetector;
   readonly health: Health;
   readonly integrity: Integrity;
@@ -272,6 +277,11 @@ export class AdminRouter {
           this.#options.integrity.verify(request.params, reply);
         else this.#relay.toStore(request.params.store, { ...request, author }, hops, reply);
         return;
+      case 'loadHistory':
+        if (request.params.store === this.#options.storeId)
+          reply(success({ history: encodeLoadHistory(this.#options.loadHistory()) }));
+        else this.#relay.toStore(request.params.store, { ...request, author }, hops, reply);
+        return;
       case 'compact':
         this.compactions.start(request.params.store, author, hops, reply);
         return;
@@ -342,8 +352,16 @@ export class AdminRouter {
   // Surveys
 
   #ownReport(request: { readonly usage?: ControlValue } = {}): StoreReport {
-    const { storeId, host, vitals, usage, loads, watch, health } = this.#options;
-    const report = makeReport({ storeId, host, vitals: vitals(), loads, health, stuck: watch.stuck() });
+    const { storeId, host, vitals, usage, loads, watch, health, hasSpike } = this.#options;
+    const report = makeReport({
+      storeId,
+      host,
+      vitals: vitals(),
+      loads,
+      health,
+      stuck: watch.stuck(),
+      hasSpike: hasSpike(),
+    });
     return request.usage === true ? { ...report, usage: usage() } : report;
   }
 

@@ -43,6 +43,7 @@ export const adminRules: { readonly [M in AdminMethod]: 'user' | 'monitor' | 'ad
   status: 'monitor',
   moves: 'monitor',
   transitions: 'monitor',
+  loadHistory: 'monitor',
   compaction: 'monitor',
   upgradeStatus: 'monitor',
   verify: 'admin',

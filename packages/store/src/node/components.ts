@@ -13,6 +13,8 @@ import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { Health } from '../health.ts';
+import { LoadRecorder } from '../history/load-recorder.ts';
+import { SpikeDetector } from '../history/spikes.ts';
 import { Integrity } from '../integrity/integrity.ts';
 import { integrityTuning } from '../integrity/tuning.ts';
 import { lineageConditions } from '../lineage/conflicts.ts';
@@ -65,6 +67,8 @@ export class StoreComponents {
 
   readonly health: Health;
   readonly loads: LoadMeter;
+  readonly loadRecorder: LoadRecorder;
+  readonly spikes: SpikeDetector;
   readonly moveStalls: MoveStallDetector;
   readonly logTime: LogTimeMonitor;
   readonly vitals: VitalsCollector;
@@ -146,6 +150,15 @@ export class StoreComponents {
     // Monitoring and administration
     this.health = new Health(host, now);
     this.loads = new LoadMeter(host, now);
+    const work = (): number => this.loads.work;
+    this.loadRecorder = new LoadRecorder({
+      ...ports,
+      storage: ports.loadHistory,
+      diskFullBytes: options.tuning?.diskFullBytes ?? hostTuning.diskFullBytes,
+      work,
+      busyMs: options.busyMs ?? (() => 0),
+    });
+    this.spikes = new SpikeDetector({ now, work, expectedWork: () => this.loadRecorder.expectedWork });
     this.moveStalls = new MoveStallDetector(() => this.moves.progress(), now);
     this.logTime = new LogTimeMonitor(this.logClock, ports.log);
     this.vitals = new VitalsCollector(context, {
@@ -171,6 +184,8 @@ export class StoreComponents {
       compaction: this.compaction,
       health: this.health,
       loads: this.loads,
+      loadHistory: () => this.loadRecorder.history(),
+      hasSpike: () => this.spikes.hasSpike,
       watch: this.moveStalls,
       moves: () => this.moves.progress(),
       vitals: () => this.vitals.collect(),

@@ -44,6 +44,8 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.service.backups,
     new ImageLimiter(context),
     components.loads,
+    components.loadRecorder,
+    components.spikes,
     components.moveStalls,
     components.health,
     components.vitals,

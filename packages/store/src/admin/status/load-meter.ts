@@ -51,6 +51,7 @@ export class LoadMeter {
   readonly #now: () => number;
   #samples = new Map<Replica, Sample>();
   #lastAt: number;
+  #work = 0;
 
   constructor(host: Host, now: () => number) {
     this.#host = host;
@@ -76,6 +77,12 @@ export class LoadMeter {
       samples.set(replica, sampleOf(replica, machine, base, elapsedMs));
     }
     this.#samples = samples;
+    this.#work = [...samples.values()].reduce((sum, { workRate }) => sum + workRate, 0);
+  }
+
+  /** The sum of {@link ShardRate.work} over all measured shards. */
+  get work(): number {
+    return this.#work;
   }
 
   /** Returns undefined until the shard has been measured. */

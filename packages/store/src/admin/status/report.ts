@@ -49,6 +49,8 @@ export interface StoreReport {
   readonly stuck: readonly StuckMove[];
   /** Present only on request, and never in protocol format 1. Encoded separately: see `reportReply`. */
   readonly usage?: Usage;
+  /** The store's load has recently risen above its forecast. Also encoded separately. */
+  readonly hasSpike?: true;
 }
 
 const roles: readonly ReplicaRole[] = ['leader', 'follower', 'candidate', 'learner', 'unknown'];
@@ -95,11 +97,12 @@ export interface ReportInputs {
   readonly vitals: Vitals;
   readonly loads: LoadMeter;
   readonly health: Pick<Health, 'describeStall'>;
+  readonly hasSpike: boolean;
   readonly stuck: readonly StuckMove[];
 }
 
 export function makeReport(inputs: ReportInputs): StoreReport {
-  const { storeId, host, vitals, stuck } = inputs;
+  const { storeId, host, vitals, stuck, hasSpike } = inputs;
   const replicas = [...host.replicas()].map((replica) => reportOf(replica, inputs));
   for (const { group, raftId, why } of host.unopened()) {
     replicas.push({
@@ -117,7 +120,7 @@ export function makeReport(inputs: ReportInputs): StoreReport {
       stuck: '',
     });
   }
-  return { storeId, vitals, replicas, stuck };
+  return { storeId, vitals, replicas, stuck, ...(hasSpike ? { hasSpike } : {}) };
 }
 
 /**
@@ -131,6 +134,7 @@ export function reportReply(report: StoreReport): ReplyFields {
     incarnation: report.vitals.incarnation,
     node: report.vitals.node,
     ...(report.usage === undefined ? {} : { usage: encodeUsage(report.usage) }),
+    ...(report.hasSpike === true ? { hasSpike: true } : {}),
   };
 }
 
@@ -183,7 +187,7 @@ export function encodeReport(report: StoreReport): Uint8Array {
 
 export function decodeReport(
   bytes: Uint8Array,
-  { conditions, incarnation, node, usage }: ReplyFields = {},
+  { conditions, incarnation, node, usage, hasSpike }: ReplyFields = {},
 ): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
@@ -242,5 +246,6 @@ export function decodeReport(
     replicas,
     stuck,
     ...(usage instanceof Uint8Array ? { usage: decodeUsage(usage) } : {}),
+    ...(hasSpike === true ? { hasSpike } : {}),
   };
 }

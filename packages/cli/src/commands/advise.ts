@@ -1,0 +1,98 @@
+import { parseBytes } from '@flotilla/server/texts';
+import { planExpansion } from '../advise/expansion.ts';
+import { type Measurement, measurementOf } from '../advise/measurement.ts';
+import { FORECAST_DAYS_MAX, outlookOf, type StoreOutlook } from '../advise/outlook.ts';
+import { type ClusterOutlook, outlookLines } from '../advise/outlook-text.ts';
+import { type Requirements, type Sizing, sizeCluster } from '../advise/sizing.ts';
+import { sizingLines } from '../advise/sizing-text.ts';
+import { readBenchFile } from '../bench/read-file.ts';
+import type { CommandSpec, Options } from '../command-spec.ts';
+import type { Database } from '../database.ts';
+import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
+import { parseOption } from '../globals.ts';
+import { integerOption } from './arguments.ts';
+
+/** Not passed to commander, because the flags that are present select the mode. */
+const defaults = { days: '90', writes: '0', reads: '0', survive: '1', storeData: '32GiB' };
+const SIZING_OPTIONS = ['data', 'writes', 'reads', 'survive', 'storeData', 'bench'];
+const RATE_MAX = 1_000_000_000;
+
+function sizeOf(flag: string, text: string): number {
+  const bytes = parseOption(flag, () => parseBytes(text));
+  if (bytes === 0) throw new CommandFailure(`${flag}: use a size above zero`);
+  return bytes;
+}
+
+function surviveOf(text: string): Requirements['survive'] {
+  if (text === 'zone' || text === 'region') return text;
+  if (/^[0-3]$/.test(text)) return Number(text);
+  throw new CommandFailure(
+    `--survive: "${text}" is unknown: use a number of stores from 0 to 3, zone or region`,
+  );
+}
+
+async function sizingOf(given: Options): Promise<Sizing> {
+  if (given.days !== undefined)
+    throw new CommandFailure('--days applies to a running cluster: omit it for sizing');
+  if (given.data === undefined)
+    throw new CommandFailure('sizing needs the amount of data: add, for example, --data 50GB');
+  const options = { ...defaults, ...given };
+  const requirements = {
+    dataBytes: sizeOf('--data', String(given.data)),
+    storeDataBytes: sizeOf('--store-data', options.storeData),
+    writes: integerOption(options, 'writes', 0, RATE_MAX),
+    reads: integerOption(options, 'reads', 0, RATE_MAX),
+    survive: surviveOf(options.survive),
+  };
+  const measurements: Measurement[] = [];
+  for (const path of (given.bench ?? []) as readonly string[])
+    measurements.push(measurementOf(path, await readBenchFile(path, 'used for sizing')));
+  return sizeCluster(requirements, measurements);
+}
+
+async function clusterOutlook(database: Database, days: number): Promise<ClusterOutlook> {
+  const [status, config] = await Promise.all([database.status(), database.config()]);
+  const stores: StoreOutlook[] = [];
+  const missing: ClusterOutlook['missing'][number][] = [];
+  for (const { storeId, up } of status.stores) {
+    try {
+      if (up) stores.push(outlookOf(storeId, await database.loadHistory(storeId), days));
+      else missing.push({ storeId, why: 'it is down' });
+    } catch (error) {
+      missing.push({ storeId, why: failureOf(error).report.message });
+    }
+  }
+  if (stores.length === 0) throw new CommandFailure(`no store returned its history: ${missing[0]?.why}`);
+  const draining = config.stores.filter((store) => store.draining).map(({ storeId }) => storeId);
+  return { days, stores, missing, ...planExpansion(stores, { ...status, draining }) };
+}
+
+export const adviseCommand: CommandSpec = {
+  usage: 'advise',
+  summary: 'forecast when stores will be full, or size a new cluster from requirements',
+  examples: ['advise --days 30', 'advise --data 200GB --survive zone'],
+  options: (command) => {
+    command
+      .option('--days <n>', `period for which the running cluster must have room (default: ${defaults.days})`)
+      .option('--data <size>', 'size a new cluster for this amount of keys and values, like 200GB')
+      .option('--writes <n>', 'peak writes per second; needs --bench')
+      .option('--reads <n>', 'peak reads per second; needs --bench')
+      .option(
+        '--survive <what>',
+        `failure to tolerate: 0 to 3 stores, zone or region (default: ${defaults.survive})`,
+      )
+      .option('--store-data <size>', `most keys and values on one store (default: ${defaults.storeData})`)
+      .option('--bench <files...>', 'results of bench --out on the intended hardware');
+  },
+  async run(context, _args, options) {
+    const { output } = context;
+    if (SIZING_OPTIONS.some((name) => options[name] !== undefined)) {
+      const sizing = await sizingOf(options);
+      return output.json ? output.value(sizing) : output.line(sizingLines(sizing).join('\n'));
+    }
+    const days = integerOption({ ...defaults, ...options }, 'days', 1, FORECAST_DAYS_MAX);
+    const outlook = await clusterOutlook(await context.database(), days);
+    await (output.json ? output.value(outlook) : output.line(outlookLines(outlook).join('\n')));
+    if (outlook.missing.length > 0) throw new QuietExit(ExitCode.degraded);
+  },
+};

@@ -1,0 +1,46 @@
+import type { StoreId } from '@flotilla/base';
+import type { PlannedMove } from '@flotilla/controller';
+import type { StoreReport } from '../admin/status/report.ts';
+
+/** The same excess at which the planner starts to balance. */
+const SPIKE_FACTOR = 1.25;
+/** The planner rounds loads to whole operations per second, and a moving average never decays to zero. */
+const WORK_RESOLUTION = 1;
+/** Load that stays above the forecast for this long is a lasting change. */
+const SPIKE_MS_MAX = 15 * 60_000;
+
+export interface SpikeDetectorOptions {
+  readonly now: () => number;
+  readonly work: () => number;
+  readonly expectedWork: () => number | undefined;
+}
+
+/** Detects that this store's load has recently risen above its forecast. Without a forecast there are no spikes. */
+export class SpikeDetector {
+  readonly #options: SpikeDetectorOptions;
+  #sinceMs: number | undefined;
+
+  constructor(options: SpikeDetectorOptions) {
+    this.#options = options;
+  }
+
+  get hasSpike(): boolean {
+    return this.#sinceMs !== undefined && this.#options.now() - this.#sinceMs < SPIKE_MS_MAX;
+  }
+
+  tick(): void {
+    const { now, work, expectedWork } = this.#options;
+    const expected = expectedWork();
+    const isAbove = expected !== undefined && work() > SPIKE_FACTOR * expected + WORK_RESOLUTION;
+    this.#sinceMs = isAbove ? (this.#sinceMs ?? now()) : undefined;
+  }
+}
+
+/** Returns the stores that have a spike and lead the source of one of the moves. */
+export function sourcesWithSpike(moves: readonly PlannedMove[], reports: Iterable<StoreReport>): StoreId[] {
+  const sources = new Set(moves.map(({ from }) => from));
+  return [...reports]
+    .filter(({ hasSpike }) => hasSpike === true)
+    .filter(({ replicas }) => replicas.some(({ gid, role }) => role === 'leader' && sources.has(gid)))
+    .map(({ storeId }) => storeId);
+}

@@ -1,0 +1,79 @@
+import { HOUR_MS, utf8Encode, Xxh64 } from '@flotilla/base';
+import { decodeLoadHistory, parseAdminResult, shardOf } from '@flotilla/wire';
+import { expect, test } from 'vitest';
+import { Bench } from './bench.ts';
+
+const SHARDS = 4;
+
+function admin(bench: Bench, method: string, params: object): never {
+  const slot = bench.client().admin(method, { requestId: method, ...params });
+  bench.until(() => slot.value !== undefined);
+  expect(slot.value).toMatchObject({ ok: true });
+  return (slot.value as { result: never }).result;
+}
+
+function twoGroups(): Bench {
+  const bench = new Bench({ shardCount: SHARDS }).serving();
+  admin(bench, 'join', { groups: [{ gid: 2, stores: ['s2', 's3'] }] });
+  bench.run(5_000);
+  return bench;
+}
+
+/** Writes to both shards of group 1. */
+function load(bench: Bench, seconds: number): void {
+  const leader = bench.leader(1);
+  const names = Array.from({ length: 64 }, (_, at) => `k${at}`);
+  const keys = names.filter(
+    (key) => leader.node.config.shards[shardOf(utf8Encode(key), SHARDS, new Xxh64())]?.owner === 1,
+  );
+  const writer = bench.client(leader);
+  for (let at = 0; at < seconds; at += 5) {
+    writer.put(keys, SHARDS);
+    bench.run(5_000);
+  }
+}
+
+/** Shortens each hour to a minute by stepping the clocks. */
+function threeHours(bench: Bench, during: (seconds: number) => void): void {
+  for (let hour = 0; hour < 3; hour++) {
+    during(60);
+    for (const store of bench.stores) store.wallOffsetMs += HOUR_MS;
+    bench.run(6_000);
+    // A clock step moves leaders. Keep them apart, so that a spike has to reach the controller in a report.
+    for (const [gid, store] of ['s3', 's1', 's2'].entries()) admin(bench, 'transferLeader', { gid, store });
+  }
+}
+
+const configNumber = (bench: Bench): number => bench.leader(0).node.config.number;
+
+test('a spike moves no shard, but the same load does once it has lasted', () => {
+  const bench = twoGroups();
+  admin(bench, 'policy', { auto: true });
+  const before = configNumber(bench);
+  threeHours(bench, (seconds) => bench.run(seconds * 1_000));
+  load(bench, 120);
+  expect(admin(bench, 'rebalance', { plan: true })).toMatchObject({ changed: true });
+  expect(bench.leader(0).events).toContainEqual(expect.stringMatching(/^rebalance-deferred .*"s1"/));
+  bench.run(120_000);
+  load(bench, 14 * 60);
+  expect(configNumber(bench)).toBe(before);
+  load(bench, 120);
+  expect(configNumber(bench)).toBeGreaterThan(before);
+});
+
+test('load that was forecast is balanced at once, and its history outlasts a change of leader', () => {
+  const bench = twoGroups();
+  threeHours(bench, (seconds) => load(bench, seconds));
+  admin(bench, 'policy', { auto: true });
+  const before = configNumber(bench);
+  load(bench, 40);
+  expect(configNumber(bench)).toBeGreaterThan(before);
+
+  admin(bench, 'transferLeader', { gid: 1, store: 's2' });
+  const busyHours = (store: string): boolean[] => {
+    const { history } = parseAdminResult('loadHistory', admin(bench, 'loadHistory', { store }));
+    return decodeLoadHistory(history).samples.map(({ work }) => work > 1);
+  };
+  expect(busyHours('s1')).toEqual([true, true, true]);
+  expect(busyHours('s3')).toEqual([false, false, false]);
+});
