@@ -294,6 +294,20 @@ test.each([
   },
 );
 
+test('concurrent scans are sent to every group in early batches', async () => {
+  const harness = new FacadeHarness();
+  for (const store of harness.cluster.stores.values()) store.protocol = 2;
+  await using db = await harness.connect();
+  await harness.run(db.put('alice', 'hello'));
+  await harness.run(db.count({ prefix: 'a' }));
+  const before = harness.cluster.reads.length;
+  const calls = Array.from({ length: 5 }, () => db.count({ prefix: 'a' }));
+  expect(harness.network.flushes).toBe(4);
+  expect(await harness.run(Promise.all(calls))).toEqual(calls.map(() => 1));
+  const batches = harness.cluster.reads.slice(before).map(({ head }) => head.count);
+  expect(batches.toSorted()).toEqual([1, 1, 2, 2, 2, 2]);
+});
+
 test('gets sent early to a former leader are served by the new leader', async () => {
   const { harness, db } = await start();
   await harness.run(db.put('alice', 'hello'));

@@ -72,7 +72,10 @@ export async function* iterate<T>(
       }
       if (cursor.failure !== undefined) throw errorOf(cursor.failure);
       if (cursor.isDone) return;
-      await new Promise<void>((resolve) => cursor.fill(resolve));
+      await new Promise<void>((resolve) => {
+        cursor.fill(resolve);
+        cursor.sendEarly();
+      });
     }
   } finally {
     unwatch();

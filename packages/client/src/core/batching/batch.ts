@@ -36,11 +36,18 @@ export interface BatchOwner {
   onLost(batch: Batch, operations: readonly Operation[]): void;
 }
 
+/** A scan of several shards costs a store as much as dozens of gets, and two full pages fill a reply. */
+const EARLY_MERGED_SCANS = 2;
+
+/** How many reads like this one justify a frame and a system call of their own. */
+export function largeReadCount({ otherShards }: ReadOperation): number {
+  return otherShards === undefined ? tuning.earlyReads : EARLY_MERGED_SCANS;
+}
+
 export class Batch implements Pending {
   readonly lane: Lane;
   readonly link: Link;
   readonly operations: number;
-  /** Large enough to justify its own frame and system call. */
   readonly isLargeRead: boolean;
   /** Cleared once every operation has its result. */
   list: readonly Operation[];
@@ -55,7 +62,7 @@ export class Batch implements Pending {
     this.link = link;
     this.list = list;
     this.operations = list.length;
-    this.isLargeRead = !lane.isWrite && list.length >= tuning.earlyReads;
+    this.isLargeRead = !lane.isWrite && list.length >= largeReadCount(list.at(-1) as ReadOperation);
     this.#count(1);
   }
 

@@ -18,7 +18,7 @@ import { Group, type Lane } from '../routing/group.ts';
 import { chooseFallbacks } from '../routing/move-fallback.ts';
 import type { Routes } from '../routing/routes.ts';
 import { chooseTarget } from '../routing/targets.ts';
-import { Batch, encodeReads, encodeWrites } from './batch.ts';
+import { Batch, encodeReads, encodeWrites, largeReadCount } from './batch.ts';
 import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { OperationQueue } from './operation-queue.ts';
@@ -67,8 +67,8 @@ export class Dispatcher implements DispatchContext {
   readonly #failpoints: Failpoints;
   /** Lanes with queued operations. */
   readonly #backlog = new Set<Lane>();
-  /** A lane that has just accumulated enough reads for an early batch. */
-  #earlyLane: Lane | undefined;
+  /** Lanes that have just accumulated enough reads for an early batch. */
+  readonly #earlyLanes: Lane[] = [];
   readonly #batches = new Set<Batch>();
   readonly #waiting = new OperationQueue();
   #waitTimer: TimerId | undefined;
@@ -134,15 +134,15 @@ export class Dispatcher implements DispatchContext {
   }
 
   /**
-   * Sends a read batch before the turn ends. Otherwise closed-loop callers run in lockstep, with the store
+   * Sends large read batches before the turn ends. Otherwise closed-loop callers run in lockstep, with the store
    * and the client idle in turn. Writes do not benefit, because each extra batch costs a replication round.
    */
   sendEarly(): void {
-    const lane = this.#earlyLane;
-    this.#earlyLane = undefined;
-    if (lane === undefined || (lane.needsLeader && !lane.group.confirmed)) return;
-    // Reserve half of the window, so that the rest of the turn need not wait for a reply.
-    if (this.#hasCapacity(lane, 2 * lane.batchesInFlight + 1)) this.#pump(lane, this.ports.clock.monoMs());
+    for (let lane = this.#earlyLanes.pop(); lane !== undefined; lane = this.#earlyLanes.pop()) {
+      if (lane.needsLeader && !lane.group.confirmed) continue;
+      // Reserve half of the window, so that the rest of the turn need not wait for a reply.
+      if (this.#hasCapacity(lane, 2 * lane.batchesInFlight + 1)) this.#pump(lane, this.ports.clock.monoMs());
+    }
   }
 
   /** Cancels an operation. A command that was already sent may still execute. */
@@ -202,7 +202,8 @@ export class Dispatcher implements DispatchContext {
     }
     // A transaction holds a sequence number already, so it must not wait behind writes that wait for the window.
     (isRetry || (isWrite && !hasSession(operation.op)) ? lane.retries : lane.fresh).push(operation);
-    if (!isWrite && lane.length % tuning.earlyReads === 0) this.#earlyLane = lane;
+    if (!isWrite && lane.length % largeReadCount(operation as ReadOperation) === 0)
+      this.#earlyLanes.push(lane);
     this.#backlog.add(lane);
     this.wake();
   }
@@ -343,6 +344,7 @@ export class Dispatcher implements DispatchContext {
 
   #flushNow(): void {
     this.#isFlushDue = false;
+    this.#earlyLanes.length = 0;
     const now = this.ports.clock.monoMs();
     for (const lane of [...this.#backlog]) {
       let hasSent = false;

@@ -149,6 +149,11 @@ export class ScanCursor {
     });
   }
 
+  /** See {@link ClientCore.sendEarly}. */
+  sendEarly(): void {
+    this.#core.sendEarly();
+  }
+
   /** Ends the scan early. */
   close(): void {
     this.#closed = true;
