@@ -53,6 +53,8 @@ export class MergedScan {
   readonly #heap: Source[] = [];
   /** Bytes of a stored key before the record's own key. */
   #nameAt = 0;
+  /** Leading bytes that all keys of the range have in common. */
+  readonly #sharedBytes: number;
   #batchBytes = 0;
   #readBytes = 0;
   #expired = 0;
@@ -74,6 +76,7 @@ export class MergedScan {
     this.#timeOf = timeOf;
     this.#context = context;
     this.#direction = { reverse: read.reverse };
+    this.#sharedBytes = read.hasEnd ? commonPrefixBytes(read.key, read.to) : 0;
   }
 
   /**
@@ -206,7 +209,7 @@ export class MergedScan {
     const leftAt = left.at + ITEM_HEAD_BYTES;
     const rightAt = right.at + ITEM_HEAD_BYTES;
     const shorter = Math.min(leftBytes, rightBytes);
-    let at = this.#nameAt;
+    let at = this.#nameAt + this.#sharedBytes;
     while (at < shorter && bytes[leftAt + at] === bytes[rightAt + at]) at++;
     const order =
       at < shorter
@@ -236,6 +239,12 @@ function bound(scratch: Scratch, head: Uint8Array, name: Uint8Array): Uint8Array
   key.set(head);
   key.set(name, head.length);
   return key;
+}
+
+function commonPrefixBytes(left: Uint8Array, right: Uint8Array): number {
+  let length = 0;
+  while (length < left.length && left[length] === right[length]) length++;
+  return length;
 }
 
 function keyOf(item: number): Uint8Array {

@@ -9,6 +9,7 @@ import {
   viewOf,
 } from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';
+import { SearchKey } from './search-key.ts';
 import type { Tree } from './tree.ts';
 
 /** Returned in place of a node index at either end of the tree. */
@@ -26,11 +27,11 @@ export interface CursorOptions {
 }
 
 /** A cached page, identified by the pointer through which it was loaded and checked. */
-interface Slot {
-  readonly page: Page;
-  epoch: number;
-  parent: number;
-  parentIndex: number;
+class Slot extends Page {
+  epoch = 0;
+  loadedNumber = 0;
+  parent = 0;
+  parentIndex = 0;
 }
 
 /**
@@ -42,13 +43,11 @@ export class TreeCursor {
   readonly #options: CursorOptions;
   /** A direct-mapped cache for each height, so that the pages of one path never evict each other. */
   readonly #slots: (Slot | undefined)[][] = [];
-  readonly #path: Page[] = [];
+  readonly #path: Slot[] = [];
   /** For a branch, the child on the path; for the leaf, the record after the cursor. */
   readonly #indexes: number[] = [];
   readonly #overflow = new Scratch();
-  readonly #target: Uint8Array;
-  readonly #targetView: DataView;
-  #targetBytes = 0;
+  readonly #target: SearchKey;
   #tree: Tree;
   #epoch = 1;
   /** Valid levels of `#path`. */
@@ -58,8 +57,7 @@ export class TreeCursor {
     this.#file = file;
     this.#tree = tree;
     this.#options = options;
-    this.#target = new Uint8Array(file.pageBytes);
-    this.#targetView = viewOf(this.#target);
+    this.#target = new SearchKey(file.pageBytes);
   }
 
   /** Continues with another commit and drops the cached pages. */
@@ -78,16 +76,14 @@ export class TreeCursor {
   seek(key: Uint8Array): boolean {
     const { depth } = this.#tree;
     if (depth === 0) return false;
-    // No stored key fills a page, so truncation does not change any comparison.
-    this.#targetBytes = Math.min(key.length, this.#target.length);
-    this.#target.set(key.length > this.#targetBytes ? key.subarray(0, this.#targetBytes) : key);
+    this.#target.set(key);
     if (this.#levels < depth || !this.#spansTarget(this.leaf)) {
       for (let level = 0; level < depth - 1; level++)
         this.#indexes[level] = this.#firstAbove(this.#enter(level)) - 1;
       this.#enter(depth - 1);
     }
     const above = this.#firstAbove(this.leaf);
-    const isExact = above > 0 && this.#compare(this.leaf, above - 1) === 0;
+    const isExact = above > 0 && this.#target.compare(this.leaf, above - 1) === 0;
     this.#indexes[depth - 1] = isExact ? above - 1 : above;
     return isExact;
   }
@@ -222,25 +218,26 @@ export class TreeCursor {
   /** Loads the page to which the level above points. */
   #enter(level: number): Page {
     this.#levels = level;
-    const parent = level === 0 ? 0 : this.#page(level - 1).number;
+    const parent = level === 0 ? 0 : this.#page(level - 1).loadedNumber;
     const parentIndex = level === 0 ? 0 : this.#index(level - 1);
     const number = level === 0 ? this.#tree.root : this.#page(level - 1).child(parentIndex);
     const slot = this.#slotOf(this.#tree.depth - 1 - level, number);
-    this.#path[level] = slot.page;
+    this.#path[level] = slot;
     if (
       slot.epoch !== this.#epoch ||
       slot.parent !== parent ||
       slot.parentIndex !== parentIndex ||
-      slot.page.number !== number
+      slot.loadedNumber !== number
     ) {
       slot.epoch = 0;
       this.#load(level, number);
       slot.epoch = this.#epoch;
+      slot.loadedNumber = number;
       slot.parent = parent;
       slot.parentIndex = parentIndex;
     }
     this.#levels = level + 1;
-    return slot.page;
+    return slot;
   }
 
   #slotOf(height: number, number: number): Slot {
@@ -249,7 +246,7 @@ export class TreeCursor {
     });
     const slots = this.#slots[height];
     const at = (number >>> 0) % slots.length;
-    slots[at] ??= { page: new Page(this.#file.pageBytes), epoch: 0, parent: 0, parentIndex: 0 };
+    slots[at] ??= new Slot(this.#file.pageBytes);
     return slots[at];
   }
 
@@ -299,7 +296,7 @@ export class TreeCursor {
   }
 
   #spansTarget(leaf: Page): boolean {
-    return this.#compare(leaf, leaf.count - 1) >= 0 && this.#compare(leaf, 0) <= 0;
+    return this.#target.compare(leaf, leaf.count - 1) >= 0 && this.#target.compare(leaf, 0) <= 0;
   }
 
   /** Index of the first key above the target, by binary search. */
@@ -308,18 +305,14 @@ export class TreeCursor {
     let high = page.count;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.#compare(page, middle) <= 0) low = middle + 1;
+      if (this.#target.compare(page, middle) <= 0) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
-  #compare(page: Page, index: number): number {
-    return page.compare(index, this.#targetView, 0, this.#targetBytes);
-  }
-
-  #page(level: number): Page {
-    return this.#path[level] as Page;
+  #page(level: number): Slot {
+    return this.#path[level] as Slot;
   }
 
   #index(level: number): number {

@@ -2,6 +2,7 @@ import { compareBytes, keyAfter, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type CursorOptions, NO_NODE, type TreeCursor } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
+import { SearchKey } from '../btree/search-key.ts';
 import type { Stored } from '../memtable/table-stack.ts';
 import { RecordVerifier } from './record-verifier.ts';
 import { corruptRecord } from './state-format.ts';
@@ -19,10 +20,12 @@ type Side = 'below' | 'above';
 export class RecordReader implements Stored {
   readonly #records: RecordVerifier;
   readonly #cursor: TreeCursor;
+  readonly #limit: SearchKey;
 
   constructor(file: PageFile, hasher: Hasher, version: StateVersion, cache: CursorOptions = {}) {
     this.#records = new RecordVerifier(file, hasher, version, cache);
     this.#cursor = this.#records.cursor;
+    this.#limit = new SearchKey(file.pageBytes);
   }
 
   reset(version: StateVersion): void {
@@ -49,14 +52,17 @@ export class RecordReader implements Stored {
     const cursor = this.#cursor;
     if (reverse) this.#seekEnd(from, to);
     else this.#seekStart(from, to);
+    const end = reverse ? from : to;
+    const limit = end && this.#limit.set(end);
     for (;;) {
       const index = reverse ? cursor.previous() : cursor.next();
       if (index === NO_NODE) return;
-      const key = cursor.leaf.key(index);
-      if (reverse ? compareBytes(key, from) < 0 : to !== undefined && compareBytes(key, to) >= 0) {
+      const isBelowLimit = limit === undefined || limit.compare(cursor.leaf, index) < 0;
+      if (reverse ? isBelowLimit : !isBelowLimit) {
         if (this.#isSuspect(index)) this.#checkUnrelated(index, reverse ? 'below' : 'above', from, to);
         return;
       }
+      const key = cursor.leaf.key(index);
       const value = this.#records.cachedValue(index, key);
       // A newer write may hide a corrupt value, but not a corrupt key: the record belongs elsewhere.
       if (
