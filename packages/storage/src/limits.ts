@@ -117,7 +117,7 @@ export interface CheckpointLimits extends TransactionLimits {
   readonly deletionsMax: number;
   /**
    * Limits the keys and values written between checkpoints, overwrites included, and thus the replay after a
-   * crash.
+   * crash. A larger memtable budget raises it, unless disk space is short.
    */
   readonly writtenBytesMax: number;
   /** Bytes of filled ranges per early write, small enough that the sync does not delay the log. */

@@ -78,7 +78,7 @@ export class TableStateStore implements StateStore {
       {
         bytes: () => this.#memtables.active.bytes,
         isSharingPages: () => this.#limit.isSharingPages(this.#memtables.active),
-        sharingBytesMax: sizes.memtableBytes,
+        writtenBytesMax: () => this.#limit.writtenBytesMax,
       },
       () => this.#writeIfDue(),
     );

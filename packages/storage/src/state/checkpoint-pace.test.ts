@@ -7,7 +7,7 @@ const { paceMs, busyBytesMin, savedBytesMin, writtenBytesMax } = checkpointLimit
 const steady = Array.from({ length: 100 }, () => busyBytesMin);
 
 function tableOf(bytes: number): PacedTable {
-  return { bytes: () => bytes, isSharingPages: () => false, sharingBytesMax: 2 * writtenBytesMax };
+  return { bytes: () => bytes, isSharingPages: () => false, writtenBytesMax: () => writtenBytesMax };
 }
 
 test.each([

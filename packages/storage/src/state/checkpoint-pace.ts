@@ -4,9 +4,9 @@ import { checkpointLimits } from '../limits.ts';
 /** What the pace needs to know about the active memtable. */
 export interface PacedTable {
   readonly bytes: () => number;
-  /** While this is true, the memtable is deferred without overwrites, and up to `sharingBytesMax` written. */
+  /** While this is true, the memtable is deferred without overwrites. */
   readonly isSharingPages: () => boolean;
-  readonly sharingBytesMax: number;
+  readonly writtenBytesMax: () => number;
 }
 
 /** Decides when the commits in the memtable are due for a checkpoint. */
@@ -35,9 +35,7 @@ export class CheckpointPace {
 
   /** The next checkpoint should not wait. */
   get isDue(): boolean {
-    if (this.#isAwaited || this.#timer === undefined) return true;
-    if (this.#bytes < checkpointLimits.writtenBytesMax) return false;
-    return this.#bytes >= this.#table.sharingBytesMax || !this.#table.isSharingPages();
+    return this.#isAwaited || this.#timer === undefined || this.#bytes >= this.#table.writtenBytesMax();
   }
 
   /** Bytes of keys and values written since the last checkpoint began. */

@@ -41,6 +41,15 @@ test.each<[string, Partial<FileExtent>, number, number]>([
   expect(keysWhenFull(limitOver({ ...million, ...extent }), recordBytes)).toBe(keyCount);
 });
 
+test('overwrites defer a checkpoint up to the memtable budget, unless disk space is short', () => {
+  const small = { ...million, pages: 100 };
+  expect(limitOver(small).writtenBytesMax).toBe(128 * MIB);
+  expect(limitOver({ ...small, vacantBytes: small.vacantBytes - 1 }).writtenBytesMax).toBe(64 * MIB);
+  expect(new MemtableLimit(new VirtualTime(), stateSizesOf(512 * MIB), () => small).writtenBytesMax).toBe(
+    64 * MIB,
+  );
+});
+
 test('pending writes are limited to what the reserve covers when the disk is almost full', () => {
   const { scarcePendingBytesMax, vacantBytesMin } = pageSharingLimits;
   const exceeds = (vacantBytes: number, pendingBytes: number): boolean =>

@@ -52,6 +52,12 @@ export class MemtableLimit {
     );
   }
 
+  /** Limits the keys and values written between checkpoints, which the log keeps and a restart replays. */
+  get writtenBytesMax(): number {
+    const hasSpace = (this.#extent()?.vacantBytes ?? 0) >= pageSharingLimits.vacantBytesMin;
+    return Math.max(checkpointLimits.writtenBytesMax, hasSpace ? this.#memtableBytes : 0);
+  }
+
   /** True if the disk might have no room for more than these pending writes. */
   exceedsDisk(pendingBytes: number): boolean {
     if (pendingBytes < pageSharingLimits.scarcePendingBytesMax) return false;
