@@ -18,8 +18,8 @@ const options = readOptions(
   {
     rows: { fallback: rowIds.join(), help: 'rows to measure' },
     rounds: { fallback: '3', help: 'measurements of each row' },
-    seconds: { fallback: '3', help: 'duration of a measurement; times 4 for large, and 1.5 for cpu' },
-    warmup: { fallback: '4', help: 'seconds of load before it; times 1.5 for large, and 4 for cpu' },
+    seconds: { fallback: '3', help: 'duration of a measurement; times 7 for large, and 1.5 for cpu' },
+    warmup: { fallback: '4', help: 'seconds of load before it; times 6 for large, and 4 for cpu' },
     keys: { fallback: '100000', help: `stored keys, a multiple of ${SCAN_RECORDS}` },
     large: { fallback: '1000000,5000000', help: 'stored keys in the rows large' },
     data: { fallback: '', help: 'directory that keeps the data sets of the rows large for later runs' },

@@ -44,8 +44,8 @@ const layout: Layout = { stores: 3, shards: 64 };
 const usual = { warmup: 1, seconds: 1 };
 /** etcd has no JIT compiler to warm up. */
 const compiled = { warmup: 0.25, seconds: 1 };
-/** Covers several checkpoints. */
-const sustained = { warmup: 1.5, seconds: 4 };
+/** A restarted store must first fill its cache and size its memtables. The measurement covers a whole checkpoint cycle. */
+const sustained = { warmup: 6, seconds: 7 };
 
 /** Three groups, whatever the number of stores. */
 function spreadSubject(stores: number): Subject {

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createReadStream, existsSync, globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { type Checkout, workingTree } from '../../../test/compat/checkout.ts';
 import { installRelease } from '../../../test/compat/releases.ts';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
@@ -12,6 +13,12 @@ import { describe, type Found, type Round } from './report.ts';
 import { type Case, RELEASE, type Subject } from './rows.ts';
 
 type Measure = (load: Load, timing: Timing) => Promise<Found>;
+
+/** The kernel may have evicted a data set from the page cache while other clusters ran. */
+async function cacheStateFiles(directory: string): Promise<void> {
+  for (const file of globSync('**/data.mdb', { cwd: directory }))
+    await finished(createReadStream(join(directory, file), { highWaterMark: 1_048_576 }).resume());
+}
 
 /** Runs rounds of cases, with one cluster at a time. */
 export class Runner {
@@ -85,6 +92,7 @@ export class Runner {
     const { isReused = false, system, layout } = subject;
     const checkout = system === 'release' ? (this.#release as Checkout) : workingTree;
     const directory = isReused ? this.#dataSetOf(data) : temporaryDirectory();
+    if (isReused) await cacheStateFiles(directory);
     await withCluster(checkout, directory, layout, async (cluster) => {
       if (!isReused) await fill(cluster.db, data);
       await use((load, timing) => measure(cluster, load, timing));
