@@ -6,7 +6,7 @@ import { freePorts, removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
 import { makeShellContext, runProgram } from './harness/shell.ts';
 
-// Follows `docs/operations/security.md`: OpenSSL certificates, three stores, and authenticated commands and
+// Follows `docs/operations/security.md`: certificates, three stores, and authenticated commands and
 // clients.
 
 afterAll(async () => {

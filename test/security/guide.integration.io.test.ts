@@ -17,7 +17,7 @@ const guide = readFileSync(
 test.skipIf(!hasTools)('the openssl commands in the guide produce valid certificates', () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-guide-'));
   try {
-    const commands = /```sh\n(.*?)```/s.exec(guide)?.[1] ?? '';
+    const commands = /```bash\n(.*?)```/s.exec(guide)?.[1] ?? '';
     expect(commands.trim().split('\n')).toHaveLength(5);
     execFileSync('bash', ['-euc', commands], { cwd: directory, stdio: 'pipe' });
     const read = (name: string) => readFileSync(join(directory, name), 'utf8');
