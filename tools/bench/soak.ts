@@ -1,5 +1,5 @@
-// Reports throughput, memory and the longest event loop stall of the stores at intervals under sustained full
-// load.
+// Reports throughput, memory, elections and the longest event loop stall of the stores at intervals under
+// sustained full load.
 //
 //   node tools/bootstrap.mjs tools/bench/soak.ts [--seconds 600] [--step 30] [--callers 512] [--workload put]
 
@@ -17,7 +17,7 @@ import { printLine, readOptions } from './program.ts';
 import { leaseShareText, memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions(
-  'Loads a cluster fully, and prints rate, memory and stalls of its stores over time.',
+  'Loads a cluster fully, and prints rate, memory, stalls and elections of its stores over time.',
   {
     seconds: { fallback: '600', help: 'length of the run' },
     step: { fallback: '30', help: 'reporting interval in seconds' },
@@ -30,6 +30,9 @@ interface StoreStats {
   readonly memoryMiB: number;
   /** Maximum timer delay since the last sample, including time spent waiting for a CPU. */
   readonly stallMs: number;
+  /** Totals since the store started. */
+  readonly elections: number;
+  readonly suspicions: number;
 }
 
 async function statsOf(store: DevStore): Promise<StoreStats> {
@@ -37,6 +40,8 @@ async function statsOf(store: DevStore): Promise<StoreStats> {
   return {
     memoryMiB: memoryMiB(store),
     stallMs: Math.round(1000 * sum('nodejs_eventloop_lag_max_seconds')) - LOOP_SAMPLE_MS,
+    elections: sum('flotilla_elections_won_total'),
+    suspicions: sum('flotilla_peer_suspicions_total'),
   };
 }
 
@@ -50,12 +55,15 @@ async function soak({ stores }: Cluster, target: BenchTarget, operations: Operat
   await operations.preload(target, seededRandom(7));
   let stats = await Promise.all(stores.map(statsOf));
   const each = (field: keyof StoreStats): number[] => stats.map((store) => store[field]);
+  const total = (field: keyof StoreStats): number => each(field).reduce((sum, count) => sum + count);
+  const before = { elections: total('elections'), suspicions: total('suspicions') };
   for (let second = plan.seconds; second <= Number(options.seconds); second += plan.seconds) {
     const load = await runLoad(plan, operations, [target]);
     stats = await Promise.all(stores.map(statsOf));
     printLine(
       `${second} s: ${Math.round(load.operations / load.seconds)}/s, p99 ${load.latencies.percentileMs(99)} ms, ` +
-        `${load.errors} errors; memory ${each('memoryMiB').join(', ')} MiB; longest stalls ${each('stallMs').join(', ')} ms`,
+        `${load.errors} errors; memory ${each('memoryMiB').join(', ')} MiB; longest stalls ${each('stallMs').join(', ')} ms; ` +
+        `so far ${total('elections') - before.elections} elections, ${total('suspicions') - before.suspicions} suspicions`,
     );
   }
   printLine(await leaseShareText(stores));

@@ -7,6 +7,7 @@ const MEMBERS = [0, 1, 2];
 export interface EtcdCluster {
   /** Client URLs. */
   readonly endpoints: readonly string[];
+  readonly pids: readonly number[];
   stop(): Promise<unknown>;
 }
 
@@ -22,5 +23,9 @@ export async function startEtcd(): Promise<EtcdCluster> {
     const place = ['--name', `m${at}`, '--data-dir', join(temporaryDirectory(), 'etcd')];
     return new Running([...place, ...urls, ...peers, '--initial-cluster', members], { file: 'etcd' });
   });
-  return { endpoints: MEMBERS.map(client), stop: () => Promise.all(servers.map((server) => server.stop())) };
+  return {
+    endpoints: MEMBERS.map(client),
+    pids: servers.map(({ pid }) => pid),
+    stop: () => Promise.all(servers.map((server) => server.stop())),
+  };
 }
