@@ -1,6 +1,6 @@
 import { type GroupName, Prng, VirtualTime } from '@flotilla/base';
 import { Host, type HostTuning, type Replica } from '@flotilla/host';
-import type { Hasher, LogStore, StateStore, TimerId, Timers } from '@flotilla/ports';
+import type { Failpoints, Hasher, LogStore, StateStore, TimerId, Timers } from '@flotilla/ports';
 import { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import type { ReplicaPlace } from '@flotilla/wire';
 import { FakeLinks } from './fake-links.ts';
@@ -62,6 +62,7 @@ class QuickHash implements Hasher {
 
 export interface StoreHooks {
   readonly journal?: typeof Journal;
+  readonly rare?: Failpoints;
   readonly logStore?: (store: LogStore) => LogStore;
   readonly stateStore?: (store: StateStore) => StateStore;
 }
@@ -119,6 +120,7 @@ export class BenchStore {
         timers,
         random: new Prng(this.#bench.seed).fork(`${this.id} ${++this.#startCount}`),
         hasher: new QuickHash(),
+        rare: this.hooks.rare,
         logStore: this.hooks.logStore?.(this.log) ?? this.log,
         stateStore: state,
         links: wires.attach(this.id, this.incarnation, timers),

@@ -229,7 +229,8 @@ describe('storage failures', () => {
       faulty.log.failNextCommit();
       let after = 0;
       bench.wires.tap = (frame) => {
-        if (frame.from === faulty.id && faulty.fatal.length > 0) after++;
+        // The links answer pings without the host, until the process exits.
+        if (frame.from === faulty.id && faulty.fatal.length > 0 && frame.kind !== FrameKind.pong) after++;
         return true;
       };
       const line = bench.leader().propose('a');

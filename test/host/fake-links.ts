@@ -1,13 +1,14 @@
-import { assert, type StoreId, type VirtualTime } from '@flotilla/base';
-import type {
+import { assert, EMPTY_BYTES, type StoreId, type VirtualTime } from '@flotilla/base';
+import {
   Lane,
-  PeerHandler,
-  PeerIdentity,
-  PeerLinks,
-  PeerStatus,
-  Timers,
-  Urgency,
+  type PeerHandler,
+  type PeerIdentity,
+  type PeerLinks,
+  type PeerStatus,
+  type Timers,
+  type Urgency,
 } from '@flotilla/ports';
+import { FrameKind } from '@flotilla/wire';
 import { SlowLink } from './slow-link.ts';
 
 /** A frame as it leaves a store. */
@@ -39,6 +40,8 @@ export class FakeLinks {
   readonly unanswered: Map<StoreId, number> = new Map();
   /** One-way latency. */
   delayMs = 0.5;
+  /** The round trip that the links report. */
+  measureRoundTrip: () => number = () => 2 * this.delayMs;
   #refuse: { readonly which: (frame: Sent) => boolean; left: number; count: number } | undefined;
 
   constructor(time: VirtualTime) {
@@ -163,7 +166,7 @@ export class FakeLinks {
         this.#ends.get(frame.to) === target &&
         target.epochOf(frame.from) === epoch
       ) {
-        target.receive(frame);
+        target.receive(frame, this.#time.monoMs());
       }
     });
   }
@@ -187,6 +190,7 @@ class LinkEndpoint implements PeerLinks {
   readonly #timers: Timers;
   readonly #up = new Map<StoreId, number>();
   #epoch = 0;
+  readonly #receivedAtMs = new Map<StoreId, number>();
   #handler: PeerHandler | undefined;
 
   constructor(wires: FakeLinks, self: PeerIdentity, timers: Timers) {
@@ -222,8 +226,20 @@ class LinkEndpoint implements PeerLinks {
     return this.#up.get(storeId);
   }
 
-  receive({ from, lane, kind, body }: Sent): void {
-    this.#timers.set(0, () => this.#handler?.onFrame(from, lane, kind, body));
+  receive({ from, lane, kind, body }: Sent, nowMs: number): void {
+    this.#timers.set(0, () => {
+      if (lane === Lane.consensus) this.#receivedAtMs.set(from, nowMs);
+      if (kind === FrameKind.ping) this.send(from, lane, FrameKind.pong, body, 'urgent');
+      else if (kind !== FrameKind.pong) this.#handler?.onFrame(from, lane, kind, body);
+    });
+  }
+
+  receivedAtMs(storeId: StoreId): number | undefined {
+    return this.isUp(storeId) ? (this.#receivedAtMs.get(storeId) ?? 0) : undefined;
+  }
+
+  ping(to: StoreId): void {
+    this.send(to, Lane.consensus, FrameKind.ping, EMPTY_BYTES, 'urgent');
   }
 
   send(to: StoreId, lane: Lane, kind: number, body: Uint8Array, urgency: Urgency): boolean {
@@ -264,8 +280,9 @@ class LinkEndpoint implements PeerLinks {
   }
 
   peers(): readonly PeerStatus[] {
-    return [...this.#wires.unanswered].map(([storeId, unansweredMs]) => {
-      return { storeId, unansweredMs } as unknown as PeerStatus;
+    return [...this.#up.keys()].map((storeId) => {
+      const unansweredMs = this.#wires.unanswered.get(storeId);
+      return { storeId, unansweredMs, rttMs: this.#wires.measureRoundTrip() } as unknown as PeerStatus;
     });
   }
 }

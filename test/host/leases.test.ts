@@ -394,7 +394,7 @@ describe('no stale read', () => {
     const age = (store: BenchStore): number => store.replica().stalenessMs(bench.time.monoMs());
     expect(age(leader)).toBeLessThan(120);
     expect(age(near)).toBeLessThan(120);
-    cut(bench, [leader], bench.followers().slice(1));
+    cut(bench, [leader, near], bench.followers().slice(1));
     bench.run(800);
     expect(leader.replica().isLeader).toBe(true);
     expect(age(near)).toBeGreaterThan(500);

@@ -34,6 +34,7 @@ import { SnapshotInstaller } from './snapshot/installer.ts';
 import { SnapshotReceiver } from './snapshot/receiver.ts';
 import { SnapshotSender } from './snapshot/sender.ts';
 import { collectStats, type HostStats } from './stats.ts';
+import { AdaptiveTiming } from './timing/adaptive-timing.ts';
 import type { HostTuning } from './tuning.ts';
 
 /** The components that `Host` delegates to. */
@@ -225,7 +226,9 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     onTurnEnd: () => options.onTurnEnd?.(),
     rare,
   });
+  const timing = new AdaptiveTiming({ registry, failover, pacer, peers, links, log, tuning, rare });
   const ticker = new Ticker({
+    timing,
     scheduler,
     runner,
     registry,
@@ -246,6 +249,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     fatal,
   });
   const peerEvents = new PeerEvents({
+    timing,
     scheduler,
     registry,
     dispatcher,
@@ -292,7 +296,19 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
 
   function stats(): HostStats {
     return collectStats(
-      { observer, committer, applier, reads, dispatcher, sender, receiver, installer, registry, disks },
+      {
+        observer,
+        committer,
+        applier,
+        reads,
+        dispatcher,
+        sender,
+        receiver,
+        installer,
+        registry,
+        disks,
+        timing,
+      },
       now(),
     );
   }

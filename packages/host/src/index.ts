@@ -27,6 +27,7 @@ export { shortages } from './replica/state-machine.ts';
 export type { StoredReplica } from './replica/stored-replicas.ts';
 export { storedReplicas } from './replica/stored-replicas.ts';
 export type { HostStats } from './stats.ts';
+export type { LinkTimingStats } from './timing/link-timing.ts';
 export type { HostTuning } from './tuning.ts';
 export { checkTuning, hostTuning, wanTuning } from './tuning.ts';
 

@@ -1,4 +1,4 @@
-import type { Histogram } from '@flotilla/base';
+import type { Histogram, StoreId } from '@flotilla/base';
 import type { DiskMonitor } from './disk/monitor.ts';
 import type { Applier } from './loop/applier.ts';
 import type { Committer } from './loop/committer.ts';
@@ -9,6 +9,8 @@ import type { StateObserver } from './replica/state-observer.ts';
 import type { SnapshotInstaller } from './snapshot/installer.ts';
 import type { SnapshotReceiver } from './snapshot/receiver.ts';
 import type { SnapshotSender } from './snapshot/sender.ts';
+import type { AdaptiveTiming } from './timing/adaptive-timing.ts';
+import type { LinkTimingStats } from './timing/link-timing.ts';
 
 /** Counters and histograms since the host was created, and current queue sizes. Times are in ms. */
 export interface HostStats {
@@ -19,6 +21,10 @@ export interface HostStats {
   readonly electionsStarted: number;
   readonly electionsWon: number;
   readonly leaderChanges: number;
+  /** How often the failure detector suspected a peer. */
+  readonly suspicions?: number;
+  /** By connected peer. */
+  readonly linkTimings?: ReadonlyMap<StoreId, LinkTimingStats>;
   readonly electionMs: Histogram;
   readonly commitMs: Histogram;
   /** Time from submitting a log commit until it is durable. */
@@ -57,6 +63,7 @@ interface StatsSources {
   readonly installer: SnapshotInstaller;
   readonly registry: ReplicaRegistry;
   readonly disks: DiskMonitor;
+  readonly timing: AdaptiveTiming;
 }
 
 export function collectStats(sources: StatsSources, now: number): HostStats {
@@ -67,6 +74,8 @@ export function collectStats(sources: StatsSources, now: number): HostStats {
     electionsStarted: observer.electionsStarted,
     electionsWon: observer.electionsWon,
     leaderChanges: observer.leaderChanges,
+    suspicions: sources.timing.suspicions,
+    linkTimings: sources.timing.stats(),
     electionMs: observer.electionMs,
     commitMs: observer.commitMs,
     logSyncMs: committer.syncMs,

@@ -30,6 +30,7 @@ export const failpointDescriptions = {
   'failover-later': 'a voter waits one more promise period before it campaigns',
   'refusal-unheard': 'the promise reported by a voter is ignored',
   'campaign-after-promise': 'a follower schedules a campaign for the end of its promise',
+  'peer-suspected': 'the failure detector suspects a live store',
   'vote-request-unheard': 'a vote request is dropped',
   'timeout-now-unheard': 'the target of a leadership transfer misses TimeoutNow',
   'hold-back-longer': 'a starting store withholds its votes twice as long',

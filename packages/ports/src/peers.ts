@@ -69,6 +69,13 @@ export interface PeerLinks {
    */
   send(storeId: StoreId, lane: Lane, kind: number, body: Uint8Array, urgency: Urgency): boolean;
   isUp(storeId: StoreId): boolean;
+  /**
+   * When a frame, or part of one, last arrived on the consensus lane; undefined while it is down. Without this
+   * method and `ping`, only the election timeout detects a silent leader.
+   */
+  receivedAtMs?(storeId: StoreId): number | undefined;
+  /** Makes a live peer send a frame on the consensus lane. */
+  ping?(storeId: StoreId): void;
   /** The cluster ID that a peer reports: empty if it is uninitialized, undefined if it is not connected. */
   clusterOf(storeId: StoreId): string | undefined;
   /** For an uninitialized store: whether its seeds belong to a cluster or have not had time to respond. */

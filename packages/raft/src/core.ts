@@ -34,7 +34,7 @@ export interface WaitingRead {
  */
 export class Core {
   readonly id: RaftId;
-  readonly config: RaftConfig;
+  config: RaftConfig;
   readonly logger: RaftLogger | undefined;
   readonly log: RaftLog;
   readonly tracker: Tracker;

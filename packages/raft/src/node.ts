@@ -123,6 +123,22 @@ export class RaftNode {
     this.#core.randomizedElectionTicks = ticks;
   }
 
+  /** Changes the minimum election timeout. Lease-based reads forbid that, because all members must agree on it. */
+  setElectionTicks(electionTicks: number): void {
+    const core = this.#core;
+    if (electionTicks === core.config.electionTicks) return;
+    assert(core.config.readOnly === 'safe', 'lease-based reads need a fixed election timeout');
+    assert(electionTicks > core.config.heartbeatTicks, 'electionTicks must be above heartbeatTicks');
+    core.config = { ...core.config, electionTicks };
+    core.randomizeElectionTicks();
+  }
+
+  /** Overrides the limits of appends in flight to a member, until the role or term changes. */
+  setInflightLimits(id: RaftId, messagesMax: number, bytesMax: number): void {
+    assert(messagesMax > 0 && bytesMax > 0, 'a window must admit a message');
+    this.#core.tracker.get(id)?.inflights.resize(messagesMax, bytesMax);
+  }
+
   // ---- outputs
 
   hasReady(): boolean {

@@ -14,6 +14,7 @@ import { fullJitterMs } from './retry/backoff.ts';
 import type { Session } from './retry/session.ts';
 import { Routes } from './routing/routes.ts';
 import { ShardSets } from './routing/shard-sets.ts';
+import { SilentLeaders } from './routing/silent-leaders.ts';
 
 interface RouteWait {
   readonly done: (failure: ClientFailure | undefined) => void;
@@ -35,6 +36,7 @@ export class ClientCore implements LinkOwner {
   /** The running watches, which end with the client. */
   readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
   readonly #dispatcher: Dispatcher;
+  readonly #silentLeaders: SilentLeaders;
   readonly #calls = new Set<AdminCall>();
   readonly #closeListeners = new Set<() => void>();
   readonly #routeWaits = new Set<RouteWait>();
@@ -54,6 +56,7 @@ export class ClientCore implements LinkOwner {
     this.settings = settingsOf(options);
     this.#clusterId = this.settings.clusterId;
     this.links = new Links(this, this.settings.endpoints);
+    this.#silentLeaders = new SilentLeaders(ports, this.links);
     this.#dispatcher = new Dispatcher({
       ports,
       settings: this.settings,
@@ -176,6 +179,7 @@ export class ClientCore implements LinkOwner {
     if (this.#closed) return;
     this.#closed = true;
     this.#initialConnection?.stop();
+    this.#silentLeaders.stop();
     for (const timer of [this.#keepaliveTimer, this.#configTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
     }
@@ -245,6 +249,10 @@ export class ClientCore implements LinkOwner {
     this.#configFailures = 0;
     this.#dispatcher.onRoutes();
     this.#endRouteWaits(undefined);
+  }
+
+  onRequest(): void {
+    this.#silentLeaders.start();
   }
 
   onReplies(): void {

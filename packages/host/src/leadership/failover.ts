@@ -22,12 +22,14 @@ export class FailoverState {
   refusalsLeft: number = REFUSALS_MAX;
   /** Until when this replica's pre-vote yields to that of another voter. */
   yieldsUntil = 0;
+  /** The longest round trip to another voter, at most the configured election timeout. */
+  roundTripMs = 0;
 }
 
 /**
- * Starts elections without waiting for the election timeout. When the connection to a leader's store drops,
- * its followers forget the leader as their promises expire and campaign in order of Raft ID. All groups share
- * one timer, set to the earliest deadline.
+ * Starts elections without waiting for the election timeout. When the connection to a leader's store drops or
+ * the store is suspected, its followers forget the leader as their promises expire and campaign in order of Raft
+ * ID. All groups share one timer, set to the earliest deadline.
  */
 export class Failover {
   readonly #timers: Timers;
@@ -67,6 +69,17 @@ export class Failover {
       if (replica.broken !== undefined || replica.isLeader || replica.leaderStore() !== storeId) continue;
       replica.failover.forgetAt = Math.max(now, replica.promise.until);
       this.#schedule(replica, now + this.#tuning.promiseMs, replica.raft.leaderId);
+    }
+  }
+
+  /** Called when the failure detector suspects a store. If it is wrong, the leader's next message ends the failover. */
+  suspected(storeId: StoreId, replicas: Iterable<Replica>): void {
+    for (const replica of replicas) {
+      // A learner sends no pre-vote that would wake a quiesced leader, so it must not forget that leader.
+      if (replica.leaderStore() !== storeId || !replica.raft.promotable) continue;
+      const from = Math.max(this.#now(), replica.promise.until);
+      replica.failover.forgetAt = from;
+      this.#schedule(replica, from, replica.raft.leaderId);
     }
   }
 
@@ -136,7 +149,7 @@ export class Failover {
    */
   voted(replica: Replica): void {
     if (replica.failover.campaignAt === undefined) return;
-    this.#schedule(replica, this.#now() + this.#tuning.promiseMs, 0);
+    this.#schedule(replica, this.#now() + this.#yieldMs(replica), 0);
   }
 
   /**
@@ -148,9 +161,18 @@ export class Failover {
     const now = this.#now();
     if (replica.failover.campaignAt === undefined) {
       if (replica.raft.role !== 'pre-candidate' || candidate > replica.raftId) return;
-      replica.failover.yieldsUntil = now + this.#tuning.promiseMs;
+      replica.failover.yieldsUntil = now + this.#yieldMs(replica);
     }
-    this.#schedule(replica, now + this.#tuning.promiseMs, 0);
+    this.#schedule(replica, now + this.#yieldMs(replica), 0);
+  }
+
+  /**
+   * Called after rejecting a pre-vote. Voters suspect a leader at different times, so the sender may have ignored this
+   * replica's own pre-vote. It cannot win with its shorter log, but would now grant one.
+   */
+  preVoteRejected(replica: Replica): void {
+    if (replica.raft.role !== 'pre-candidate' || replica.failover.campaignAt !== undefined) return;
+    this.#schedule(replica, this.#now(), 0);
   }
 
   /** Whether the replica has yielded to another candidate and must ignore granted pre-votes. */
@@ -163,6 +185,11 @@ export class Failover {
     if (this.#timer !== undefined) this.#timers.clear(this.#timer);
     this.#timer = undefined;
     this.#due.clear();
+  }
+
+  /** How long another candidate gets for the next step of its election. */
+  #yieldMs({ failover }: Replica): number {
+    return this.#tuning.promiseMs + failover.roundTripMs;
   }
 
   #schedule(replica: Replica, from: number, gone: RaftId): void {

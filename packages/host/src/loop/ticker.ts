@@ -10,6 +10,7 @@ import type { Quiescence } from '../replication/quiescence.ts';
 import type { GroupWaker } from '../replication/waker.ts';
 import type { SnapshotReceiver } from '../snapshot/receiver.ts';
 import type { SnapshotSender } from '../snapshot/sender.ts';
+import type { AdaptiveTiming } from '../timing/adaptive-timing.ts';
 import type { HostTuning } from '../tuning.ts';
 import type { Applier } from './applier.ts';
 import type { TurnScheduler } from './scheduler.ts';
@@ -22,6 +23,7 @@ interface Dependencies {
   readonly stalls: StallGuard;
   readonly quiescence: Quiescence;
   readonly waker: GroupWaker;
+  readonly timing: AdaptiveTiming;
   readonly reads: ReadScheduler;
   readonly applier: Applier;
   readonly sender: SnapshotSender;
@@ -73,6 +75,7 @@ export class Ticker {
     if (whyStuck === undefined) placement.shedIfDiskSlow();
     else this.#deps.fatal(whyStuck);
     waker.tick(now);
+    this.#deps.timing.tick(now);
     this.#deps.scheduler.runTurn();
   }
 

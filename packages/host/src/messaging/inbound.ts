@@ -139,6 +139,7 @@ export class InboundMessages {
         const grants = wouldGrantPreVote(replica, message);
         this.step(replica, message);
         if (grants) this.#failover.preVoted(replica, message.from);
+        else if (!isUpToDate(replica, message)) this.#failover.preVoteRejected(replica);
         return;
       }
       case MessageKind.preVoteResp:
@@ -197,7 +198,10 @@ export class InboundMessages {
 }
 
 /** Predicts the core's decision, whose response goes directly to the candidate. */
-function wouldGrantPreVote({ raft }: Replica, { term, index, logTerm }: Message): boolean {
-  if (raft.leaderId !== 0 || term <= raft.term) return false;
+function wouldGrantPreVote(replica: Replica, message: Message): boolean {
+  return replica.raft.leaderId === 0 && message.term > replica.raft.term && isUpToDate(replica, message);
+}
+
+function isUpToDate({ raft }: Replica, { index, logTerm }: Message): boolean {
   return logTerm > raft.lastTerm || (logTerm === raft.lastTerm && index >= raft.lastIndex);
 }

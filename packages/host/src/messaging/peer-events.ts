@@ -10,6 +10,7 @@ import type { ReplicaRegistry } from '../replica/registry.ts';
 import type { AppendPacer } from '../replication/append-pacer.ts';
 import type { SnapshotReceiver } from '../snapshot/receiver.ts';
 import type { SnapshotSender } from '../snapshot/sender.ts';
+import type { AdaptiveTiming } from '../timing/adaptive-timing.ts';
 import type { FrameDispatcher } from './frame-dispatcher.ts';
 import type { Outbox } from './outbox.ts';
 
@@ -22,6 +23,7 @@ interface Dependencies {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly failover: Failover;
+  readonly timing: AdaptiveTiming;
   readonly placement: LeaderPlacement;
   readonly disks: DiskMonitor;
   readonly onPeer: HostOptions['onPeer'];
@@ -71,6 +73,7 @@ export class PeerEvents {
     disks.dropped(storeId);
     outbox.drop(storeId);
     pacer.drop(storeId);
+    this.#deps.timing.dropped(storeId);
     this.#onBulkDown(storeId);
     failover.dropped(storeId, registry.all());
     for (const replica of registry.all()) {

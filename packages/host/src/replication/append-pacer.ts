@@ -90,6 +90,12 @@ export class AppendPacer {
     this.#flows.forEach(this.#resumeWaiters);
   }
 
+  /** Sets the limit of bytes in flight to a store that receives appends. */
+  resizeWindow(store: StoreId, bytesMax: number): void {
+    const flow = this.#flows.get(store);
+    if (flow !== undefined) flow.window.bytesMax = bytesMax;
+  }
+
   /** Discards the store's queues. The leaders retry when it responds to a heartbeat. */
   drop(store: StoreId): void {
     this.#flows.delete(store);

@@ -123,7 +123,7 @@ export class Quiescence {
     return (
       replica.isServing &&
       // A leader without a quorum is about to step down, and its followers must notice.
-      now - replica.heardStamp(now) < this.#promiseMs &&
+      now - replica.heardStamp(now) < this.#promiseMs + replica.failover.roundTripMs &&
       applied.index === lastIndex &&
       raft.transferee === 0 &&
       replica.proposals.waiting.length === 0 &&

@@ -20,6 +20,7 @@ interface Mark {
  * appends is enough.
  */
 export class StoreWindow {
+  bytesMax: number;
   readonly #tuning: HostTuning;
   readonly #now: () => number;
   readonly #marks: Mark[] = [];
@@ -31,10 +32,11 @@ export class StoreWindow {
   constructor(tuning: HostTuning, now: () => number) {
     this.#tuning = tuning;
     this.#now = now;
+    this.bytesMax = tuning.storeInflightBytesMax;
   }
 
   get isFull(): boolean {
-    return this.#sentBytes - this.#settledBytes >= this.#tuning.storeInflightBytesMax;
+    return this.#sentBytes - this.#settledBytes >= this.bytesMax;
   }
 
   add(replica: Replica, to: RaftId, index: number, bytes: number): void {

@@ -9,8 +9,8 @@ import { assert } from '@flotilla/base';
 const INITIAL_CAPACITY = 8;
 
 export class Inflights {
-  readonly #countMax: number;
-  readonly #bytesMax: number;
+  #countMax: number;
+  #bytesMax: number;
   #first = 0;
   #count = 0;
   #bytes = 0;
@@ -64,6 +64,12 @@ export class Inflights {
       this.#count--;
     }
     if (this.#count === 0) this.#first = 0;
+  }
+
+  /** Messages in flight stay tracked, even beyond the new limits. */
+  resize(countMax: number, bytesMax: number): void {
+    this.#countMax = countMax;
+    this.#bytesMax = bytesMax;
   }
 
   reset(): void {

@@ -1,3 +1,4 @@
+import type { LinkTimingStats } from '@flotilla/host';
 import type { DiskSpace, PeerStatus } from '@flotilla/ports';
 import type { StoreStats } from '@flotilla/store';
 import type { Traffic } from '@flotilla/transport';
@@ -38,6 +39,15 @@ function area(title: string, rows: readonly Row[]): MetricArea {
 function histogramArea(title: string, rows: readonly Row[]): MetricArea {
   const { metrics } = area(title, rows);
   return { title, metrics: metrics.map((metric) => ({ ...metric, kind: 'histogram' })) };
+}
+
+/** One series per connected peer. */
+function byLink(numberOf: (timing: LinkTimingStats) => number): Read {
+  return (readings) =>
+    byPeer(({ storeId }) => {
+      const timing = readings.stats.host.linkTimings?.get(storeId);
+      return timing && numberOf(timing);
+    })(readings);
 }
 
 /** One series per peer, omitting unknown values. */
@@ -289,6 +299,41 @@ export const metricAreas: readonly MetricArea[] = [
       'peer_clock_offset_seconds',
       "Offset of the peer's clock; positive if it is ahead of this store's.",
       byPeer((peer) => inSeconds(peer.clockOffsetMs)),
+      'peer',
+    ],
+    [
+      'peer_phi',
+      'Suspicion level of the peer, from 0 to 100; failover starts at 8.',
+      byLink(({ phi }) => phi),
+      'peer',
+    ],
+    [
+      'peer_suspicion_timeout_seconds',
+      'Silence after which the peer is suspected.',
+      byLink(({ suspicionTimeoutMs }) => suspicionTimeoutMs / 1_000),
+      'peer',
+    ],
+    [
+      'peer_suspicions_total',
+      'Times that this store suspected a silent peer.',
+      ({ stats }) => stats.host.suspicions ?? 0,
+    ],
+    [
+      'peer_election_timeout_seconds',
+      'Election timeout of groups whose most distant voter is on the peer.',
+      byLink(({ electionTimeoutMs }) => electionTimeoutMs / 1_000),
+      'peer',
+    ],
+    [
+      'peer_window_messages',
+      'Limit of unacknowledged appends to one follower on the peer.',
+      byLink(({ window }) => window.messages),
+      'peer',
+    ],
+    [
+      'peer_window_bytes',
+      'Limit of unacknowledged bytes to one follower on the peer.',
+      byLink(({ window }) => window.bytes),
       'peer',
     ],
     ['peer_queue_bytes', 'Bytes queued for the peer.', byPeer((peer) => peer.queuedBytes), 'peer'],

@@ -106,6 +106,14 @@ export class ObservedLinks implements PeerLinks {
     return this.#options.inner.isUp(storeId);
   }
 
+  receivedAtMs(storeId: StoreId): number | undefined {
+    return this.#options.inner.receivedAtMs?.(storeId);
+  }
+
+  ping(storeId: StoreId): void {
+    this.#options.inner.ping?.(storeId);
+  }
+
   clusterOf(storeId: StoreId): string | undefined {
     return this.#options.inner.clusterOf(storeId);
   }

@@ -290,6 +290,17 @@ export class PeerMesh implements PeerLinks {
     return this.#peers.get(storeId)?.slots[Lane.consensus].link !== undefined;
   }
 
+  receivedAtMs(storeId: StoreId): number | undefined {
+    const link = this.#peers.get(storeId)?.slots[Lane.consensus].link;
+    link?.checkPartialFrame();
+    return link?.lastReceivedAtMs;
+  }
+
+  ping(storeId: StoreId): void {
+    const link = this.#peers.get(storeId)?.slots[Lane.consensus].link;
+    if (link !== undefined) this.#keepalive.ping(link);
+  }
+
   queuedBytes(storeId: StoreId, lane: Lane): number {
     return this.#peers.get(storeId)?.slots[lane].link?.queuedBytes ?? 0;
   }

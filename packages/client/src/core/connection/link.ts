@@ -45,6 +45,8 @@ export interface LinkOwner {
   findRelay(attempt: number): string | undefined;
   onConfig(bytes: Uint8Array): void;
   onConfigDelta(bytes: Uint8Array): void;
+  /** Commands or reads were sent. */
+  onRequest(): void;
   /** Replies were handled, which may have freed capacity. */
   onReplies(): void;
 }
@@ -63,6 +65,8 @@ export class Link implements ChannelEvents, StandbyOwner {
   /** Why the last attempt or connection ended. */
   lastEnd: ChannelEnd | undefined;
   lastAddress = '';
+  /** The duration of the fastest handshake. */
+  roundTripMs: number = tuning.roundTripMax;
   readonly pending: Map<number, Pending> = new Map();
   readonly #owner: LinkOwner;
   #channel: Channel | undefined;
@@ -75,6 +79,8 @@ export class Link implements ChannelEvents, StandbyOwner {
   #renewal: Channel | undefined;
   #renewAtMs = 0;
   #closed = false;
+  /** The store fell silent and has not completed a handshake since. */
+  #isAbandoned = false;
   readonly #standby: Standby;
   #directRetryAtMs = 0;
 
@@ -108,6 +114,11 @@ export class Link implements ChannelEvents, StandbyOwner {
     return `${name}${this.lastAddress || this.addresses[0]}: ${state}${problem === '' ? '' : `, and ${problem}`}`;
   }
 
+  /** When the current silence of the store began; undefined without a connection. */
+  get heardMs(): number | undefined {
+    return this.#channel?.heardMs;
+  }
+
   /** When a new attempt is allowed. */
   get retryAtMs(): number {
     return this.#retryAtMs;
@@ -129,7 +140,7 @@ export class Link implements ChannelEvents, StandbyOwner {
     if (this.#channel === undefined && nowMs >= this.#retryAtMs) this.#dial(nowMs);
     const isNew = this.isDialling && nowMs - this.#dialledMs < tuning.slowDial;
     if (!isNew || this.#failures > 0) this.#tryRelay(nowMs);
-    return isNew ? 'soon' : 'dead';
+    return isNew && !this.#isAbandoned ? 'soon' : 'dead';
   }
 
   /** The address to try first from now on, for example after the config changed. */
@@ -152,6 +163,7 @@ export class Link implements ChannelEvents, StandbyOwner {
     this.pending.set(number, pending);
     this.inFlight += pending.operations;
     channel.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
+    if (pending.operations > 0) this.#owner.onRequest();
   }
 
   /** Sends buffered requests without waiting for the end of the turn. */
@@ -168,13 +180,23 @@ export class Link implements ChannelEvents, StandbyOwner {
     const isBusy = this.pending.size > 0;
     const isDead = silent >= (isBusy ? tuning.deadBusy : tuning.deadIdle);
     if (isDead || this.#failpoint('link-given-up')) {
-      channel.fail('lost', `the store was silent for ${Math.round(silent)} ms`);
+      this.abandon(`the store was silent for ${Math.round(silent)} ms`);
       return;
     }
     const pingAfterMs = isBusy ? tuning.pingBusy : tuning.pingIdle;
     if (silent < pingAfterMs || nowMs - this.#lastPingMs < pingAfterMs) return;
     this.#lastPingMs = nowMs;
-    channel.sendBare(FrameKind.ping);
+    this.ping();
+  }
+
+  ping(): void {
+    this.#channel?.sendBare(FrameKind.ping);
+  }
+
+  /** Disconnects a silent store. No call waits for the next dial, which the kernel accepts even for a frozen process. */
+  abandon(reason: string): void {
+    this.#isAbandoned = true;
+    this.#channel?.fail('lost', reason);
   }
 
   /** Returns this store's session if it accepts new writes. Renews an ageing session in the background. */
@@ -236,7 +258,8 @@ export class Link implements ChannelEvents, StandbyOwner {
     const reason = 'replaced by another route to the store';
     this.#channel?.close(reason);
     this.#channel = channel;
-    this.#directRetryAtMs = this.#owner.ports.clock.monoMs() + tuning.directRetry;
+    // A store that resumes may answer the relay first, although its own address works.
+    this.#directRetryAtMs = this.#isAbandoned ? 0 : this.#owner.ports.clock.monoMs() + tuning.directRetry;
     this.#failPending(reason);
     this.onWelcome(welcome, channel);
   }
@@ -255,6 +278,8 @@ export class Link implements ChannelEvents, StandbyOwner {
     this.storeId = welcome.storeId;
     this.protocol = welcome.protocol;
     this.#failures = 0;
+    this.#isAbandoned = false;
+    this.roundTripMs = Math.min(this.roundTripMs, channel.heardMs - channel.helloMs);
     this.lastEnd = undefined;
     this.#standby.reset();
     // Keep a recent session across reconnects: each session costs a row in every shard that it writes to.
