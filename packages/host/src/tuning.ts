@@ -4,7 +4,10 @@ import { assert } from '@flotilla/base';
 export interface HostTuning {
   /** The tick interval. Each tick sends one heartbeat frame per peer store. */
   readonly heartbeatMs: number;
-  /** A follower campaigns after a random time in [electionMs, 2 × electionMs) without leader contact. */
+  /**
+   * The minimum election timeout. A follower campaigns after one to two timeouts without leader contact, or when it
+   * suspects the leader's store.
+   */
   readonly electionMs: number;
   /** Idle time after which a group quiesces. */
   readonly quiesceMs: number;
@@ -66,6 +69,7 @@ export interface HostTuning {
    * interrupt one.
    */
   readonly frameBytes: number;
+  /** This and the next two limits apply to nearby stores; see `replicationWindow`. */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
   /**

@@ -65,8 +65,8 @@ function roundTrips({ reports, addProblem }: FindingContext): void {
         severity: 'advice',
         what: `a round trip between stores ${from} and ${storeId} takes ${formatRoundedDuration(rttMs)}`,
         evidence: 'writes across this link wait for it, and each read needs a quorum round trip',
-        next: 'if this latency is expected, raise --heartbeat and --election-timeout and set --lease off on all stores',
-        command: 'flotilla help store',
+        next: 'check the network, unless this latency is expected: timeouts adapt to it',
+        command: 'flotilla status',
       });
     }
   }
