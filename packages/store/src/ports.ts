@@ -26,6 +26,7 @@ export interface StoreOptions {
   /** Increases with every start. */
   readonly addressVersion: number;
   readonly zone: string;
+  readonly region?: string | undefined;
   /** The machine that the store runs on. Reported in its status, but not part of the config. */
   readonly node?: string | undefined;
   /** The software version, for display. */

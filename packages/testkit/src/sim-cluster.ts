@@ -6,6 +6,7 @@ import { CheckFailure } from './checkers/failure.ts';
 import { REPLICAS } from './cluster-shape.ts';
 import { EntryWatch } from './entry-watch.ts';
 import { SimClient, type SimClientOverrides } from './world/sim-client.ts';
+import { type RegionLayout, SimRegions } from './world/sim-regions.ts';
 import { type DiskQuality, type DiskSabotage, SimStore, type SimStoreOptions } from './world/sim-store.ts';
 import { SimWorld } from './world/sim-world.ts';
 
@@ -21,6 +22,7 @@ export interface ClusterOptions {
   readonly integrityTuning?: SimStoreOptions['integrityTuning'];
   readonly checkpointMs?: number | undefined;
   readonly sabotage?: DiskSabotage | undefined;
+  readonly regions?: RegionLayout | undefined;
 }
 
 /** Maximum initial wall clock skew between two machines, and maximum difference in clock rate. */
@@ -47,6 +49,7 @@ export class SimCluster {
     assert(options.stores >= 1 && options.groups >= 1, 'a cluster has stores and groups');
     this.options = options;
     this.world = new SimWorld(seed);
+    if (options.regions !== undefined) this.world.links.regions = new SimRegions(options.regions);
     this.entries = new EntryWatch(this.world, () => this.stores);
     const ids = Array.from({ length: options.stores }, (_, at) => `s${at + 1}`);
     const initialStores = ids.slice(0, this.replicas);

@@ -13,6 +13,7 @@ import {
   clusterFormat,
   GROUP_BYTES_MIN,
   type GroupRecord,
+  inRegion,
   type MemberChange,
   readGroup,
   readIntent,
@@ -119,6 +120,7 @@ function sameStore(left: StoreRecord, right: StoreRecord): boolean {
     left.address === right.address &&
     left.addressVersion === right.addressVersion &&
     left.zone === right.zone &&
+    left.region === right.region &&
     left.draining === right.draining
   );
 }
@@ -298,7 +300,7 @@ export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
 export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
   const from = new Reader(bytes);
   const { format } = readConfigHeader(from, 'config delta');
-  const { extended, policy: policyExtensions } = readExtensions(from, format);
+  const { extended, policy: policyExtensions, storeRegions } = readExtensions(from, format);
   const base = from.u53();
   const number = from.u53();
   if (number <= base) throw new DecodeError(`a delta from config ${base} back to ${number}`);
@@ -318,7 +320,9 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     groups: readList(from, limits.groupsMax, GROUP_BYTES_MIN, readGroup),
     groupsGone: readList(from, limits.groupsMax, 4, (from) => from.u32()),
     controller: from.bool() ? readGroup(from) : undefined,
-    stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore),
+    stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore).map((store, at) =>
+      inRegion(store, storeRegions[at]),
+    ),
     storesGone: readList(from, limits.storesMax, 2, (from) => utf8Decode(from.bytes16(64))),
     policy: from.bool() ? { ...readPolicy(from), ...policyExtensions } : undefined,
     format,

@@ -2,6 +2,7 @@ import { concatBytes, putU32, Reader, type StoreId, Writer } from '@flotilla/bas
 import { authLimits } from './auth/policy.ts';
 import { backupLimits } from './backup-messages.ts';
 import { limits } from './limits.ts';
+import { REGION_LENGTH_MAX } from './regions/region-name.ts';
 
 /**
  * The optional fields of a config, since format 2. To add one, declare it in an interface and give it a row in the
@@ -93,6 +94,19 @@ function readStoreIds(from: Reader): StoreId[] {
   return Array.from({ length: from.count(limits.replicasPerGroup, 1) }, () => from.text(64));
 }
 
+/** The regions of the store records in the same config or delta, which keep their format 1 layout. */
+const storeFields: FieldTable<{ readonly regions?: readonly string[] }> = {
+  regions: {
+    tag: 12,
+    write(out, regions) {
+      out.u32(regions.length);
+      for (const region of regions) out.text(region);
+    },
+    read: (from) =>
+      Array.from({ length: from.count(limits.storesMax, 1) }, () => from.text(REGION_LENGTH_MAX)),
+  },
+};
+
 /** An absent setting is off. */
 export interface PolicyExtensions {
   /** Compact a store's state file when most of it is free. */
@@ -162,28 +176,40 @@ export function extendedBy(extensions: ConfigExtensions | undefined): Extended {
   return set.length === 0 ? {} : { extensions: Object.fromEntries(set) };
 }
 
+interface SectionSource extends Extended {
+  readonly policy: PolicyExtensions | undefined;
+  readonly stores: readonly { readonly region?: string | undefined }[];
+}
+
 /** Format 1 has no section. */
 export function writeExtensions(
   out: Writer,
   format: number,
-  { extensions, policy }: Extended & { readonly policy: PolicyExtensions | undefined },
+  { extensions, policy, stores }: SectionSource,
 ): void {
   if (format < 2) return;
   const section = new Writer();
   writeFields(section, configFields, extensions);
   writeFields(section, policyFields, policy);
+  const regions = stores.map(({ region = '' }) => region);
+  if (regions.some((region) => region !== '')) writeFields(section, storeFields, { regions });
   out.bytes32(section.take());
 }
 
 export function readExtensions(
   from: Reader,
   format: number,
-): { readonly extended: Extended; readonly policy: PolicyExtensions } {
-  if (format < 2) return { extended: {}, policy: {} };
+): {
+  readonly extended: Extended;
+  readonly policy: PolicyExtensions;
+  readonly storeRegions: readonly string[];
+} {
+  if (format < 2) return { extended: {}, policy: {}, storeRegions: [] };
   const section = from.bytes32(SECTION_BYTES_MAX);
   return {
     extended: extendedBy(readFields(section, configFields)),
     policy: readFields(section, policyFields),
+    storeRegions: readFields(section, storeFields).regions ?? [],
   };
 }
 

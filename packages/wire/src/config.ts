@@ -119,6 +119,13 @@ export interface StoreInfo {
   /** Version of the address as in the address book. */
   readonly addressVersion: number;
   readonly zone: string;
+  /** Absent if the store has none. Since format 2. */
+  readonly region?: string | undefined;
+}
+
+/** Omits an empty region, so that a record equals its decoded copy. */
+export function inRegion<T extends StoreInfo>(store: T, region: string | undefined): T {
+  return region ? { ...store, region } : store;
 }
 
 export interface StoreRecord extends StoreInfo {
@@ -318,7 +325,7 @@ export function writeConfig(out: Writer, config: ClusterConfig): void {
 export function readConfig(bytes: Uint8Array): ClusterConfig {
   const from = new Reader(bytes);
   const header = readConfigHeader(from, 'config');
-  const { extended, policy: policyExtensions } = readExtensions(from, header.format);
+  const { extended, policy: policyExtensions, storeRegions } = readExtensions(from, header.format);
   const number = from.u53();
   const cause = from.text(1024);
   const author = from.text(1024);
@@ -350,7 +357,7 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
   const stores: StoreRecord[] = [];
   const storeCount = from.count(limits.storesMax, STORE_BYTES_MIN);
   for (let at = 0; at < storeCount; at++) {
-    stores.push(readStore(from));
+    stores.push(inRegion(readStore(from), storeRegions[at]));
   }
   const policy = { ...readPolicy(from), ...policyExtensions };
   from.expectEnd();

@@ -110,6 +110,7 @@ export {
   emptyRead as blankRead,
 } from './reads.ts';
 export * from './recovery-messages.ts';
+export * from './regions/region-name.ts';
 export * from './relay.ts';
 export {
   /** @deprecated Use `writeBatchStatus`. */

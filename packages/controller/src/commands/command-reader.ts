@@ -2,6 +2,8 @@ import { DecodeError, GID_MAX, isCount, isStoreId, Reader, type StoreId, utf8Enc
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import {
   backupLimits,
+  inRegion,
+  isRegionName,
   type JoinGroup,
   limits,
   type PolicyExtensions,
@@ -107,6 +109,11 @@ function store(value: ControlValue, where: string): StoreInfo {
   };
 }
 
+function regionName(value: ControlValue): string {
+  if (!isRegionName(value)) throw invalidField('store.region', 'a region name');
+  return value;
+}
+
 function replica(value: ControlValue, where: string): ReplicaPlace {
   const from = fields(value, where);
   return {
@@ -172,8 +179,10 @@ export function parseControllerCommand(
         stores: list(from.stores, 'stores', limits.storesMax, store),
         ...formatField,
       };
-    case 'registerStore':
-      return { kind: 'registerStore', ...store(value, 'store'), ...formatField };
+    case 'registerStore': {
+      const region = format > 1 ? optional(from.region, regionName) : undefined;
+      return { kind: 'registerStore', ...inRegion(store(value, 'store'), region), ...formatField };
+    }
     case 'setFormat':
       if (format < 2) break;
       return {

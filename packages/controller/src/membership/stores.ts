@@ -52,7 +52,12 @@ function updateAddress(stores: readonly StoreRecord[], known: StoreRecord, store
   }
   if (store.addressVersion === known.addressVersion) {
     if (store.address === known.address && store.zone === known.zone) {
-      return unchanged(`store ${store.storeId} is registered at ${store.address}`);
+      if (store.region === undefined || store.region === known.region) {
+        return unchanged(`store ${store.storeId} is registered at ${store.address}`);
+      }
+      // Neither the first config nor one of format 1 has regions, so a running store adds its own later.
+      const text = `store ${store.storeId} in region ${store.region}`;
+      if (known.region === undefined) return changed(text, text, replaced(stores, store));
     }
     return refused(
       'stale-store',
@@ -83,6 +88,7 @@ function newIncarnation(view: ControllerView, known: StoreRecord, store: StoreIn
   };
 }
 
+/** A store that reports no region keeps its last one, because the lookup of its node's labels can fail. */
 function replaced(stores: readonly StoreRecord[], store: StoreInfo): readonly StoreRecord[] {
   return stores.map((each) => (each.storeId === store.storeId ? { ...each, ...store } : each));
 }

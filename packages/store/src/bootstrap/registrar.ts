@@ -1,4 +1,4 @@
-import { type ClusterConfig, clusterFormat, type StoreInfo } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, inRegion, type StoreInfo } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 
@@ -36,9 +36,15 @@ export class Registrar {
     if (this.#format.stored < format) return;
     this.#isInFlight = true;
     this.#sentAt = now;
-    this.#command({ kind: 'registerStore', ...this.#self, format }, () => {
+    const { region: _, ...self } = this.#self;
+    this.#command({ kind: 'registerStore', ...inRegion(self, this.#region()), format }, () => {
       this.#isInFlight = false;
     });
+  }
+
+  /** Format 1 cannot record a region. */
+  #region(): string | undefined {
+    return clusterFormat(this.#config()) > 1 ? this.#self.region : undefined;
   }
 
   /**
@@ -49,6 +55,8 @@ export class Registrar {
     const { storeId, incarnation, address, zone, addressVersion } = this.#self;
     const known = this.#config().stores.find((store) => store.storeId === storeId);
     if (known?.incarnation !== incarnation) return false;
+    const region = this.#region() ?? known.region;
+    if (region !== known.region && known.addressVersion <= addressVersion) return false;
     return known.addressVersion >= addressVersion || (known.address === address && known.zone === zone);
   }
 }

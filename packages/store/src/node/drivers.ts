@@ -17,7 +17,8 @@ export interface Driver {
 /** Returns a store's drivers in the order in which they run on each tick. */
 export function createDrivers(context: StoreContext, components: StoreComponents): readonly Driver[] {
   const { options, host, config, now } = context;
-  const { storeId, incarnation, address, addressVersion, zone } = options;
+  const { storeId, incarnation, address, addressVersion, zone, region } = options;
+  const self = { storeId, incarnation, address, addressVersion, zone, region };
   const { logClock, format, integrity, admin } = components;
   return [
     new LogTimeObserver(host, logClock),
@@ -28,7 +29,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.bootstrapper,
     components.subscriber,
     components.authorizer,
-    new Registrar({ ...context, self: { storeId, incarnation, address, addressVersion, zone }, format }),
+    new Registrar({ ...context, self, format }),
     components.moves,
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
     components.leaderPlacement,

@@ -1,5 +1,6 @@
 import type { Prng } from '@flotilla/base';
 import type { LinkPolicy } from '@flotilla/transport';
+import type { SimRegions } from './sim-regions.ts';
 
 /** Link behaviour when no fault is active. */
 export interface LinkQuality {
@@ -37,6 +38,7 @@ const BACKLOG_MS_MAX = 1_500;
  */
 export class SimLinks implements LinkPolicy {
   quality: LinkQuality;
+  regions: SimRegions | undefined;
   /** A test-defined link policy. It returns an extra delay, or undefined to reset the connection. */
   weather: LinkPolicy['route'] = () => 0;
   readonly #random: Prng;
@@ -120,6 +122,7 @@ export class SimLinks implements LinkPolicy {
     const usualMs = quality.delayMs + this.#random.unit() * quality.jitterMs;
     let delay = extraMs + usualMs * this.#factorOf(machineOf(from), machineOf(to));
     if (this.#random.chance(quality.tailProbability)) delay += this.#random.unit() * quality.tailMs;
+    delay += this.regions?.delayMs(machineOf(from), machineOf(to), this.#random) ?? 0;
     if (this.#slow.size > 0) {
       const link = linkName(machineOf(from), machineOf(to));
       for (const slow of this.#slow.values()) if (slow.link === link) delay += slow.ms;

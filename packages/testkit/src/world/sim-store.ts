@@ -253,6 +253,7 @@ export class SimStore {
         address: this.address,
         addressVersion: mesh.addressBook().find((entry) => entry.storeId === this.id)?.version ?? run,
         zone: '',
+        region: world.links.regions?.regionOf(this.id),
         version: '1.0.0',
         clusterId: this.#clusterId,
         bootstrap: this.#options.bootstrap,
