@@ -2,6 +2,7 @@ import { type Entry, Prng, Reader, utf8Encode, VirtualTime, Writer, Xxh64 } from
 import type { Replica } from '@flotilla/host';
 import {
   type ControlValue,
+  type Credential,
   Lane,
   type PeerLinks,
   type SocketHandler,
@@ -77,6 +78,7 @@ export class BenchStore {
   /** Read at each start. */
   compactor: StateCompactor | undefined;
   wallOffsetMs = 0;
+  authMaxAgeMs: number | undefined;
   freeBytes = DISK_BYTES;
   version = '1.0.0';
   /** The newest format that the binary supports; read at each start. */
@@ -193,6 +195,7 @@ export class BenchStore {
           mesh.setClusterId(clusterId);
           done();
         },
+        authMaxAgeMs: this.authMaxAgeMs,
         formatMax: this.formatMax,
         storageFormat: {
           initial: this.storageFormat,
@@ -362,8 +365,10 @@ export class RawClient implements SocketHandler {
   #seq = 0;
   readonly #socket;
 
-  constructor(bench: Bench, storeId: string) {
-    this.#socket = bench.hub.network(`client${++clients}`).dial(`${storeId}:7400`, '/client', this);
+  constructor(bench: Bench, storeId: string, credential?: Credential) {
+    const node = `client${++clients}`;
+    if (credential !== undefined) bench.hub.credentials.set(node, credential);
+    this.#socket = bench.hub.network(node).dial(`${storeId}:7400`, '/client', this);
     bench.until(() => this.isOpen || this.closed !== undefined);
   }
 

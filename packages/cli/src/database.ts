@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type {
   AtomicRequest,
+  AuthAdmin,
   BackupInfo,
   BackupOptions,
   ChangeResult,
@@ -13,6 +14,7 @@ import type {
   ConnectOptions,
   Db,
   Election,
+  Identity,
   KeyPlace,
   Lease,
   LeaseOptions,
@@ -30,7 +32,7 @@ import type {
   Watch,
   WatchOptions,
 } from '@flotilla/client';
-import { parseTokens } from '@flotilla/server/texts';
+import { readTokens } from './auth/token-files.ts';
 import { CommandFailure } from './failure.ts';
 import type { Access, ReadOptions } from './globals.ts';
 import type { RecordLike } from './text/bytes.ts';
@@ -69,13 +71,7 @@ function readCredentials({
   const cert = tlsCert === undefined ? {} : { cert: readFileSync(tlsCert) };
   const key = tlsKey === undefined ? {} : { key: readFileSync(tlsKey) };
   const tls = tlsCa === undefined ? {} : { tls: { ca: readFileSync(tlsCa), ...cert, ...key, postQuantum } };
-  if (tokenFile === undefined) return tls;
-  const text = readFileSync(tokenFile, 'utf8');
-  try {
-    return { ...tls, token: parseTokens(text)[0] as string };
-  } catch (error) {
-    throw new CommandFailure(`${tokenFile}: ${(error as Error).message}`);
-  }
+  return tokenFile === undefined ? tls : { ...tls, token: readTokens(tokenFile)[0] as string };
 }
 
 export class Database {
@@ -291,6 +287,14 @@ export class Database {
 
   loadHistory(store: string): Promise<LoadHistory> {
     return this.#db.admin.loadHistory(store);
+  }
+
+  get auth(): AuthAdmin {
+    return this.#db.admin.auth;
+  }
+
+  whoami(): Promise<Identity> {
+    return this.#db.whoami();
   }
 
   upgradeStatus(): Promise<UpgradeStatus> {

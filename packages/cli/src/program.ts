@@ -1,6 +1,7 @@
 import { Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { adviseCommand } from './commands/advise.ts';
+import { authCommands } from './commands/auth.ts';
 import { backupCommand } from './commands/backup.ts';
 import { benchCommand } from './commands/bench.ts';
 import { certCommand } from './commands/cert.ts';
@@ -66,6 +67,7 @@ const specs: readonly CommandSpec[] = [
   ...clusterCommands,
   ...moveCommands,
   ...memberCommands,
+  ...authCommands,
   upgradeCommand,
   recoverCommand,
   inspectCommand,

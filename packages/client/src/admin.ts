@@ -329,9 +329,11 @@ export class Admin {
       const { shards } = await this.config(undefined, call);
       return new Set(shards.flatMap(({ intent }, shard) => (intent === undefined ? [] : [shard])));
     };
+    const authPolicy = async (): Promise<string | undefined> =>
+      (await this.#call('authPolicy', {}, call)).policy;
     const core = this.#core;
     return createBackup(
-      { hasher: core.ports.hasher, openCut: () => openCut(core, call), movingShards },
+      { hasher: core.ports.hasher, openCut: () => openCut(core, call), movingShards, authPolicy },
       options,
     );
   }

@@ -1,5 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { SocketPath } from '@flotilla/ports';
 import type { Authenticator } from './access/authenticator.ts';
+import type { Route } from './access/route-rules.ts';
 
 /** The data behind the HTTP endpoints: probes, metrics, status and the console. */
 
@@ -21,9 +23,6 @@ export interface StaticPage {
   readonly contentType: string;
   readonly body: Uint8Array;
 }
-
-/** Unauthenticated, so that probes and scrapers need no credentials, which would also allow writes. */
-const openPaths: readonly string[] = ['/startupz', '/livez', '/readyz', '/metrics'];
 
 type Handler = (handlers: HttpHandlers) => Promise<Reply> | Reply;
 
@@ -55,7 +54,7 @@ const routes: Readonly<Record<string, Handler>> = {
     contentType: JSON_TYPE,
     body: `${JSON.stringify(handlers.status(), undefined, 2)}\n`,
   }),
-};
+} satisfies Record<Exclude<Route, SocketPath>, Handler>;
 
 /** The status code is for probes, and the body is for operators. */
 function probe(good: string, bad: string, reasons: readonly string[]): Reply {
@@ -78,7 +77,7 @@ export function serveHttp(
     }
     // Query strings such as `?verbose` are ignored; responses are always verbose.
     const [path = ''] = (request.url ?? '').split('?');
-    const refusal = openPaths.includes(path) ? undefined : authenticator.refusal(request);
+    const refusal = authenticator.refusal(request);
     if (refusal !== undefined) {
       // Makes a browser prompt for the token as a password.
       if (refusal.status === 401) response.setHeader('www-authenticate', 'Basic realm="flotilla"');

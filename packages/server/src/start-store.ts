@@ -15,7 +15,8 @@ import {
   ZstdCompressor,
 } from '@flotilla/transport';
 import { entryFormats } from '@flotilla/wire';
-import { Authenticator } from './access/authenticator.ts';
+import { Authenticator, type AuthenticatorOptions } from './access/authenticator.ts';
+import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
 import { AddressBookFile } from './address-book-file.ts';
@@ -104,15 +105,28 @@ async function compose(
 
   // Listen first, because the OS may choose the port and other components need it. Connections are refused
   // until the handlers are installed.
-  const handlers: ListenerHandlers = { accept: () => undefined, http: undefined, storeCount: () => 0 };
+  const handlers: ListenerHandlers = {
+    accept: () => undefined,
+    accessOf: () => undefined,
+    http: undefined,
+    storeCount: () => 0,
+  };
   const secrets = new Secrets({ config, timers, clock, log });
-  const authenticator = new Authenticator({ identity: secrets.identity, tokens: secrets.tokens, clock, log });
+  const authenticator = new Authenticator({
+    identity: secrets.identity,
+    tokens: secrets.tokens,
+    recoveryTokens: readRecoveryTokens(config.recoveryTokenFile, log),
+    accessOf: (client) => handlers.accessOf(client),
+    clock,
+    log,
+  });
   const descriptors = new DescriptorBudget({ storeId, limit: openFilesLimit(), clock, log });
   const network = new WsNetwork({
     identity: secrets.identity,
     origins: config.origins,
     refuseClient: (request, openClients) =>
       authenticator.refusal(request) ?? descriptors.refusal(openClients, handlers.storeCount()),
+    credentialOf: (request) => authenticator.credentialOf(request),
     onTurnedAway: (from, why) => log.log('warn', 'connection-refused', { from, why }),
     tuning: { ...descriptors.tuning, connectionsPerAddressMax: config.connectionsPerAddress },
     onHttpRequest: (request, response) => {
@@ -206,6 +220,7 @@ async function compose(
       clusterId,
       bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,
       shardCount: config.shards,
+      authMaxAgeMs: config.authMaxAge,
       tuning: { ...hostTuningOf(config), ...applyTuningOf(stateSizesOf(config.memory)) },
       integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },
       onClusterId: (newClusterId, done) => {
@@ -248,10 +263,13 @@ async function compose(
     configs: (from, done) => node.history(from, done),
     electionsSince: (ms) => electionsSince(node.host.replicas(), ms),
   });
+  handlers.accessOf = (client) => node.accessOf(client);
   handlers.storeCount = () => node.config.stores.length;
   handlers.accept = (socket, path) => {
     if (path === '/peer') return mesh.acceptPeer(socket);
-    return path === '/client' ? node.acceptClient(socket) : feed.accept(socket);
+    if (path === '/client') return node.acceptClient(socket);
+    const access = node.accessOf(socket);
+    return feed.accept(socket, () => access.has('monitor') && access.staleness() === undefined);
   };
   const { disk } = directory;
   const certificateEndsAtMs = (): number | undefined => secrets.identity?.().expiresAtMs;
@@ -312,6 +330,7 @@ async function compose(
 
 interface ListenerHandlers {
   accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
+  accessOf: AuthenticatorOptions['accessOf'];
   http: HttpHandlers | undefined;
   storeCount: () => number;
 }

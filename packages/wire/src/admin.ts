@@ -562,6 +562,8 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   finalizeUpgrade: changeResult,
 };
 
+export const adminMethods = Object.keys(results) as readonly AdminMethod[];
+
 /** Client side: validates the result of a successful response. */
 export function parseAdminResult<M extends AdminMethod>(method: M, value: ControlValue): AdminResults[M] {
   return results[method](value);

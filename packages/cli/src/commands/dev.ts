@@ -8,6 +8,7 @@ import type { CommandSpec, Options } from '../command-spec.ts';
 import { Database } from '../database.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
+import { withRecoveryToken } from '../dev/recovery-token.ts';
 import { restoreIntoDev, shapeFor } from '../dev/restore.ts';
 import { securePlan } from '../dev/secure.ts';
 import { Supervisor } from '../dev/supervisor.ts';
@@ -91,7 +92,18 @@ export const devCommand: CommandSpec = {
     const layout = planDev({ ...settings, directory: place });
     const continues = checkData(layout);
     mkdirSync(place, { recursive: true, mode: 0o700 });
-    const plan = secure ? await securePlan(layout, place, globals.access) : layout;
+    const tokenFile = join(place, 'recovery.token');
+    const plan = withRecoveryToken(
+      secure ? await securePlan(layout, place, globals.access) : layout,
+      tokenFile,
+    );
+    const access = {
+      tlsCa: undefined,
+      tlsCert: undefined,
+      tlsKey: undefined,
+      ...plan.credentials,
+      tokenFile,
+    };
     const ignored = continues ? ignoredFlags(options) : [];
     const forgotten = omittedStores(place, plan).map(
       (id) => `warning: ${place} also holds store ${id}, which is not started: increase --stores to start it`,
@@ -103,7 +115,7 @@ export const devCommand: CommandSpec = {
       temporaryDirectory: ephemeral ? place : undefined,
       output,
       banner: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
-      open: () => Database.open(plan.endpoints, globals.timeoutMs, plan.credentials),
+      open: () => Database.open(plan.endpoints, globals.timeoutMs, access),
       restore: backup && ((database, signal) => restoreIntoDev(database, output, backup, signal)),
     });
     await supervisor.run();

@@ -18,6 +18,7 @@ export const restoreCommand: CommandSpec = {
     command
       .option('--id <id>', 'the backup to restore (default: the latest)')
       .option('--verify-key <file>', 'require a signature by this public key')
+      .option('--skip-auth', "omit the backup's users and roles, and do not enable access control")
       .option('--revision-floor <n>', 'new versions exceed this number (default: the time in microseconds)');
   },
   async run(context, args, options) {
@@ -29,7 +30,13 @@ export const restoreCommand: CommandSpec = {
     const timeout = globals.timeoutGiven ? globals.timeoutMs : RESTORE_TIMEOUT_MS;
     await untilSignal(async (signal) => {
       const from = await openSource(output, args[0] as string, options, signal);
-      await runRestore(database, output, { from, revisionFloor, timeout, signal });
+      await runRestore(database, output, {
+        from,
+        revisionFloor,
+        skipAuth: options.skipAuth === true,
+        timeout,
+        signal,
+      });
     });
   },
 };

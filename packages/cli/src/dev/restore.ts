@@ -22,8 +22,10 @@ export async function restoreIntoDev(
   from: RestoreSource,
   signal: AbortSignal,
 ): Promise<void> {
+  if (from.auth !== undefined)
+    output.note("warning: a local cluster is restored without the backup's users and roles");
   try {
-    await runRestore(database, output, { from, signal, timeout: RESTORE_TIMEOUT_MS });
+    await runRestore(database, output, { from, signal, skipAuth: true, timeout: RESTORE_TIMEOUT_MS });
   } catch (error) {
     const { code, message } = failureOf(error).report;
     if (code !== 'FLOTILLA_REFUSED') throw error;

@@ -67,6 +67,8 @@ class FakeCluster implements BackupCluster {
     );
   }
 
+  authPolicy = async () => undefined;
+
   async movingShards(): Promise<ReadonlySet<number>> {
     return this.moving;
   }

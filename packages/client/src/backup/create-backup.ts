@@ -34,6 +34,8 @@ export interface BackupCluster {
   openCut(): Promise<BackupCut>;
   /** Shards with open moves. Each move waits until its shard has been copied. */
   movingShards(): Promise<ReadonlySet<number>>;
+  /** The encoded users and roles, if there are any. */
+  authPolicy(): Promise<string | undefined>;
 }
 
 function unusableBase(id: string, problem: string, options?: ErrorOptions): BackupError {
@@ -141,6 +143,8 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
   let completed: { readonly id: string } | undefined;
   try {
     if (base !== undefined) checkBase(base, cut);
+    // Read after the cut, so that it includes every revocation that preceded the data.
+    const auth = await cluster.authPolicy();
     const copy: Copy = { id, store, cut, base, hasher: cluster.hasher };
     const order = cut.shards.toSorted((a, b) => Number(moving.has(b.shard)) - Number(moving.has(a.shard)));
     const shards: ShardEntry[] = [];
@@ -152,6 +156,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
       clusterId: cut.clusterId,
       time,
       ...(base === undefined ? {} : { base: { id: base.id, sha256: base.sha256 } }),
+      ...(auth === undefined ? {} : { auth }),
       shards,
     };
     if (base !== undefined) {

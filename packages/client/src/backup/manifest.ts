@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { isCount } from '@flotilla/base';
-import { limits, type ShardMark } from '@flotilla/wire';
+import { DecodeError, isCount } from '@flotilla/base';
+import { limits, readEncodedPolicy, type ShardMark } from '@flotilla/wire';
 import { BackupError, damaged, isNotFound } from './backup-error.ts';
 import { checkBackupId, isBackupId, manifestName } from './names.ts';
 import type { BackupStore } from './ports.ts';
@@ -30,6 +30,8 @@ export interface ManifestContents {
   readonly time: number;
   /** Absent in a full backup. */
   readonly base?: { readonly id: string; readonly sha256: string };
+  /** The encoded users and roles; absent if the cluster never had any. */
+  readonly auth?: string;
   /** Indexed by shard number. */
   readonly shards: readonly ShardEntry[];
 }
@@ -135,11 +137,21 @@ function isShardList(value: unknown): boolean {
   return value.every((entry, shard) => isShardEntry(entry) && (entry as ShardEntry).mark.shard === shard);
 }
 
+function isAuthPolicy(value: unknown): boolean {
+  try {
+    return typeof value === 'string' && readEncodedPolicy(value) === value;
+  } catch (error) {
+    if (error instanceof DecodeError) return false;
+    throw error;
+  }
+}
+
 const isContents = fields({
   id: isBackupId,
   clusterId: matching(/^[\x21-\x7e]{1,64}$/),
   time: isTime,
   base: optional(fields({ id: isBackupId, sha256: isSha256 })),
+  auth: optional(isAuthPolicy),
   shards: isShardList,
 });
 

@@ -56,6 +56,7 @@ export async function verifyChain(
   const { id } = manifest;
   const source: RestoreSource = {
     backupId: id,
+    auth: manifest.auth,
     clusterId: manifest.clusterId,
     shardCount: manifest.shards.length,
     shards: manifest.shards.map(({ mark }) => mark),

@@ -31,6 +31,8 @@ export interface BackupCut {
 /** A verified backup, merged with the backups that it is based on. */
 export interface RestoreSource {
   readonly backupId: string;
+  /** The encoded users and roles, if the cluster had any. */
+  readonly auth?: string | undefined;
   /** Absent if the backup is not signed, and `unchecked` if it was opened without a key. */
   readonly signature?: 'verified' | 'unchecked';
   readonly clusterId: string;

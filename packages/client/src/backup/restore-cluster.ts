@@ -7,13 +7,14 @@ import {
   readConfig,
   restoreLimits,
 } from '@flotilla/wire';
+import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import {
   AbortedError,
   DeadlineError,
-  errorOf,
   InvalidArgumentError,
   OverloadedError,
+  RefusedError,
   UnavailableError,
 } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
@@ -43,6 +44,8 @@ export interface RestoreClusterOptions extends CallOptions {
    * backup's highest revision plus 2^40 if the clock is behind the backup.
    */
   readonly revisionFloor?: number | undefined;
+  /** Restores only the data, without the backup's users and roles and without enabling access control. */
+  readonly skipAuth?: boolean | undefined;
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
 }
 
@@ -74,7 +77,12 @@ export async function restoreCluster(
   const steps = new RestoreSteps(core, id, timeoutOf(options));
   const unwatch = watchSignal(options.signal, steps);
   try {
-    const config = await latestConfig(core, options);
+    const { timeout, signal } = options;
+    const call = {
+      ...(timeout === undefined ? {} : { timeout }),
+      ...(signal === undefined ? {} : { signal }),
+    };
+    const config = readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
     checkCluster(core.clusterId, config, source);
     const target = new RestoreTarget(steps, source);
     await target.inspect();
@@ -88,6 +96,9 @@ export async function restoreCluster(
       bytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
     };
     if (!changed) return result;
+    // Before the data, so that it is never unprotected. A resumed restore has already passed this step.
+    if (source.auth !== undefined && options.skipAuth !== true && !result.resumed)
+      await restoreAuth(core, source.auth, call);
     const committed = await committedTransactions(steps, source);
     const progress = { records: 0, totalRecords: result.records, bytes: 0, totalBytes: result.bytes };
     const onLoaded = (records: number, bytes: number): void => {
@@ -133,16 +144,20 @@ function floorsOf({ shards }: RestoreSource, given: number | undefined, wallMs: 
   return { revisionFloor, timeFloor };
 }
 
-function latestConfig(core: ClientCore, options: CallOptions): Promise<ClusterConfig> {
-  return new Promise<Uint8Array>((resolve, reject) => {
-    let unwatch: (() => void) | undefined;
-    const call = core.admin('config', { number: undefined }, core.deadlineMs(timeoutOf(options)), (ended) => {
-      unwatch?.();
-      if (ended.failure !== undefined) reject(errorOf(ended.failure));
-      else resolve(ended.result?.config as Uint8Array);
-    });
-    if (call.failure === undefined) unwatch = watchSignal(options.signal, call);
-  }).then(readConfig);
+async function restoreAuth(core: ClientCore, policy: string, options: CallOptions): Promise<void> {
+  try {
+    await adminCall(
+      core,
+      'changeAuth',
+      { requestId: core.requestId(), change: { action: 'import', policy } },
+      options,
+    );
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error;
+    const { message, outcome, details } = error;
+    const advice = 'To restore only the data, use --skip-auth';
+    throw new RefusedError(`cannot restore the users and roles: ${message}. ${advice}`, { outcome, details });
+  }
 }
 
 /** An intent takes effect exactly if its decision is in the backup. */

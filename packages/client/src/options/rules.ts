@@ -160,8 +160,8 @@ export const backupRules: OptionRules = {
 };
 
 export const restoreRules: OptionRules = {
-  names: ['from', 'id', 'revisionFloor', 'onProgress', ...call],
-  essential: ['from', 'id', 'revisionFloor'],
+  names: ['from', 'id', 'revisionFloor', 'skipAuth', 'onProgress', ...call],
+  essential: ['from', 'id', 'revisionFloor', 'skipAuth'],
   harmful: adviceByName({
     'use from: await openBackup(store, id, { verifyKey })': 'verifyKey',
     'a restore has no dry run, and would be executed': PREVIEWS,

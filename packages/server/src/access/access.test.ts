@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { VirtualTime } from '@flotilla/base';
+import { openAccess } from '@flotilla/store/testing';
 import { describe, expect, test } from 'vitest';
 import { parseTokens } from '../config/texts.ts';
 import { Authenticator } from './authenticator.ts';
@@ -76,6 +77,7 @@ describe('authentication', () => {
     return new Authenticator({
       identity: undefined,
       tokens: list && (() => list),
+      accessOf: openAccess,
       clock: time,
       log: { log: (_level, event) => lines.push(event) },
     });

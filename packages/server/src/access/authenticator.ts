@@ -1,22 +1,27 @@
 import type { IncomingMessage } from 'node:http';
-import type { Clock, LogSink } from '@flotilla/ports';
+import type { Clock, Credential, LogSink, Socket } from '@flotilla/ports';
+import type { Access } from '@flotilla/store';
 import { provenName, type Refusal, senderOf, type TlsIdentity } from '@flotilla/transport';
 import { FailedAttempts } from './failed-attempts.ts';
-import type { TokenList } from './tokens.ts';
+import { routeOf } from './route-rules.ts';
+import { type TokenList, tokenHash } from './tokens.ts';
 
 export interface AuthenticatorOptions {
   /** Undefined without TLS. */
   readonly identity: (() => TlsIdentity) | undefined;
   /** Undefined without a token file. */
   readonly tokens: (() => TokenList) | undefined;
+  readonly recoveryTokens?: TokenList | undefined;
+  /** Returns undefined until the store has loaded its users and roles. */
+  readonly accessOf: (client: Pick<Socket, 'credential' | 'remoteAddress'>) => Access | undefined;
   readonly clock: Clock;
   readonly log: LogSink;
 }
 
 /**
- * Authenticates requests by a store or client certificate of this cluster, or by a token. A store with
- * neither TLS nor tokens accepts every request; the settings allow that only on loopback or on a network
- * declared trusted.
+ * Authenticates requests by a store or client certificate of this cluster, or by a token, and applies the rule of
+ * their path. Until access control is enabled, a store with neither TLS nor tokens accepts every request; the
+ * settings allow that only on loopback or on a network declared trusted.
  */
 export class Authenticator {
   readonly #options: AuthenticatorOptions;
@@ -26,21 +31,51 @@ export class Authenticator {
     this.#options = options;
   }
 
-  /** Returns the rejection, or undefined if the request is authenticated. */
+  /** A token takes precedence over a certificate, so that a proxy can act for its users and never lends them its own rights. */
+  credentialOf(request: IncomingMessage): Credential {
+    const { identity, tokens, recoveryTokens } = this.#options;
+    const cluster = identity?.().name?.cluster;
+    const proven = cluster === undefined ? undefined : provenName(request.socket);
+    const name = proven?.cluster === cluster ? proven : undefined;
+    const token = tokenOf(request);
+    if (token !== undefined && recoveryTokens?.has(token) === true)
+      return { kind: 'operator', id: 'recovery token', isTrusted: true };
+    const isShared = token !== undefined && tokens?.().has(token) === true;
+    const isTrusted = isShared || name !== undefined || (identity === undefined && tokens === undefined);
+    // A command in a store's container also sends the first token of the store's token file.
+    if (name?.role === 'store' && (token === undefined || isShared))
+      return { kind: 'operator', id: `certificate of store ${name.id}`, isTrusted };
+    if (token !== undefined) return { kind: 'token', id: tokenHash(token), isTrusted };
+    return name === undefined
+      ? { kind: 'none', id: '', isTrusted }
+      : { kind: 'certificate', id: name.id, isTrusted };
+  }
+
+  /** Returns the rejection, or undefined if the request is allowed. */
   refusal(request: IncomingMessage): Refusal | undefined {
-    const { identity, tokens, clock, log } = this.#options;
-    if (identity === undefined && tokens === undefined) return undefined;
-    const own = identity?.().name;
-    if (own !== undefined && provenName(request.socket)?.cluster === own.cluster) return undefined;
-    const needed =
-      tokens === undefined ? 'a certificate of this cluster' : 'a token, or a certificate of this cluster';
-    const given = tokenOf(request);
-    if (given === undefined || tokens === undefined)
-      return { status: 401, text: `authentication requires ${needed}` };
-    // Accept valid tokens even from a blocked address, so that one stale client cannot lock out others behind
-    // it. Token entropy prevents guessing; the block only limits log noise.
-    if (tokens().has(given)) return undefined;
-    const remote = request.socket.remoteAddress ?? '';
+    const { name, rule } = routeOf(request.url);
+    if (rule === 'open') return undefined;
+    const credential = this.credentialOf(request);
+    const access = this.#options.accessOf({ credential, remoteAddress: request.socket.remoteAddress ?? '' });
+    if (access === undefined) return { status: 503, text: 'the store is starting' };
+    if (access.has(rule)) {
+      // The store checks each request on a client's connection.
+      const staleness = rule === 'user' ? undefined : access.staleness();
+      return staleness === undefined ? undefined : { status: 503, text: staleness };
+    }
+    const text = access.deny(name, rule);
+    if (access.has('user')) return { status: 403, text };
+    if (credential.isTrusted) return { status: 401, text };
+    if (credential.kind === 'token') return this.#invalidToken(access.address);
+    return { status: 401, text: 'authentication requires a token, or a certificate of this cluster' };
+  }
+
+  /**
+   * Valid tokens are accepted even from a blocked address, so that one stale client cannot lock out others behind it.
+   * Token entropy prevents guessing; the block only limits log noise.
+   */
+  #invalidToken(remote: string): Refusal {
+    const { clock, log } = this.#options;
     const sender = senderOf(remote) ?? 'this machine';
     const now = clock.monoMs();
     const waitMs = this.#attempts.waitMs(sender, now);

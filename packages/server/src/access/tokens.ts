@@ -5,6 +5,11 @@ function digest(token: string): Buffer {
   return createHash('sha256').update(token).digest();
 }
 
+/** The form in which the cluster stores the tokens of users. */
+export function tokenHash(token: string): string {
+  return digest(token).toString('hex');
+}
+
 /** Checks tokens in constant time. */
 export class TokenList {
   readonly #digests: readonly Buffer[];

@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import type { LogFields, LogLevel, LogSink } from '@flotilla/ports';
+import { AUDIT_EVENT } from '@flotilla/store';
 import { type Logger, pino, stdTimeFunctions } from 'pino';
 import { LineQueue, type WriteSome } from './line-queue.ts';
 
@@ -27,6 +28,7 @@ export interface PinoSinkOptions {
  */
 export class PinoSink implements LogSink {
   readonly #logger: Logger;
+  readonly #audit: Logger;
   readonly #lines: LineQueue;
   readonly #nowMs: () => number;
   readonly #windows = new Map<string, Window>();
@@ -46,10 +48,16 @@ export class PinoSink implements LogSink {
       },
       this.#lines,
     );
+    this.#audit = this.#logger.child({}, { level: 'info' });
     this.#nowMs = options.nowMs ?? (() => performance.now());
   }
 
   log(level: LogLevel, event: string, fields: LogFields): void {
+    if (event === AUDIT_EVENT) {
+      // No log level hides audit records, and the store bounds their rate itself.
+      this.#audit[level](fields, event);
+      return;
+    }
     if (!this.#logger.isLevelEnabled(level)) return;
     const dropped = level === 'error' ? 0 : this.#admit(event);
     if (dropped === undefined) return;

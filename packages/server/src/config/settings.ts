@@ -49,6 +49,9 @@ export interface StoreConfig {
   readonly tlsPostQuantum?: PostQuantum | undefined;
   /** Undefined disables token authentication. */
   readonly tokenFile: string | undefined;
+  readonly recoveryTokenFile?: string | undefined;
+  /** 0 removes the limit. */
+  readonly authMaxAge?: number;
   readonly connectionsPerAddress: number;
   /** Browser origins allowed to connect as clients. */
   readonly origins: readonly string[];
@@ -273,6 +276,18 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     fallback: undefined,
     placeholder: 'FILE',
     help: 'client authentication tokens, one per line',
+  },
+  recoveryTokenFile: {
+    schema: secretPath,
+    fallback: undefined,
+    placeholder: 'FILE',
+    help: 'tokens that have admin rights on this store, to replace a lost admin credential',
+  },
+  authMaxAge: {
+    schema: duration.refine((ms) => ms === 0 || ms >= 1_000, 'use at least 1s, or 0s for no limit'),
+    fallback: '5m',
+    placeholder: 'TIME',
+    help: 'how long to serve users while the controller cannot confirm their rights; 0s for no limit',
   },
   connectionsPerAddress: {
     schema: connectionCount,

@@ -40,7 +40,7 @@ function open() {
     bufferedBytes: 0,
     send: (bytes: Uint8Array) => void views.push(JSON.parse(new TextDecoder().decode(bytes))),
   };
-  const handler = feed.accept(socket as unknown as Socket);
+  const handler = feed.accept(socket as unknown as Socket, () => true);
   handler?.onOpen();
   return { views, socket, handler };
 }

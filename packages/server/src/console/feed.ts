@@ -33,6 +33,7 @@ function activeMoves(moves: readonly MoveProgress[]): readonly MoveProgress[] {
 /** A connected browser. */
 interface Subscriber {
   readonly socket: Socket;
+  readonly isAllowed: () => boolean;
   /** Positions in the event and load histories as of the last view sent. */
   events: number;
   loads: number;
@@ -56,10 +57,10 @@ export class ConsoleFeed {
     this.#options = options;
   }
 
-  /** Returns undefined if too many browsers are connected. */
-  accept(socket: Socket): SocketHandler | undefined {
+  /** Returns undefined if too many browsers are connected. The socket is closed once `isAllowed` returns false. */
+  accept(socket: Socket, isAllowed: () => boolean): SocketHandler | undefined {
     if (this.#subscribers.size >= SUBSCRIBERS_MAX) return undefined;
-    const subscriber: Subscriber = { socket, events: 0, loads: 0 };
+    const subscriber: Subscriber = { socket, isAllowed, events: 0, loads: 0 };
     return {
       onOpen: () => {
         this.#subscribers.add(subscriber);
@@ -113,6 +114,10 @@ export class ConsoleFeed {
     const progress = this.#moves.update(clock.monoMs(), overview);
     const common = { ...overview, moves: activeMoves(overview.moves), progress, atMs, storeId };
     for (const subscriber of this.#subscribers) {
+      if (!subscriber.isAllowed()) {
+        subscriber.socket.close('permission denied');
+        continue;
+      }
       if (subscriber.socket.bufferedBytes > BUFFERED_MAX) continue;
       const view: ClusterView = {
         ...common,

@@ -2,7 +2,7 @@ import { EMPTY_BYTES, utf8Encode, VirtualTime, Writer } from '@flotilla/base';
 import type { Socket } from '@flotilla/ports';
 import { beginFrame, FrameKind, protocol, Role, sealFrame, writeHello } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { openAccess } from '../auth/access.fixture.ts';
+import { openAccess } from '../auth/open-access.ts';
 import { Backlog, type BackloggedClient } from './backlog.ts';
 import { ClientConnection } from './client-connection.ts';
 

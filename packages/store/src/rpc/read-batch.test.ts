@@ -14,7 +14,7 @@ import {
   writeStatus,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { openAccess } from '../auth/access.fixture.ts';
+import { openAccess } from '../auth/open-access.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { ClientReadBatch } from './read-batch.ts';
 import type { BatchOwner } from './write-batch.ts';

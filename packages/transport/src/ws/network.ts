@@ -1,7 +1,7 @@
 import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import { connect, isIP, type Socket as NetSocket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
+import type { Credential, Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ClientOptions, WebSocket } from 'ws';
 import { type HostPort, parseAddress } from '../address.ts';
 import { checkStoreIdentity } from '../tls/peer-verification.ts';
@@ -30,6 +30,8 @@ export interface WsNetworkOptions {
   readonly refuseClient?:
     | ((request: IncomingMessage, openClients: number) => Refusal | undefined)
     | undefined;
+  /** Returns what an accepted client has proved, which its socket then reports. */
+  readonly credentialOf?: ((request: IncomingMessage) => Credential) | undefined;
   /** Called with the reason when a connection is rejected before the handshake. */
   readonly onTurnedAway?: ((remoteAddress: string, why: string) => void) | undefined;
   /** Returns the bearer token that a client sends. Called for every dial. */

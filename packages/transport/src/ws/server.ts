@@ -26,7 +26,10 @@ const PEER_FREE_BYTES = 128 * 1024;
 const NON_DNS_HOST = /^(([\w-]+\.)*localhost|[\d.]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
 export interface ListenRequest
-  extends Pick<WsNetworkOptions, 'onHttpRequest' | 'identity' | 'origins' | 'refuseClient' | 'onTurnedAway'> {
+  extends Pick<
+    WsNetworkOptions,
+    'onHttpRequest' | 'identity' | 'origins' | 'refuseClient' | 'credentialOf' | 'onTurnedAway'
+  > {
   readonly address: string;
   readonly tuning: WsTuning;
   readonly accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
@@ -203,6 +206,7 @@ class WsListener implements Listener {
       socket.limitFirstMessage(this.#request.tuning.greetingBytesMax);
       const isPeer = path === '/peer';
       if (!isPeer) {
+        socket.credential = this.#request.credentialOf?.(incoming);
         this.#openClients++;
         ws.once('close', () => this.#openClients--);
       }

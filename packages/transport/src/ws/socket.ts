@@ -1,6 +1,6 @@
 import type { Socket as NetSocket } from 'node:net';
 import { assert, plainBytes, type StoreId } from '@flotilla/base';
-import type { Socket, SocketHandler, TrustLevel } from '@flotilla/ports';
+import type { Credential, Socket, SocketHandler, TrustLevel } from '@flotilla/ports';
 import type { WebSocket } from 'ws';
 import { ReadThrottle, type ReadThrottleOptions } from '../admission/read-throttle.ts';
 import { provenName } from '../tls/peer-verification.ts';
@@ -17,6 +17,7 @@ const REASON_BYTES_MAX = 123;
 export class WsSocket implements Socket {
   readonly remoteAddress: string;
   provenStoreId: StoreId | undefined;
+  credential: Credential | undefined;
   readonly #ws: WebSocket;
   readonly #bufferedBytesMax: number;
   #handler: SocketHandler | undefined;

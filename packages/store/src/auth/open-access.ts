@@ -1,14 +1,17 @@
-import { ANONYMOUS } from '@flotilla/ports';
+import { ANONYMOUS, type Socket } from '@flotilla/ports';
 import { Access } from './access.ts';
 import { AuditLog } from './audit-log.ts';
 import { RightsTable } from './rights.ts';
 
-/** A client of a cluster without users. */
-export function openAccess(): Access {
+/** For tests: a client of a cluster without users. */
+export function openAccess({
+  credential = ANONYMOUS,
+  remoteAddress = 'client:1',
+}: Partial<Socket> = {}): Access {
   const audit = new AuditLog({ log: () => {} }, () => 0);
   return new Access(
     { table: new RightsTable(undefined), audit, staleness: () => undefined },
-    ANONYMOUS,
-    'client:1',
+    credential,
+    remoteAddress,
   );
 }

@@ -1,0 +1,36 @@
+import { formatChoices } from '@flotilla/base';
+import type { Options } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
+
+/** Arguments that `user` and `role` share. */
+
+const actions = ['list', 'add', 'grant', 'revoke', 'remove'] as const;
+type Action = (typeof actions)[number];
+
+/** Collects a repeatable option. */
+export function repeated(value: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, value];
+}
+
+/** `grants` names the options that say what to grant or revoke. The name is empty for `list`. */
+export function actionOf(
+  noun: 'user' | 'role',
+  [given, name]: readonly string[],
+  options: Options,
+  grants: readonly string[],
+): { readonly action: Action; readonly name: string } {
+  const action = actions.find((each) => each === given);
+  if (action === undefined)
+    throw new CommandFailure(`unknown action "${given}": use ${formatChoices(actions)}`);
+  const command = `${noun} ${action}`;
+  if ((action === 'list') !== (name === undefined))
+    throw new CommandFailure(
+      action === 'list' ? `${command} takes no name` : `${command} needs the name of a ${noun}`,
+    );
+  const hasGrants = grants.some((option) => options[option] !== undefined);
+  if (hasGrants && (action === 'list' || action === 'remove'))
+    throw new CommandFailure(`${command} takes no grants: to take one away, use ${noun} revoke`);
+  if (!hasGrants && (action === 'grant' || action === 'revoke'))
+    throw new CommandFailure(`${command} needs something to ${action}: see flotilla ${noun} --help`);
+  return { action, name: name ?? '' };
+}

@@ -1,0 +1,60 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import type { AuthAdmin, RoleGrants } from '@flotilla/client';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { printChange } from '../commands/change.ts';
+import { bytesOf } from '../commands/data-arguments.ts';
+import { CommandFailure } from '../failure.ts';
+import { jsonField, printable } from '../text/bytes.ts';
+import { tableLines } from '../text/table.ts';
+import { actionOf, repeated } from './arguments.ts';
+
+function grantsOf(options: Options): RoleGrants {
+  const { access = 'read-write', prefix = [] } = options as { access?: string; prefix?: string[] };
+  if (!['read', 'write', 'read-write'].includes(access))
+    throw new CommandFailure(`--access: "${access}" is not read, write or read-write`);
+  const prefixes = prefix.map((text) => bytesOf(text, 'the prefix', options));
+  // An unset shell variable must not grant everything.
+  if (prefixes.some(({ length }) => length === 0))
+    throw new CommandFailure('the prefix is empty: to cover every key, use --all-keys');
+  if (options.allKeys === true) prefixes.push(EMPTY_BYTES);
+  if (options.access !== undefined && prefixes.length === 0)
+    throw new CommandFailure('--access needs --prefix or --all-keys');
+  return { read: access === 'write' ? [] : prefixes, write: access === 'read' ? [] : prefixes };
+}
+
+async function listRoles({ output }: Context, auth: AuthAdmin, isHex: boolean): Promise<void> {
+  const { roles } = await auth.list();
+  if (output.json) {
+    const field = (prefix: Uint8Array): object => jsonField('key', prefix, isHex);
+    for (const { name, read, write } of roles)
+      await output.value({ name, read: read.map(field), write: write.map(field) });
+    return;
+  }
+  const cell = (prefixes: readonly Uint8Array[]): string =>
+    prefixes.map((prefix) => (prefix.length === 0 ? '(all keys)' : printable(prefix, isHex))).join(' ') ||
+    '-';
+  const columns = ['ROLE', 'READ', 'WRITE'].map((title) => ({ title }));
+  const rows = roles.map(({ name, read, write }) => [name, cell(read), cell(write)]);
+  for (const line of tableLines(columns, rows)) await output.line(line);
+}
+
+export const roleCommand: CommandSpec = {
+  usage: 'role <action> [name]',
+  summary: 'list, add or remove roles; grant or revoke their access to key prefixes',
+  examples: ['role add orders --prefix orders/', 'role grant orders --prefix catalog/ --access read'],
+  options: (command) => {
+    command
+      .option('--prefix <prefix>', 'the keys, locks and elections that start with this; repeatable', repeated)
+      .option('--all-keys', 'every key')
+      .option('--access <kind>', 'read, write or read-write (default)')
+      .option('--hex', 'prefixes are hexadecimal');
+  },
+  async run(context, args, options) {
+    const { action, name } = actionOf('role', args, options, ['prefix', 'allKeys']);
+    const grants = grantsOf(options);
+    const { auth } = await context.database();
+    if (action === 'list') return listRoles(context, auth, options.hex === true);
+    const result = await (action === 'remove' ? auth.removeRole(name) : auth[`${action}Role`](name, grants));
+    await printChange(context, result, false);
+  },
+};

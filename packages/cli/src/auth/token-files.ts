@@ -1,0 +1,33 @@
+import { randomBytes } from 'node:crypto';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { parseTokens } from '@flotilla/server/texts';
+import { CommandFailure, failureOf } from '../failure.ts';
+
+/** Tokens are passed in files, because arguments and output end up in shell histories and logs. */
+
+export function readTokens(path: string): readonly string[] {
+  const text = readFileSync(path, 'utf8');
+  try {
+    return parseTokens(text);
+  } catch (error) {
+    throw new CommandFailure(`${path}: ${(error as Error).message}`);
+  }
+}
+
+/** Fails if the file exists. */
+export function createTokenFile(path: string): string {
+  const token = randomBytes(32).toString('hex');
+  writeFileSync(path, `${token}\n`, { flag: 'wx', mode: 0o600, flush: true });
+  return token;
+}
+
+/** Saves a new token before `grant` registers it, and removes the file only if the grant certainly failed. */
+export async function withNewToken<T>(path: string, grant: (token: string) => Promise<T>): Promise<T> {
+  const token = createTokenFile(path);
+  try {
+    return await grant(token);
+  } catch (error) {
+    if (failureOf(error).report.outcome === 'not-applied') rmSync(path);
+    throw error;
+  }
+}

@@ -1,0 +1,23 @@
+/** What a path requires. An `open` path needs no credential, so that probes and scrapers hold none. */
+export type RouteRule = 'open' | 'user' | 'monitor';
+
+/** A new HTTP route does not compile without a row here. The transport restricts `/peer` to stores. */
+export const routeRules = {
+  '/startupz': 'open',
+  '/livez': 'open',
+  '/readyz': 'open',
+  '/metrics': 'open',
+  '/api/status': 'monitor',
+  '/console/live': 'monitor',
+  '/client': 'user',
+} as const;
+
+export type Route = keyof typeof routeRules;
+
+/** Any other path counts as a file of the console. Its text comes from the client, and is never logged. */
+export function routeOf(url = ''): { readonly name: string; readonly rule: RouteRule } {
+  const [path = ''] = url.split('?');
+  return Object.hasOwn(routeRules, path)
+    ? { name: path, rule: routeRules[path as Route] }
+    : { name: '/console', rule: 'monitor' };
+}
