@@ -311,7 +311,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: duration,
     fallback: '1s',
     placeholder: 'TIME',
-    help: 'Raft election timeout, randomized between this and twice this',
+    help: 'minimum Raft election timeout; a silent leader is suspected after at least 40% of it',
   },
   lease: {
     schema: switchOn,
