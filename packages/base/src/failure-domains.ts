@@ -8,6 +8,8 @@ export interface StoreLocation {
   readonly zone: string;
   /** Empty or absent if unknown. */
   readonly node?: string | undefined;
+  /** Only a placement policy takes it into account. */
+  readonly region?: string | undefined;
 }
 
 export interface FailureDomain {

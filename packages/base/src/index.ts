@@ -45,6 +45,16 @@ export {
   sameGroup,
 } from './ids.ts';
 export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u64BigAt } from './integers.ts';
+export type { PlacementPolicies, PlacementPolicy, PlacementScope } from './placement-policy.ts';
+export {
+  bestReplacements,
+  formatPlacement,
+  placementObstacle,
+  placementOf,
+  placementViolations,
+  planPlacement,
+  withPlacement,
+} from './placement-policy.ts';
 export { Prng } from './prng.ts';
 export type { ConfState, Entry, HardState, Message, RaftId, SnapshotMeta } from './raft-values.ts';
 export { APPEND_THREAD, APPLY_THREAD, EntryKind, MessageKind } from './raft-values.ts';

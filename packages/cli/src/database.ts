@@ -22,6 +22,8 @@ import type {
   MembersResult,
   MoveName,
   MoveProgress,
+  PlacementPolicy,
+  PlacementScope,
   ReplicaTransitions,
   RestoreOptions,
   RestoreResult,
@@ -234,6 +236,14 @@ export class Database {
 
   setReplicas(gid: number, stores: readonly string[], plan: boolean): Promise<ChangeResult> {
     return this.#db.admin.setReplicas(gid, stores, { plan });
+  }
+
+  setPlacement(
+    scope: PlacementScope,
+    policy: PlacementPolicy | undefined,
+    plan: boolean,
+  ): Promise<ChangeResult> {
+    return this.#db.admin.setPlacement(scope, policy, { plan });
   }
 
   cancelReplace(gid: number): Promise<MembersResult> {

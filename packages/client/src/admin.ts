@@ -1,3 +1,4 @@
+import type { PlacementPolicy, PlacementScope } from '@flotilla/base';
 import {
   type AdminMethod,
   type AdminParams,
@@ -162,6 +163,18 @@ export class Admin {
    */
   setReplicas(gid: number, stores: readonly string[], options: PlanOptions = {}): Promise<ChangeResult> {
     return this.#call('setReplicas', { ...this.#plannedChange(options), gid, stores }, options);
+  }
+
+  /**
+   * Replaces the placement policy of a group, which need not exist yet, or the default policy. `undefined` removes it.
+   * Leaders and later membership changes obey the policy; use `setReplicas` to move the replicas that violate it.
+   */
+  setPlacement(
+    scope: PlacementScope,
+    policy: PlacementPolicy | undefined,
+    options: PlanOptions = {},
+  ): Promise<ChangeResult> {
+    return this.#call('setPlacement', { ...this.#plannedChange(options), scope, policy }, options);
   }
 
   /** Cancels a replacement, unless the new replica is already a voter, and the remaining steps of `setReplicas`. */

@@ -1,4 +1,4 @@
-export type { Outcome, Retry } from '@flotilla/base';
+export type { Outcome, PlacementPolicy, PlacementScope, Retry } from '@flotilla/base';
 export { FlotillaError } from '@flotilla/base';
 export type {
   ChangeResult,

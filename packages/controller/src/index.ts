@@ -39,6 +39,7 @@ export {
 export { storedConfig } from './history.ts';
 export type { Replacement } from './membership/replacements.ts';
 export { replacementsAhead } from './membership/replacements.ts';
+export { blockedDrain, policyOf } from './placement/constraints.ts';
 export { homeOf, movesBetween } from './planner/intents.ts';
 export type { ShardLoad } from './planner/loads.ts';
 export { decodeLoads, encodeLoads } from './planner/loads.ts';

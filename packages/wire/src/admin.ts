@@ -24,6 +24,7 @@ import {
   text,
 } from './control-fields.ts';
 import { limits } from './limits.ts';
+import { type PlacementChange, readPlacementChange } from './regions/placement-policies.ts';
 import { readStatusPage, type StatusPage } from './status.ts';
 import { readTransitionsPage, type TransitionsPage, type TransitionsParams } from './transitions.ts';
 import { readUpgradeStatus, type UpgradeStatus } from './upgrade/upgrade-status.ts';
@@ -169,6 +170,7 @@ export interface AdminParams {
   readonly policy: Change & { readonly [P in keyof ClusterPolicy]: ClusterPolicy[P] | undefined };
   readonly replace: Change & Planned & { readonly gid: number; readonly from: StoreId; readonly to: StoreId };
   readonly setReplicas: Change & Planned & { readonly gid: number; readonly stores: readonly StoreId[] };
+  readonly setPlacement: Change & Planned & PlacementChange;
   readonly cancelReplace: Change & { readonly gid: number };
   readonly drain: Change & Planned & { readonly store: StoreId };
   readonly undrain: Change & { readonly store: StoreId };
@@ -207,6 +209,7 @@ export interface AdminResults {
   readonly policy: ChangeResult;
   readonly replace: MembersResult;
   readonly setReplicas: ChangeResult;
+  readonly setPlacement: ChangeResult;
   readonly cancelReplace: MembersResult;
   readonly drain: MembersResult;
   readonly undrain: MembersResult;
@@ -344,6 +347,11 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
       const group = count(params.gid, 'params.gid', GID_MAX);
       return { method: 'setReplicas', params: { requestId: requestId(), plan: plan(), gid: group, stores } };
     }
+    case 'setPlacement':
+      return {
+        method: 'setPlacement',
+        params: { requestId: requestId(), plan: plan(), ...readPlacementChange(params) },
+      };
     case 'cancelReplace': {
       const group = count(params.gid, 'params.gid', GID_MAX);
       return { method: 'cancelReplace', params: { requestId: requestId(), gid: group } };
@@ -536,6 +544,7 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   policy: changeResult,
   replace: membersResult,
   setReplicas: changeResult,
+  setPlacement: changeResult,
   cancelReplace: membersResult,
   drain: membersResult,
   undrain: membersResult,

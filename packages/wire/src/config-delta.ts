@@ -30,6 +30,7 @@ import {
   writeStore,
 } from './config.ts';
 import {
+  type ConfigExtensions,
   type Extended,
   extendedBy,
   policyExtensionNames,
@@ -37,6 +38,7 @@ import {
   writeExtensions,
 } from './config-extensions.ts';
 import { limits } from './limits.ts';
+import { samePlacements } from './regions/placement-policies.ts';
 import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
 /**
@@ -185,9 +187,19 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
     storesGone: stores.gone,
     policy: samePolicy(from.policy, to.policy) ? undefined : to.policy,
     format: clusterFormat(to),
-    ...extendedBy(
-      to.extensions?.auth === from.extensions?.auth ? { ...to.extensions, auth: undefined } : to.extensions,
-    ),
+    ...extendedBy(changedExtensions(from.extensions, to.extensions)),
+  };
+}
+
+/** Omits the large fields unless they changed. */
+function changedExtensions(from: ConfigExtensions = {}, to: ConfigExtensions = {}): ConfigExtensions {
+  return {
+    ...to,
+    auth: to.auth === from.auth ? undefined : to.auth,
+    placements:
+      from.placements !== undefined && samePlacements(from.placements, to.placements)
+        ? undefined
+        : to.placements,
   };
 }
 
@@ -226,7 +238,11 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     policy: delta.policy ?? config.policy,
     format: delta.format ?? clusterFormat(config),
     ...(config.depth === undefined ? {} : { depth: config.depth }),
-    ...extendedBy({ auth: config.extensions?.auth, ...delta.extensions }),
+    ...extendedBy({
+      auth: config.extensions?.auth,
+      placements: config.extensions?.placements,
+      ...delta.extensions,
+    }),
   };
 }
 

@@ -1,7 +1,8 @@
-import { concatBytes, putU32, Reader, type StoreId, Writer } from '@flotilla/base';
+import { concatBytes, type PlacementPolicies, putU32, Reader, type StoreId, Writer } from '@flotilla/base';
 import { authLimits } from './auth/policy.ts';
 import { backupLimits } from './backup-messages.ts';
 import { limits } from './limits.ts';
+import { readPlacements, writePlacements } from './regions/placement-policies.ts';
 import { REGION_LENGTH_MAX } from './regions/region-name.ts';
 
 /**
@@ -40,6 +41,8 @@ export interface ConfigExtensions {
   readonly compaction?: CompactionRecord | undefined;
   /** Users and roles, from `encodeAuthPolicy`. Clients never receive it, and a delta has it only if it changed. */
   readonly auth?: string | undefined;
+  /** A delta has them only if they changed, so the field stays, empty, when the last policy is removed. */
+  readonly placements?: PlacementPolicies | undefined;
 }
 
 /** Tags 1 to 127. */
@@ -49,6 +52,7 @@ const configFields: FieldTable<ConfigExtensions> = {
     write: (out, policy) => out.text(policy),
     read: (from) => from.text(authLimits.policyBytes),
   },
+  placements: { tag: 13, write: writePlacements, read: readPlacements },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {

@@ -110,6 +110,13 @@ export {
   emptyRead as blankRead,
 } from './reads.ts';
 export * from './recovery-messages.ts';
+export {
+  type PlacementChange,
+  placementLimits,
+  readPlacementChange,
+  readRegion,
+  samePlacements,
+} from './regions/placement-policies.ts';
 export * from './regions/region-name.ts';
 export * from './relay.ts';
 export {

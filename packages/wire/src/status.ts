@@ -29,6 +29,7 @@ export type StoreStatus = {
   readonly incarnation: string;
   readonly address: string;
   readonly zone: string;
+  readonly region?: string | undefined;
   /** The machine that the store runs on. Absent if it is not configured or the store did not respond. */
   readonly node?: string | undefined;
   /** The store responded, possibly through another store. Otherwise the fields below are empty or 0. */
@@ -139,6 +140,7 @@ function storeStatus(value: ControlValue, where: string): StoreStatus {
     incarnation: text(status.incarnation, `${where}.incarnation`),
     address: text(status.address, `${where}.address`),
     zone: text(status.zone, `${where}.zone`),
+    region: optional(status.region, (each) => text(each, `${where}.region`)),
     node: optional(status.node, (each) => text(each, `${where}.node`)),
     up: flag(status.up, `${where}.up`),
     replicas: count(status.replicas, `${where}.replicas`),

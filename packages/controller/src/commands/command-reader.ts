@@ -3,13 +3,14 @@ import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import {
   backupLimits,
   inRegion,
-  isRegionName,
   type JoinGroup,
   limits,
   type PolicyExtensions,
   REQUEST_ID_LENGTH_MAX,
   type ReplicaPlace,
   readAuthChange,
+  readPlacementChange,
+  readRegion,
   type StoreInfo,
 } from '@flotilla/wire';
 import { CONTROLLER_ENTRY_FORMAT, controllerLimits } from '../format.ts';
@@ -109,11 +110,6 @@ function store(value: ControlValue, where: string): StoreInfo {
   };
 }
 
-function regionName(value: ControlValue): string {
-  if (!isRegionName(value)) throw invalidField('store.region', 'a region name');
-  return value;
-}
-
 function replica(value: ControlValue, where: string): ReplicaPlace {
   const from = fields(value, where);
   return {
@@ -180,7 +176,8 @@ export function parseControllerCommand(
         ...formatField,
       };
     case 'registerStore': {
-      const region = format > 1 ? optional(from.region, regionName) : undefined;
+      const region =
+        format > 1 ? optional(from.region, (name) => readRegion(name, 'store.region')) : undefined;
       return { kind: 'registerStore', ...inRegion(store(value, 'store'), region), ...formatField };
     }
     case 'setFormat':
@@ -242,6 +239,9 @@ export function parseControllerCommand(
         stores: list(from.stores, 'stores', limits.replicasPerGroup, storeId),
         unavailable: list(from.unavailable, 'unavailable', limits.replicasPerGroup, storeId),
       };
+    case 'setPlacement':
+      if (format < 2) break;
+      return { kind, ...readPlacementChange(from) };
     case 'repair':
       if (format < 2) break;
       return {

@@ -1,6 +1,13 @@
 import { type RaftId, type StoreId, Writer } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
-import type { AuthChange, JoinGroup, PolicyExtensions, ReplicaPlace, StoreInfo } from '@flotilla/wire';
+import type {
+  AuthChange,
+  JoinGroup,
+  PlacementChange,
+  PolicyExtensions,
+  ReplicaPlace,
+  StoreInfo,
+} from '@flotilla/wire';
 import { CONTROLLER_ENTRY_FORMAT } from '../format.ts';
 
 /** Commands of the controller group. Their preconditions are checked at apply. */
@@ -116,6 +123,11 @@ export interface SetReplicasCommand {
   readonly unavailable: readonly StoreId[];
 }
 
+/** Sets or removes a placement policy. Since format 2. */
+export interface SetPlacementCommand extends PlacementChange {
+  readonly kind: 'setPlacement';
+}
+
 /** Self-repair: moves a group's replica off a store that is down. Since format 2. */
 export interface RepairCommand {
   readonly kind: 'repair';
@@ -195,6 +207,7 @@ export type ControllerCommand =
   | ReportCommand
   | ReplaceCommand
   | SetReplicasCommand
+  | SetPlacementCommand
   | RepairCommand
   | RecordBackupCommand
   | ChangeAuthCommand
@@ -215,7 +228,7 @@ export interface ControllerRequest {
 export function entryFormatOf(command: ControllerCommand): number {
   if (command.kind === 'setReplicas' || command.kind === 'repair') return 2;
   if (command.kind === 'recordBackup' || command.kind === 'changeAuth') return 2;
-  if (command.kind === 'compact') return 2;
+  if (command.kind === 'compact' || command.kind === 'setPlacement') return 2;
   if (command.kind === 'policy' && command.extensions !== undefined) return 2;
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
 }

@@ -5,6 +5,7 @@ import { cancelReplace, endChange, replace } from '../membership/members.ts';
 import { repair } from '../membership/repair.ts';
 import { setReplicas } from '../membership/set-replicas.ts';
 import { registerStore } from '../membership/stores.ts';
+import { setPlacement } from '../placement/set-placement.ts';
 import { bootstrap } from './bootstrap.ts';
 import type { ControllerCommand } from './command.ts';
 import { compact } from './compact.ts';
@@ -51,6 +52,8 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
       return replace(view.config, command);
     case 'setReplicas':
       return setReplicas(view.config, command);
+    case 'setPlacement':
+      return setPlacement(view.config, command);
     case 'repair':
       return repair(view.config, command);
     case 'recordBackup':

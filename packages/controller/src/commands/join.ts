@@ -1,6 +1,7 @@
 import { must, type StoreId } from '@flotilla/base';
 import { type ClusterConfig, type GroupRecord, type JoinGroup, limits, newGroupRecord } from '@flotilla/wire';
 import { controllerLimits } from '../format.ts';
+import { placementProblem } from '../placement/constraints.ts';
 import { describeShardChanges, replan } from '../planner/replan.ts';
 import { formatGroups, formatList } from '../text.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
@@ -19,6 +20,10 @@ export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decis
   const rejoining = groups
     .filter((group) => existing.get(group.gid)?.leaving === true)
     .map((group) => group.gid);
+  for (const { gid, stores } of fresh) {
+    const problem = placementProblem(config, gid, [], stores);
+    if (problem !== undefined) return refused('placement-violated', problem);
+  }
   if (fresh.length === 0 && rejoining.length === 0) {
     const exist = groups.length === 1 ? 'exists' : 'exist';
     return unchanged(`${formatGroups(groups.map((group) => group.gid))} ${exist} on these stores already`);

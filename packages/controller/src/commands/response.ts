@@ -30,6 +30,10 @@ export type RefusalCode =
   | 'change-open'
   /** Too few stores would remain to hold the replicas. */
   | 'too-few-stores'
+  /** The change would violate a placement policy. */
+  | 'placement-violated'
+  /** No store is in the region. */
+  | 'unknown-region'
   /** The store holds replicas or is the target of a replacement. */
   | 'store-in-use'
   /** Only one store compacts at a time. */

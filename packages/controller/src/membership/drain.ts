@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, GroupRecord, StoreRecord } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
+import { blockedDrain } from '../placement/constraints.ts';
 import { formatList, plural } from '../text.ts';
 import { nameOf } from './members.ts';
 import { hasQuorum, isLost, type Replacement, replacementsAhead, storesOf } from './replacements.ts';
@@ -23,6 +24,14 @@ export function drain(config: ClusterConfig, storeId: StoreId): Decision {
   const stuck = groupsOn(config, leaving).filter((group) => storesNeeded(group, stay) > stay.length);
   if (stuck.length > 0) return tooFewStores(config, storeId, stuck, stay);
   const after = { ...config, number: config.number + 1, stores };
+  const blocked = groupsOn(config, leaving).filter((group) => blockedDrain(after, group) !== undefined);
+  if (blocked.length > 0) {
+    return refused(
+      'placement-violated',
+      `store ${storeId} cannot drain: the remaining stores cannot meet the placement policy of ` +
+        `${formatList(blocked.map(nameOf))}. Start another store in its region and zone, or see flotilla placement`,
+    );
+  }
   return {
     kind: 'changed',
     cause: `drain store ${storeId}`,

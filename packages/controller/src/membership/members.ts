@@ -4,6 +4,7 @@ import type { MembersCommand, ReplaceCommand } from '../commands/command.ts';
 import { type Changed, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import { unknownStores } from '../commands/join.ts';
 import { unknownGroups } from '../commands/leave.ts';
+import { placementProblem, votersOf } from '../placement/constraints.ts';
 import { formatList } from '../text.ts';
 import { beginReplacement, completeReplacement } from './replacements.ts';
 import { groupOf, type TargetStep, targetOf, withTarget } from './targets.ts';
@@ -51,6 +52,9 @@ export function replace(config: ClusterConfig, { gid, from, to, damaged }: Repla
       `${name} has a replica on ${to} already: a store holds one replica of a group`,
     );
   }
+  const voters = votersOf(group);
+  const problem = placementProblem(config, gid, voters, voters.with(voters.indexOf(from), to));
+  if (problem !== undefined) return refused('placement-violated', problem);
   const message = `${name} replaces ${from} by ${to}; it serves all the time`;
   return changedGroup(
     config,

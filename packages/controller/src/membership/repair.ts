@@ -1,6 +1,7 @@
 import type { ClusterConfig, ClusterPolicy } from '@flotilla/wire';
 import type { RepairCommand } from '../commands/command.ts';
 import { type Decision, unchanged } from '../commands/decision.ts';
+import { placementProblem } from '../placement/constraints.ts';
 import { formatMs } from '../text.ts';
 import { nameOf } from './members.ts';
 import { checkTarget, retarget } from './set-replicas.ts';
@@ -25,6 +26,8 @@ export function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairC
   const intended = group === undefined ? [] : intendedStores(config, group);
   if (group === undefined || !intended.includes(from)) return unchanged('this repair is no longer needed');
   const stores = intended.map((storeId) => (storeId === from ? to : storeId));
+  const problem = placementProblem(config, gid, intended, stores);
+  if (problem !== undefined) return unchanged(problem);
   const unavailable = [from, ...(targetOf(config, gid)?.removeFirst ?? [])];
   const removeFirst = group.replicas.map(({ storeId }) => storeId).filter((id) => unavailable.includes(id));
   const target = { gid, stores, removeFirst };

@@ -8,6 +8,7 @@ import {
   type ReplicaTarget,
   type StoreRecord,
 } from '@flotilla/wire';
+import { suitableStores, votersOf } from '../placement/constraints.ts';
 import { stepsToTarget, type TargetStep } from './targets.ts';
 
 /**
@@ -171,8 +172,8 @@ function nextToReplace(
 
 /**
  * Chooses the store for the new replica: the same store if only its disk was lost, otherwise the store with
- * the fewest replicas that has none of this group, preferring a zone that the group does not use. Returns
- * undefined if there is no candidate or the group must wait for capacity.
+ * the fewest replicas that has none of this group and suits its placement policy, preferring a zone that the
+ * group does not use. Returns undefined if there is no candidate or the group must wait for capacity.
  *
  * If the best store is at its concurrency limit, the next one is used, unless it already has its share.
  * Without the fallback, a down store with the fewest replicas would block all groups. Without the share
@@ -194,7 +195,8 @@ function chooseTarget(
   const rank = (store: StoreRecord): number => (zones.has(store.zone) ? 1 : 0);
   const order = (left: StoreRecord, right: StoreRecord): number =>
     rank(left) - rank(right) || replicaCounts.on(left.storeId) - replicaCounts.on(right.storeId);
-  const [least, ...next] = free.sort(order);
+  const suitable = suitableStores(config, group.gid, votersOf(group), outgoing.storeId, free);
+  const [least, ...next] = suitable.sort(order);
   if (least === undefined || replicaCounts.hasCapacity(least.storeId)) return least;
   return next.find(
     (store) =>

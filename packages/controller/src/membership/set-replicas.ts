@@ -3,6 +3,7 @@ import type { SetReplicasCommand } from '../commands/command.ts';
 import { type Changed, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import { checkReplicaSet, replicaCountWarnings, unknownStores } from '../commands/join.ts';
 import { unknownGroups } from '../commands/leave.ts';
+import { inSafeOrder, placementProblem, votersOf } from '../placement/constraints.ts';
 import { formatList } from '../text.ts';
 import { changedGroup, changeOpen, nameOf, openStep } from './members.ts';
 import { hasQuorum, storesOf } from './replacements.ts';
@@ -15,9 +16,12 @@ export function setReplicas(
 ): Decision {
   const group = groupOf(config, gid);
   if (group === undefined) return unknownGroups(config, [gid]);
-  const target = { gid, stores, removeFirst: unavailable.filter((storeId) => !stores.includes(storeId)) };
-  const bad = checkTarget(config, group, target);
+  const wanted = { gid, stores, removeFirst: unavailable.filter((storeId) => !stores.includes(storeId)) };
+  const bad = checkTarget(config, group, wanted);
   if (bad !== undefined) return bad;
+  const problem = placementProblem(config, gid, votersOf(group), stores);
+  if (problem !== undefined) return refused('placement-violated', problem);
+  const target = inSafeOrder(config, group, wanted);
   const name = nameOf(group);
   const steps = stepsToTarget(group, target);
   const earlier = targetOf(config, gid);
@@ -25,7 +29,7 @@ export function setReplicas(
     if (group.change !== undefined) return changeOpen(group);
     if (steps.length === 0) return unchanged(`${name} runs on ${formatList(stores)} already`);
   } else if (
-    earlier.stores.join() === stores.join() &&
+    earlier.stores.join() === target.stores.join() &&
     earlier.removeFirst.join() === target.removeFirst.join()
   ) {
     return unchanged(`${name} is moving to ${formatList(stores)} already`);

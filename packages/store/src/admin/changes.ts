@@ -66,6 +66,7 @@ export type ChangeRequest = Extract<
       | 'policy'
       | 'forget'
       | 'setReplicas'
+      | 'setPlacement'
       | 'recordBackup'
       | 'changeAuth'
       | MembersMethod;
@@ -440,6 +441,8 @@ function commandOf(
     case 'undrain':
     case 'forget':
       return { kind: method, store: params.store };
+    case 'setPlacement':
+      return { kind: method, scope: params.scope, policy: params.policy };
     case 'changeAuth':
       return { kind: method, change: params.change };
     case 'recordBackup':

@@ -59,6 +59,7 @@ export const adminRules: { readonly [M in AdminMethod]: 'user' | 'monitor' | 'ad
   policy: 'change',
   replace: 'change',
   setReplicas: 'change',
+  setPlacement: 'change',
   cancelReplace: 'change',
   drain: 'change',
   undrain: 'change',

@@ -262,7 +262,11 @@ function recoveredConfig(
   );
   return {
     ...former,
-    ...extendedBy({ lastBackup: extensions?.lastBackup, auth: extensions?.auth }),
+    ...extendedBy({
+      lastBackup: extensions?.lastBackup,
+      auth: extensions?.auth,
+      placements: extensions?.placements,
+    }),
     number: nextConfigNumber(former, reports),
     cause: 'recover from a lost quorum',
     author: 'flotilla recover',

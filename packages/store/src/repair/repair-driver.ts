@@ -154,6 +154,10 @@ const obstacles: Readonly<Record<Obstacle, Pick<StatusProblem, 'evidence' | 'nex
   quorum: { evidence: 'a new replica needs a leader and a quorum', next: 'start the stores that are down' },
   stores: { evidence: 'every other running store has a replica already or is draining', next: 'add a store' },
   space: { evidence: 'no other store has enough free disk space', next: 'add disk space or a store' },
+  policy: {
+    evidence: 'the placement policy allows none of the running stores that have enough space',
+    next: 'add a store where the policy allows it, or change the policy with flotilla placement',
+  },
   domains: {
     evidence: 'on any other store, the loss of one node or zone would cost the quorum',
     next: 'add a store in another failure domain, or accept that risk with flotilla replace',

@@ -1,5 +1,11 @@
-import { chooseStore, quorumDomain, type StoreId, type StoreLocation } from '@flotilla/base';
-import { INCOMING_PER_STORE_MAX, intendedStores, type RepairCommand } from '@flotilla/controller';
+import {
+  bestReplacements,
+  chooseStore,
+  quorumDomain,
+  type StoreId,
+  type StoreLocation,
+} from '@flotilla/base';
+import { INCOMING_PER_STORE_MAX, intendedStores, policyOf, type RepairCommand } from '@flotilla/controller';
 import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
 
 /** Decides which replicas self-repair replaces, and on which stores. */
@@ -26,7 +32,7 @@ export interface RepairFacts {
   readonly healthOf: (group: GroupRecord) => GroupHealth;
 }
 
-export type Obstacle = 'quorum' | 'stores' | 'space' | 'domains';
+export type Obstacle = 'quorum' | 'stores' | 'space' | 'domains' | 'policy';
 
 export interface RepairPlan {
   readonly repairs: readonly RepairCommand[];
@@ -97,10 +103,10 @@ function mustWait({ config, overdue }: RepairFacts, group: GroupRecord, from: St
 
 function candidatesOf({ config, live, healthOf }: RepairFacts): readonly Candidate[] {
   const candidates = new Map<StoreId, Candidate>();
-  for (const { storeId, zone, draining } of config.stores) {
+  for (const { storeId, zone, region, draining } of config.stores) {
     const store = live.get(storeId);
     if (store !== undefined && !draining)
-      candidates.set(storeId, { storeId, zone, ...store, replicas: 0, incoming: 0 });
+      candidates.set(storeId, { storeId, zone, region, ...store, replicas: 0, incoming: 0 });
   }
   for (const group of [config.controller, ...config.groups]) {
     for (const { storeId } of group.replicas) {
@@ -120,7 +126,7 @@ function reserve(candidate: Candidate, bytes: number): void {
   candidate.spareBytes -= SPACE_FACTOR * bytes;
 }
 
-/** Prefers an unused node, then an unused zone, then the fewest replicas, then the most free space. */
+/** Obeys the placement policy. Prefers an unused node, then an unused zone, then the fewest replicas, then the most free space. */
 function chooseTarget(
   { config, live, healthOf }: RepairFacts,
   group: GroupRecord,
@@ -130,7 +136,7 @@ function chooseTarget(
   const intended = intendedStores(config, group);
   const members = config.stores
     .filter(({ storeId }) => intended.includes(storeId))
-    .map(({ storeId, zone }) => ({ storeId, zone, node: live.get(storeId)?.node }));
+    .map(({ storeId, zone, region }) => ({ storeId, zone, region, node: live.get(storeId)?.node }));
   const staying = members.filter(({ storeId }) => storeId !== from);
   const unused = candidates.filter(({ storeId }) => !intended.includes(storeId));
   if (unused.length === 0) return 'stores';
@@ -140,7 +146,8 @@ function chooseTarget(
   // Replicas do not move back, so a worse placement would outlast the outage.
   const safe = fitting.filter((store) => exposure([...staying, store]) <= exposure(members));
   safe.sort((left, right) => right.spareBytes - left.spareBytes);
-  return chooseStore(safe, staying) ?? 'domains';
+  if (safe.length === 0) return 'domains';
+  return chooseStore(bestReplacements(policyOf(config, group.gid), members, from, safe), staying) ?? 'policy';
 }
 
 /** 2 if the loss of one node would cost the group its quorum, 1 if that of one zone would, and otherwise 0. */

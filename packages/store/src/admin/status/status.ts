@@ -133,7 +133,7 @@ function groupStatus(
 }
 
 function storeStatus(
-  { storeId, incarnation, address, zone }: StoreRecord,
+  { storeId, incarnation, address, zone, region }: StoreRecord,
   groups: readonly GroupStatus[],
   report: StoreReport | undefined,
 ): StoreStatus {
@@ -143,6 +143,7 @@ function storeStatus(
     incarnation,
     address,
     zone,
+    region,
     node: vitals?.node,
     up: report !== undefined,
     replicas: groups.filter((group) => group.replicas.some((replica) => replica.storeId === storeId)).length,

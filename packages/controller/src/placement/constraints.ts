@@ -1,0 +1,83 @@
+import {
+  bestReplacements,
+  formatPlacement,
+  type PlacementPolicy,
+  placementObstacle,
+  placementOf,
+  type StoreId,
+} from '@flotilla/base';
+import type { ClusterConfig, GroupRecord, ReplicaTarget, StoreRecord } from '@flotilla/wire';
+import { stepsToTarget } from '../membership/targets.ts';
+
+/** Applies placement policies to membership changes. Without a policy, nothing here affects a decision. */
+
+export function policyOf({ extensions }: ClusterConfig, gid: number): PlacementPolicy {
+  return placementOf(extensions?.placements, gid);
+}
+
+export function votersOf({ replicas }: GroupRecord): StoreId[] {
+  return replicas.map(({ storeId }) => storeId);
+}
+
+function recordsOf({ stores }: ClusterConfig, storeIds: readonly StoreId[]): StoreRecord[] {
+  return stores.filter(({ storeId }) => storeIds.includes(storeId));
+}
+
+/** Returns the message that refuses a change of the group's voters, or undefined if its policy allows it. */
+export function placementProblem(
+  config: ClusterConfig,
+  gid: number,
+  before: readonly StoreId[],
+  after: readonly StoreId[],
+): string | undefined {
+  const policy = policyOf(config, gid);
+  const reason = placementObstacle(policy, recordsOf(config, before), recordsOf(config, after));
+  if (reason === undefined) return undefined;
+  return (
+    `the placement policy of group ${gid} (${formatPlacement(policy)}) does not allow ${after.join(', ')}: ` +
+    `${reason}. Choose other stores, or change the policy with flotilla placement ${gid}`
+  );
+}
+
+/** Narrows the candidates for replacing the voter on `from` to those that suit the group's policy best. */
+export function suitableStores(
+  config: ClusterConfig,
+  gid: number,
+  voters: readonly StoreId[],
+  from: StoreId,
+  candidates: readonly StoreRecord[],
+): StoreRecord[] {
+  if (config.extensions?.placements === undefined) return [...candidates];
+  return bestReplacements(policyOf(config, gid), recordsOf(config, voters), from, candidates);
+}
+
+/** Returns a draining store whose replica has other stores to go to, but none that the group's policy allows. */
+export function blockedDrain(config: ClusterConfig, group: GroupRecord): StoreId | undefined {
+  let voters = votersOf(group);
+  for (const from of votersOf(group)) {
+    if (!config.stores.some(({ storeId, draining }) => draining && storeId === from)) continue;
+    const free = config.stores.filter(({ storeId, draining }) => !draining && !voters.includes(storeId));
+    const [to] = suitableStores(config, group.gid, voters, from, free);
+    if (to === undefined) return free.length > 0 ? from : undefined;
+    voters = voters.with(voters.indexOf(from), to.storeId);
+  }
+  return undefined;
+}
+
+/** Orders the new stores of a target so that each replacement on the way obeys the policy, where one can. */
+export function inSafeOrder(config: ClusterConfig, group: GroupRecord, target: ReplicaTarget): ReplicaTarget {
+  const stores = [...target.stores];
+  let voters = votersOf(group);
+  for (const { remove } of stepsToTarget(group, target)) {
+    const missing = stores.filter((storeId) => !voters.includes(storeId));
+    const [first] = missing;
+    if (remove === undefined || first === undefined) break;
+    const candidates = missing.flatMap((storeId) => recordsOf(config, [storeId]));
+    const next = suitableStores(config, group.gid, voters, remove.storeId, candidates)[0]?.storeId ?? first;
+    const firstAt = stores.indexOf(first);
+    stores[stores.indexOf(next)] = first;
+    stores[firstAt] = next;
+    voters = voters.with(voters.indexOf(remove.storeId), next);
+  }
+  return { ...target, stores };
+}
