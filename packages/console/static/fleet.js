@@ -15,7 +15,7 @@ const LAG_ENTRIES_MAX = 1_000;
  */
 export function showFleet(view, traffic, { chosen, choose }) {
   const { stores, groups } = view.status;
-  const heads = stores.map(({ storeId, address, up, zone }) => [storeId, address, up, zone]);
+  const heads = stores.map(({ storeId, address, up, region, zone }) => [storeId, address, up, region, zone]);
   renderIfChanged(byId('fleet-stores'), heads, () => [
     make(
       'tr',
@@ -70,9 +70,9 @@ function markOf({ role, match }, commitIndex) {
 }
 
 /** @param {StoreStatus} store */
-function storeHead({ storeId, up, address, zone }) {
+function storeHead({ storeId, up, address, region, zone }) {
   const head = make('th', { class: up ? '' : 'down' }, up ? storeId : `${storeId} (down)`);
-  head.append(make('small', {}, address), make('small', {}, zone));
+  head.append(make('small', {}, address), make('small', {}, [region, zone].filter(Boolean).join(' / ')));
   head.scope = 'col';
   return head;
 }

@@ -31,7 +31,7 @@ import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
 import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
 import { httpHandlers } from './http-handlers.ts';
-import { resolveZone } from './kubernetes-zone.ts';
+import { resolveLocation } from './kubernetes-location.ts';
 import { openListener } from './listen.ts';
 import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
 import { applyTuningOf, hostTuningOf } from './tuning.ts';
@@ -95,7 +95,7 @@ async function compose(
   hasher: Awaited<ReturnType<typeof createWasmHasher>>,
 ): Promise<RunningStore> {
   const { id: storeId } = config;
-  const zone = await resolveZone(config, log);
+  const { zone, region } = await resolveLocation(config, log);
   const { incarnation } = directory;
   const clusterId = directory.identity?.clusterId;
   const storageFormat = directory.identity?.formatVersion ?? entryFormats.min;
@@ -215,6 +215,7 @@ async function compose(
       address,
       addressVersion: book.ownVersion,
       zone,
+      region,
       node: config.node,
       version,
       clusterId,

@@ -22,7 +22,7 @@ const join: CommandSpec = {
   options: (command: Command) => {
     command.option(
       '--stores <ids>',
-      'comma-separated store IDs, one replica each (default: three stores in different zones and nodes)',
+      'comma-separated store IDs, one replica each (default: three stores that meet the placement policy, in different zones and nodes)',
     );
     planAndWaitOptions(command);
   },
@@ -41,9 +41,9 @@ const join: CommandSpec = {
     }
     const plan = options.plan === true;
     const database = await context.database();
-    const [status, { stores }] = await Promise.all([database.status(), database.config()]);
+    const [status, { stores, extensions }] = await Promise.all([database.status(), database.config()]);
     const draining = stores.filter((store) => store.draining).map(({ storeId }) => storeId);
-    const groups = placeGroups(wanted, status, draining);
+    const groups = placeGroups(wanted, status, draining, extensions?.placements);
     const result = await database.join(groups, plan);
     for (const warning of placementWarnings(groups, status)) context.output.note(warning);
     await printChange(context, result, plan, { groups });

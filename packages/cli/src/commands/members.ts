@@ -1,15 +1,13 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { MembersResult } from '@flotilla/client';
 import type { Command } from 'commander';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { placementAfter, placementWarnings, type Topology } from '../members/placement.ts';
-import { activeReplacements, type Watched } from '../members/progress.ts';
-import { watchReplicas } from '../members/watch.ts';
-import { interrupted, untilSignal } from '../moves/until-signal.ts';
+import { waitForReplicas } from '../members/wait.ts';
 import { gidOf, storeIdOf, storeListOf } from './arguments.ts';
 import { printChange } from './change.ts';
+import { placement } from './placement-policy.ts';
 import { actions, maintenance } from './repair.ts';
 
 /** Membership commands. They wait for completion, but the change continues if they are interrupted. */
@@ -31,25 +29,6 @@ async function printResult(
 /** Warns if the replacements leave the quorum of a group in one failure domain. */
 function warnAboutPlacement({ output }: Context, { replicas }: MembersResult, before: Topology): void {
   for (const warning of placementWarnings(placementAfter(replicas, before), before)) output.note(warning);
-}
-
-/** Waits for the watched changes to complete. Throws if a signal ends the wait first. */
-async function wait({ output }: Context, database: Database, watched: Watched): Promise<void> {
-  const isOver = await untilSignal((signal) =>
-    watchReplicas(
-      {
-        signal,
-        poll: async () => {
-          const [config, status] = await Promise.all([database.config(), database.status()]);
-          return activeReplacements(config, status, watched);
-        },
-        pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
-      },
-      output,
-    ),
-  );
-  if (!isOver)
-    throw interrupted('the change continues in the background: run the command again to follow it');
 }
 
 async function storesOf(database: Database, gid: number): Promise<readonly string[]> {
@@ -85,7 +64,7 @@ const replace: CommandSpec = {
       const database = await context.database();
       const wanted = await storesOf(database, gid);
       await printResult(context, await database.cancelReplace(gid), false);
-      await wait(context, database, { gid });
+      await waitForReplicas(context, database, { gid });
       const stores = await storesOf(database, gid);
       if (stores.join() !== wanted.join()) {
         throw new CommandFailure(`too late to cancel: group ${gid} runs on ${stores.join(', ')}`);
@@ -103,7 +82,7 @@ const replace: CommandSpec = {
     warnAboutPlacement(context, result, before);
     await printResult(context, result, onlyPlan);
     if (onlyPlan) return;
-    await wait(context, database, { gid });
+    await waitForReplicas(context, database, { gid });
     const stores = await storesOf(database, gid);
     if (!stores.includes(places.to)) {
       throw new CommandFailure(`the replacement was cancelled: group ${gid} runs on ${stores.join(', ')}`);
@@ -138,7 +117,7 @@ const replicas: CommandSpec = {
     for (const warning of placementWarnings({ [gid]: wanted }, before)) context.output.note(warning);
     await printResult(context, result, onlyPlan);
     if (onlyPlan) return;
-    await wait(context, database, { gid });
+    await waitForReplicas(context, database, { gid });
     const stores = await storesOf(database, gid);
     if (stores.toSorted().join() !== wanted.toSorted().join()) {
       const state = stores.length === 0 ? 'was removed' : `runs on ${stores.join(', ')}`;
@@ -176,7 +155,7 @@ const drain: CommandSpec = {
       await printResult(context, result, onlyPlan);
     }
     if (onlyPlan) return;
-    for (const store of stores) await wait(context, database, { store });
+    for (const store of stores) await waitForReplicas(context, database, { store });
     for (const store of stores) {
       const text = `store ${store} holds no replica any more: shut it down, then run: flotilla forget ${store}`;
       await (output.json ? output.value({ store, replicas: 0 }) : output.line(text));
@@ -198,6 +177,7 @@ const forget: CommandSpec = {
 export const memberCommands: readonly CommandSpec[] = [
   replace,
   replicas,
+  placement,
   drain,
   forget,
   maintenance,

@@ -1,10 +1,13 @@
 import {
-  chooseStore,
   formatList,
+  formatPlacement,
   type PlacementCandidate,
+  type PlacementPolicies,
+  type PlacementPolicy,
+  placementOf,
+  planPlacement,
   plural,
   quorumDomain,
-  type StoreLocation,
 } from '@flotilla/base';
 import type { MembersResult } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
@@ -34,6 +37,7 @@ export function placeGroups(
   wanted: Readonly<Record<number, readonly string[] | undefined>>,
   topology: Topology,
   draining: readonly string[],
+  policies?: PlacementPolicies,
 ): Placement {
   const candidates = topology.stores
     .filter(({ storeId, up }) => up && !draining.includes(storeId))
@@ -42,7 +46,7 @@ export function placeGroups(
   for (const [key, named] of Object.entries(wanted)) {
     const gid = Number(key);
     const existing = storesOf(topology, gid);
-    const stores = named ?? existing ?? chooseStores(gid, candidates);
+    const stores = named ?? existing ?? chooseStores(gid, placementOf(policies, gid), candidates);
     placement[gid] = stores;
     if (existing !== undefined) continue;
     for (const candidate of candidates) if (stores.includes(candidate.storeId)) candidate.replicas++;
@@ -50,19 +54,21 @@ export function placeGroups(
   return placement;
 }
 
-function chooseStores(gid: number, candidates: readonly PlacementCandidate[]): string[] {
-  const members: StoreLocation[] = [];
-  while (members.length < REPLICAS) {
-    const next = chooseStore(candidates, members);
-    if (next === undefined) {
-      throw new CommandFailure(
-        `group ${gid} needs ${REPLICAS} stores that are up and not draining, but found ` +
-          `${plural(candidates.length, 'store')}: start more, or name the stores with --stores`,
-      );
-    }
-    members.push(next);
-  }
-  return members.map(({ storeId }) => storeId);
+function chooseStores(
+  gid: number,
+  policy: PlacementPolicy,
+  candidates: readonly PlacementCandidate[],
+): string[] {
+  const members = planPlacement(policy, [], candidates, REPLICAS);
+  if (members !== undefined) return members.map(({ storeId }) => storeId);
+  const problem =
+    candidates.length < REPLICAS
+      ? `found ${plural(candidates.length, 'store')}`
+      : `no such set meets its placement policy (${formatPlacement(policy)})`;
+  throw new CommandFailure(
+    `group ${gid} needs ${REPLICAS} stores that are up and not draining, but ${problem}: ` +
+      'start more, or name the stores with --stores',
+  );
 }
 
 /** Returns the stores of the affected groups once these replacements are complete. */

@@ -20,6 +20,7 @@ export interface ConfigInput {
     readonly incarnation: string;
     readonly address: string;
     readonly zone: string;
+    readonly region?: string | undefined;
   }[];
 }
 
@@ -88,9 +89,20 @@ export function configLines(config: ConfigInput): string[] {
     [{ title: 'GROUP', align: 'right' }, { title: 'STORES' }, { title: 'SHARDS' }, { title: '' }],
     [config.controller, ...config.groups].map((group) => groupRow(config, group)),
   );
+  const hasRegions = config.stores.some(({ region }) => region !== undefined);
   const stores = tableLines(
-    [{ title: 'STORE' }, { title: 'ADDRESS' }, { title: 'ZONE' }],
-    config.stores.map((store) => [store.storeId, store.address, store.zone]),
+    [
+      { title: 'STORE' },
+      { title: 'ADDRESS' },
+      ...(hasRegions ? [{ title: 'REGION' }] : []),
+      { title: 'ZONE' },
+    ],
+    config.stores.map((store) => [
+      store.storeId,
+      store.address,
+      ...(hasRegions ? [store.region ?? ''] : []),
+      store.zone,
+    ]),
   );
   const unassigned = shardsOf(config, 0);
   const unowned = unassigned.length === 0 ? [] : ['', `without owner: ${shardsText(unassigned)}`];

@@ -23,6 +23,7 @@ export interface StatusInput {
     readonly storeId: string;
     readonly address: string;
     readonly zone: string;
+    readonly region?: string | undefined;
     readonly node?: string | undefined;
     readonly up: boolean;
     readonly replicas: number;
@@ -99,6 +100,7 @@ function storeTable(status: StatusInput): string[] {
       Number(left.up) - Number(right.up) ||
       left.storeId.localeCompare(right.storeId, 'en', { numeric: true }),
   );
+  const hasRegions = stores.some(({ region }) => region !== undefined);
   return tableLines(
     [
       { title: 'STORE' },
@@ -108,6 +110,7 @@ function storeTable(status: StatusInput): string[] {
       { title: 'LEADS', align: 'right' },
       { title: 'DISK FREE', align: 'right' },
       { title: 'VERSION' },
+      ...(hasRegions ? [{ title: 'REGION' }] : []),
       { title: 'ZONE' },
       ...(stores.some(({ node }) => node !== undefined) ? [{ title: 'NODE' }] : []),
     ],
@@ -119,6 +122,7 @@ function storeTable(status: StatusInput): string[] {
       String(store.leaders),
       store.up ? formatBytes(store.diskFreeBytes) : '',
       store.version,
+      ...(hasRegions ? [store.region ?? ''] : []),
       store.zone,
       store.node ?? '',
     ]),

@@ -6,7 +6,7 @@ import type { Applier } from '../loop/applier.ts';
 import type { ReplicaRegistry } from '../replica/registry.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
-import { preferredLeaders } from './preferred-leaders.ts';
+import { isInLeaderRegion, preferredLeaders } from './preferred-leaders.ts';
 import type { LeadershipTransfer } from './transfer.ts';
 
 /** Delay between attempts of a slow store, in election timeouts. Its peers may be as slow and transfer everything back. */
@@ -19,6 +19,9 @@ const BALANCE_INTERVAL_MS = 30_000;
  * restart loop or an operator.
  */
 const TENURE_MS = 600_000;
+const REGION_INTERVAL_MS = 1_000;
+/** Limits how often a store in the leader region that keeps failing can interrupt a group. */
+const REGION_TENURE_MS = 10_000;
 
 /** Which avoided stores may become leader if there is no better target: none, those with healthy disks, or any. */
 export type LastResort = 'none' | 'sound-disks' | 'any';
@@ -46,6 +49,8 @@ interface Candidate {
   /** Its store should not lead, because of its disks or for another reason. */
   readonly isAvoided: boolean;
   readonly isDiskDegraded: boolean;
+  /** It is caught up, and in the group's leader region if there is one. */
+  readonly isPreferred: boolean;
   readonly match: number;
   /** When the backoff after a failed transfer ends; 0 if there is none. */
   readonly backoffUntil: number;
@@ -69,7 +74,8 @@ interface Dependencies {
  *
  * - `drain`: the process is about to stop.
  * - `shedIfDiskSlow`: a commit is slow, or the state store falls behind.
- * - `reconcile`: the store is draining, has a full disk or a skewed clock, or leads more than its share.
+ * - `reconcile`: the store is draining, has a full disk or a skewed clock, is outside a group's leader region, or
+ *   leads more than its share.
  * - `beforeRemoval`: a membership change is about to remove the leader.
  */
 export class LeaderPlacement {
@@ -78,6 +84,8 @@ export class LeaderPlacement {
   readonly #stopping = new Set<StoreId>();
   #avoided: ReadonlySet<StoreId> = new Set();
   #leaving: ReadonlyMap<number, RaftId> = new Map();
+  #config: ClusterConfig | undefined;
+  #nextRegionCheckAt = Number.NEGATIVE_INFINITY;
   #slowDiskRetryAt = 0;
   #clockRetryAt = Number.NEGATIVE_INFINITY;
   #nextBalanceAt = Number.NEGATIVE_INFINITY;
@@ -134,7 +142,9 @@ export class LeaderPlacement {
     const { draining, skewed, leaving } = facts;
     // Otherwise two stores with skewed clocks would pass a leadership back and forth.
     this.avoid(skewed.size > 0 ? new Set([...draining, ...skewed]) : draining, leaving);
+    this.#config = facts.config;
     this.#shedIfUnfit(facts);
+    this.#returnToLeaderRegions(facts);
     this.#balance(facts);
   }
 
@@ -171,6 +181,22 @@ export class LeaderPlacement {
     const lastResort = disks.isFull ? 'sound-disks' : 'none';
     for (const replica of registry.all()) {
       if (replica.isLeader) this.transferToBest(replica, lastResort);
+    }
+  }
+
+  #returnToLeaderRegions({ storeId, config, leaving }: PlacementFacts): void {
+    const { registry, transfers, log } = this.#deps;
+    const now = this.#deps.now();
+    if (now < this.#nextRegionCheckAt) return;
+    this.#nextRegionCheckAt = now + REGION_INTERVAL_MS;
+    for (const replica of registry.all()) {
+      const { gid } = replica.group;
+      if (!replica.isServing || isInLeaderRegion(config, gid, storeId)) continue;
+      if (replica.raft.transferee !== 0 || now - replica.seen.changedAt < REGION_TENURE_MS) continue;
+      const target = this.#bestFollower(replica, 'none', leaving.get(gid));
+      if (target?.isPreferred !== true || !isReady(replica, target)) continue;
+      log.log('info', 'leader-outside-region', { gid, to: target.store });
+      transfers.attempt(replica, target.id);
     }
   }
 
@@ -228,7 +254,10 @@ export class LeaderPlacement {
       const isDiskDegraded = disks.isDegraded(store);
       const isAvoided = isDiskDegraded || this.#avoided.has(store);
       const backoffUntil = transfers.backoffUntil(replica, id);
-      yield { id, store, recentActive, isAvoided, isDiskDegraded, match, backoffUntil };
+      const isInRegion =
+        this.#config === undefined || isInLeaderRegion(this.#config, replica.group.gid, store);
+      const isPreferred = isInRegion && replica.trail.keepsUp(match);
+      yield { id, store, recentActive, isAvoided, isDiskDegraded, isPreferred, match, backoffUntil };
     }
   }
 }
@@ -248,6 +277,7 @@ function isBetter(left: Candidate, right: Candidate): boolean {
   if (left.backoffUntil !== right.backoffUntil) return left.backoffUntil < right.backoffUntil;
   if (left.recentActive !== right.recentActive) return left.recentActive;
   if (left.isAvoided !== right.isAvoided) return right.isAvoided;
+  if (left.isPreferred !== right.isPreferred) return left.isPreferred;
   return left.match > right.match;
 }
 

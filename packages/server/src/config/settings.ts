@@ -1,5 +1,5 @@
 import { CONTROLLER_GID, parseStoreId, UsageError } from '@flotilla/base';
-import { limits } from '@flotilla/wire';
+import { isRegionName, limits, REGION_NAME_RULE } from '@flotilla/wire';
 import { z } from 'zod';
 import { MEMORY_BYTES_MIN } from './memory.ts';
 import {
@@ -35,9 +35,10 @@ export interface StoreConfig {
   readonly bootstrap: readonly string[];
   readonly shards: number;
   readonly zone: string;
+  readonly region?: string | undefined;
   /** The machine that the store runs on. */
   readonly node?: string | undefined;
-  /** If set and `zone` is empty, the zone is read from the Kubernetes node named `node`. */
+  /** If set, a missing zone or region is read from the Kubernetes node named `node`. */
   readonly kubernetesApi?: string | undefined;
   readonly kubernetesCredentials?: string;
   readonly logLevel: LogLevelName;
@@ -156,6 +157,12 @@ const zone = parsed((text) => {
   throw new UsageError('a zone has at most 64 characters and no control characters');
 });
 
+/** Kubernetes passes an absent label as an empty value. */
+const region = parsed((text) => {
+  if (text === '' || isRegionName(text)) return text || undefined;
+  throw new UsageError(`a region name has ${REGION_NAME_RULE}`);
+});
+
 const node = parsed((text) => {
   if (text.length <= 253 && !/\p{Cc}/u.test(text)) return text;
   throw new UsageError('a node name has at most 253 characters and no control characters');
@@ -217,6 +224,12 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     placeholder: 'NAME',
     help: 'failure zone of this store, used for replica placement',
   },
+  region: {
+    schema: region,
+    fallback: undefined,
+    placeholder: 'NAME',
+    help: 'region of this store, used by placement policies and nearest reads',
+  },
   node: {
     schema: node,
     fallback: undefined,
@@ -227,7 +240,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: httpsUrl,
     fallback: undefined,
     placeholder: 'URL',
-    help: 'Kubernetes API server from which to read the zone label of --node, unless --zone is set',
+    help: 'Kubernetes API server from which to read the labels of --node, unless --zone and --region are set',
   },
   kubernetesCredentials: {
     schema: nonEmptyText,

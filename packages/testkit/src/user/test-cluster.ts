@@ -6,6 +6,7 @@ import { STORES_MAX } from '../cluster-shape.ts';
 import { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
 import { ProcessGate } from '../world/process-gate.ts';
+import type { RegionLayout } from '../world/sim-regions.ts';
 import type { SimStore } from '../world/sim-store.ts';
 import { CallHistory, WatchedCore } from './call-history.ts';
 import { Programs } from './programs.ts';
@@ -20,6 +21,8 @@ export interface TestClusterOptions {
   readonly groups?: number;
   /** Number of shards: 1 to 4096, and at least `groups`. Default: 16. */
   readonly shards?: number;
+  /** Places stores and clients in regions. Default: one data centre. */
+  readonly regions?: RegionLayout;
   /** Records all client calls for `story` and `check`. Default: true. */
   readonly record?: boolean;
   /** Called for each logged event, with its virtual time. */
@@ -94,6 +97,7 @@ export class TestCluster implements Disposable {
       groups,
       shards: wholeNumber('shards', shards, groups, limits.shardCountMax),
       tuning: {},
+      regions: options.regions,
       pieceBytes: limits.importPieceBytes,
     });
     const { world } = this.#cluster;

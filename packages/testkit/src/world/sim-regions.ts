@@ -1,4 +1,5 @@
-import type { Prng } from '@flotilla/base';
+import { type Prng, UsageError } from '@flotilla/base';
+import { isRegionName, REGION_NAME_RULE } from '@flotilla/wire';
 
 export interface RegionLayout {
   /** The stores and clients of each region, by name. A machine without a region is near to all others. */
@@ -15,11 +16,18 @@ export class SimRegions {
   readonly #jitter: number;
 
   constructor({ machines, roundTripsMs, jitter = 0 }: RegionLayout) {
+    if (!(jitter >= 0 && jitter <= 1)) throw new UsageError(`jitter must be from 0 to 1, not ${jitter}`);
     this.#jitter = jitter;
     for (const [region, names] of Object.entries(machines)) {
+      if (!isRegionName(region))
+        throw new UsageError(`"${region}" cannot name a region: use ${REGION_NAME_RULE}`);
       for (const name of names) this.#regions.set(name, region);
     }
     for (const [left, right, ms] of roundTripsMs) {
+      if (!(left in machines && right in machines && ms >= 0 && Number.isFinite(ms)))
+        throw new UsageError(
+          `a round trip needs two listed regions and a duration, not ${left}, ${right}, ${ms}`,
+        );
       this.#roundTripsMs.set(`${left}>${right}`, ms).set(`${right}>${left}`, ms);
     }
   }

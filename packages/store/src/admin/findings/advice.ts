@@ -56,17 +56,20 @@ function clocks({ reports, addProblem }: FindingContext): void {
   }
 }
 
-function roundTrips({ reports, addProblem }: FindingContext): void {
+/** Latency between regions is expected. */
+function roundTrips({ config, reports, addProblem }: FindingContext): void {
+  const regions = new Map(config.stores.map(({ storeId, region }) => [storeId, region]));
   for (const [from, { vitals }] of reports) {
     for (const { storeId, isUp, rttMs } of vitals.links) {
       const isDuplicate = from > storeId && reports.has(storeId);
-      if (!isUp || rttMs < ROUND_TRIP_MS || isDuplicate) continue;
+      if (!isUp || rttMs < ROUND_TRIP_MS || isDuplicate || regions.get(from) !== regions.get(storeId))
+        continue;
       addProblem({
         severity: 'advice',
         what: `a round trip between stores ${from} and ${storeId} takes ${formatRoundedDuration(rttMs)}`,
         evidence: 'writes across this link wait for it, and each read needs a quorum round trip',
-        next: 'check the network, unless this latency is expected: timeouts adapt to it',
-        command: 'flotilla status',
+        next: 'check the network or, if the stores are in different regions, start them with --region',
+        command: 'flotilla help store',
       });
     }
   }

@@ -1,31 +1,30 @@
 import {
+  bestReplacements,
   chooseStore,
   type FailureDomain,
   formatList,
   type PlacementCandidate,
+  type PlacementPolicy,
   quorumDomain,
   type StoreLocation,
 } from '@flotilla/base';
+import { policyOf } from '@flotilla/controller';
 import { type FindingContext, formatGroups } from './context.ts';
+import { locatedStores } from './located-stores.ts';
+import { findInPlacementPolicies } from './placement-policy.ts';
 
 /** Finds groups that would not survive the loss of one node or zone, and stores that cannot be checked. */
 export function findInPlacement(context: FindingContext): void {
+  findInPlacementPolicies(context);
   concentratedQuorums(context);
   missingZones(context);
 }
 
 /** Reports each domain once, with a command for the first of its groups that can be repaired. */
-function concentratedQuorums({ config, groups, reports, addProblem }: FindingContext): void {
-  const counts = new Map<string, number>();
-  for (const { storeId } of groups.flatMap(({ replicas }) => replicas)) {
-    counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
-  }
-  const stores = config.stores.map((store) => ({
-    ...store,
-    node: reports.get(store.storeId)?.vitals.node,
-    replicas: counts.get(store.storeId) ?? 0,
-  }));
-  const candidates = stores.filter(({ storeId, draining }) => !draining && reports.has(storeId));
+function concentratedQuorums(context: FindingContext): void {
+  const { config, groups, addProblem } = context;
+  const stores = locatedStores(context);
+  const candidates = stores.filter(({ isUsable }) => isUsable);
   const found = new Map<string, { gids: number[]; stores: Set<string>; command: string }>();
   for (const { gid, replicas } of groups) {
     const members = stores.filter((store) => replicas.some(({ storeId }) => storeId === store.storeId));
@@ -35,7 +34,7 @@ function concentratedQuorums({ config, groups, reports, addProblem }: FindingCon
     found.set(domain.name, finding);
     finding.gids.push(gid);
     for (const storeId of domain.stores) finding.stores.add(storeId);
-    finding.command ||= replaceCommand(gid, domain, members, candidates);
+    finding.command ||= replaceCommand(gid, policyOf(config, gid), domain, members, candidates);
   }
   for (const [name, { gids, stores: inside, command }] of found) {
     addProblem({
@@ -54,16 +53,15 @@ function concentratedQuorums({ config, groups, reports, addProblem }: FindingCon
 /** Returns a replacement after which the group survives the loss of such a domain; empty if there is none. */
 function replaceCommand(
   gid: number,
+  policy: PlacementPolicy,
   domain: FailureDomain,
   members: readonly StoreLocation[],
   candidates: readonly PlacementCandidate[],
 ): string {
-  const from = domain.stores.at(-1);
+  const from = domain.stores.at(-1) ?? '';
   const staying = members.filter(({ storeId }) => storeId !== from);
-  const to = chooseStore(
-    candidates.filter(({ storeId }) => storeId !== from),
-    staying,
-  );
+  const unused = candidates.filter((store) => !members.includes(store));
+  const to = chooseStore(bestReplacements(policy, members, from, unused), staying);
   if (to === undefined) return '';
   const after = quorumDomain([...staying, to]);
   const isBetter = after === undefined || (after.level === 'zone' && domain.level === 'node');

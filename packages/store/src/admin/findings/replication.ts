@@ -1,15 +1,15 @@
 import {
-  chooseStore,
   formatList,
   formatRoundedDuration,
+  planPlacement,
   plural,
   type StoreId,
-  type StoreLocation,
   shell,
 } from '@flotilla/base';
-import { intendedStores, repairDelayMs } from '@flotilla/controller';
+import { intendedStores, policyOf, repairDelayMs } from '@flotilla/controller';
 import { clusterFormat, incomingReplica } from '@flotilla/wire';
 import { type FindingContext, formatGroup } from './context.ts';
+import { locatedStores } from './located-stores.ts';
 import { toleratedFailures } from './quorum.ts';
 
 /** Finds problems with the number of replicas, and explains what self-repair does about stores that are down. */
@@ -40,23 +40,15 @@ function underReplicatedController(context: FindingContext): void {
   });
 }
 
-/** Keeps the current members and adds running stores, up to `count`. */
-function controllerStores({ config, reports }: FindingContext, count: number): string[] {
-  const candidates = config.stores
-    .filter(({ storeId, draining }) => !draining && reports.has(storeId))
-    .map(({ storeId, zone }) => {
-      const report = reports.get(storeId);
-      return { storeId, zone, node: report?.vitals.node, replicas: report?.replicas.length ?? 0 };
-    });
-  const members: StoreLocation[] = candidates.filter(({ storeId }) =>
+/** Keeps the current members and adds running stores. Returns none if there are too few. */
+function controllerStores(context: FindingContext, count: number): string[] {
+  const { config } = context;
+  const candidates = locatedStores(context).filter(({ isUsable }) => isUsable);
+  const members = candidates.filter(({ storeId }) =>
     config.controller.replicas.some((place) => place.storeId === storeId),
   );
-  while (members.length < count) {
-    const next = chooseStore(candidates, members);
-    if (next === undefined) break;
-    members.push(next);
-  }
-  return members.map(({ storeId }) => storeId).sort();
+  const planned = planPlacement(policyOf(config, 0), members, candidates, count) ?? [];
+  return planned.map(({ storeId }) => storeId).sort();
 }
 
 /** The order of removals is fixed when they are requested, so a store that fails later can block them. */

@@ -4,16 +4,21 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { resolveZone } from '../../packages/server/src/kubernetes-zone.ts';
+import { resolveLocation } from '../../packages/server/src/kubernetes-location.ts';
 import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
 import { Authority } from './certificates.ts';
 
 afterAll(removeDirectories);
 
-const labelled = JSON.stringify({ metadata: { labels: { 'topology.kubernetes.io/zone': 'b' } } });
+const labelled = JSON.stringify({
+  metadata: { labels: { 'topology.kubernetes.io/zone': 'b', 'topology.kubernetes.io/region': 'eu' } },
+});
 
 /** Resolves the zone against a mock API server that gives these responses in order. */
-async function lookUp(responses: readonly (string | number)[], { zone = '', isTrusted = true } = {}) {
+async function lookUp(
+  responses: readonly (string | number)[],
+  { zone = '', region = '', isTrusted = true } = {},
+) {
   const authority = await Authority.make();
   const requests: string[] = [];
   const identity = await authority.issue([], { more: [{ type: 'ip', value: '127.0.0.1' }] });
@@ -29,25 +34,29 @@ async function lookUp(responses: readonly (string | number)[], { zone = '', isTr
   writeFileSync(join(directory, 'token'), 'secret\n');
   const kubernetesApi = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const events: string[] = [];
-  const found = await resolveZone(
-    { zone, node: 'n1', kubernetesApi, kubernetesCredentials: directory },
+  const found = await resolveLocation(
+    { zone, region: region || undefined, node: 'n1', kubernetesApi, kubernetesCredentials: directory },
     { log: (_level, event) => void events.push(event) },
     0,
   );
-  return { zone: found, requests, failures: events.length };
+  return { ...found, requests, failures: events.length };
 }
 
-test('the zone is the label of the node', async () => {
+test('the zone and the region are the labels of the node', async () => {
   expect(await lookUp([labelled])).toEqual({
     zone: 'b',
+    region: 'eu',
     requests: ['/api/v1/nodes/n1 Bearer secret'],
     failures: 0,
   });
   expect(await lookUp(['{"metadata":{}}'])).toMatchObject({ zone: '', failures: 0 });
 });
 
-test('a configured zone needs no request', async () => {
-  expect(await lookUp([labelled], { zone: 'a' })).toEqual({ zone: 'a', requests: [], failures: 0 });
+test('settings take precedence, and both together need no request', async () => {
+  expect(await lookUp([labelled], { zone: 'a' })).toMatchObject({ zone: 'a', region: 'eu' });
+  expect(await lookUp([labelled], { region: 'us' })).toMatchObject({ zone: 'b', region: 'us' });
+  const both = { zone: 'a', region: 'us' };
+  expect(await lookUp([labelled], both)).toEqual({ ...both, requests: [], failures: 0 });
 });
 
 test('failures are logged and retried, and leave the zone unknown', async () => {

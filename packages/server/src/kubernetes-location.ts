@@ -7,40 +7,43 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogSink } from '@flotilla/ports';
 import { type StoreConfig, settings } from './config/settings.ts';
 
-/** Before Kubernetes 1.35, a pod can learn its zone only by reading its node from the API server. */
+/** Before Kubernetes 1.35, a pod can learn its zone and region only by reading its node from the API server. */
 
 const ZONE_LABEL = 'topology.kubernetes.io/zone';
+const REGION_LABEL = 'topology.kubernetes.io/region';
 const ATTEMPTS = 3;
 const TIMEOUT_MS = 3_000;
 /** A network policy can take a moment to admit a new pod. */
 const RETRY_MS = 1_000;
 
-type ZoneSettings = Pick<StoreConfig, 'zone' | 'node' | 'kubernetesApi' | 'kubernetesCredentials'>;
+type Location = Pick<StoreConfig, 'zone' | 'region'>;
+type LocationSettings = Location & Pick<StoreConfig, 'node' | 'kubernetesApi' | 'kubernetesCredentials'>;
 
 /**
- * Returns the configured zone, or else the zone label of the store's node. Returns an empty zone if the lookup
+ * Returns the configured zone and region, or else the labels of the store's node. They stay unknown if the lookup
  * fails, because a store must be able to restart while the Kubernetes control plane is down.
  */
-export async function resolveZone(
-  config: ZoneSettings,
+export async function resolveLocation(
+  config: LocationSettings,
   log: LogSink,
   retryMs: number = RETRY_MS,
-): Promise<string> {
-  const { zone, node, kubernetesApi, kubernetesCredentials } = config;
-  if (zone !== '' || !node || !kubernetesApi || !kubernetesCredentials) return zone;
+): Promise<Location> {
+  const { zone, region, node, kubernetesApi, kubernetesCredentials } = config;
+  if ((zone && region) || !node || !kubernetesApi || !kubernetesCredentials) return { zone, region };
   const url = new URL(`/api/v1/nodes/${encodeURIComponent(node)}`, kubernetesApi);
   for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
     try {
-      return await readZone(url, kubernetesCredentials);
+      const labels = await readLabels(url, kubernetesCredentials);
+      return { zone: zone || labels.zone, region: region ?? labels.region };
     } catch (error) {
       log.log('warn', 'zone-lookup-failed', { url: url.href, attempt, error });
       if (attempt < ATTEMPTS) await sleep(retryMs);
     }
   }
-  return '';
+  return { zone, region };
 }
 
-async function readZone(url: URL, credentials: string): Promise<string> {
+async function readLabels(url: URL, credentials: string): Promise<Location> {
   const ca = await readFile(join(credentials, 'ca.crt'));
   const token = await readFile(join(credentials, 'token'), 'utf8');
   const headers = { authorization: `Bearer ${token.trim()}` };
@@ -53,5 +56,6 @@ async function readZone(url: URL, credentials: string): Promise<string> {
     throw new Error(`status ${response.statusCode}: check that the service account may get this node`);
   }
   const { metadata } = (await json(response)) as { metadata?: { labels?: Record<string, unknown> } };
-  return settings.zone.schema.parse(metadata?.labels?.[ZONE_LABEL] ?? '');
+  const { [ZONE_LABEL]: zone = '', [REGION_LABEL]: region = '' } = metadata?.labels ?? {};
+  return { zone: settings.zone.schema.parse(zone), region: settings.region.schema.parse(region) };
 }

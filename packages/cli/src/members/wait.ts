@@ -1,0 +1,29 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Context } from '../command-spec.ts';
+import type { Database } from '../database.ts';
+import { interrupted, untilSignal } from '../moves/until-signal.ts';
+import { activeReplacements, type Watched } from './progress.ts';
+import { watchReplicas } from './watch.ts';
+
+/** Waits for the watched changes to complete. Throws if a signal ends the wait first. */
+export async function waitForReplicas(
+  { output }: Context,
+  database: Database,
+  watched: Watched,
+): Promise<void> {
+  const isOver = await untilSignal((signal) =>
+    watchReplicas(
+      {
+        signal,
+        poll: async () => {
+          const [config, status] = await Promise.all([database.config(), database.status()]);
+          return activeReplacements(config, status, watched);
+        },
+        pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
+      },
+      output,
+    ),
+  );
+  if (!isOver)
+    throw interrupted('the change continues in the background: run the command again to follow it');
+}

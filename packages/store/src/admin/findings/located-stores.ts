@@ -1,0 +1,21 @@
+import type { PlacementCandidate } from '@flotilla/base';
+import type { FindingContext } from './context.ts';
+
+export interface LocatedStore extends PlacementCandidate {
+  /** It responded and is not draining. */
+  readonly isUsable: boolean;
+}
+
+/** Returns all stores with their failure domains and replica counts. */
+export function locatedStores({ config, groups, reports }: FindingContext): LocatedStore[] {
+  const counts = new Map<string, number>();
+  for (const { storeId } of groups.flatMap(({ replicas }) => replicas)) {
+    counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
+  }
+  return config.stores.map((store) => ({
+    ...store,
+    node: reports.get(store.storeId)?.vitals.node,
+    replicas: counts.get(store.storeId) ?? 0,
+    isUsable: !store.draining && reports.has(store.storeId),
+  }));
+}

@@ -1,0 +1,85 @@
+import { formatPlacement, placementViolations, planPlacement, shell } from '@flotilla/base';
+import { blockedDrain, groupOf, policyOf } from '@flotilla/controller';
+import type { GroupRecord } from '@flotilla/wire';
+import { type FindingContext, formatGroup } from './context.ts';
+import { type LocatedStore, locatedStores } from './located-stores.ts';
+
+/** Finds groups that violate their placement policy, and drains that it blocks. */
+export function findInPlacementPolicies(context: FindingContext): void {
+  const { config, groups } = context;
+  if (config.extensions?.placements === undefined) return;
+  const stores = locatedStores(context);
+  for (const { gid, leader } of groups) {
+    const group = groupOf(config, gid);
+    if (group === undefined) continue;
+    const voters = stores.filter((store) => group.replicas.some(({ storeId }) => storeId === store.storeId));
+    misplacedVoters(context, group, voters, stores);
+    misplacedLeader(context, gid, leader, voters);
+    waitingDrain(context, group);
+  }
+}
+
+function misplacedVoters(
+  { config, addProblem }: FindingContext,
+  { gid, change }: GroupRecord,
+  voters: readonly LocatedStore[],
+  stores: readonly LocatedStore[],
+): void {
+  const policy = policyOf(config, gid);
+  const violations = placementViolations(policy, voters);
+  if (violations.length === 0) return;
+  const usable = stores.filter(({ isUsable }) => isUsable);
+  const planned = planPlacement(
+    policy,
+    voters.filter(({ isUsable }) => isUsable),
+    usable,
+    voters.length,
+  );
+  let next = 'start a store where the policy needs one, or change the policy';
+  let command = shell`flotilla placement ${gid}`;
+  if (change !== undefined) next = 'wait for its membership change to finish';
+  else if (planned !== undefined && placementViolations(policy, planned).length < violations.length) {
+    const list = planned.map(({ storeId }) => storeId).sort();
+    next = 'move its replicas';
+    command = shell`flotilla replicas ${gid} --stores ${list.join(',')}`;
+  }
+  addProblem({
+    severity: violations.every(({ rule }) => rule === 'leaderRegion') ? 'advice' : 'warning',
+    what: `${formatGroup(gid)} violates its placement policy`,
+    evidence: `${violations.map(({ reason }) => reason).join('; ')}. Policy: ${formatPlacement(policy)}`,
+    next,
+    command,
+  });
+}
+
+function misplacedLeader(
+  { config, addProblem }: FindingContext,
+  gid: number,
+  leader: string,
+  voters: readonly LocatedStore[],
+): void {
+  const { leaderRegion } = policyOf(config, gid);
+  if (leaderRegion === undefined || leader === '') return;
+  const inside = voters.filter(({ region }) => region === leaderRegion);
+  const target = inside.find(({ isUsable }) => isUsable);
+  if (target === undefined || inside.some(({ storeId }) => storeId === leader)) return;
+  addProblem({
+    severity: 'advice',
+    what: `${formatGroup(gid)} is led from outside its leader region, ${leaderRegion}`,
+    evidence: `its leader is ${leader}`,
+    next: `wait until ${target.storeId} has caught up and takes over, or transfer the leadership now`,
+    command: shell`flotilla transfer-leader ${gid} ${target.storeId}`,
+  });
+}
+
+function waitingDrain({ config, addProblem }: FindingContext, group: GroupRecord): void {
+  const storeId = group.change === undefined ? blockedDrain(config, group) : undefined;
+  if (storeId === undefined) return;
+  addProblem({
+    severity: 'warning',
+    what: `${formatGroup(group.gid)} cannot leave the draining store ${storeId}`,
+    evidence: `no other store meets its placement policy: ${formatPlacement(policyOf(config, group.gid))}`,
+    next: `start another store in the region and zone of ${storeId}, or stop the drain`,
+    command: shell`flotilla drain ${storeId} --undo`,
+  });
+}
