@@ -41,6 +41,7 @@ export class DeleteRange {
   #isDone = false;
   /** An abandoned command may still execute. */
   #hasUnknownOutcome = false;
+  #denial: ClientFailure | undefined;
 
   constructor(
     core: ClientCore,
@@ -82,7 +83,11 @@ export class DeleteRange {
       return;
     }
     const result = step.result;
-    if (step.failure !== undefined) {
+    if (step.failure?.code === 'denied' && step.failure.outcome === 'not-applied') {
+      // The other shards will deny it too. Abandoning their commands would leave the outcome unknown.
+      this.#denial = step.failure;
+      if (this.#open.size === 0) this.#finish();
+    } else if (step.failure !== undefined) {
       this.#fail(step.failure);
     } else if (result?.status === Status.split) {
       this.#fork(step, result.revision);
@@ -127,7 +132,10 @@ export class DeleteRange {
     this.#isDone = true;
     for (const step of [...this.#open]) this.#core.giveUp(step, 'aborted', 'another shard failed');
     const isPartial = this.deleted > 0 || this.#hasUnknownOutcome || reason.outcome === 'unknown';
-    const message = `${reason.message} (at least ${this.deleted} records were deleted; retry to delete the rest)`;
+    const message =
+      reason.code === 'denied' && !isPartial
+        ? reason.message
+        : `${reason.message} (at least ${this.deleted} records were deleted; retry to delete the rest)`;
     this.failure = {
       ...reason,
       message,
@@ -138,6 +146,10 @@ export class DeleteRange {
   }
 
   #finish(): void {
+    if (this.#denial !== undefined) {
+      this.#fail(this.#denial);
+      return;
+    }
     this.#isDone = true;
     this.#done(this);
   }
