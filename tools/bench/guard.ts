@@ -1,6 +1,6 @@
 // Measures the cost of an operation in units that are independent of machine speed and load.
 //
-//   npm run bench:guard [-- --update]
+//   npm run bench:guard [-- --update | --roles]
 //
 // A simulated three-store cluster runs the production code deterministically on a fixed series of calls. The
 // program counts frames, wire bytes, log commits and allocated heap bytes per call, for stores, client and
@@ -9,18 +9,20 @@
 //
 // Exits with 1 if a count exceeds the baseline in tools/bench/guard.json by more than 3 %. `--update`
 // rewrites the baseline; explain the change in the commit.
+// `--roles` instead compares a user who is limited to 100 prefixes with a cluster without users, and allows 5 %.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { utf8Encode } from '../../packages/base/src/index.ts';
+import { hexEncode, utf8Encode } from '../../packages/base/src/index.ts';
 import { ReadOperation, WriteOperation } from '../../packages/client/src/core/index.ts';
 import { checkpointLimits } from '../../packages/storage/src/limits.ts';
 import { type SimClient, SimCluster } from '../../packages/testkit/src/internal.ts';
-import { limits } from '../../packages/wire/src/index.ts';
+import { type AuthChange, limits } from '../../packages/wire/src/index.ts';
 import { readOptions } from './program.ts';
 
 const BASELINE = fileURLToPath(new URL('guard.json', import.meta.url));
 const GROWTH_MAX = 0.03;
+const ROLES_GROWTH_MAX = 0.05;
 /** A seed selects disk and network latencies. One extra frame changes a single run's batching by up to 6 %. */
 const SEEDS = [1, 2, 3, 4, 5];
 const KEYS = 10_000;
@@ -58,13 +60,34 @@ class Get extends ReadOperation {
   }
 }
 
+/** Makes the client a user with one prefix for each hundred keys. */
+function enableRoles(cluster: SimCluster, client: string): void {
+  for (const id of ['root', client])
+    cluster.world.hub.credentials.set(id, { kind: 'certificate', id, isTrusted: true });
+  const prefixes = Array.from({ length: KEYS / 100 }, (_, at) =>
+    hexEncode(utf8Encode(`key-${String(at).padStart(10, '0')}`)),
+  );
+  const changes: AuthChange[] = [
+    { action: 'addRole', role: { name: 'app', read: prefixes, write: prefixes } },
+    { action: 'addUser', user: { name: client, roles: ['app'], certificates: [client], tokens: [] } },
+    { action: 'addUser', user: { name: 'root', roles: ['admin'], certificates: ['root'], tokens: [] } },
+    { action: 'enable' },
+  ];
+  const root = cluster.addClient('root');
+  for (const change of changes) {
+    const problem = cluster.ask(root, 'changeAuth', { change }, TIMEOUT_MS);
+    if (problem !== undefined) throw new Error(`${change.action} failed: ${problem}`);
+  }
+  root.close();
+}
+
 class MeasuredCluster {
   readonly #cluster: SimCluster;
   readonly #client: SimClient;
   readonly #keys = Array.from({ length: KEYS }, (_, at) => utf8Encode(`key-${String(at).padStart(12, '0')}`));
   #called = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, hasRoles: boolean) {
     const pieceBytes = limits.importPieceBytes;
     this.#cluster = new SimCluster(seed, {
       stores: 3,
@@ -75,6 +98,7 @@ class MeasuredCluster {
       checkpointMs: checkpointLimits.paceMs,
     });
     this.#cluster.bootstrap();
+    if (hasRoles) enableRoles(this.#cluster, 'c1');
     this.#client = this.#cluster.addClient('c1');
   }
 
@@ -83,10 +107,11 @@ class MeasuredCluster {
     const { core } = this.#client;
     let left: number = calls;
     let open = 0;
-    const next = (): void => {
+    function next(this: Put | Get): void {
+      if (this.failure !== undefined) throw new Error(this.failure.message);
       open--;
       begin();
-    };
+    }
     const begin = (): void => {
       if (left === 0) return;
       left--;
@@ -115,10 +140,10 @@ class MeasuredCluster {
 }
 
 /** Returns the mean cost per call over all seeds. */
-function measure(): Costs {
+function measure(hasRoles: boolean): Costs {
   const costs: Costs = {};
   for (const seed of SEEDS) {
-    const guarded = new MeasuredCluster(seed);
+    const guarded = new MeasuredCluster(seed, hasRoles);
     for (const [name, workload] of Object.entries(WORKLOADS)) {
       guarded.run(workload);
       globalThis.gc?.();
@@ -136,22 +161,22 @@ function measure(): Costs {
 }
 
 /** Measures in a child process without background compilation or garbage collection. */
-function measureInChild(): Costs {
+function measureInChild(...more: string[]): Costs {
   const flags = ['--predictable', '--min-semi-space-size=1024', '--max-semi-space-size=1024', '--expose-gc'];
-  const args = [...process.execArgv, ...flags, fileURLToPath(import.meta.url), '--measure'];
+  const args = [...process.execArgv, ...flags, fileURLToPath(import.meta.url), '--measure', ...more];
   const { stdout, stderr, status } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   if (status !== 0) throw new Error(`the measuring process ended with ${status}: ${stderr}`);
   return JSON.parse(stdout);
 }
 
-function compare(now: Costs, baseline: Costs): boolean {
+function compare(now: Costs, baseline: Costs, growthMax = GROWTH_MAX): boolean {
   let hasGrown = false;
   for (const [name, cost] of Object.entries(now)) {
     console.log(name);
     for (const of of measures) {
       const was = baseline[name]?.[of];
       const change = was === undefined || cost[of] === was ? 0 : cost[of] / was - 1;
-      const isMore = change > GROWTH_MAX;
+      const isMore = change > growthMax;
       hasGrown ||= isMore;
       const versus = was === undefined ? 'no baseline' : `baseline ${was}, ${(change * 100).toFixed(1)} %`;
       console.log(
@@ -167,11 +192,14 @@ const options = readOptions(
   {
     update: { fallback: false, help: 'save the current counts as the baseline' },
     json: { fallback: false, help: 'print the counts and the baseline as JSON, without a verdict' },
+    roles: { fallback: false, help: 'compare the counts with and without access control' },
     measure: { fallback: false, help: 'only count, in this process, and print JSON' },
   },
 );
 if (options.measure) {
-  process.stdout.write(JSON.stringify(measure()));
+  process.stdout.write(JSON.stringify(measure(options.roles)));
+} else if (options.roles) {
+  if (compare(measureInChild('--roles'), measureInChild(), ROLES_GROWTH_MAX)) process.exitCode = 1;
 } else if (options.json) {
   console.log(
     JSON.stringify({ now: measureInChild(), baseline: JSON.parse(readFileSync(BASELINE, 'utf8')) }),
