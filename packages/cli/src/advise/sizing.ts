@@ -15,8 +15,8 @@ const SHARDS_PER_GROUP = 10;
 const BENCH_KEY_BYTES = 16;
 /** Key prefix 28, record header and checksums 29, LMDB node 10. */
 const RECORD_OVERHEAD_BYTES = 67;
-/** Of a B-tree under random inserts. */
-const PAGE_FILL = 0.65;
+/** The worst case for inserts: a page split leaves two halves. */
+const PAGE_FILL = 0.5;
 const LOG_AND_RESERVE_BYTES = 2 * GIB;
 /** The largest state that one checkpoint can rewrite with a budget of 1 GiB. */
 const SMALL_STATE_BYTES = 158 * MIB;

@@ -99,7 +99,7 @@ describe('sizing', () => {
     const runs = [bench('get', 100_000, { readPercent: 100 }), bench('put', 40_000, { stores: 6 })];
     const { out } = await advise('--data=52GiB', '--writes=30000', '--reads=60000', ...runs);
     expect(out).toContain(
-      '12 stores, 4 groups of 3 replicas, 64 shards. Each store needs 4.0 GiB of memory and 62 GiB of disk.',
+      '12 stores, 4 groups of 3 replicas, 64 shards. Each store needs 4.0 GiB of memory and 80 GiB of disk.',
     );
     expect(out).toContain('4  = 30,000 / 12,000 + 60,000 / 60,000');
     expect(out).toContain('larger stores are slower');
