@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { readManifest } from '../../tools/pack/manifests.ts';
 import { writeTarballs } from '../../tools/pack/packages.ts';
 import { Application, nodeBinary, outputOf, workingTreeAsRepository } from './harness/application.ts';
@@ -160,8 +160,67 @@ describe('with a cluster from the tarball', () => {
     const load = ['--duration', '200ms', '--warmup', '0s', '--callers', '2', '--out', 'bench.json'];
     await full.run(FLOTILLA, 'bench', ...load);
     expect(await full.run(FLOTILLA, 'bench', '--compare', 'bench.json,bench.json')).toContain('p99');
+    const sizing = await full.run(FLOTILLA, 'advise', '--data=1GB', '--writes=1', '--bench=bench.json');
+    expect(sizing).toContain('in bench.json x 3 replicas / 3 stores');
+    expect(sizing).not.toContain('does not describe its setup');
+    expect(await full.run(FLOTILLA, 'advise')).toMatch(/^s3 +\d h /m);
     expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
     expect(await full.run(FLOTILLA, 'inspect', 'state', '.flotilla/s1')).toContain('s1');
+  });
+});
+
+describe('dev --secure from the tarball', () => {
+  /** Returns a function that runs a command with the variables that `dev` printed. */
+  async function startSecure(...flags: readonly string[]): Promise<(line: string) => Promise<string>> {
+    const dev = full.start(FLOTILLA, ['dev', '--secure', `--port=${await freePorts(2)}`, ...flags]);
+    onTestFinished(async () => void (await dev.stop()));
+    await dev.line(/console's password/);
+    const exports = dev.out.filter((line) => line.startsWith('  export '));
+    return (line) => full.run('sh', '-ec', [...exports, line].join('\n'));
+  }
+
+  function client(major: 20 | 24, postQuantum: string): string {
+    full.write(
+      'secure.mjs',
+      `import { readFileSync } from 'node:fs';
+      import { connect } from 'flotilla/client';
+      const [ca, cert, key] = ['CA', 'CERT', 'KEY'].map((name) => readFileSync(process.env['FLOTILLA_TLS_' + name]));
+      const tls = { ca, cert, key, postQuantum: process.argv[2] };
+      const db = await connect({ endpoints: process.env.FLOTILLA_ENDPOINTS, tls, connectTimeoutMs: 3000 });
+      console.log((await db.get('greeting')).text());
+      await db.close();`,
+    );
+    return `'${nodeBinary(major)}' secure.mjs ${postQuantum}`;
+  }
+
+  test('serves Node 20, unless either end requires a post-quantum key exchange', async () => {
+    const run = await startSecure('--dir=prefer', '--stores=1', '--shards=2');
+    await run(`${FLOTILLA} put greeting hello --tls-post-quantum=require`);
+    expect(await run(client(20, 'prefer'))).toBe('hello');
+    await expect(run(client(20, 'require'))).rejects.toThrow('lacks X25519MLKEM768');
+    const strict = await startSecure('--dir=require', '--stores=1', '--tls-post-quantum=require');
+    await expect(strict(client(20, 'prefer'))).rejects.toThrow('may require post-quantum TLS');
+  });
+
+  test('runs on ML-DSA certificates, and restores only a backup with the right signature', async () => {
+    await full.run(FLOTILLA, 'cert', 'ca', '--algorithm=ml-dsa', '--dir=ml-dsa/certs');
+    const run = await startSecure('--dir=ml-dsa', '--stores=2', '--shards=2', '--tls-post-quantum=require');
+    for (const name of ['right', 'wrong']) await run(`${FLOTILLA} cert backup-key --dir=${name}`);
+    await run(`${FLOTILLA} put greeting hello`);
+    await run(`${FLOTILLA} backup create signed --sign-key=right/backup-signing.key`);
+    await expect(run(`${FLOTILLA} restore signed --verify-key=wrong/backup-signing.pub`)).rejects.toThrow(
+      'signed by another key',
+    );
+    expect(await run(`${FLOTILLA} backup verify signed --verify-key=right/backup-signing.pub`)).toContain(
+      'and its signature',
+    );
+    const restored = await startSecure(
+      '--dir=restored',
+      '--stores=1',
+      '--restore=signed',
+      '--verify-key=right/backup-signing.pub',
+    );
+    expect(await restored(client(24, 'require'))).toBe('hello');
   });
 });
 
