@@ -24,7 +24,7 @@ export const backupLimits = {
   imageBytes: 1_073_741_824,
   /** The same limit while the disk of a replica is full. */
   imageBytesOnFullDisk: 1_048_576,
-  /** The longest that a leader delays writes between `mark` and `confirm`. */
+  /** The longest that a leader delays writes between `mark` and `confirm`, besides two round trips. */
   hold: 500,
   /** A page ends with the first item that reaches this size. */
   pageBytes: 262_144,

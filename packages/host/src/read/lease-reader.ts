@@ -52,12 +52,14 @@ export class LeaseReader {
   }
 
   /**
-   * Whether a quorum has acknowledged this leader within the lease duration. This is independent of the lease
-   * itself, which may be disabled, or forfeited for the term by a failed leadership transfer.
+   * Whether a quorum has acknowledged this leader within the lease duration plus a round trip. This is independent of
+   * the lease itself, which may be disabled, forfeited by a failed transfer, or shorter than the round trip. Only
+   * availability may depend on it.
    */
   isSureToLead(replica: Replica): boolean {
     const now = this.#now();
-    return replica.isServing && this.#isFresh(replica.heardStamp(now), now, this.#observe());
+    const newestPossible = now - replica.failover.roundTripMs;
+    return replica.isServing && this.#isFresh(replica.heardStamp(now), newestPossible, this.#observe());
   }
 
   /**

@@ -1,9 +1,11 @@
 import { DecodeError, type StoreId } from '@flotilla/base';
 import type { ControlCodec, ControlValue, PeerLinks } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
+import { longestRoundTripMs } from '../calls/round-trip.ts';
 import type { Forwarding } from './forwarding.ts';
 import { objectOf } from './replies.ts';
 
+/** The time to produce a report. Each hop adds a round trip. */
 const REPORT_MS = 600;
 /** Extra timeout for a relayed request. */
 const RELAY_MS = 200;
@@ -72,8 +74,9 @@ export class Survey {
     hops: number,
     answer: (payload: Uint8Array | undefined) => void,
   ): void {
-    const { codec, forwarding } = this.#options;
-    forwarding().request(about, codec.encode(request), { hops, timeoutMs: REPORT_MS }, (outcome) => {
+    const { codec, forwarding, links } = this.#options;
+    const timeoutMs = REPORT_MS + longestRoundTripMs(links);
+    forwarding().request(about, codec.encode(request), { hops, timeoutMs }, (outcome) => {
       answer(outcome.kind === 'answer' ? outcome.cold : undefined);
     });
   }
@@ -84,17 +87,18 @@ export class Survey {
     take: (ask: Route, payload: Uint8Array) => void,
     done: () => void,
   ): void {
-    const { codec, forwarding } = this.#options;
+    const { codec, forwarding, links } = this.#options;
     let open = routes.length;
     if (open === 0) {
       done();
       return;
     }
+    const roundTripMs = longestRoundTripMs(links);
     for (const ask of routes) {
       const isRelayed = ask.about !== ask.through;
       const payload = codec.encode(isRelayed ? { ...request, about: ask.about } : request);
       // The relay applies the same timeout as a direct request.
-      const timeoutMs = isRelayed ? REPORT_MS + RELAY_MS : REPORT_MS;
+      const timeoutMs = REPORT_MS + (isRelayed ? RELAY_MS + 2 * roundTripMs : roundTripMs);
       forwarding().request(ask.through, payload, { hops: 0, timeoutMs }, (outcome) => {
         if (outcome.kind === 'answer') take(ask, outcome.cold);
         open--;

@@ -1,6 +1,7 @@
 import { Reader, Writer } from '@flotilla/base';
 import type { Host, ReadBatch, Refusal, Replica } from '@flotilla/host';
 import { backupEntry, type DataGroup } from '@flotilla/kv';
+import type { PeerLinks } from '@flotilla/ports';
 import {
   type BackupEntry,
   type BackupRead,
@@ -15,6 +16,7 @@ import {
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
+import { longestRoundTripMs } from '../calls/round-trip.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { BatchOwner } from '../rpc/write-batch.ts';
 
@@ -24,6 +26,7 @@ const RETRY_MS = 50;
 
 export interface BackupServiceOptions {
   readonly host: Host;
+  readonly links: PeerLinks;
   readonly owner: Pick<BatchOwner, 'now' | 'logTime' | 'stampFor' | 'writeNotLeader'>;
   /** Returns the group's replica, or replies with a rejection. */
   readonly admit: (connection: ClientConnection, request: number, gid: number) => Replica | string;
@@ -109,7 +112,9 @@ export class BackupService {
       },
     });
     if (!isMark || hasFailed || this.#holds.has(replica)) return;
-    this.#holds.set(replica, { attempt, untilMs: owner.now() + backupLimits.hold });
+    // The slowest group commits its mark, and then the client's confirmation travels here.
+    const travelMs = 2 * longestRoundTripMs(this.#options.links);
+    this.#holds.set(replica, { attempt, untilMs: owner.now() + backupLimits.hold + travelMs });
     host.holdProposals(replica);
   }
 

@@ -61,6 +61,7 @@ export class RpcService implements BatchOwner {
     this.#options = options;
     this.backups = new BackupService({
       host: options.host,
+      links: options.links,
       owner: this,
       admit: (connection, request, gid) => this.#admit(connection, request, gid, Number.POSITIVE_INFINITY),
     });

@@ -128,7 +128,7 @@ export class CutRounds {
       const position = positionOf.get(mark.shard);
       if (position?.gid !== mark.gid) continue;
       if (position.revision !== mark.revision) {
-        const limit = `a group delays its writes for at most ${backupLimits.hold} ms`;
+        const limit = `a group delays its writes for at most ${backupLimits.hold} ms and two round trips`;
         this.#again(problem ?? `shard ${mark.shard} was written before all groups had answered (${limit})`);
         return;
       }

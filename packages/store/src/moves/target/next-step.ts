@@ -25,7 +25,7 @@ export interface MoveView {
   readonly isClosingIn: boolean;
   /** Pages or changes are queued or awaiting apply in the target. */
   readonly isImporting: boolean;
-  /** The target's leader holds its lease, so it has not been deposed. */
+  /** A quorum has just acknowledged the target's leader. A lease for reads is not required. */
   readonly holdsLease: boolean;
   /** An entry of this leader was committed within the last second. */
   readonly hasCommitted: boolean;
@@ -109,6 +109,6 @@ function finish(view: MoveView, pos: number): NextStep {
     if (view.isClosingIn) return { do: 'changes' };
   }
   // A deposed leader must not send or resend a freeze, because it cannot activate the shard.
-  if (!view.holdsLease) return wait('the leader of the target does not hold a lease');
+  if (!view.holdsLease) return wait('the leader of the target has not heard from a quorum');
   return view.hasCommitted ? { do: 'freeze', pos } : { do: 'prove' };
 }
