@@ -1,8 +1,10 @@
 import { Prng } from '@flotilla/base';
 import type { MoveTuning } from '@flotilla/store';
 import { limits } from '@flotilla/wire';
+import { regionLayout } from './regions/regional-schedule.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
+import type { RegionLayout } from './world/sim-regions.ts';
 
 /** Cluster topology and workload parameters, derived from the seed unless options override them. */
 export interface Shape {
@@ -20,6 +22,8 @@ export interface Shape {
   readonly finalizeAtMs?: number | undefined;
   /** If set, an operator resizes groups, and self-repair replaces stores that are down for this long. */
   readonly replaceAfterMs?: number | undefined;
+  /** If set, the cluster spans three regions, and this is the round trip between the nearest two. */
+  readonly regionRoundTripMs?: number | undefined;
   /** Mean time that a caller waits between a response and its next call. */
   readonly thinkMs: number;
   /** Calls that each caller starts per turn. The values are assigned to clients round-robin. */
@@ -76,6 +80,9 @@ const COPIES_BYTES = [0, 20_000, 4_000, 1_000] as const;
  */
 const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 
+/** At 80 ms, a leader in the furthest region has no lease. */
+const REGION_ROUND_TRIPS_MS = [10, 40, 80, 80] as const;
+
 /** Defaults to one store per voter, plus three spare stores if shards move. */
 export function shapeOf(options: SimulationOptions): Shape {
   const { seed, seconds, movesMs, stores, groups, replicas, thinkMs, burst } = options;
@@ -83,6 +90,7 @@ export function shapeOf(options: SimulationOptions): Shape {
   const { checkpointMs = drawCheckpointMs(seed) } = options;
   const random = new Prng(seed).fork('shape');
   const pick = <T>(values: readonly T[]): T => values[random.below(values.length)] as T;
+  const regionRoundTripMs = drawRegionRoundTripMs(options);
   const isMoving = movesMs !== undefined;
   // Few operations and few concurrent callers per key keep the linearizability search short.
   const bursts = burst === undefined ? drawBursts(new Prng(seed).fork('bursts'), clients) : [burst];
@@ -95,7 +103,9 @@ export function shapeOf(options: SimulationOptions): Shape {
     replicas,
     shards: isMoving ? pick(SHARD_COUNTS) : 16,
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
-    pieceBytes: pick(CHUNK_SIZES_BYTES),
+    // Each chunk costs a round trip.
+    pieceBytes: pick(regionRoundTripMs === undefined ? CHUNK_SIZES_BYTES : CHUNK_SIZES_BYTES.slice(-2)),
+    regionRoundTripMs,
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     finalizeAtMs: drawFinalizeAtMs(options),
@@ -129,6 +139,19 @@ function drawFinalizeAtMs(options: SimulationOptions): number | undefined {
 function drawReplaceAfterMs({ seed, repairPercent = 0 }: SimulationOptions): number | undefined {
   const random = new Prng(seed).fork('repair');
   return random.below(100) < repairPercent ? limits.replaceAfterMsMin + random.below(500) : undefined;
+}
+
+function drawRegionRoundTripMs({ seed, regionsPercent = 0 }: SimulationOptions): number | undefined {
+  const random = new Prng(seed).fork('regions');
+  if (random.below(100) >= regionsPercent) return undefined;
+  return REGION_ROUND_TRIPS_MS[random.below(REGION_ROUND_TRIPS_MS.length)];
+}
+
+export function regionsOf(
+  { regionRoundTripMs, stores }: Shape,
+  clients: number = CLIENTS,
+): RegionLayout | undefined {
+  return regionRoundTripMs === undefined ? undefined : regionLayout(regionRoundTripMs, stores, clients);
 }
 
 function meanOf(numbers: readonly number[]): number {

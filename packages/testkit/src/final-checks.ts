@@ -154,6 +154,17 @@ export class FinalChecks {
     );
   }
 
+  /** Removes all placement policies, which may forbid the repairs that later checks expect. */
+  endPlacements(): void {
+    this.#begin();
+    for (;;) {
+      const [name] = Object.keys(this.#config.extensions?.placements ?? {});
+      if (name === undefined) return;
+      const scope = name === 'default' ? name : Number(name);
+      this.#request('setPlacement', { plan: false, scope, policy: undefined });
+    }
+  }
+
   /** Checks that every group is fully replicated on live stores, with no replacement in progress. */
   endReplacements(): void {
     this.#begin();

@@ -1,6 +1,7 @@
 import { Prng } from '@flotilla/base';
-import { CLIENTS, REPLICAS, type Shape, shapeOf } from './cluster-shape.ts';
+import { CLIENTS, REPLICAS, regionsOf, type Shape, shapeOf } from './cluster-shape.ts';
 import { type FrozenHarm, type FrozenStore, frozenHarms } from './quorum-liveness.ts';
+import { drawRegionalFaults } from './regions/regional-schedule.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { drawFailpoints, type EnabledFailpoints } from './world/failpoints.ts';
 import {
@@ -70,6 +71,7 @@ export function drawSchedule(options: SimulationOptions): Schedule {
   const isTolerated = (kind: FaultKind): boolean =>
     (shape.replicas ?? REPLICAS) >= REPLICAS || !lossKinds.includes(kind);
   const callers = Array.from({ length: clients }, (_, at) => `c${at + 1}`);
+  const regions = regionsOf(shape, clients);
   return {
     shape,
     founding: hasBootstrapFaults ? draw('founding faults', BOOTSTRAP_FAULTS_MS, early, []) : [],
@@ -77,6 +79,9 @@ export function drawSchedule(options: SimulationOptions): Schedule {
       ...draw('faults', seconds * 1_000, (options.faults ?? fitting).filter(isTolerated), callers),
       ...(options.faults === undefined
         ? drawOutages(random.fork('outages'), shape, stores, seconds * 1_000)
+        : []),
+      ...(options.faults === undefined && regions !== undefined
+        ? drawRegionalFaults(random.fork('regional faults'), regions, stores, seconds * 1_000)
         : []),
     ].sort((left, right) => left.atMs - right.atMs),
     rare: drawFailpoints(random.fork('rare points')),

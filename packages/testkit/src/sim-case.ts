@@ -58,6 +58,7 @@ const shapeRow: ShapeRow = {
   finalizeAtMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0)),
   replaceAfterMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, limits.replaceAfterMsMin),
+  regionRoundTripMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0, 200)),
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);

@@ -18,6 +18,7 @@ const usage = `usage: ${simCommand} [options]
                 or one of those
   --moves MS    mean interval between shard moves (default 2000; 0 disables moves)
   --repair P    percentage of seeds that resize groups and run self-repair (default 50, or 0 without moves)
+  --regions P   percentage of seeds with three regions, placement policies and regional faults (default 25, or 0 without moves)
   --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
   --replicas N  voters in the controller and initial groups, and the maximum for later groups (default ${REPLICAS})
   --groups N    initial data groups (default 3 or 4, or 2 without moves)
@@ -41,6 +42,7 @@ const usage = `usage: ${simCommand} [options]
 const BUDGET_S = 300;
 
 const DEFAULT_MOVES_MS = 2_000;
+const DEFAULT_REGIONS_PERCENT = 25;
 const DEFAULT_REPAIR_PERCENT = 50;
 
 /** Parsed command-line options. Plain data, so that they can be passed to worker threads. */
@@ -80,6 +82,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         workload: text,
         moves: text,
         repair: text,
+        regions: text,
         stores: text,
         replicas: text,
         groups: text,
@@ -163,6 +166,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       ...(values.workload === undefined ? {} : { workload: workloadOf(values.workload as string) }),
       ...(movesMs === 0 ? {} : { movesMs }),
       repairPercent: count('repair', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REPAIR_PERCENT),
+      regionsPercent: count('regions', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REGIONS_PERCENT),
       ...(stores === undefined ? {} : { stores }),
       ...(replicas === undefined ? {} : { replicas }),
       ...(groups === undefined ? {} : { groups }),

@@ -8,10 +8,12 @@ import type { MoveCounts } from './checkers/moves/move-tally.ts';
 import { RepairChecker, type RepairCounts } from './checkers/repair-checker.ts';
 import { checkScans } from './checkers/scans.ts';
 import { checkStaleReads } from './checkers/stale-reads.ts';
-import { CALLERS, CLIENTS, REPLICAS, sequentialKeySpace } from './cluster-shape.ts';
+import { CALLERS, CLIENTS, REPLICAS, regionsOf, sequentialKeySpace } from './cluster-shape.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { FinalChecks } from './final-checks.ts';
 import { QuorumHealer } from './quorum-liveness.ts';
+import { PlacementChecker, type RegionCounts } from './regions/placement-checker.ts';
+import { placer } from './regions/placer.ts';
 import { BOOTSTRAP_FAULTS_MS, drawSchedule, type Schedule } from './schedule.ts';
 import { BOOTSTRAP_TIMEOUT_MS, CLOCK_RATE_SPREAD, SimCluster, WALL_SPREAD_MS } from './sim-cluster.ts';
 import { checkSimulationOptions } from './simulation-input.ts';
@@ -71,6 +73,8 @@ export interface SimulationOptions {
   readonly movesMs?: number;
   /** Percentage of seeds that change replica counts and run self-repair. Default: 0. */
   readonly repairPercent?: number;
+  /** Percentage of seeds with three regions, placement policies and regional faults. Default: 0. */
+  readonly regionsPercent?: number;
   /**
    * Memtable checkpoint interval. With `off`, every commit goes directly to disk. Default: derived from the
    * seed.
@@ -120,6 +124,8 @@ export interface SimulationResult {
   readonly coordination?: Readonly<CoordinationCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
   readonly repair?: Readonly<RepairCounts>;
+  /** Absent unless the run has regions. */
+  readonly regions?: Readonly<RegionCounts>;
   /** Number of times that each failpoint fired. */
   readonly rare: Readonly<Record<string, number>>;
   /** Time from the end of the faults to full recovery. */
@@ -148,6 +154,7 @@ const EXTRA_GROUPS = 2;
 const CANCEL_INTERVAL_MS = 40;
 /** Pause between the restarts of a rolling upgrade, and between attempts to finalize it. */
 const UPGRADE_STEP_MS = 200;
+const PLACEMENT_INTERVAL_MS = 1_500;
 const RESIZE_INTERVAL_MS = 150;
 
 /**
@@ -197,6 +204,7 @@ class Simulation {
   #echo: CommandReplay | undefined;
   #stepEcho: StepReplay | undefined;
   #repairs: RepairChecker | undefined;
+  #placements: PlacementChecker | undefined;
   readonly #schedule: Schedule;
   #faults = 0;
   #recoveryMs = 0;
@@ -208,6 +216,7 @@ class Simulation {
     const { shape } = this.#schedule;
     this.#cluster = new SimCluster(options.seed, {
       ...shape,
+      regions: regionsOf(shape, options.clients),
       tuning: { logKeepBytes: shape.logKeepBytes },
       sabotage: isDiskSabotage(options.sabotage) ? options.sabotage : undefined,
     });
@@ -252,6 +261,7 @@ class Simulation {
     if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
     if (replaceAfterMs !== undefined) this.#startRepair(replaceAfterMs);
+    if (world.links.regions !== undefined) this.#startPlacement();
     world.time.advance(500);
     this.#plan(this.#schedule.faults);
     world.time.advance(this.#options.seconds * 1_000);
@@ -272,6 +282,7 @@ class Simulation {
       world.events.tell('all faults are repaired');
       checks.answer([]);
     }
+    checks.endPlacements();
     checks.endReplacements();
     checks.endUpgrade();
     if (replaceAfterMs !== undefined) checks.selfRepair(replaceAfterMs, this.#random.fork('last outage'));
@@ -407,6 +418,11 @@ class Simulation {
     this.#startOperator('resizer', RESIZE_INTERVAL_MS, resizer(replaceAfterMs));
   }
 
+  #startPlacement(): void {
+    this.#placements = new PlacementChecker(this.#cluster.world);
+    this.#startOperator('placer', PLACEMENT_INTERVAL_MS, placer);
+  }
+
   #startOperator(name: string, meanPauseMs: number, decide: Decision): Operator {
     const { world, stores } = this.#cluster;
     const operator = new Operator({
@@ -504,6 +520,7 @@ class Simulation {
       moves: world.tally.counts,
       ...(coordination === undefined ? {} : { coordination }),
       ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
+      ...(this.#placements === undefined ? {} : { regions: this.#placements.counts }),
       rare: Object.fromEntries(world.rare.taken),
       recoveryMs: this.#recoveryMs,
       schedule: this.#schedule,

@@ -1,4 +1,5 @@
 import { failpointDescriptions } from '@flotilla/ports';
+import { regionalFaultKinds } from './regions/regional-schedule.ts';
 import { formatCoordination } from './report.ts';
 import type { SeedRun } from './sim-seeds.ts';
 import { type CoordinationCounts, emptyCounts } from './workload/coordination/activity.ts';
@@ -41,6 +42,8 @@ export class Totals {
     for (const [name, count] of Object.entries(result.repair ?? {})) this.#add(name, count);
     for (const [name, count] of Object.entries(result.coordination ?? {}))
       this.#coordination[name as keyof CoordinationCounts] += count;
+    if (result.regions !== undefined) this.#add('regional', 1);
+    this.#add('constrained', result.regions?.constrained ?? 0);
     for (const [kind, count] of Object.entries(result.faultCounts)) add(this.#faults, kind, count);
     for (const [point, count] of Object.entries(result.rare)) add(this.#failpoints, point, count);
   }
@@ -55,6 +58,7 @@ export class Totals {
       `moves: ${of('begun')} begun, ${of('done')} done, ${of('cancelled')} cancelled, ${of('hit')} with faults in them, ` +
         `${of('restarted')} copies restarted, ${this.#digests} digests that differ`,
       `replicas: ${of('added')} added, ${of('removed')} removed, ${of('repairs')} replacements ordered by self-repair`,
+      `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,
       this.#faultTable(),
@@ -66,7 +70,7 @@ export class Totals {
 
   /** Formats the count of each fault kind. */
   #faultTable(): string {
-    const cells = faultKinds.map(
+    const cells = [...faultKinds, ...regionalFaultKinds].map(
       (kind) => `${kind.padEnd(18)}${String(this.#faults.get(kind) ?? 0).padStart(8)}`,
     );
     const rows: string[] = [];
