@@ -1,15 +1,16 @@
 import { HOUR_MS, utf8Encode, Xxh64 } from '@flotilla/base';
+import type { ControlValue } from '@flotilla/ports';
 import { decodeLoadHistory, parseAdminResult, shardOf } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Bench } from './bench.ts';
 
 const SHARDS = 4;
 
-function admin(bench: Bench, method: string, params: object): never {
+function admin(bench: Bench, method: string, params: object): ControlValue {
   const slot = bench.client().admin(method, { requestId: method, ...params });
   bench.until(() => slot.value !== undefined);
-  expect(slot.value).toMatchObject({ ok: true });
-  return (slot.value as { result: never }).result;
+  if (slot.value?.ok !== true) throw new Error(JSON.stringify(slot.value));
+  return slot.value.result;
 }
 
 function twoGroups(): Bench {
