@@ -13,9 +13,11 @@ import type {
   ConfigSummary,
   ConnectOptions,
   Db,
+  DoubleShardsOptions,
   Election,
   Identity,
   KeyPlace,
+  KeySample,
   Lease,
   LeaseOptions,
   LoadHistory,
@@ -208,6 +210,14 @@ export class Database {
 
   rebalance(plan = false): Promise<ChangeResult> {
     return this.#db.admin.rebalance({ plan });
+  }
+
+  doubleShards(options: DoubleShardsOptions): Promise<ChangeResult> {
+    return this.#db.admin.doubleShards(options);
+  }
+
+  sampleKeys(shard: number): Promise<KeySample> {
+    return this.#db.admin.sampleKeys(shard);
   }
 
   pause(move: MoveName): Promise<ChangeResult> {

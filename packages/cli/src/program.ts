@@ -19,6 +19,7 @@ import { memberCommands } from './commands/members.ts';
 import { moveCommands } from './commands/moves.ts';
 import { recoverCommand } from './commands/recover.ts';
 import { restoreCommand } from './commands/restore.ts';
+import { shardsCommand } from './commands/shards.ts';
 import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
 import { txnCommand } from './commands/txn.ts';
@@ -65,6 +66,7 @@ const specs: readonly CommandSpec[] = [
   verifyCommand,
   compactCommand,
   ...clusterCommands,
+  shardsCommand,
   ...moveCommands,
   ...memberCommands,
   ...authCommands,

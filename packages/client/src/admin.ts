@@ -9,6 +9,7 @@ import {
   CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
   decodeLoadHistory,
+  type KeySample,
   type LoadHistory,
   limits,
   type MembersResult,
@@ -31,7 +32,7 @@ import { type CompactOptions, type CompactResult, followCompaction } from './com
 import type { ClientCore } from './core/index.ts';
 import { InvalidArgumentError, ProtocolError } from './errors.ts';
 import { checkOptions, typeName } from './options/check.ts';
-import { backupRules, compactRules, policyRules, restoreRules } from './options/rules.ts';
+import { backupRules, compactRules, doubleShardsRules, policyRules, restoreRules } from './options/rules.ts';
 import type { CallOptions } from './promise-operations.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
@@ -44,6 +45,13 @@ export type ClusterStatus = Omit<StatusPage, 'next'>;
 export interface PlanOptions extends CallOptions {
   /** Dry run: changes nothing and returns the expected effect in the result's `plan`. */
   readonly plan?: boolean;
+}
+
+export interface DoubleShardsOptions extends PlanOptions {
+  /** The shard count to double. A call has no effect if this count has been doubled before, so it can be repeated. */
+  readonly from: number;
+  /** Starts even if protocol 1 clients may be connected. They are disconnected and cannot return. */
+  readonly force?: boolean;
 }
 
 export interface MovesOptions extends CallOptions {
@@ -116,6 +124,26 @@ export class Admin {
   /** Balances shard count and load across groups. */
   rebalance(options: PlanOptions = {}): Promise<ChangeResult> {
     return this.#call('rebalance', this.#plannedChange(options), options);
+  }
+
+  /**
+   * Splits every shard in two while the cluster serves. This cannot be undone. Resolves when the doubling has started; it
+   * is complete when {@link status} shows the new shard count.
+   */
+  async doubleShards(options: DoubleShardsOptions): Promise<ChangeResult> {
+    checkOptions('admin.doubleShards', options, doubleShardsRules);
+    const { from, force, ...call } = options;
+    const params = {
+      ...this.#plannedChange(call),
+      from: wholeNumber(from, 'from', 1),
+      force: force === true,
+    };
+    return this.#call('doubleShards', params, call);
+  }
+
+  /** Samples the keys of a shard's requests at its leader for a second. Needs the admin role, because it returns keys. */
+  sampleKeys(shard: number, options: CallOptions = {}): Promise<KeySample> {
+    return this.#call('sampleKeys', { shard }, options);
   }
 
   /** Pauses moves until `resume`; the source keeps serving. A move whose shard is frozen continues. */

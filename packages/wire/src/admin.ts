@@ -23,6 +23,7 @@ import {
   storeId,
   text,
 } from './control-fields.ts';
+import { type KeySample, readKeySample } from './key-sample.ts';
 import { limits } from './limits.ts';
 import { type PlacementChange, readPlacementChange } from './regions/placement-policies.ts';
 import { readStatusPage, type StatusPage } from './status.ts';
@@ -163,6 +164,8 @@ export interface AdminParams {
   readonly leave: Change & Planned & { readonly gids: readonly number[] };
   readonly move: Change & Planned & { readonly shard: number; readonly gid: number };
   readonly rebalance: Change & Planned;
+  /** `from` is the shard count to double. `force` disconnects protocol 1 clients. */
+  readonly doubleShards: Change & Planned & { readonly from: number; readonly force: boolean };
   readonly pause: Change & MoveName;
   readonly resume: Change & MoveName;
   readonly cancel: Change & MoveName;
@@ -187,6 +190,7 @@ export interface AdminParams {
   readonly transitions: TransitionsParams;
   readonly loadHistory: { readonly store: StoreId };
   readonly verify: VerifyParams;
+  readonly sampleKeys: { readonly shard: number };
   /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
   readonly compact: { readonly store: StoreId };
   readonly compaction: CompactionParams;
@@ -203,6 +207,7 @@ export interface AdminResults {
   readonly leave: ChangeResult;
   readonly move: ChangeResult;
   readonly rebalance: ChangeResult;
+  readonly doubleShards: ChangeResult;
   readonly pause: ChangeResult;
   readonly resume: ChangeResult;
   readonly cancel: ChangeResult;
@@ -223,6 +228,7 @@ export interface AdminResults {
   readonly transitions: TransitionsPage;
   readonly loadHistory: { readonly history: Uint8Array };
   readonly verify: VerifyStatus;
+  readonly sampleKeys: KeySample;
   readonly compact: ChangeResult;
   readonly compaction: CompactionStatus;
   readonly whoami: Identity;
@@ -303,6 +309,11 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
     }
     case 'rebalance':
       return { method: 'rebalance', params: { requestId: requestId(), plan: plan() } };
+    case 'doubleShards': {
+      const from = count(params.from, 'params.from', limits.shardCountMax);
+      const force = flag(params.force, 'params.force');
+      return { method: 'doubleShards', params: { requestId: requestId(), plan: plan(), from, force } };
+    }
     case 'pause':
     case 'resume':
     case 'cancel': {
@@ -407,6 +418,11 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
     case 'upgradeStatus':
     case 'finalizeUpgrade':
       return { method: request.method, params: {} };
+    case 'sampleKeys':
+      return {
+        method: 'sampleKeys',
+        params: { shard: count(params.shard, 'params.shard', limits.shardCountMax - 1) },
+      };
     case 'verify':
       return { method: 'verify', params: readVerifyParams(params) };
     case 'compact':
@@ -538,6 +554,7 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   leave: changeResult,
   move: changeResult,
   rebalance: changeResult,
+  doubleShards: changeResult,
   pause: changeResult,
   resume: changeResult,
   cancel: changeResult,
@@ -562,6 +579,7 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   transitions: readTransitionsPage,
   loadHistory: (value) => ({ history: bytes(fields(value, 'result').history, 'result.history') }),
   verify: readVerifyStatus,
+  sampleKeys: readKeySample,
   compact: changeResult,
   compaction: readCompactionStatus,
   whoami: readIdentity,

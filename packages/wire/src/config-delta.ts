@@ -69,6 +69,8 @@ export interface ConfigDelta extends Extended {
   readonly policy: ClusterPolicy | undefined;
   /** Cluster format of the resulting config. */
   readonly format?: number;
+  /** Depth of the resulting config. */
+  readonly depth?: number;
 }
 
 export interface ShardPatch extends ShardRecord {
@@ -156,11 +158,16 @@ function diffList<T, K>(
 const gidOf = (group: GroupRecord): number => group.gid;
 const storeIdOf = (store: StoreRecord): StoreId => store.storeId;
 
+function canReach(config: ClusterConfig, shardCount: number, depth = 0): boolean {
+  const doublings = depth - (config.depth ?? 0);
+  return config.number === 0 || (doublings >= 0 && shardCount === config.shards.length * 2 ** doublings);
+}
+
 /** The delta from one config to a later one of the same cluster; `from` may be the empty one, number 0. */
 export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta {
   assert(to.number > from.number, () => `config ${to.number} does not come after config ${from.number}`);
   const shardCount = to.shards.length;
-  assert(from.number === 0 || from.shards.length === shardCount, 'a cluster keeps its number of shards');
+  assert(canReach(from, shardCount, to.depth), 'only a doubling changes the number of shards');
   const shards: ShardPatch[] = [];
   to.shards.forEach((record, shard) => {
     const old = from.shards[shard] ?? UNASSIGNED;
@@ -187,6 +194,7 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
     storesGone: stores.gone,
     policy: samePolicy(from.policy, to.policy) ? undefined : to.policy,
     format: clusterFormat(to),
+    ...(to.depth === undefined ? {} : { depth: to.depth }),
     ...extendedBy(changedExtensions(from.extensions, to.extensions)),
   };
 }
@@ -218,12 +226,12 @@ function patchList<T, K extends number | string>(
 
 /**
  * Applies a delta. Returns undefined if it is based on another config, as after a lost or duplicated push.
- * Throws `DecodeError` if it would lower an epoch or change the shard count, which no delta of this cluster
- * does.
+ * Throws `DecodeError` if it would lower an epoch or change the shard count other than by doubling, which
+ * no delta of this cluster does.
  */
 export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): ClusterConfig | undefined {
   if (delta.from !== config.number) return undefined;
-  if (config.number > 0 && delta.shardCount !== config.shards.length) {
+  if (!canReach(config, delta.shardCount, delta.depth)) {
     throw new DecodeError(`a delta for ${delta.shardCount} shards where there are ${config.shards.length}`);
   }
   return {
@@ -237,7 +245,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     stores: patchList(config.stores, delta.stores, delta.storesGone, storeIdOf),
     policy: delta.policy ?? config.policy,
     format: delta.format ?? clusterFormat(config),
-    ...(config.depth === undefined ? {} : { depth: config.depth }),
+    ...(delta.depth === undefined ? {} : { depth: delta.depth }),
     ...extendedBy({
       auth: config.extensions?.auth,
       placements: config.extensions?.placements,
@@ -293,7 +301,7 @@ function readList<T>(from: Reader, max: number, bytesMin: number, read: (from: R
 }
 
 export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
-  writeConfigHeader(out, clusterFormat(delta));
+  writeConfigHeader(out, clusterFormat(delta), delta.depth);
   writeExtensions(out, clusterFormat(delta), delta);
   out.u53(delta.from);
   out.u53(delta.number);
@@ -315,8 +323,8 @@ export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
 /** Throws `DecodeError` for anything malformed. */
 export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
   const from = new Reader(bytes);
-  const { format } = readConfigHeader(from, 'config delta');
-  const { extended, policy: policyExtensions, storeRegions } = readExtensions(from, format);
+  const header = readConfigHeader(from, 'config delta');
+  const { extended, policy: policyExtensions, storeRegions } = readExtensions(from, header.format);
   const base = from.u53();
   const number = from.u53();
   if (number <= base) throw new DecodeError(`a delta from config ${base} back to ${number}`);
@@ -341,7 +349,7 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     ),
     storesGone: readList(from, limits.storesMax, 2, (from) => utf8Decode(from.bytes16(64))),
     policy: from.bool() ? { ...readPolicy(from), ...policyExtensions } : undefined,
-    format,
+    ...header,
     ...extended,
   };
   from.expectEnd();

@@ -32,6 +32,15 @@ export interface CompactionRecord {
   readonly addressVersion: number;
 }
 
+/** A doubling of the shard count. The config keeps the former count until every group has split its shards. */
+export interface DoublingRecord {
+  /** Number of the config that started it. */
+  readonly id: number;
+  /** The groups that have not finished, ascending. */
+  readonly pending: readonly number[];
+  readonly paused: boolean;
+}
+
 /** Every delta repeats these fields, so keep them small. */
 export interface ConfigExtensions {
   /** Ascending gid. */
@@ -39,6 +48,7 @@ export interface ConfigExtensions {
   /** The backup that completed last. `timeMs` is the log time of its instant. */
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
   readonly compaction?: CompactionRecord | undefined;
+  readonly doubling?: DoublingRecord | undefined;
   /** Users and roles, from `encodeAuthPolicy`. Clients never receive it, and a delta has it only if it changed. */
   readonly auth?: string | undefined;
   /** A delta has them only if they changed, so the field stays, empty, when the last policy is removed. */
@@ -77,6 +87,20 @@ const configFields: FieldTable<ConfigExtensions> = {
         stores: readStoreIds(from),
         removeFirst: readStoreIds(from),
       })),
+  },
+  doubling: {
+    tag: 10,
+    write(out, { id, pending, paused }) {
+      out.u53(id);
+      out.u32(pending.length);
+      for (const gid of pending) out.u32(gid);
+      out.bool(paused);
+    },
+    read: (from) => ({
+      id: from.u53(),
+      pending: Array.from({ length: from.count(limits.groupsMax, 4) }, () => from.u32()),
+      paused: from.bool(),
+    }),
   },
   compaction: {
     tag: 7,

@@ -12,6 +12,7 @@ export * from './config-delta.ts';
 export {
   type CompactionRecord,
   type ConfigExtensions,
+  type DoublingRecord,
   extendedBy,
   type PolicyExtensions,
   policyExtensionNames,
@@ -22,6 +23,7 @@ export * from './entry.ts';
 export * from './entry-parts.ts';
 export * from './frames.ts';
 export * from './handshake.ts';
+export type { KeySample } from './key-sample.ts';
 export * from './limits.ts';
 export * from './lineage.ts';
 export * from './load-history.ts';

@@ -112,6 +112,8 @@ export type StatusPage = {
   readonly clusterId: string;
   readonly configNumber: number;
   readonly shardCount: number;
+  /** During a doubling, how many of the `shardCount` shards are known to have split. */
+  readonly splitShards?: number | undefined;
   readonly problems: readonly StatusProblem[];
   readonly stores: readonly StoreStatus[];
   readonly groups: readonly GroupStatus[];
@@ -223,6 +225,7 @@ export function readStatusPage(value: ControlValue): StatusPage {
     clusterId: text(page.clusterId, 'result.clusterId'),
     configNumber: count(page.configNumber, 'result.configNumber'),
     shardCount: count(page.shardCount, 'result.shardCount', limits.shardCountMax),
+    ...optional(page.splitShards, (shards) => ({ splitShards: count(shards, 'result.splitShards') })),
     problems: list(page.problems, 'result.problems', limits.groupsMax, problem),
     stores: list(page.stores, 'result.stores', limits.storesMax, storeStatus),
     groups: list(page.groups, 'result.groups', limits.groupsMax, groupStatus),

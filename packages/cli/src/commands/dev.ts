@@ -14,6 +14,7 @@ import { securePlan } from '../dev/secure.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
 import { openSource } from '../restore/open-source.ts';
+import { SHARD_COUNT_MAX } from '../shards/limits.ts';
 import { integerOption } from './arguments.ts';
 
 /** Defaults for a new cluster. Not passed to commander, so that explicit flags can be detected. */
@@ -29,7 +30,7 @@ function directoryOf({ dir }: Options): string {
 }
 
 function devOptions(options: Options, directory: string): DevOptions {
-  const shards = integerOption(options, 'shards', 1, 4096);
+  const shards = integerOption(options, 'shards', 1, SHARD_COUNT_MAX);
   const groups = integerOption(options, 'groups', 0, 64);
   if (groups > shards) {
     throw new CommandFailure(`--groups ${groups} is more than --shards ${shards}: each group needs a shard`);

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
+import { hotShardAdvice } from '../shards/hot-shard.ts';
 import { doctorLines } from '../text/doctor.ts';
 import { exitCodes, type StatusInput, statusLines } from '../text/status.ts';
 import { topLines } from '../text/top.ts';
@@ -36,7 +37,9 @@ const doctor: CommandSpec = {
   async run(context) {
     const { output } = context;
     const database = await context.database();
-    const found = await database.status();
+    const cluster = await database.status();
+    const advice = await hotShardAdvice(cluster, (shard) => database.sampleKeys(shard));
+    const found = { ...cluster, problems: [...cluster.problems, ...advice] };
     if (output.json) for (const problem of found.problems) await output.value(problem);
     else for (const line of doctorLines(found)) await output.line(line);
     exitAs(found);

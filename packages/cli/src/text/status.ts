@@ -18,6 +18,7 @@ export interface StatusInput {
   readonly clusterId: string;
   readonly configNumber: number;
   readonly shardCount: number;
+  readonly splitShards?: number | undefined;
   readonly problems: readonly ProblemInput[];
   readonly stores: readonly {
     readonly storeId: string;
@@ -73,11 +74,16 @@ export function statusLines(status: StatusInput): string[] {
   for (const problem of problems) lines.push(...problemLines(problem), '');
   if (problems.length < status.problems.length)
     lines.push('Recommendations are available: see flotilla doctor.', '');
-  const { clusterId, configNumber, shardCount, moves } = status;
+  const { clusterId, configNumber, shardCount, splitShards, moves } = status;
   lines.push(`cluster ${clusterId}, config ${configNumber}, ${plural(shardCount, 'shard')}`);
+  if (splitShards !== undefined) lines.push(doublingText(shardCount, splitShards));
   if (moves.length > 0) lines.push(`moving ${plural(moves.length, 'shard')}: see flotilla moves`);
   lines.push('', ...storeTable(status), '', ...groupTable(status));
   return lines;
+}
+
+export function doublingText(shardCount: number, splitShards: number): string {
+  return `doubling to ${2 * shardCount} shards: ${splitShards} of ${shardCount} have split`;
 }
 
 /** Renders a finding, its evidence and its fix. The command gets its own line for copying. */

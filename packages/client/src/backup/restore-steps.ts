@@ -45,6 +45,7 @@ export class RestoreSteps {
     const step = new Step();
     step.op = Op.restore;
     step.shard = shard;
+    step.depth = this.#core.routes.depth;
     step.value = encodeRestoreCommand({ ...request, backupId: this.#backupId }, bytes);
     step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
     this.#open.add(step);

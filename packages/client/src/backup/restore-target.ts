@@ -23,6 +23,9 @@ export function checkCluster(clusterId: string, config: ClusterConfig, source: R
   if (clusterId === source.clusterId) {
     throw refusal('same-cluster', `backup ${source.backupId} was taken from this cluster: ${newCluster}`);
   }
+  if (config.extensions?.doubling !== undefined) {
+    throw refusal('doubling-open', `this cluster is doubling its shard count: ${newCluster}`);
+  }
   if (config.shards.length !== source.shardCount) {
     const counts = `the backup has a shard count of ${source.shardCount}, this cluster of ${config.shards.length}`;
     throw refusal('shard-count', `${counts}: ${newCluster}`);

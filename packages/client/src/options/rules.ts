@@ -142,6 +142,13 @@ export const adminPlanRules: OptionRules = {
   suggest: () => 'use { plan: true } for a dry run, and pass several values as one array',
 };
 
+export const doubleShardsRules: OptionRules = {
+  ...adminPlanRules,
+  names: ['from', 'force', 'plan', ...call],
+  booleans: ['force', 'plan'],
+  suggest: () => 'use { from: 64 } with the current shard count',
+};
+
 export const compactRules: OptionRules = {
   names: ['onProgress', ...call],
   harmful: adviceByName({ 'a compaction has no dry run, and would be executed': PREVIEWS }),

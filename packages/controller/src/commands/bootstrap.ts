@@ -8,7 +8,7 @@ import { type ControllerView, type Decision, refused, unchanged } from './decisi
 const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true, replaceAfterMs: 600_000 };
 
 /**
- * The first entry of group 0 permanently sets the cluster ID and shard count. Successive leaders may each
+ * The first entry of group 0 sets the cluster ID and the initial shard count. Successive leaders may each
  * propose it, so repeating the same bootstrap succeeds.
  */
 export function bootstrap(view: ControllerView, command: BootstrapCommand): Decision {
@@ -43,7 +43,7 @@ export function bootstrap(view: ControllerView, command: BootstrapCommand): Deci
 /** Compares only the immutable fields: members and stores may have changed since bootstrap. */
 function isSameCluster(view: ControllerView, command: BootstrapCommand): boolean {
   if (command.clusterId !== view.clusterId) return false;
-  return command.shardCount === view.config.shards.length;
+  return command.shardCount === view.config.shards.length >> (view.config.depth ?? 0);
 }
 
 /** Returns why the members and stores are inconsistent, or undefined if they are valid. */

@@ -270,6 +270,12 @@ export function parseControllerCommand(
         after: count(from.after, 'after'),
         usage: optional(from.usage, fileUsage),
       };
+    case 'doubleShards':
+      if (format < 2) break;
+      return { kind, from: count(from.from, 'from', limits.shardCountMax) };
+    case 'groupSplit':
+      if (format < 2) break;
+      return { kind, id: count(from.id, 'id'), gid: gid(from.gid, 'gid') };
     case 'cancelReplace':
       return { kind: 'cancelReplace', gid: count(from.gid, 'gid', GID_MAX) };
     case 'drain':

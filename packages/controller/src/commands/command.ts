@@ -163,6 +163,19 @@ export interface CompactCommand {
   readonly usage: { readonly fileBytes: number; readonly freeBytes: number } | undefined;
 }
 
+/** Starts to double the shard count, if it is `from`. Since format 2. */
+export interface DoubleShardsCommand {
+  readonly kind: 'doubleShards';
+  readonly from: number;
+}
+
+/** Reports that a group has split all its shards for the doubling `id`. Since format 2. */
+export interface GroupSplitCommand {
+  readonly kind: 'groupSplit';
+  readonly id: number;
+  readonly gid: number;
+}
+
 /** Cancels a group's open membership change, unless it is past its commit point. */
 export interface CancelReplaceCommand {
   readonly kind: 'cancelReplace';
@@ -212,6 +225,8 @@ export type ControllerCommand =
   | RecordBackupCommand
   | ChangeAuthCommand
   | CompactCommand
+  | DoubleShardsCommand
+  | GroupSplitCommand
   | CancelReplaceCommand
   | DrainCommand
   | ForgetCommand
@@ -229,6 +244,7 @@ export function entryFormatOf(command: ControllerCommand): number {
   if (command.kind === 'setReplicas' || command.kind === 'repair') return 2;
   if (command.kind === 'recordBackup' || command.kind === 'changeAuth') return 2;
   if (command.kind === 'compact' || command.kind === 'setPlacement') return 2;
+  if (command.kind === 'doubleShards' || command.kind === 'groupSplit') return 2;
   if (command.kind === 'policy' && command.extensions !== undefined) return 2;
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
 }

@@ -10,6 +10,7 @@ import { bootstrap } from './bootstrap.ts';
 import type { ControllerCommand } from './command.ts';
 import { compact } from './compact.ts';
 import { type ControllerView, type Decision, refused } from './decision.ts';
+import { controlDoubling, doubleShards, groupSplit, refuseWhileDoubling } from './doubling.ts';
 import { join } from './join.ts';
 import { leave } from './leave.ts';
 import { move } from './move.ts';
@@ -31,17 +32,25 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
     case 'setFormat':
       return setFormat(view.config, command);
     case 'join':
-      return join(view.config, command.groups);
+      return refuseWhileDoubling(view.config, join(view.config, command.groups));
     case 'leave':
-      return leave(view.config, command.gids);
+      return refuseWhileDoubling(view.config, leave(view.config, command.gids));
     case 'move':
-      return move(view.config, command.shard, command.gid);
+      return refuseWhileDoubling(view.config, move(view.config, command.shard, command.gid));
     case 'rebalance':
-      return rebalance(view.config, command.loads);
+      return refuseWhileDoubling(view.config, rebalance(view.config, command.loads));
     case 'cancel':
     case 'pause':
-    case 'resume':
-      return controlMove(view.config, command);
+    case 'resume': {
+      const doubling = view.config.extensions?.doubling;
+      return doubling?.id === command.moveId
+        ? controlDoubling(doubling, command)
+        : controlMove(view.config, command);
+    }
+    case 'doubleShards':
+      return doubleShards(view.config, command.from);
+    case 'groupSplit':
+      return groupSplit(view.config, command);
     case 'policy':
       return setPolicy(view.config, command);
     case 'done':

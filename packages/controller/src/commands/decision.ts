@@ -60,6 +60,7 @@ export interface Changed {
   readonly stores?: readonly StoreRecord[];
   readonly policy?: ClusterPolicy;
   readonly format?: number;
+  readonly depth?: number;
   /** Since format 2. Omitted fields keep their values; `undefined` removes one. */
   readonly extensions?: ConfigExtensions;
   /** Set only by bootstrap. */
@@ -74,6 +75,7 @@ export function changedConfig(
   change: Changed,
   made: { readonly author: string; readonly atMs: number },
 ): ClusterConfig {
+  const depth = change.depth ?? config.depth;
   const next = {
     number: config.number + 1,
     cause: truncate(change.cause, CAUSE_LENGTH_MAX),
@@ -85,6 +87,7 @@ export function changedConfig(
     stores: change.stores ?? config.stores,
     policy: change.policy ?? config.policy,
     format: change.format ?? clusterFormat(config),
+    ...(depth === undefined ? {} : { depth }),
   };
   const extensions = { ...config.extensions, ...change.extensions };
   const replicaTargets = openTargets({ ...next, extensions });

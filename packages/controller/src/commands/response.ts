@@ -38,6 +38,11 @@ export type RefusalCode =
   | 'store-in-use'
   /** Only one store compacts at a time. */
   | 'compaction-running'
+  /** A doubling names a shard count that the cluster has never had. */
+  | 'wrong-shard-count'
+  /** Moves and a doubling exclude each other. */
+  | 'moves-open'
+  | 'doubling-open'
   | 'user-exists'
   | 'role-exists'
   | 'unknown-user'

@@ -216,7 +216,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: shardCount,
     fallback: '256',
     placeholder: 'N',
-    help: 'number of shards in a new cluster; cannot be changed later',
+    help: 'number of shards in a new cluster; flotilla shards double raises it later',
   },
   zone: {
     schema: zone,

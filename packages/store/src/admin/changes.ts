@@ -26,6 +26,7 @@ import {
   policyExtensionNames,
 } from '@flotilla/wire';
 import { ControllerProposal } from '../config/controller-proposal.ts';
+import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
 import { sourcesWithSpike } from '../history/spikes.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
 import type { Relay } from './relay.ts';
@@ -45,6 +46,7 @@ export type InternalCommand = Extract<
       | 'done'
       | 'cancelled'
       | 'tooLate'
+      | 'groupSplit'
       | 'membersChanged'
       | 'membersUnchanged'
       | 'membersFailed';
@@ -60,6 +62,7 @@ export type ChangeRequest = Extract<
       | 'leave'
       | 'move'
       | 'rebalance'
+      | 'doubleShards'
       | 'pause'
       | 'resume'
       | 'cancel'
@@ -109,6 +112,10 @@ export class Changes {
     }
     if (request.method === 'setReplicas') {
       this.#setReplicas(request, author, reply);
+      return;
+    }
+    if (request.method === 'doubleShards') {
+      this.#doubleShards(request, author, reply);
       return;
     }
     if (request.method === 'forget') {
@@ -179,6 +186,32 @@ export class Changes {
       const unavailable = isChecked ? unavailableMembers(group, states) : [];
       if (problem !== undefined) reply(problem);
       else this.#execute(request, { kind: 'setReplicas', gid, stores, unavailable }, author, reports, reply);
+    });
+  }
+
+  #doubleShards(
+    request: Extract<ChangeRequest, { method: 'doubleShards' }>,
+    author: string,
+    reply: Respond,
+  ): void {
+    this.#options.reports((reports) => {
+      const replica = this.#leader();
+      if (replica?.isServing !== true) {
+        reply(leaderChanged('its leader just changed'));
+        return;
+      }
+      const { config } = machineOf(replica);
+      const command = commandOf(request);
+      const { answer } = machineOf(replica).preview(command);
+      const starts = answer.ok && answer.changed;
+      const problem = starts ? doublingProblem(config, reports, request.params.force) : undefined;
+      if (clusterFormat(config) < 2) reply(notFinalized());
+      // If it were proposed, it could succeed without the checks, behind an entry that ends the last move.
+      else if (!answer.ok) reply(answer);
+      else if (problem !== undefined) reply(problem);
+      else if (starts && request.params.plan)
+        reply(success({ ...answer, message: `${answer.message}\n${doublingEstimate(config, reports)}` }));
+      else this.#execute(request, command, author, reports, reply);
     });
   }
 
@@ -443,6 +476,8 @@ function commandOf(
       return { kind: method, store: params.store };
     case 'setPlacement':
       return { kind: method, scope: params.scope, policy: params.policy };
+    case 'doubleShards':
+      return { kind: method, from: params.from };
     case 'changeAuth':
       return { kind: method, change: params.change };
     case 'recordBackup':

@@ -29,6 +29,7 @@ import type { Authorizer } from '../auth/authorizer.ts';
 import { checkAdmin } from '../auth/check-admin.ts';
 import { CompactionAdmin } from '../compaction/compaction-admin.ts';
 import type { CompactionDriver } from '../compaction/compaction-driver.ts';
+import type { KeySampler } from '../doubling/key-sampler.ts';
 import type { Health } from '../health.ts';
 import type { Integrity } from '../integrity/integrity.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
@@ -81,9 +82,11 @@ export interface AdminRouterOptions {
   readonly loads: LoadMeter;
   readonly loadHistory: () => LoadHistory;
   readonly hasSpike: () => boolean;
+  readonly oldClients: () => readonly string[];
   readonly log: LogSink;
   readonly watch: MoveStallDetector;
   readonly health: Health;
+  readonly keys: KeySampler;
   readonly integrity: Integrity;
   readonly compaction: CompactionDriver;
   readonly authorizer: Authorizer;
@@ -282,6 +285,9 @@ export class AdminRouter {
           reply(success({ history: encodeLoadHistory(this.#options.loadHistory()) }));
         else this.#relay.toStore(request.params.store, { ...request, author }, hops, reply);
         return;
+      case 'sampleKeys':
+        this.#sampleKeys(request, author, hops, reply);
+        return;
       case 'compact':
         this.compactions.start(request.params.store, author, hops, reply);
         return;
@@ -337,6 +343,22 @@ export class AdminRouter {
     this.#relay.toLeader(gid, { ...request, author } as unknown as ControlValue, hops, reply);
   }
 
+  #sampleKeys(
+    request: Extract<AdminRequest, { method: 'sampleKeys' }>,
+    author: string,
+    hops: number,
+    reply: Respond,
+  ): void {
+    const { shard } = request.params;
+    const { host, config, keys } = this.#options;
+    const gid = config().shards[shard]?.owner ?? 0;
+    if (gid === 0) reply(failure('unknown-shard', `no group serves shard ${shard}: see flotilla config`));
+    else if (host.replica(gid)?.isLeader !== true)
+      this.#relay.toLeader(gid, { ...request, author }, hops, reply);
+    else if (!keys.start(shard, (sample) => reply(success(sample))))
+      reply(failure('overloaded', 'the store is taking another sample: try again', 'backoff'));
+  }
+
   #transitions(
     request: Extract<AdminRequest, { method: 'transitions' }>,
     author: string,
@@ -361,6 +383,7 @@ export class AdminRouter {
       health,
       stuck: watch.stuck(),
       hasSpike: hasSpike(),
+      oldClients: this.#options.oldClients(),
     });
     return request.usage === true ? { ...report, usage: usage() } : report;
   }
@@ -440,6 +463,7 @@ function commandOf(codec: ControlCodec, entry: ControlValue): InternalCommand {
     case 'done':
     case 'cancelled':
     case 'tooLate':
+    case 'groupSplit':
     case 'membersChanged':
     case 'membersUnchanged':
     case 'membersFailed':

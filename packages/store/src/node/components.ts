@@ -12,6 +12,7 @@ import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
+import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { Health } from '../health.ts';
 import { LoadRecorder } from '../history/load-recorder.ts';
 import { SpikeDetector } from '../history/spikes.ts';
@@ -99,7 +100,11 @@ export class StoreComponents {
       wallMs: () => ports.clock.wallMs(),
       accessOf: (socket) => this.authorizer.accessOf(socket),
       newSession: sessionIssuer(context, this.logClock),
-      config: () => ({ number: holder.config.number, encoded: holder.encoded }),
+      config: () => ({
+        number: holder.config.number,
+        encoded: holder.encoded,
+        protocolMin: clientProtocolMin(holder.config),
+      }),
       shardCount,
       relay: (storeId, client) => this.relay.open(storeId, client),
       onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
@@ -186,6 +191,8 @@ export class StoreComponents {
       loads: this.loads,
       loadHistory: () => this.loadRecorder.history(),
       hasSpike: () => this.spikes.hasSpike,
+      oldClients: () => this.service.oldClients(),
+      keys: this.service.keys,
       watch: this.moveStalls,
       moves: () => this.moves.progress(),
       vitals: () => this.vitals.collect(),

@@ -82,7 +82,7 @@ describe('client connections', () => {
     clusterId: () => 'c',
     wallMs: () => 0,
     newSession: () => EMPTY_BYTES,
-    config: () => ({ number: 1, encoded: EMPTY_BYTES }),
+    config: () => ({ number: 1, encoded: EMPTY_BYTES, protocolMin: 1 }),
     accessOf: openAccess,
     relay: () => undefined,
     onFrame: () => {},

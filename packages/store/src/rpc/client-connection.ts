@@ -27,6 +27,7 @@ import {
 import type { Access } from '../auth/access.ts';
 import { assignSession } from '../auth/session-owner.ts';
 import type { ConfigChange } from '../config/holder.ts';
+import { clientProtocolMin, OLD_CLIENT_REFUSAL } from '../doubling/old-clients.ts';
 import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
 
@@ -55,7 +56,11 @@ export interface ConnectionOwner {
   readonly wallMs: () => number;
   readonly newSession: () => Uint8Array;
   readonly accessOf: (socket: Socket) => Access;
-  readonly config: () => { readonly number: number; readonly encoded: Uint8Array };
+  readonly config: () => {
+    readonly number: number;
+    readonly encoded: Uint8Array;
+    readonly protocolMin: number;
+  };
   readonly onFrame: (connection: ClientConnection, kind: number, body: Uint8Array) => void;
   readonly onClosed: (connection: ClientConnection) => void;
   /** The connection has replies to send at the end of this turn. */
@@ -211,6 +216,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
 
   /** Sends only the delta if the client has the config that it is based on. */
   pushConfig(change: ConfigChange): void {
+    if (this.isOpen && this.protocol < clientProtocolMin(change.config)) this.close(OLD_CLIENT_REFUSAL);
     if (this.#state !== 'open' || this.#failpoints.take('client-config-skipped')) return;
     if (!this.access.has('user')) return;
     const isNext = change.delta !== undefined && this.#sentConfig === change.from;
@@ -251,6 +257,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
         'wrong-protocol',
         `store ${this.#owner.storeId} speaks protocol ${protocol.min} to ${protocol.max}, the client ${theirs}: update the older one`,
       );
+    } else if (hello.protocolMax < this.#owner.config().protocolMin) {
+      this.#refuse('wrong-protocol', OLD_CLIENT_REFUSAL);
     } else if (cluster === '') {
       this.#refuse(
         'no-cluster',

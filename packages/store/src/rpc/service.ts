@@ -22,6 +22,7 @@ import { checkFrame } from '../auth/check-requests.ts';
 import { checkWrites } from '../auth/check-writes.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import type { ConfigChange } from '../config/holder.ts';
+import { KeySampler } from '../doubling/key-sampler.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import { PollService } from '../watch/poll-service.ts';
@@ -31,6 +32,8 @@ import { RangeDeletes } from './range-deletes.ts';
 import { ClientReadBatch, RESULT_BYTES_SOFT } from './read-batch.ts';
 import { type EarlyRejection, ServiceStats } from './service-stats.ts';
 import { type BatchOwner, WriteBatch } from './write-batch.ts';
+
+const OLD_CLIENTS_LISTED = 10;
 
 export interface ServiceOptions
   extends Omit<ConnectionOwner, 'onFrame' | 'onClosed' | 'onReplies' | 'backlog'> {
@@ -50,6 +53,7 @@ export class RpcService implements BatchOwner {
   readonly logTime = (): number => this.#options.stamps.nowMs();
   readonly polls: PollService;
   readonly backups: BackupService;
+  readonly keys: KeySampler;
   readonly #options: ServiceOptions;
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
@@ -59,6 +63,7 @@ export class RpcService implements BatchOwner {
 
   constructor(options: ServiceOptions) {
     this.#options = options;
+    this.keys = new KeySampler(options.timers);
     this.backups = new BackupService({
       host: options.host,
       links: options.links,
@@ -75,6 +80,12 @@ export class RpcService implements BatchOwner {
 
   get connections(): number {
     return this.#connections.size;
+  }
+
+  /** Returns the addresses of some protocol 1 clients, including those that another store relays to this one. */
+  oldClients(): readonly string[] {
+    const old = [...this.#connections].filter(({ isOpen, protocol }) => isOpen && protocol < 2);
+    return old.slice(0, OLD_CLIENTS_LISTED).map(({ remoteAddress }) => remoteAddress);
   }
 
   accept(socket: Socket): SocketHandler | undefined {
@@ -236,6 +247,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     this.stats.writes += entryCount(entry);
+    this.keys.onWrites(entry);
     const rangeKeys = ranges.keys - keysBefore;
     this.#options.host.propose(
       replica,
@@ -256,6 +268,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     this.stats.reads += head.count;
+    this.keys.onReads(body, from.at);
     const now = this.#options.now();
     const bytesMax = this.#hitsFailpoint('read-page-cut') ? 0 : RESULT_BYTES_SOFT;
     const work = new ClientReadBatch(this, replica, connection, { head, body, at: from.at, bytesMax }, now);

@@ -116,7 +116,7 @@ export class TransactionRecovery {
     const [oldest] = old.toSorted((left, right) => left.preparedAt - right.preparedAt);
     if (oldest === undefined) return [];
     const { storeId, config } = this.#context;
-    const gid = config().shards[oldest.home]?.owner ?? 0;
+    const gid = config().shards[oldest.home % config().shards.length]?.owner ?? 0;
     return [
       {
         severity: 'warning',

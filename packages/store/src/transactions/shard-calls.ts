@@ -84,7 +84,9 @@ export class ShardCalls {
   }
 
   #ownerOf(shard: number): number {
-    const record = this.#context.config().shards[shard];
+    const { shards } = this.#context.config();
+    // Until a doubling ends, the config lists only the parent of a new shard.
+    const record = shards[shard % shards.length];
     const redirect = this.#redirects.get(shard);
     return redirect !== undefined && redirect.epoch > (record?.epoch ?? 0)
       ? redirect.gid

@@ -24,6 +24,7 @@ const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 2_000;
 /** The largest random part of an attempt number, which separates clients that start together. */
 const ATTEMPT_SPREAD = 65_536;
+const DOUBLING = 'the shard count is doubling; try again when `flotilla status` shows the new count';
 
 /** A shard of a confirmed cut, and the group that holds its mark. */
 export interface CutShard extends ShardMark {
@@ -67,7 +68,11 @@ export class CutRounds {
 
   /** The client must have a config. */
   start(): void {
-    const { shards } = this.#core.routes.config as ClusterConfig;
+    const { shards, extensions } = this.#core.routes.config as ClusterConfig;
+    if (extensions?.doubling !== undefined) {
+      this.#again(DOUBLING);
+      return;
+    }
     const gids = new Set(shards.flatMap(({ owner, intent }) => [owner, intent?.target ?? 0]));
     gids.delete(0);
     // The other group of a move need not be available.
@@ -135,7 +140,9 @@ export class CutRounds {
       shards[mark.shard] = { ...mark, time: position.time };
     }
     const found = shards.filter(() => true);
-    if (this.#missing(found).length === 0) this.#end({ value: shards });
+    // The client's config may not show the doubling yet.
+    if (marks.some(({ shard }) => shard >= this.#core.routes.shardCount)) this.#again(DOUBLING);
+    else if (this.#missing(found).length === 0) this.#end({ value: shards });
     else this.#again(problem ?? this.#notServed(found));
   }
 

@@ -7,6 +7,7 @@ import { findInLinks } from './links.ts';
 import { findInMoves } from './moves.ts';
 import { findInPlacement } from './placement.ts';
 import { findInReplication } from './replication.ts';
+import { findInShards } from './shards.ts';
 import { findInStores } from './stores.ts';
 
 const TEXT_MAX = 500;
@@ -28,6 +29,7 @@ export function findProblems(
   findInStores(context);
   findInLinks(context);
   findInMoves(context);
+  findInShards(context);
   findInPlacement(context);
   findInReplication(context);
   findAdvice(context);

@@ -11,7 +11,7 @@ const MOVE_SECONDS = 0.1;
 type Reports = ReadonlyMap<StoreId, StoreReport>;
 
 /** Returns the leaders' reports by shard. */
-function shardReports(reports: Reports): ReadonlyMap<number, ShardReport> {
+export function shardReports(reports: Reports): ReadonlyMap<number, ShardReport> {
   const found = new Map<number, ShardReport>();
   for (const { replicas } of reports.values()) {
     for (const { serving } of replicas) for (const report of serving) found.set(report.shard, report);

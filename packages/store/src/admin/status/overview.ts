@@ -9,6 +9,12 @@ interface OverviewInputs {
   readonly moves: readonly MoveProgress[];
 }
 
+/** Until a doubling ends, a new shard is added to the one that it split from, which is reported first. */
+function put(column: (number | null)[], shard: number, value: number): void {
+  const parent = shard % column.length;
+  column[parent] = value + (shard === parent ? 0 : (column[parent] ?? 0));
+}
+
 /** Extends the status with each store's counters, and each shard's size and load as reported by its leader. */
 export function makeOverview({ config, reports, status, moves }: OverviewInputs): ClusterOverview {
   const owners = config.shards.map(({ owner }) => owner);
@@ -19,16 +25,16 @@ export function makeOverview({ config, reports, status, moves }: OverviewInputs)
   for (const [gid, leader] of leaders) {
     const replica = reports.get(leader)?.replicas.find((each) => each.gid === gid);
     for (const { shard, bytes: size, rate } of replica?.serving ?? []) {
-      operations[shard] = Math.round(rate?.operations ?? 0);
-      bytes[shard] = size;
+      put(operations, shard, Math.round(rate?.operations ?? 0));
+      put(bytes, shard, size);
     }
   }
   for (const [storeId, { usage }] of reports) {
     for (const size of usage?.shards ?? []) {
       // A former owner or a deposed leader has an old size.
-      if (leaders.get(owners[size.shard] ?? 0) !== storeId) continue;
-      keys[size.shard] = size.keys;
-      bytes[size.shard] = size.bytes;
+      if (leaders.get(owners[size.shard % owners.length] ?? 0) !== storeId) continue;
+      put(keys, size.shard, size.keys);
+      put(bytes, size.shard, size.bytes);
     }
   }
   const counters = [...reports].flatMap(([storeId, { usage }]) =>

@@ -51,6 +51,10 @@ export interface StoreReport {
   readonly usage?: Usage;
   /** The store's load has recently risen above its forecast. Also encoded separately. */
   readonly hasSpike?: true;
+  /** A group that it leads is marked for a backup. Also encoded separately. */
+  readonly hasBackup?: true;
+  /** The addresses of some of its protocol 1 clients. Also encoded separately. */
+  readonly oldClients?: readonly string[];
 }
 
 const roles: readonly ReplicaRole[] = ['leader', 'follower', 'candidate', 'learner', 'unknown'];
@@ -98,11 +102,12 @@ export interface ReportInputs {
   readonly loads: LoadMeter;
   readonly health: Pick<Health, 'describeStall'>;
   readonly hasSpike: boolean;
+  readonly oldClients: readonly string[];
   readonly stuck: readonly StuckMove[];
 }
 
 export function makeReport(inputs: ReportInputs): StoreReport {
-  const { storeId, host, vitals, stuck, hasSpike } = inputs;
+  const { storeId, host, vitals, stuck, hasSpike, oldClients } = inputs;
   const replicas = [...host.replicas()].map((replica) => reportOf(replica, inputs));
   for (const { group, raftId, why } of host.unopened()) {
     replicas.push({
@@ -120,7 +125,18 @@ export function makeReport(inputs: ReportInputs): StoreReport {
       stuck: '',
     });
   }
-  return { storeId, vitals, replicas, stuck, ...(hasSpike ? { hasSpike } : {}) };
+  const hasBackup = [...host.replicas()].some(
+    ({ isLeader, machine }) => isLeader && machine instanceof DataGroup && machine.backups.usage().marks > 0,
+  );
+  return {
+    storeId,
+    vitals,
+    replicas,
+    stuck,
+    ...(hasSpike ? { hasSpike } : {}),
+    ...(hasBackup ? { hasBackup } : {}),
+    ...(oldClients.length > 0 ? { oldClients } : {}),
+  };
 }
 
 /**
@@ -135,6 +151,8 @@ export function reportReply(report: StoreReport): ReplyFields {
     node: report.vitals.node,
     ...(report.usage === undefined ? {} : { usage: encodeUsage(report.usage) }),
     ...(report.hasSpike === true ? { hasSpike: true } : {}),
+    hasBackup: report.hasBackup,
+    oldClients: report.oldClients,
   };
 }
 
@@ -187,7 +205,7 @@ export function encodeReport(report: StoreReport): Uint8Array {
 
 export function decodeReport(
   bytes: Uint8Array,
-  { conditions, incarnation, node, usage, hasSpike }: ReplyFields = {},
+  { conditions, incarnation, node, usage, hasSpike, hasBackup, oldClients }: ReplyFields = {},
 ): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
@@ -247,5 +265,9 @@ export function decodeReport(
     stuck,
     ...(usage instanceof Uint8Array ? { usage: decodeUsage(usage) } : {}),
     ...(hasSpike === true ? { hasSpike } : {}),
+    ...(hasBackup === true ? { hasBackup } : {}),
+    ...(Array.isArray(oldClients)
+      ? { oldClients: oldClients.filter((each) => typeof each === 'string') }
+      : {}),
   };
 }

@@ -15,6 +15,7 @@ import {
   type StoreStatus,
 } from '@flotilla/wire';
 import { findProblems } from '../findings/problems.ts';
+import { shardReports } from '../moves/move-plan.ts';
 import { summarizeHealth } from './health-summary.ts';
 import type { ReplicaReport, StoreReport } from './report.ts';
 
@@ -42,6 +43,7 @@ export function wholeStatus({ clusterId, config, reports }: StatusSurvey): Omit<
     clusterId,
     configNumber: config.number,
     shardCount: config.shards.length,
+    ...doublingProgress(config, reports),
     problems: problems.slice(0, PROBLEMS_SHOWN_MAX),
     stores,
     groups: groups.map(shown),
@@ -63,6 +65,17 @@ export function makeStatus({ after, ...survey }: StatusSurvey & { readonly after
     groups: whole.groups.slice(begin, end),
     next: end < Math.max(whole.groups.length, whole.stores.length) ? String(end) : '',
   };
+}
+
+function doublingProgress(
+  { shards, extensions }: ClusterConfig,
+  reports: ReadonlyMap<StoreId, StoreReport>,
+): Pick<StatusPage, 'splitShards'> {
+  if (extensions?.doubling === undefined) return {};
+  const pending = new Set(extensions.doubling.pending);
+  const served = shardReports(reports);
+  const split = shards.filter(({ owner }, shard) => !pending.has(owner) || served.has(shard + shards.length));
+  return { splitShards: split.length };
 }
 
 function shown(group: GroupStatus): GroupStatus {

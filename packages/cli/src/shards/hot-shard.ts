@@ -1,0 +1,57 @@
+import { formatCount } from '@flotilla/base';
+import type { KeySample } from '@flotilla/client';
+import { printable } from '../text/bytes.ts';
+import type { ProblemInput, StatusInput } from '../text/status.ts';
+import { SHARD_COUNT_MAX } from './limits.ts';
+
+/** Operations per second. Less is no burden for a leader, however uneven. */
+const HOT_OPERATIONS = 1_000;
+/** How far a shard may exceed a group's even share. */
+const TOLERANCE = 1.25;
+const SAMPLE_SIZE_MIN = 50;
+
+type Remedy = Pick<ProblemInput, 'next' | 'command'>;
+
+/**
+ * Finds a shard whose load no assignment to groups can balance. The advice is not part of the status, because it names
+ * keys, which a monitoring user may not see.
+ */
+export async function hotShardAdvice(
+  { hottest, groups, shardCount, splitShards }: StatusInput,
+  sampleKeys: (shard: number) => Promise<KeySample>,
+): Promise<readonly ProblemInput[]> {
+  const [hot] = hottest;
+  const dataGroups = groups.filter(({ gid }) => gid !== 0);
+  const total = dataGroups.reduce((sum, { operations }) => sum + operations, 0);
+  // With one group, the question is whether a second one could take half.
+  const share = total / Math.max(2, dataGroups.length);
+  if (splitShards !== undefined || hot === undefined) return [];
+  if (hot.operations < Math.max(HOT_OPERATIONS, TOLERANCE * share)) return [];
+  const remedy = await sampleKeys(hot.shard).then(
+    (sample) => remedyFor(sample, shardCount),
+    (error: Error): Remedy => ({ next: `its keys could not be sampled: ${error.message}`, command: '' }),
+  );
+  const evidence = `it serves ${formatCount(hot.operations)} of the cluster's ${formatCount(total)} operations per second`;
+  return [{ severity: 'advice', what: `shard ${hot.shard} is too hot to balance`, evidence, ...remedy }];
+}
+
+function remedyFor({ size, key, keyCount, tag, tagCount }: KeySample, shardCount: number): Remedy {
+  const indivisible = (name: string, count: number, advice: string): Remedy => ({
+    next: `${name} has ${count} of ${size} sampled requests, and a doubling cannot divide it: ${advice}`,
+    command: '',
+  });
+  if (size < SAMPLE_SIZE_MIN)
+    return { next: 'too few requests were sampled to find the cause; try again', command: 'flotilla doctor' };
+  if (2 * keyCount > size)
+    return indivisible(`the key ${printable(key)}`, keyCount, 'use several keys, or follower reads');
+  if (2 * tagCount > size) return indivisible(`the hash tag {${printable(tag)}}`, tagCount, 'use more tags');
+  if (2 * shardCount > SHARD_COUNT_MAX)
+    return {
+      next: 'the shard count is at its limit: give the shard a group of its own',
+      command: 'flotilla help move',
+    };
+  return {
+    next: 'no key or hash tag has most of its requests: double the shard count, then rebalance',
+    command: `flotilla shards double --from ${shardCount} --plan`,
+  };
+}

@@ -1,0 +1,1 @@
+export const SHARD_COUNT_MAX = 4_096;

@@ -1,0 +1,80 @@
+import { type ClusterConfig, type DoublingRecord, limits } from '@flotilla/wire';
+import { plural } from '../text.ts';
+import type { GroupSplitCommand, MoveControlCommand } from './command.ts';
+import { type Decision, refused, unchanged } from './decision.ts';
+
+/** Starts a doubling, unless the doubling of `from` shards has started before. */
+export function doubleShards(config: ClusterConfig, from: number): Decision {
+  const { shards, depth = 0 } = config;
+  const count = shards.length;
+  const formerCounts = Array.from({ length: depth }, (_, at) => count >> (at + 1));
+  if (formerCounts.includes(from)) return unchanged(`the cluster already has ${count} shards`);
+  if (from !== count)
+    return refused('wrong-shard-count', `the cluster has ${plural(count, 'shard')}, not ${from}`);
+  const open = config.extensions?.doubling;
+  if (open !== undefined)
+    return unchanged(
+      `doubling ${open.id} to ${2 * count} shards is ${open.paused ? 'paused' : 'in progress'}`,
+    );
+  if (2 * count > limits.shardCountMax)
+    return refused(
+      'limit-reached',
+      `${count} shards cannot be doubled: the limit is ${limits.shardCountMax}`,
+    );
+  if (shards.some(({ intent }) => intent !== undefined))
+    return refused('moves-open', 'shards are moving: wait for the moves or cancel them; see flotilla moves');
+  if (shards.some(({ owner }) => owner === 0))
+    return refused('no-group-left', 'the shards belong to no group yet: run flotilla join first');
+  const id = config.number + 1;
+  const pending = [...new Set(shards.map(({ owner }) => owner))].sort((left, right) => left - right);
+  return {
+    kind: 'changed',
+    cause: `start doubling to ${2 * count} shards`,
+    message: `doubling ${id} splits ${plural(count, 'shard')} into ${2 * count}, in ${plural(pending.length, 'group')}`,
+    extensions: { doubling: { id, pending, paused: false } },
+  };
+}
+
+/** Records that a group has split all its shards. The last report publishes the new shard count. */
+export function groupSplit(config: ClusterConfig, { id, gid }: GroupSplitCommand): Decision {
+  const doubling = config.extensions?.doubling;
+  if (doubling?.id !== id || !doubling.pending.includes(gid))
+    return unchanged(`doubling ${id} does not wait for group ${gid}`);
+  const pending = doubling.pending.filter((other) => other !== gid);
+  if (pending.length > 0) {
+    const cause = `group ${gid} has split its shards`;
+    return { kind: 'changed', cause, message: cause, extensions: { doubling: { ...doubling, pending } } };
+  }
+  const halves = config.shards.map((record) => ({ ...record, epoch: record.epoch + 1 }));
+  const cause = `finish doubling to ${2 * halves.length} shards`;
+  return {
+    kind: 'changed',
+    cause,
+    message: cause,
+    shards: [...halves, ...halves],
+    depth: (config.depth ?? 0) + 1,
+    extensions: { doubling: undefined },
+  };
+}
+
+export function controlDoubling(doubling: DoublingRecord, { kind, shard }: MoveControlCommand): Decision {
+  const name = `doubling ${doubling.id}`;
+  if (kind === 'cancel' || shard !== undefined)
+    return refused('doubling-open', `${name} can only be paused and resumed, and only as a whole`);
+  const paused = kind === 'pause';
+  const message = `${name} is ${paused ? 'paused' : 'in progress'}`;
+  if (paused === doubling.paused) return unchanged(message);
+  return {
+    kind: 'changed',
+    cause: `${kind} ${name}`,
+    message,
+    extensions: { doubling: { ...doubling, paused } },
+  };
+}
+
+/** A shard that moved during a doubling could reach a group that has already reported, and never split. */
+export function refuseWhileDoubling({ extensions }: ClusterConfig, decision: Decision): Decision {
+  if (extensions?.doubling === undefined || decision.kind !== 'changed') return decision;
+  const what = `shards cannot move until doubling ${extensions.doubling.id} has finished`;
+  return refused('doubling-open', `${what}: see flotilla status`);
+}

@@ -1,0 +1,111 @@
+import { DecodeError, EMPTY_BYTES, hexEncode, Reader } from '@flotilla/base';
+import type { Timers } from '@flotilla/ports';
+import {
+  decodeTransactionCommand,
+  emptyCommand,
+  emptyRead,
+  hashTag,
+  type KeySample,
+  limits,
+  Op,
+  partsOf,
+  ReadKind,
+  readBatchHead,
+  readCommand,
+  readEntryHead,
+  readRead,
+} from '@flotilla/wire';
+
+const SAMPLE_MS = 1_000;
+/** The sample is spread over slices of time, so that one large batch cannot fill it. */
+const SLICES = 20;
+const KEYS_PER_SLICE = 50;
+
+interface Sampling {
+  readonly shard: number;
+  readonly keys: Uint8Array[];
+  keysMax: number;
+}
+
+/** Finds the most requested key of one shard at a time. It decodes requests only while a sample is being taken. */
+export class KeySampler {
+  readonly #timers: Timers;
+  #sampling: Sampling | undefined;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** Returns false if another sample is being taken. */
+  start(shard: number, done: (sample: KeySample) => void): boolean {
+    if (this.#sampling !== undefined) return false;
+    const sampling: Sampling = { shard, keys: [], keysMax: 0 };
+    this.#sampling = sampling;
+    const beginSlice = (slice: number): void => {
+      sampling.keysMax = sampling.keys.length + KEYS_PER_SLICE;
+      if (slice < SLICES) {
+        this.#timers.set(SAMPLE_MS / SLICES, () => beginSlice(slice + 1));
+        return;
+      }
+      this.#sampling = undefined;
+      const [key, keyCount] = mostFrequent(sampling.keys);
+      const [tag, tagCount] = mostFrequent(sampling.keys.map(hashTag));
+      done({ size: sampling.keys.length, key, keyCount, tag, tagCount });
+    };
+    beginSlice(0);
+    return true;
+  }
+
+  onWrites(entry: Uint8Array): void {
+    if (this.#sampling !== undefined) take(this.#sampling, writtenKeys(entry));
+  }
+
+  /** The reads start at `at`. */
+  onReads(body: Uint8Array, at: number): void {
+    if (this.#sampling !== undefined) take(this.#sampling, readKeys(new Reader(body, at)));
+  }
+}
+
+/** `shard` may include the depth. */
+type Access = { readonly shard: number; readonly key: Uint8Array };
+
+function take({ shard, keys, keysMax }: Sampling, accesses: Iterable<Access>): void {
+  try {
+    for (const access of accesses) {
+      if (keys.length >= keysMax) return;
+      if (access.shard % limits.shardCountMax === shard && access.key.length <= limits.keyBytes)
+        keys.push(Uint8Array.from(access.key));
+    }
+  } catch (error) {
+    // The request's own handler reports a malformed batch.
+    if (!(error instanceof DecodeError)) throw error;
+  }
+}
+
+function* writtenKeys(entry: Uint8Array): Generator<Access> {
+  const from = new Reader(entry, readEntryHead(entry).bodyAt);
+  const command = emptyCommand();
+  readBatchHead(from);
+  while (from.remaining > 0) {
+    readCommand(from, command);
+    if (command.op === Op.prepare || command.op === Op.commit) {
+      for (const { shard, writes } of partsOf(decodeTransactionCommand(command.op, command.value)))
+        for (const { key } of writes) yield { shard, key };
+    } else if (command.op !== Op.deleteRange && command.key.length > 0) yield command;
+  }
+}
+
+function* readKeys(from: Reader): Generator<Access> {
+  const read = emptyRead();
+  while (from.remaining > 0) {
+    readRead(from, read);
+    // A scan within a hash tag goes to one shard; any other goes to all.
+    if (read.kind === ReadKind.get || hashTag(read.key) !== read.key) yield read;
+  }
+}
+
+function mostFrequent(names: readonly Uint8Array[]): readonly [Uint8Array, number] {
+  const groups = [...Map.groupBy(names, (name) => hexEncode(name)).values()];
+  const [most = []] = groups.sort((left, right) => right.length - left.length);
+  return [most[0] ?? EMPTY_BYTES, most.length];
+}
