@@ -78,11 +78,15 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Kubernetes 1.35 copies this label from the node. For earlier versions, see `components/node-zone`.
+            # Kubernetes 1.35 copies these labels from the node. For earlier versions, see `components/node-zone`.
             - name: FLOTILLA_ZONE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: FLOTILLA_REGION
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/region']
             - name: FLOTILLA_NODE
               valueFrom:
                 fieldRef:

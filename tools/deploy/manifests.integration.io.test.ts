@@ -40,6 +40,16 @@ test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image 
   });
 });
 
+test.skipIf(!hasKubectl)('the three-region overlay spreads six stores over regions and zones', () => {
+  const topologySpreadConstraints = ['region', 'zone'].map((level) => ({
+    topologyKey: `topology.kubernetes.io/${level}`,
+    maxSkew: 1,
+  }));
+  expect(ofKind(render(join(folder, 'overlays', 'three-region')), 'StatefulSet')).toMatchObject([
+    { spec: { replicas: 6, template: { spec: { topologySpreadConstraints } } } },
+  ]);
+});
+
 describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the overlay %s', (overlay) => {
   let resources: readonly Resource[];
   let stores: StatefulSet;
@@ -57,15 +67,19 @@ describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the ov
     const [container] = stores.spec.template.spec.containers as [Container];
     const known = ['POD_NAMESPACE', ...settingNames.map(environmentName)];
     const configs = ['flotilla-0', 'flotilla-5'].map((name) => {
-      const labels = { 'topology.kubernetes.io/zone': 'zone-a' };
+      const labels = {
+        'topology.kubernetes.io/zone': 'zone-a',
+        ...(name === 'flotilla-5' && { 'topology.kubernetes.io/region': 'eu' }),
+      };
       const environment = environmentOf(container, { name, namespace: 'data', node: 'n1', labels });
       expect(Object.keys(environment).filter((variable) => !known.includes(variable))).toEqual([]);
       return loadConfig({ flags: {}, environment, file: undefined }).config;
     });
     expect(configs).toMatchObject([
       { id: 'flotilla-0', advertise: 'flotilla-0.flotilla-peers.data.svc:7401', zone: 'zone-a', node: 'n1' },
-      { id: 'flotilla-5', advertise: 'flotilla-5.flotilla-peers.data.svc:7401' },
+      { id: 'flotilla-5', advertise: 'flotilla-5.flotilla-peers.data.svc:7401', region: 'eu' },
     ]);
+    expect(configs[0]?.region).toBeUndefined();
     expect(configs[0]?.join).toEqual(
       configs[0]?.bootstrap.map((id) => `${id}.${stores.spec.serviceName}:7401`),
     );

@@ -1,4 +1,4 @@
-# Lets each store read its zone from its node's labels. Not needed from Kubernetes 1.35, which copies the label to pods.
+# Lets each store read its zone and region from its node's labels. Not needed from Kubernetes 1.35, which copies them to pods.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
