@@ -17,6 +17,8 @@ export interface BootstrapOptions {
   readonly shards: number;
   /** Proxies for traffic between stores. */
   readonly doors?: Proxies;
+  /** By store ID. */
+  readonly regions?: Readonly<Record<string, string>>;
 }
 
 interface StoreEntry {
@@ -49,7 +51,7 @@ export class Fleet {
   }
 
   /** Bootstraps a cluster of standalone stores s1, s2, … with no data groups. */
-  static async bootstrap({ stores, shards, doors }: BootstrapOptions): Promise<Fleet> {
+  static async bootstrap({ stores, shards, doors, regions = {} }: BootstrapOptions): Promise<Fleet> {
     const fleet = new Fleet(undefined);
     const ids = idsFrom(1, stores);
     const bootstrapIds = ids.slice(0, BOOTSTRAP_STORES);
@@ -61,7 +63,8 @@ export class Fleet {
     ids.forEach((id, at) => {
       const others = dialled.slice(0, BOOTSTRAP_STORES).filter((address) => address !== dialled[at]);
       const advertise = doors ? ['--advertise', dialled[at] as string] : [];
-      const more = [...advertise, ...(bootstrapIds.includes(id) ? bootstrap : [])];
+      const region = regions[id] === undefined ? [] : ['--region', regions[id]];
+      const more = [...advertise, ...region, ...(bootstrapIds.includes(id) ? bootstrap : [])];
       fleet.#addStore(id, endpoints[at] as string, join(directory, id), others, more);
     });
     await fleet.revive(...ids);

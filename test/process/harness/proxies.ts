@@ -3,8 +3,8 @@ import { Xxh64 } from '@flotilla/base';
 import { FrameKind, limits, openFrame, readHello } from '@flotilla/wire';
 
 /**
- * TCP proxies that can block traffic between two stores in one direction. Connections stay open, as they do
- * when a firewall drops packets.
+ * TCP proxies that can delay or block traffic between two stores in one direction. Connections stay open, as
+ * they do when a firewall drops packets.
  */
 
 const HOST = '127.0.0.1';
@@ -12,8 +12,14 @@ const hasher = new Xxh64();
 
 export class Proxies {
   readonly #blocked = new Set<string>();
+  readonly #delaysMs = new Map<string, number>();
   readonly #pipes = new Set<Pipe>();
   readonly #servers: Server[] = [];
+
+  /** Delays traffic from `from` to `to`. Call it before they connect. */
+  delay(from: string, to: string, ms: number): void {
+    this.#delaysMs.set(`${from}>${to}`, ms);
+  }
 
   /** Starts a proxy for the store on local `port`. Returns the address for its peers to dial. */
   async open(store: string, port: number): Promise<string> {
@@ -48,6 +54,13 @@ export class Proxies {
     for (const pipe of this.#pipes) pipe.to.destroy();
   }
 
+  /** Timers of equal duration fire in order. */
+  #forward(pipe: Pipe, chunk: Buffer): void {
+    const delayMs = this.#delaysMs.get(pipe.name());
+    if (delayMs === undefined) pipe.write(chunk);
+    else setTimeout(() => pipe.write(chunk), delayMs);
+  }
+
   #join(outside: Socket, store: string, port: number): void {
     const inside = connect({ port, host: HOST, noDelay: true });
     let dialler: string | undefined;
@@ -60,9 +73,9 @@ export class Proxies {
         dialler = diallerOf(begin);
         if (dialler !== undefined) begin = undefined;
       }
-      inward.write(chunk);
+      this.#forward(inward, chunk);
     });
-    inside.on('data', (chunk) => outward.write(chunk));
+    inside.on('data', (chunk) => this.#forward(outward, chunk));
     for (const pipe of [inward, outward]) this.#pipes.add(pipe);
     const end = (): void => {
       for (const pipe of [inward, outward]) {

@@ -1,0 +1,22 @@
+import { report, simulate } from '@flotilla/testkit';
+import { expect, test } from 'vitest';
+
+test('runs across regions pass under regional faults and placement policies', () => {
+  const results = [1, 2, 3].map((seed) => {
+    const options = {
+      seed,
+      seconds: 8,
+      movesMs: 700,
+      clients: 3,
+      burst: 1,
+      thinkMs: 200,
+      regionsPercent: 100,
+    };
+    const result = simulate(options);
+    if (result.failure !== undefined) throw new Error(report(options, result));
+    return result;
+  });
+  const kinds = results.flatMap(({ faultCounts }) => Object.keys(faultCounts));
+  expect(kinds.filter((kind) => kind.startsWith('region-')).length).toBeGreaterThan(1);
+  expect(results.some(({ moves }) => moves.done > 0)).toBe(true);
+});
