@@ -53,7 +53,13 @@ import {
   encodeRecoveryReply,
   encodeRecoveryRequest,
 } from '../recovery-messages.ts';
-import { decodeRelayFrame, encodeRelayFrame, RelayEvent } from '../relay.ts';
+import {
+  decodeRelayedCaller,
+  decodeRelayFrame,
+  encodeRelayedCaller,
+  encodeRelayFrame,
+  RelayEvent,
+} from '../relay.ts';
 import { BatchStatus, readBatchReply, readWriteHead, writeBatchWait, writeWriteHead } from '../requests.ts';
 import {
   decodeRestoreCommand,
@@ -382,6 +388,14 @@ export const decoders: readonly Decoder[] = [
     'relay frame',
     decodeRelayFrame,
     encodeRelayFrame({ tunnel: 1, sequence: 2, event: RelayEvent.progress, note: 3, message: EMPTY_BYTES }),
+  ],
+  [
+    'relayed caller',
+    decodeRelayedCaller,
+    encodeRelayedCaller({
+      credential: { kind: 'certificate', id: 'web', isTrusted: true },
+      address: 'web:1',
+    }),
   ],
   [
     'recovery request',

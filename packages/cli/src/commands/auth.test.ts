@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import { roleCommand } from '../auth/role.ts';
+import { userCommand } from '../auth/user.ts';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+
+test.each<[string, CommandSpec, string, Options]>([
+  ['use --all-keys', roleCommand, 'add app', { prefix: [''] }],
+  ['is not read, write or read-write', roleCommand, 'add app', { prefix: ['a'], access: 'ro' }],
+  ['needs something to revoke', roleCommand, 'revoke app', {}],
+  ['use user revoke', userCommand, 'remove web', { role: ['app'] }],
+  ['only for user revoke', userCommand, 'grant web', { tokenId: ['00'] }],
+  ['needs the name of a user', userCommand, 'add', {}],
+  ['unknown action', userCommand, 'delete web', {}],
+])('a mistake is reported before connecting: %s', async (message, command, line, options) => {
+  await expect(command.run({} as Context, line.split(' '), options)).rejects.toThrow(message);
+});
