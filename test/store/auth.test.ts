@@ -1,6 +1,7 @@
-import { type BackupStore, type Db, openBackup } from '@flotilla/client';
+import { type Db, openBackup } from '@flotilla/client';
 import { describe, expect, test } from 'vitest';
 import { AuthBench, credentialOf, DENIED, OPERATOR, tokenOf } from './auth-bench.ts';
+import { memoryStore } from './memory-backup-store.ts';
 import { recover } from './recovery-bench.ts';
 
 const denied = (call: Promise<unknown>) => expect(call).rejects.toMatchObject(DENIED);
@@ -239,18 +240,6 @@ describe('revocation', () => {
       }),
   );
 });
-
-function memoryStore(): BackupStore {
-  const files = new Map<string, Uint8Array>();
-  return {
-    write: async (name, data) => void files.set(name, Buffer.concat(await Array.fromAsync(data))),
-    async *read(name) {
-      const file = files.get(name);
-      if (file === undefined) throw Object.assign(new Error(name), { code: 'ENOENT' });
-      yield file;
-    },
-  };
-}
 
 async function expectProtected(bench: AuthBench, store = 's1'): Promise<void> {
   const alice = await bench.connect('alice', store);

@@ -370,11 +370,12 @@ export class Admin {
       const { shards } = await this.config(undefined, call);
       return new Set(shards.flatMap(({ intent }, shard) => (intent === undefined ? [] : [shard])));
     };
+    const shardCount = async (): Promise<number> => (await this.config(undefined, call)).shards.length;
     const authPolicy = async (): Promise<string | undefined> =>
       (await this.#call('authPolicy', {}, call)).policy;
     const core = this.#core;
     return createBackup(
-      { hasher: core.ports.hasher, openCut: () => openCut(core, call), movingShards, authPolicy },
+      { hasher: core.ports.hasher, openCut: () => openCut(core, call), movingShards, shardCount, authPolicy },
       options,
     );
   }

@@ -69,6 +69,10 @@ class FakeCluster implements BackupCluster {
 
   authPolicy = async () => undefined;
 
+  async shardCount(): Promise<number> {
+    return SHARDS;
+  }
+
   async movingShards(): Promise<ReadonlySet<number>> {
     return this.moving;
   }

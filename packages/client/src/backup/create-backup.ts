@@ -1,6 +1,6 @@
 import type { Hasher } from '@flotilla/ports';
 import { type BackupPage, RecordDigest, type ShardMark } from '@flotilla/wire';
-import { InvalidArgumentError } from '../errors.ts';
+import { InvalidArgumentError, UnavailableError } from '../errors.ts';
 import { checkSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
 import { type BackupInfo, checkNotRemoved, infoOf, writeStart } from './backup-info.ts';
@@ -34,6 +34,8 @@ export interface BackupCluster {
   openCut(): Promise<BackupCut>;
   /** Shards with open moves. Each move waits until its shard has been copied. */
   movingShards(): Promise<ReadonlySet<number>>;
+  /** Read from the controller. */
+  shardCount(): Promise<number>;
   /** The encoded users and roles, if there are any. */
   authPolicy(): Promise<string | undefined>;
 }
@@ -142,6 +144,9 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
   const time = Date.now();
   let completed: { readonly id: string } | undefined;
   try {
+    // A client that missed a doubling would not notice new shards that have since moved to new groups.
+    if ((await cluster.shardCount()) !== cut.shardCount)
+      throw new UnavailableError('the shard count doubled as the backup started: back up again');
     if (base !== undefined) checkBase(base, cut);
     // Read after the cut, so that it includes every revocation that preceded the data.
     const auth = await cluster.authPolicy();

@@ -1,4 +1,5 @@
 import { formatBytes, formatList, type StoreId } from '@flotilla/base';
+import { hostTuning } from '@flotilla/host';
 import type { AdminFailure, ClusterConfig } from '@flotilla/wire';
 import { RESTORE_IN_PROGRESS } from '../admin/findings/restore.ts';
 import { shardReports } from '../admin/moves/move-plan.ts';
@@ -57,11 +58,11 @@ function spaceProblem(config: ClusterConfig, reports: Reports): AdminFailure | u
   const needs = spaceNeeded(config, reports);
   for (const [storeId, { vitals }] of reports) {
     const needed = needs.get(storeId) ?? 0;
-    if (needed === 0 || (vitals.diskRoom === 'enough' && vitals.diskFreeBytes >= needed)) continue;
+    if (needed === 0 || vitals.diskFreeBytes - needed >= hostTuning.diskLowBytes) continue;
     const what = `store ${storeId} has only ${formatBytes(vitals.diskFreeBytes)} free`;
     return failure(
       'no-space',
-      `${what}, and a doubling would use up to ${formatBytes(needed)}: add disk space`,
+      `${what}, and a doubling needs ${formatBytes(needed)} beyond a reserve of ${formatBytes(hostTuning.diskLowBytes)}: add disk space`,
     );
   }
   return undefined;

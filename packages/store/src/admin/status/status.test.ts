@@ -73,6 +73,22 @@ function statusOf(config: ClusterConfig, missing: readonly number[] = [], after 
   return makeStatus({ clusterId: 'c', config, reports: new Map([['s1', report]]), after });
 }
 
+test.each([
+  [7, 7, []],
+  [9, 8, ['flotilla shards double --from 128 --plan']],
+  [9, 1, ['']],
+])('a shard of %i GiB among shards of %i GiB gets the commands %j', (largest, others, commands) => {
+  const serving = Array.from({ length: SHARDS }, (_, shard) => ({
+    shard,
+    bytes: (shard === 5 ? largest : others) * 2 ** 30,
+    rate: undefined,
+  }));
+  const reports = new Map([['s1', reportOf('s1', [leader(0, []), { ...leader(1, []), serving }])]]);
+  const { problems } = makeStatus({ clusterId: 'c', config: configOf(1), reports, after: '' });
+  const found = problems.filter(({ what }) => what.endsWith('is too large to balance'));
+  expect(found.map(({ command }) => command)).toEqual(commands);
+});
+
 test('an unserved shard is an outage unless it is moving', () => {
   expect(statusOf(configOf(1, [3]), [3])).toMatchObject({ health: 'healthy', problems: [] });
   const stuck = statusOf(configOf(1, [4]), [3]);
