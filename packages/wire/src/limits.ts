@@ -45,6 +45,8 @@ export const limits = {
   freezeBytes: 262_144,
   /** Entries of a change index that one `TrimExport` drops, and the rest of their last revision. */
   trimEntries: 4096,
+  /** The most that one split entry may be asked to copy. */
+  splitStepBytes: 262_144,
   movesPerStoreMax: 64,
   /** The shortest time after which self-repair may replace a store's replicas. */
   replaceAfterMsMin: 1_000,
