@@ -194,6 +194,14 @@ export class Admin {
   }
 
   /**
+   * Sets the stores of a data group's read replicas, which serve `follower` and `stale` reads and never vote. An empty
+   * list removes them all. Resolves when the config lists them; `status` shows their progress.
+   */
+  setLearners(gid: number, stores: readonly string[], options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('setLearners', { ...this.#plannedChange(options), gid, stores }, options);
+  }
+
+  /**
    * Replaces the placement policy of a group, which need not exist yet, or the default policy. `undefined` removes it.
    * Leaders and later membership changes obey the policy; use `setReplicas` to move the replicas that violate it.
    */

@@ -134,7 +134,7 @@ export function connectOver(ports: ClientPorts, options: ClientOptions): Promise
 function checkSettings(options: ClientOptions): void {
   try {
     for (const [name, value] of Object.entries(settingsOf(options))) {
-      const isNumeric = name !== 'endpoints' && name !== 'clusterId';
+      const isNumeric = name !== 'endpoints' && name !== 'clusterId' && name !== 'region';
       assert(!isNumeric || (typeof value === 'number' && value > 0), `${name} must be a positive number`);
     }
   } catch (cause) {

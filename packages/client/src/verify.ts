@@ -36,12 +36,12 @@ export interface VerifyReport {
 
 /** Polls all stores that hold a replica of these groups until each has finished or failed. */
 export async function verifyGroups(
-  groups: readonly Pick<GroupStatus, 'replicas'>[],
+  groups: readonly Pick<GroupStatus, 'replicas' | 'learners'>[],
   poll: (store: string) => Promise<VerifyStatus>,
   onProgress: VerifyOptions['onProgress'],
 ): Promise<VerifyReport> {
   const statuses = new Map<string, VerifyStatus>();
-  for (const { storeId } of groups.flatMap(({ replicas }) => replicas)) {
+  for (const { storeId } of groups.flatMap(({ replicas, learners = [] }) => [...replicas, ...learners])) {
     const total = (statuses.get(storeId)?.total ?? 0) + 1;
     statuses.set(storeId, { total, done: 0, verified: 0, bytes: 0, problems: [] });
   }

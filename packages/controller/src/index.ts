@@ -64,6 +64,7 @@ export {
   /** @deprecated Use `encodeControllerResponse`. */
   encodeControllerResponse as encodeControllerAnswer,
 } from './commands/response.ts';
+export { avoidLearnerStores } from './membership/learners.ts';
 export { repairDelayMs } from './membership/repair.ts';
 export { INCOMING_PER_STORE_MAX } from './membership/replacements.ts';
 export { groupOf, intendedStores } from './membership/targets.ts';

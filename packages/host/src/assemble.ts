@@ -148,7 +148,12 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
 
   // Snapshots
   const streaming = { links, stateStore, hasher, tuning, log, guard, now, rare };
-  const sender = new SnapshotSender({ ...streaming, reported: schedule });
+  const sender = new SnapshotSender({
+    ...streaming,
+    reported: schedule,
+    isIncremental: (storeId) =>
+      tuning.incrementalSnapshots !== false && (peers.get(storeId)?.formats[1] ?? 1) >= 2,
+  });
   const receiver: SnapshotReceiver = new SnapshotReceiver({
     ...streaming,
     disk,
@@ -223,6 +228,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     applier,
     reads,
     sender,
+    receiver,
     onTurnEnd: () => options.onTurnEnd?.(),
     rare,
   });

@@ -148,8 +148,12 @@ export class Host {
   }
 
   /** Records the members that the newest config lists; see `Membership.learn`. */
-  learnMembers(group: GroupName, places: readonly ReplicaPlace[]): void {
-    this.#components.registry.find(group)?.membership.learn(places);
+  learnMembers(
+    group: GroupName,
+    places: readonly ReplicaPlace[],
+    readReplicas?: readonly ReplicaPlace[],
+  ): void {
+    this.#components.registry.find(group)?.membership.learn(places, readReplicas);
   }
 
   /** Proposes a membership change. The caller learns the outcome from the applied membership. */
@@ -162,10 +166,13 @@ export class Host {
     return this.#components.disks.isFull;
   }
 
-  /** Whether the disk of this store, or of another member of the replica's group, is full. */
-  hasFullDisk({ members }: Replica): boolean {
+  /** Whether the disk of this store, or of another member of the group, is full. Read replicas do not count. */
+  hasFullDisk({ members, membership }: Replica): boolean {
     const { disks } = this.#components;
-    return disks.isFull || members.some(({ storeId }) => disks.isFullAt(storeId));
+    return (
+      disks.isFull ||
+      members.some(({ raftId, storeId }) => disks.isFullAt(storeId) && !membership.isReadReplica(raftId))
+    );
   }
 
   /** Whether the replica is a serving leader that a quorum has just confirmed, so that proposals should commit soon. */

@@ -48,6 +48,7 @@ export interface HostStats {
   readonly snapshotsReceiving: number;
   readonly snapshotsSent: number;
   readonly snapshotsInstalled: number;
+  readonly snapshotReusedBytes?: number;
   /** Outgoing snapshots that were aborted or rejected. */
   readonly snapshotsFailed: number;
 }
@@ -92,6 +93,7 @@ export function collectStats(sources: StatsSources, now: number): HostStats {
     snapshotsReceiving: receiver.active,
     snapshotsSent: sender.sent,
     snapshotsInstalled: installer.installed,
+    snapshotReusedBytes: receiver.reusedBytes,
     snapshotsFailed: sender.failed,
   };
 }

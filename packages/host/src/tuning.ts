@@ -104,6 +104,8 @@ export interface HostTuning {
   readonly snapshotBytesPerSecond: number;
   /** Inactivity timeout of a snapshot stream. */
   readonly snapshotSilenceMs: number;
+  /** Whether snapshots omit what the receiver already has. On unless false. */
+  readonly incrementalSnapshots?: boolean;
 }
 
 export const hostTuning: HostTuning = {

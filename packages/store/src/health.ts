@@ -66,6 +66,8 @@ export class Health {
 
   /** Returns text such as `stuck for 7 s: entry 12 is not confirmed by s2`; empty if it is not stuck. */
   describeStall(replica: Replica): string {
+    if (replica.membership.isReadReplica(replica.raftId))
+      return describeAge(replica.stalenessMs(this.#now()));
     const stuckMs = this.stuckMs(replica);
     return stuckMs === 0 ? '' : `stuck for ${formatRoundedDuration(stuckMs)}: ${stallCause(replica)}`;
   }
@@ -114,6 +116,13 @@ export function stoppedText(group: string, reason: string): string {
     : `group ${group} is quarantined: ${reason}`;
 }
 
+function describeAge(staleMs: number): string {
+  if (staleMs <= STALE_MS) return '';
+  return Number.isFinite(staleMs)
+    ? `behind for ${formatRoundedDuration(staleMs)}`
+    : 'catching up since it started';
+}
+
 function hasWork(replica: Replica): boolean {
   const { raft, applied } = replica;
   if (replica.broken !== undefined) return false;
@@ -127,7 +136,7 @@ function stallCause(replica: Replica): string {
   const next = raft.commitIndex + 1;
   const missing = new Set<StoreId>();
   for (const place of replica.members) {
-    if (raft.matchOf(place.raftId) < next)
+    if (raft.matchOf(place.raftId) < next && !replica.confState.learners.includes(place.raftId))
       missing.add(place.raftId === raftId ? 'this store' : place.storeId);
   }
   return `entry ${next} is not confirmed by ${[...missing].join(', ')}`;

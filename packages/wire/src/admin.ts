@@ -9,7 +9,7 @@ import {
 } from './auth/messages.ts';
 import { backupLimits } from './backup-messages.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
-import type { ClusterPolicy } from './config.ts';
+import { type ClusterPolicy, learnerLimits } from './config.ts';
 import {
   bytes,
   count,
@@ -173,6 +173,7 @@ export interface AdminParams {
   readonly policy: Change & { readonly [P in keyof ClusterPolicy]: ClusterPolicy[P] | undefined };
   readonly replace: Change & Planned & { readonly gid: number; readonly from: StoreId; readonly to: StoreId };
   readonly setReplicas: Change & Planned & { readonly gid: number; readonly stores: readonly StoreId[] };
+  readonly setLearners: Change & Planned & { readonly gid: number; readonly stores: readonly StoreId[] };
   readonly setPlacement: Change & Planned & PlacementChange;
   readonly cancelReplace: Change & { readonly gid: number };
   readonly drain: Change & Planned & { readonly store: StoreId };
@@ -214,6 +215,7 @@ export interface AdminResults {
   readonly policy: ChangeResult;
   readonly replace: MembersResult;
   readonly setReplicas: ChangeResult;
+  readonly setLearners: ChangeResult;
   readonly setPlacement: ChangeResult;
   readonly cancelReplace: MembersResult;
   readonly drain: MembersResult;
@@ -357,6 +359,11 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
       const stores = list(params.stores, 'params.stores', limits.replicasPerGroup, storeId);
       const group = count(params.gid, 'params.gid', GID_MAX);
       return { method: 'setReplicas', params: { requestId: requestId(), plan: plan(), gid: group, stores } };
+    }
+    case 'setLearners': {
+      const stores = list(params.stores, 'params.stores', learnerLimits.perGroup, storeId);
+      const group = count(params.gid, 'params.gid', GID_MAX);
+      return { method: 'setLearners', params: { requestId: requestId(), plan: plan(), gid: group, stores } };
     }
     case 'setPlacement':
       return {
@@ -561,6 +568,7 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   policy: changeResult,
   replace: membersResult,
   setReplicas: changeResult,
+  setLearners: changeResult,
   setPlacement: changeResult,
   cancelReplace: membersResult,
   drain: membersResult,

@@ -22,8 +22,7 @@ import {
   type ShardRecord,
   STORE_BYTES_MIN,
   type StoreRecord,
-  sameReplica,
-  sameReplicas,
+  withLearners,
   writeGroup,
   writeIntent,
   writePolicy,
@@ -39,6 +38,7 @@ import {
 } from './config-extensions.ts';
 import { limits } from './limits.ts';
 import { samePlacements } from './regions/placement-policies.ts';
+import { sameReplica, sameReplicas } from './replica-place.ts';
 import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
 /**
@@ -112,6 +112,7 @@ function sameGroupRecord(left: GroupRecord, right: GroupRecord): boolean {
     left.nextRaftId === right.nextRaftId &&
     sameChange(left.change, right.change) &&
     sameReplicas(left.replicas, right.replicas) &&
+    sameReplicas(left.learners ?? [], right.learners ?? []) &&
     sameReplicas(left.founders, right.founders)
   );
 }
@@ -324,7 +325,12 @@ export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
 export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
   const from = new Reader(bytes);
   const header = readConfigHeader(from, 'config delta');
-  const { extended, policy: policyExtensions, storeRegions } = readExtensions(from, header.format);
+  const {
+    extended,
+    policy: policyExtensions,
+    storeRegions,
+    groupLearners,
+  } = readExtensions(from, header.format);
   const base = from.u53();
   const number = from.u53();
   if (number <= base) throw new DecodeError(`a delta from config ${base} back to ${number}`);
@@ -341,7 +347,9 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     atMs,
     shardCount,
     shards: readList(from, shardCount, 12, readShardPatch),
-    groups: readList(from, limits.groupsMax, GROUP_BYTES_MIN, readGroup),
+    groups: readList(from, limits.groupsMax, GROUP_BYTES_MIN, readGroup).map((group, at) =>
+      withLearners(group, groupLearners[at]),
+    ),
     groupsGone: readList(from, limits.groupsMax, 4, (from) => from.u32()),
     controller: from.bool() ? readGroup(from) : undefined,
     stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore).map((store, at) =>

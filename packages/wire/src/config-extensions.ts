@@ -4,6 +4,7 @@ import { backupLimits } from './backup-messages.ts';
 import { limits } from './limits.ts';
 import { readPlacements, writePlacements } from './regions/placement-policies.ts';
 import { REGION_LENGTH_MAX } from './regions/region-name.ts';
+import { type ReplicaPlace, readReplicas, writeReplicas } from './replica-place.ts';
 
 /**
  * The optional fields of a config, since format 2. To add one, declare it in an interface and give it a row in the
@@ -135,6 +136,20 @@ const storeFields: FieldTable<{ readonly regions?: readonly string[] }> = {
   },
 };
 
+type Learners = readonly ReplicaPlace[];
+
+/** Likewise, the read replicas of its data groups. */
+const groupFields: FieldTable<{ readonly learners?: readonly Learners[] }> = {
+  learners: {
+    tag: 15,
+    write(out, groups) {
+      out.u32(groups.length);
+      for (const learners of groups) writeReplicas(out, learners);
+    },
+    read: (from) => Array.from({ length: from.count(limits.groupsMax, 1) }, () => readReplicas(from)),
+  },
+};
+
 /** An absent setting is off. */
 export interface PolicyExtensions {
   /** Compact a store's state file when most of it is free. */
@@ -206,6 +221,7 @@ export function extendedBy(extensions: ConfigExtensions | undefined): Extended {
 
 interface SectionSource extends Extended {
   readonly policy: PolicyExtensions | undefined;
+  readonly groups: readonly { readonly learners?: Learners }[];
   readonly stores: readonly { readonly region?: string | undefined }[];
 }
 
@@ -213,7 +229,7 @@ interface SectionSource extends Extended {
 export function writeExtensions(
   out: Writer,
   format: number,
-  { extensions, policy, stores }: SectionSource,
+  { extensions, policy, groups, stores }: SectionSource,
 ): void {
   if (format < 2) return;
   const section = new Writer();
@@ -221,6 +237,8 @@ export function writeExtensions(
   writeFields(section, policyFields, policy);
   const regions = stores.map(({ region = '' }) => region);
   if (regions.some((region) => region !== '')) writeFields(section, storeFields, { regions });
+  const learners = groups.map((group) => group.learners ?? []);
+  if (learners.some(({ length }) => length > 0)) writeFields(section, groupFields, { learners });
   out.bytes32(section.take());
 }
 
@@ -231,13 +249,15 @@ export function readExtensions(
   readonly extended: Extended;
   readonly policy: PolicyExtensions;
   readonly storeRegions: readonly string[];
+  readonly groupLearners: readonly Learners[];
 } {
-  if (format < 2) return { extended: {}, policy: {}, storeRegions: [] };
+  if (format < 2) return { extended: {}, policy: {}, storeRegions: [], groupLearners: [] };
   const section = from.bytes32(SECTION_BYTES_MAX);
   return {
     extended: extendedBy(readFields(section, configFields)),
     policy: readFields(section, policyFields),
     storeRegions: readFields(section, storeFields).regions ?? [],
+    groupLearners: readFields(section, groupFields).learners ?? [],
   };
 }
 

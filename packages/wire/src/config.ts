@@ -14,6 +14,14 @@ import {
   writeExtensions,
 } from './config-extensions.ts';
 import { limits } from './limits.ts';
+import {
+  type ReplicaPlace,
+  readReplica,
+  readReplicas,
+  sameReplicas,
+  writeReplica,
+  writeReplicas,
+} from './replica-place.ts';
 import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
 /**
@@ -61,12 +69,6 @@ export const defaultPolicy: ClusterPolicy = {
   movesPerStore: 2,
 };
 
-export interface ReplicaPlace {
-  readonly raftId: RaftId;
-  readonly storeId: StoreId;
-  readonly storeIncarnation: string;
-}
-
 /** A pending replacement of one replica by another or, since format 2, the addition or removal of one. */
 export interface MemberChange {
   /** Number of the config that ordered it. */
@@ -87,18 +89,42 @@ export function incomingReplica(change: MemberChange | undefined): ReplicaPlace 
   return change?.add.raftId === NO_REPLICA.raftId ? undefined : change?.add;
 }
 
+/** The limit per cluster keeps the read replicas within the extension section of a config. */
+export const learnerLimits = { perGroup: 8, perCluster: 2_048 } as const;
+
 export interface GroupRecord {
   readonly gid: number;
   /** Number of the config that created the group. */
   readonly incarnation: number;
   /** The initial members: the Raft configuration before the first log entry. Never changes. */
   readonly founders: readonly ReplicaPlace[];
-  /** Ascending raft ids. */
+  /** The voters, in ascending order of Raft ID. */
   readonly replicas: readonly ReplicaPlace[];
+  /** The read replicas, in the same order. Absent if there are none. Since format 2. */
+  readonly learners?: readonly ReplicaPlace[];
   /** Greater than every Raft ID that the group has assigned. */
   readonly nextRaftId: RaftId;
   readonly change: MemberChange | undefined;
   readonly leaving: boolean;
+}
+
+/** Omits an empty list, so that a record equals its decoded copy. */
+export function withLearners(
+  { learners: _, ...group }: GroupRecord,
+  learners: readonly ReplicaPlace[] = [],
+): GroupRecord {
+  return learners.length === 0 ? group : { ...group, learners };
+}
+
+/** The voters and the read replicas. */
+export function allReplicas({ replicas, learners }: GroupRecord): readonly ReplicaPlace[] {
+  return learners === undefined ? replicas : [...replicas, ...learners];
+}
+
+/** Every replica that must exist: the voters, the read replicas and, last, the incoming replica. */
+export function namedReplicas(group: GroupRecord): readonly ReplicaPlace[] {
+  const incoming = incomingReplica(group.change);
+  return incoming === undefined ? allReplicas(group) : [...allReplicas(group), incoming];
 }
 
 /** Returns the record of a new group. `replicas` must be sorted by Raft ID. */
@@ -190,46 +216,6 @@ export function writePolicy(out: Writer, policy: ClusterPolicy): void {
 
 export function readPolicy(from: Reader): ClusterPolicy {
   return { auto: from.bool(), moveBytesPerSecond: from.u53(), movesPerStore: from.u16() };
-}
-
-export function sameReplica(left: ReplicaPlace, right: ReplicaPlace | undefined): boolean {
-  return (
-    left.raftId === right?.raftId &&
-    left.storeId === right.storeId &&
-    left.storeIncarnation === right.storeIncarnation
-  );
-}
-
-export function sameReplicas(left: readonly ReplicaPlace[], right: readonly ReplicaPlace[]): boolean {
-  if (left === right) return true;
-  return left.length === right.length && left.every((replica, at) => sameReplica(replica, right[at]));
-}
-
-function writeReplica(out: Writer, replica: ReplicaPlace): void {
-  out.u53(replica.raftId);
-  out.bytes16(utf8Encode(replica.storeId));
-  out.bytes16(utf8Encode(replica.storeIncarnation));
-}
-
-function readReplica(from: Reader): ReplicaPlace {
-  return {
-    raftId: from.u53(),
-    storeId: utf8Decode(from.bytes16(64)),
-    storeIncarnation: utf8Decode(from.bytes16(64)),
-  };
-}
-
-export function writeReplicas(out: Writer, replicas: readonly ReplicaPlace[]): void {
-  out.u8(replicas.length);
-  for (const replica of replicas) writeReplica(out, replica);
-}
-
-export function readReplicas(from: Reader): ReplicaPlace[] {
-  const count = from.u8();
-  if (count > 4 * limits.replicasPerGroup) throw new DecodeError(`${count} replicas in one group`);
-  const replicas: ReplicaPlace[] = [];
-  for (let at = 0; at < count; at++) replicas.push(readReplica(from));
-  return replicas;
 }
 
 function writeChange(out: Writer, change: MemberChange): void {
@@ -325,7 +311,12 @@ export function writeConfig(out: Writer, config: ClusterConfig): void {
 export function readConfig(bytes: Uint8Array): ClusterConfig {
   const from = new Reader(bytes);
   const header = readConfigHeader(from, 'config');
-  const { extended, policy: policyExtensions, storeRegions } = readExtensions(from, header.format);
+  const {
+    extended,
+    policy: policyExtensions,
+    storeRegions,
+    groupLearners,
+  } = readExtensions(from, header.format);
   const number = from.u53();
   const cause = from.text(1024);
   const author = from.text(1024);
@@ -352,7 +343,7 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
   }));
   const groups: GroupRecord[] = [];
   const groupCount = from.count(limits.groupsMax, GROUP_BYTES_MIN);
-  for (let at = 0; at < groupCount; at++) groups.push(readGroup(from));
+  for (let at = 0; at < groupCount; at++) groups.push(withLearners(readGroup(from), groupLearners[at]));
   const controller = readGroup(from);
   const stores: StoreRecord[] = [];
   const storeCount = from.count(limits.storesMax, STORE_BYTES_MIN);

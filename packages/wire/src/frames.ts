@@ -43,6 +43,9 @@ export const FrameKind = {
   snapshotAck: 34,
   moveAsk: 35,
   moveReply: 36,
+  /** Bulk lane: the comparison that makes a snapshot incremental. Since protocol 2. */
+  snapshotSummary: 37,
+  snapshotSummaryReply: 38,
   /** The sender's state store lags behind its writes, or has recovered. Consensus lane, like `diskShort`. */
   stateSlow: 40,
   stateQuick: 41,

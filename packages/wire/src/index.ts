@@ -32,9 +32,17 @@ export * from './move-messages.ts';
 export * from './placement.ts';
 export * from './raft-frames.ts';
 export * from './reads.ts';
+export {
+  type ReplicaPlace,
+  readReplicas,
+  sameReplica,
+  sameReplicas,
+  writeReplicas,
+} from './replica-place.ts';
 export * from './requests.ts';
 export * from './results.ts';
 export * from './snapshot-frames.ts';
+export * from './snapshot-summaries.ts';
 export * from './status.ts';
 export * from './time-entries.ts';
 export * from './transitions.ts';

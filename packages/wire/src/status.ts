@@ -71,6 +71,8 @@ export type GroupStatus = {
   readonly replicas: readonly ReplicaStatus[];
   /** The new replica of a pending replacement. */
   readonly incoming?: ReplicaStatus | undefined;
+  /** The read replicas. A new one has the role `learner` once it has copied the group's data. */
+  readonly learners?: readonly ReplicaStatus[] | undefined;
   /** The number of shards that the latest config assigns to the group. */
   readonly shards: number;
   /** Recent reads and writes per second. */
@@ -180,6 +182,9 @@ function groupStatus(value: ControlValue, where: string): GroupStatus {
     term: count(status.term, `${where}.term`),
     replicas: list(status.replicas, `${where}.replicas`, replicasMax, replicaStatus),
     incoming: optional(status.incoming, (each) => replicaStatus(each, `${where}.incoming`)),
+    learners: optional(status.learners, (each) =>
+      list(each, `${where}.learners`, replicasMax, replicaStatus),
+    ),
     shards: count(status.shards, `${where}.shards`),
     operations: finiteNumber(status.operations, `${where}.operations`),
     commitIndex: count(status.commitIndex, `${where}.commitIndex`),

@@ -1,6 +1,6 @@
 import { assert } from '@flotilla/base';
 import type { Clock, ControlCodec, Failpoints, Hasher, Network, Random, Timers } from '@flotilla/ports';
-import { limits } from '@flotilla/wire';
+import { isRegionName, limits, REGION_NAME_RULE } from '@flotilla/wire';
 import type { ClientEvent } from './client-event.ts';
 
 /** The core's external dependencies. */
@@ -21,6 +21,8 @@ export interface ClientOptions {
   readonly endpoints: readonly string[];
   /** Rejects any other cluster. Defaults to the cluster of the first store that responds. */
   readonly clusterId?: string;
+  /** The client's region. `follower` and `stale` reads prefer replicas on stores with this `--region`. */
+  readonly region?: string | undefined;
   /** One deadline for an operation and all its retries, ms. */
   readonly timeoutMs?: number;
   /** Timeout for the first connection, ms. */
@@ -40,6 +42,7 @@ export interface ClientOptions {
 export interface Settings {
   readonly endpoints: readonly string[];
   readonly clusterId: string;
+  readonly region?: string | undefined;
   readonly timeoutMs: number;
   readonly connectTimeoutMs: number;
   readonly batchBytesMax: number;
@@ -57,6 +60,7 @@ export function settingsOf(options: ClientOptions): Settings {
   const settings: Settings = {
     endpoints: options.endpoints,
     clusterId: options.clusterId ?? '',
+    region: options.region,
     timeoutMs: options.timeoutMs ?? 10_000,
     connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
     batchBytesMax: options.batchBytesMax ?? 1_048_576,
@@ -67,6 +71,10 @@ export function settingsOf(options: ClientOptions): Settings {
     operationBytesMax: options.operationBytesMax ?? 268_435_456,
   };
   assert(settings.endpoints.length > 0, 'a client needs an endpoint');
+  assert(
+    settings.region === undefined || isRegionName(settings.region),
+    `region must be ${REGION_NAME_RULE}`,
+  );
   assert(
     settings.batchBytesMax <= limits.batchBytes - BATCH_HEAD_BYTES,
     'batchBytesMax exceeds the entry size limit',
@@ -104,6 +112,10 @@ export const tuning = {
   replyWait: 50,
   /** A slower handshake is taken for a stall and not for distance. */
   roundTripMax: 300,
+  /** How long reads avoid a near replica after it failed to serve one. */
+  avoidReplica: 500,
+  /** Round trips are compared in steps of this size, so that the replicas of one site share the reads. */
+  distanceStep: 10,
   backoffMin: 25,
   backoffMax: 2_000,
   conflictMin: 2,

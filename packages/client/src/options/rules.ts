@@ -200,6 +200,7 @@ export const connectRules: OptionRules = {
     'tls',
     'token',
     'clusterId',
+    'region',
     'timeoutMs',
     'connectTimeoutMs',
     'batchBytesMax',

@@ -4,6 +4,7 @@ import {
   backupLimits,
   inRegion,
   type JoinGroup,
+  learnerLimits,
   limits,
   type PolicyExtensions,
   REQUEST_ID_LENGTH_MAX,
@@ -238,6 +239,13 @@ export function parseControllerCommand(
         gid: count(from.gid, 'gid', GID_MAX),
         stores: list(from.stores, 'stores', limits.replicasPerGroup, storeId),
         unavailable: list(from.unavailable, 'unavailable', limits.replicasPerGroup, storeId),
+      };
+    case 'setLearners':
+      if (format < 2) break;
+      return {
+        kind,
+        gid: count(from.gid, 'gid', GID_MAX),
+        stores: list(from.stores, 'stores', learnerLimits.perGroup, storeId),
       };
     case 'setPlacement':
       if (format < 2) break;

@@ -123,6 +123,13 @@ export interface SetReplicasCommand {
   readonly unavailable: readonly StoreId[];
 }
 
+/** Sets the stores of a group's read replicas. Since format 2. */
+export interface SetLearnersCommand {
+  readonly kind: 'setLearners';
+  readonly gid: number;
+  readonly stores: readonly StoreId[];
+}
+
 /** Sets or removes a placement policy. Since format 2. */
 export interface SetPlacementCommand extends PlacementChange {
   readonly kind: 'setPlacement';
@@ -220,6 +227,7 @@ export type ControllerCommand =
   | ReportCommand
   | ReplaceCommand
   | SetReplicasCommand
+  | SetLearnersCommand
   | SetPlacementCommand
   | RepairCommand
   | RecordBackupCommand
@@ -241,7 +249,7 @@ export interface ControllerRequest {
 
 /** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */
 export function entryFormatOf(command: ControllerCommand): number {
-  if (command.kind === 'setReplicas' || command.kind === 'repair') return 2;
+  if (command.kind === 'setReplicas' || command.kind === 'setLearners' || command.kind === 'repair') return 2;
   if (command.kind === 'recordBackup' || command.kind === 'changeAuth') return 2;
   if (command.kind === 'compact' || command.kind === 'setPlacement') return 2;
   if (command.kind === 'doubleShards' || command.kind === 'groupSplit') return 2;

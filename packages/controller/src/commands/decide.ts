@@ -3,6 +3,7 @@ import { drain, undrain } from '../membership/drain.ts';
 import { forget } from '../membership/forget.ts';
 import { cancelReplace, endChange, replace } from '../membership/members.ts';
 import { repair } from '../membership/repair.ts';
+import { replaceLearner, setLearners } from '../membership/set-learners.ts';
 import { setReplicas } from '../membership/set-replicas.ts';
 import { registerStore } from '../membership/stores.ts';
 import { setPlacement } from '../placement/set-placement.ts';
@@ -58,9 +59,11 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
     case 'tooLate':
       return settle(view.config, command.kind, command.moves);
     case 'replace':
-      return replace(view.config, command);
+      return replaceLearner(view.config, command) ?? replace(view.config, command);
     case 'setReplicas':
       return setReplicas(view.config, command);
+    case 'setLearners':
+      return setLearners(view.config, command);
     case 'setPlacement':
       return setPlacement(view.config, command);
     case 'repair':

@@ -10,7 +10,7 @@ import {
   type StoreInfo,
   type StoreRecord,
 } from '@flotilla/wire';
-import { scheduleReplacements } from '../membership/replacements.ts';
+import { maintainLearners, scheduleReplacements } from '../membership/replacements.ts';
 import { openTargets } from '../membership/targets.ts';
 import { type RefusalCode, truncate } from './response.ts';
 
@@ -92,7 +92,7 @@ export function changedConfig(
   const extensions = { ...config.extensions, ...change.extensions };
   const replicaTargets = openTargets({ ...next, extensions });
   const extended = { ...next, ...extendedBy({ ...extensions, replicaTargets }) };
-  const { groups, controller } = scheduleReplacements(extended);
+  const { groups, controller } = scheduleReplacements(maintainLearners(extended));
   return { ...extended, groups, controller };
 }
 

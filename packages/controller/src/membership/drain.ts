@@ -3,6 +3,7 @@ import type { ClusterConfig, GroupRecord, StoreRecord } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
 import { blockedDrain } from '../placement/constraints.ts';
 import { formatList, plural } from '../text.ts';
+import { learnerStores } from './learners.ts';
 import { nameOf } from './members.ts';
 import { hasQuorum, isLost, type Replacement, replacementsAhead, storesOf } from './replacements.ts';
 
@@ -32,10 +33,15 @@ export function drain(config: ClusterConfig, storeId: StoreId): Decision {
         `${formatList(blocked.map(nameOf))}. Start another store in its region and zone, or see flotilla placement`,
     );
   }
+  const notes = learnerNotes(config, storeId);
+  const none = notes.length === 0 ? 'it holds no replica' : 'it holds no voter';
   return {
     kind: 'changed',
     cause: `drain store ${storeId}`,
-    message: `store ${storeId} drains${leavingText(after, storeId, replacementsAhead(after), 'it holds no replica')}`,
+    message: [
+      `store ${storeId} drains${leavingText(after, storeId, replacementsAhead(after), none)}`,
+      ...notes,
+    ].join('\n'),
     stores,
   };
 }
@@ -59,6 +65,24 @@ export function undrain(config: ClusterConfig, storeId: StoreId): Decision {
     groups: config.groups.map(stay),
     controller: stay(config.controller),
   };
+}
+
+/** Read replicas serve their own site, so a drain does not move them. */
+function learnerNotes(config: ClusterConfig, storeId: StoreId): string[] {
+  const stores = storesOf(config);
+  const held = config.groups.filter((group) => learnerStores(group).includes(storeId));
+  const note = (groups: readonly GroupRecord[], outcome: string): string[] =>
+    groups.length === 0 ? [] : [`its read replicas of ${formatList(groups.map(nameOf))} ${outcome}`];
+  return [
+    ...note(
+      held.filter((group) => hasQuorum(stores, group)),
+      'are removed, not moved',
+    ),
+    ...note(
+      held.filter((group) => !hasQuorum(stores, group)),
+      'stay, because the quorum is lost: keep its data directory',
+    ),
+  ];
 }
 
 function unknownStore({ stores }: ClusterConfig, storeId: StoreId): Decision {

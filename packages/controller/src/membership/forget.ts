@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import type { ClusterConfig, GroupRecord } from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, namedReplicas } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
 import { formatList } from '../text.ts';
 import { nameOf } from './members.ts';
@@ -32,6 +32,6 @@ export function forget(config: ClusterConfig, storeId: StoreId): Decision {
 }
 
 /** Also true if the store is the target of the group's open replacement. */
-function hasReplicaOn({ replicas, change }: GroupRecord, storeId: StoreId): boolean {
-  return replicas.some((place) => place.storeId === storeId) || change?.add.storeId === storeId;
+function hasReplicaOn(group: GroupRecord, storeId: StoreId): boolean {
+  return namedReplicas(group).some((place) => place.storeId === storeId);
 }

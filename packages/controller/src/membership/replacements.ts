@@ -9,6 +9,7 @@ import {
   type StoreRecord,
 } from '@flotilla/wire';
 import { suitableStores, votersOf } from '../placement/constraints.ts';
+import { avoidLearnerStores, learnerStores, placeLearners, withoutLearner } from './learners.ts';
 import { stepsToTarget, type TargetStep } from './targets.ts';
 
 /**
@@ -71,6 +72,23 @@ export function scheduleReplacements(config: ClusterConfig): Groups {
   return { controller, groups: config.groups.map(order) };
 }
 
+/**
+ * Recreates the read replicas of stores that lost their disks, and removes those of draining stores. A group without
+ * a quorum keeps them, because a recovery may need their data.
+ */
+export function maintainLearners(config: ClusterConfig): ClusterConfig {
+  const stores = storesOf(config);
+  const isDue = (group: GroupRecord): boolean =>
+    group.learners?.some((place) => needsReplacement(stores, place)) === true && hasQuorum(stores, group);
+  if (!config.groups.some(isDue)) return config;
+  const staying = (group: GroupRecord): StoreRecord[] =>
+    config.stores.filter(({ storeId, draining }) => !draining && learnerStores(group).includes(storeId));
+  return {
+    ...config,
+    groups: config.groups.map((group) => (isDue(group) ? placeLearners(group, staying(group)) : group)),
+  };
+}
+
 /** Lost replicas reduce fault tolerance, so they are rebuilt first if they stay, and otherwise removed first. */
 function nextTargetStep(
   stores: ReadonlyMap<StoreId, StoreRecord>,
@@ -85,7 +103,7 @@ function nextTargetStep(
 
 /**
  * Returns the group with an open change, which is an addition without `outgoing` and a removal without `target`. `id` is
- * the number of the config that starts it.
+ * the number of the config that starts it. A read replica on `target` is promoted, and keeps its data.
  */
 export function beginReplacement(
   group: GroupRecord,
@@ -96,6 +114,9 @@ export function beginReplacement(
   const { nextRaftId } = group;
   const change = { id, add: NO_REPLICA, remove: outgoing?.raftId ?? 0, cancelling: false };
   if (target === undefined) return { ...group, change };
+  const learner = group.learners?.find(({ storeId }) => storeId === target.storeId);
+  if (learner !== undefined)
+    return { ...withoutLearner(group, target.storeId), change: { ...change, add: learner } };
   const add = { raftId: nextRaftId, storeId: target.storeId, storeIncarnation: target.incarnation };
   return {
     ...group,
@@ -110,7 +131,12 @@ export function completeReplacement(group: GroupRecord): GroupRecord {
   if (change === undefined) return group;
   const stay = group.replicas.filter((place) => place.raftId !== change.remove);
   const incoming = incomingReplica(change);
-  return { ...group, replicas: incoming === undefined ? stay : [...stay, incoming], change: undefined };
+  const replicas = incoming === undefined ? stay : [...stay, incoming];
+  return {
+    ...group,
+    replicas: replicas.sort((left, right) => left.raftId - right.raftId),
+    change: undefined,
+  };
 }
 
 /** Predicts the next replacements from the current config, in execution order. */
@@ -196,7 +222,7 @@ function chooseTarget(
   const order = (left: StoreRecord, right: StoreRecord): number =>
     rank(left) - rank(right) || replicaCounts.on(left.storeId) - replicaCounts.on(right.storeId);
   const suitable = suitableStores(config, group.gid, votersOf(group), outgoing.storeId, free);
-  const [least, ...next] = suitable.sort(order);
+  const [least, ...next] = avoidLearnerStores(config, suitable).sort(order);
   if (least === undefined || replicaCounts.hasCapacity(least.storeId)) return least;
   return next.find(
     (store) =>

@@ -4,6 +4,7 @@ import type { FrameDispatcher } from '../messaging/frame-dispatcher.ts';
 import type { Outbox } from '../messaging/outbox.ts';
 import type { ReadScheduler } from '../read/read-scheduler.ts';
 import type { AppendPacer } from '../replication/append-pacer.ts';
+import type { SnapshotReceiver } from '../snapshot/receiver.ts';
 import type { SnapshotSender } from '../snapshot/sender.ts';
 import type { Applier } from './applier.ts';
 import type { Committer } from './committer.ts';
@@ -27,6 +28,7 @@ interface Dependencies {
   readonly applier: Applier;
   readonly reads: ReadScheduler;
   readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
   readonly onTurnEnd: HostOptions['onTurnEnd'];
   readonly rare: Failpoints;
 }
@@ -44,7 +46,7 @@ export class Turn {
   }
 
   run(): void {
-    const { scheduler, stalls, dispatcher, outbox, pacer, sender, onTurnEnd } = this.#deps;
+    const { scheduler, stalls, dispatcher, outbox, pacer, sender, receiver, onTurnEnd } = this.#deps;
     stalls.observe();
     dispatcher.dispatch();
     this.#runPasses();
@@ -54,6 +56,7 @@ export class Turn {
     if (!scheduler.isStopped) pacer.endTurn();
     if (!scheduler.isStopped) onTurnEnd?.();
     if (!scheduler.isStopped && sender.turn()) scheduler.requestTurn();
+    if (!scheduler.isStopped && receiver.turn()) scheduler.requestTurn();
   }
 
   /** Whether the last turn left work behind. */

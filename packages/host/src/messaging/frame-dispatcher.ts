@@ -79,6 +79,12 @@ export class FrameDispatcher {
       case FrameKind.snapshotChunk:
         this.#receiver.onChunk(storeId, body);
         return;
+      case FrameKind.snapshotSummary:
+        this.#receiver.onSummary(storeId, body);
+        return;
+      case FrameKind.snapshotSummaryReply:
+        this.#sender.onSummaryReply(storeId, body);
+        return;
       case FrameKind.snapshotAck:
         this.#sender.onAck(storeId, body);
         return;

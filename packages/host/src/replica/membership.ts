@@ -50,6 +50,7 @@ export class Membership {
   #state: MembershipState;
   #places: ReadonlyMap<RaftId, ReplicaPlace> = new Map();
   #fromConfig: readonly ReplicaPlace[];
+  #readReplicas: readonly ReplicaPlace[] = [];
   /** Each configuration with its starting index. The first one covers the durable index. */
   readonly #confs: { readonly from: number; readonly confState: ConfState }[];
 
@@ -67,7 +68,9 @@ export class Membership {
 
   /** Returns the membership after a snapshot was installed. */
   switchedTo(state: MembershipState, appliedIndex: number): Membership {
-    return new Membership(state, appliedIndex, this.#fromConfig);
+    const next = new Membership(state, appliedIndex, this.#fromConfig);
+    next.#readReplicas = this.#readReplicas;
+    return next;
   }
 
   /**
@@ -75,10 +78,16 @@ export class Membership {
    * members, and would otherwise reject every current one. The location of a Raft ID never changes, so the
    * two sources cannot conflict.
    */
-  learn(places: readonly ReplicaPlace[]): void {
+  learn(places: readonly ReplicaPlace[], readReplicas: readonly ReplicaPlace[] = []): void {
+    this.#readReplicas = readReplicas;
     if (sameReplicas(places, this.#fromConfig)) return;
     this.#fromConfig = places;
     this.#index();
+  }
+
+  /** According to the newest config. The log does not distinguish them from learners that are about to vote. */
+  isReadReplica(raftId: RaftId): boolean {
+    return this.#readReplicas.some((place) => place.raftId === raftId);
   }
 
   placeOf(raftId: RaftId): ReplicaPlace | undefined {

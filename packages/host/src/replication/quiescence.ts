@@ -122,6 +122,8 @@ export class Quiescence {
     const { lastIndex } = raft;
     return (
       replica.isServing &&
+      // Only heartbeats bound the age of a read replica, which cannot wake the group once it is cut off.
+      replica.confState.learners.length === 0 &&
       // A leader without a quorum is about to step down, and its followers must notice.
       now - replica.heardStamp(now) < this.#promiseMs + replica.failover.roundTripMs &&
       applied.index === lastIndex &&

@@ -1,5 +1,6 @@
 import {
   CorruptionError,
+  concatBytes,
   DecodeError,
   type Message,
   MessageKind,
@@ -24,16 +25,21 @@ import {
   readSnapshotChunk,
   readSnapshotMeta,
   readSnapshotOffer,
+  readSnapshotSummary,
+  SNAPSHOT_SUMMARIES_MAX,
   type SnapshotChunk,
   type SnapshotOffer,
+  type SnapshotSummary,
   SnapshotVerdict,
   writeSnapshotAck,
+  writeSnapshotSummaryReply,
 } from '@flotilla/wire';
 import { decodeMeta, generationPrefix, metaKey, PREFIX_BYTES, SUFFIX_BYTES_MAX } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import { plainMessage } from '../replication/heartbeats.ts';
 import type { HostTuning } from '../tuning.ts';
-import { itemDigest, readItems } from './sender.ts';
+import { addToDigest, itemDigest, readItems } from './chunks.ts';
+import { findSegment } from './segments.ts';
 
 interface Stream {
   readonly offer: SnapshotOffer;
@@ -42,6 +48,11 @@ interface Stream {
   readonly storeId: StoreId;
   readonly generation: number;
   nextChunk: number;
+  /** Summaries that wait for their comparison. */
+  readonly summaries: SnapshotSummary[];
+  /** What was staged from the local state, for each compared chunk from `nextChunk` on. */
+  readonly reused: { readonly bytes: number; readonly digest: number }[];
+  reusedBytes: number;
   /** Bytes staged but not yet durable. */
   pendingBytes: number;
   /**
@@ -59,6 +70,8 @@ interface Stream {
  * harm.
  */
 export class SnapshotReceiver {
+  /** Bytes of complete snapshots that were copied from the local state instead of being received. */
+  reusedBytes = 0;
   readonly #links: PeerLinks;
   readonly #stateStore: StateStore;
   readonly #hasher: Hasher;
@@ -161,11 +174,39 @@ export class SnapshotReceiver {
       storeId,
       generation: replica.staging.allocateGeneration(),
       nextChunk: 0,
+      summaries: [],
+      reused: [],
+      reusedBytes: 0,
       pendingBytes: 0,
       unacknowledged: undefined,
       digest: 0,
       receivedAt: this.#now(),
     });
+  }
+
+  onSummary(storeId: StoreId, body: Uint8Array): void {
+    const summary = readSnapshotSummary(body);
+    const key = `${storeId} ${summary.stream}`;
+    const stream = this.#streams.get(key);
+    if (stream === undefined) {
+      this.#ack(storeId, summary.stream, summary.number, SnapshotVerdict.refused);
+      return;
+    }
+    stream.receivedAt = this.#now();
+    const ahead = stream.reused.length + stream.summaries.length;
+    if (summary.number === stream.nextChunk + ahead && ahead < SNAPSHOT_SUMMARIES_MAX)
+      stream.summaries.push(summary);
+    else this.#refuse(key, stream, summary.number, 'a summary is out of sequence');
+  }
+
+  /** Compares one summary per stream and turn, to limit client latency. Returns whether more are waiting. */
+  turn(): boolean {
+    if (this.#streams.size === 0) return false;
+    for (const [key, stream] of this.#streams) {
+      const summary = stream.summaries.shift();
+      if (summary !== undefined) this.#guard(stream.replica, () => this.#compare(key, stream, summary));
+    }
+    return [...this.#streams.values()].some(({ summaries }) => summaries.length > 0);
   }
 
   onChunk(storeId: StoreId, body: Uint8Array): void {
@@ -190,7 +231,7 @@ export class SnapshotReceiver {
       return;
     }
     const { number, last } = chunk;
-    const bytes = chunk.items.length;
+    const bytes = chunk.items.length + (stream.reused.shift()?.bytes ?? 0);
     stream.nextChunk++;
     stream.pendingBytes += bytes;
     if (!last) stream.unacknowledged = number;
@@ -227,10 +268,24 @@ export class SnapshotReceiver {
     stream.unacknowledged = undefined;
   }
 
+  /** Stages the segments that the replica already has, and tells the sender which they are. */
+  #compare(key: string, stream: Stream, { number, segments }: SnapshotSummary): void {
+    const current = generationPrefix(stream.replica.group, stream.replica.generation);
+    const found = segments.map((segment) => findSegment(this.#hasher, this.#stateStore, current, segment));
+    const items = concatBytes(...found.filter((each) => each !== undefined));
+    this.#put(stream, items);
+    stream.reused.push({ bytes: items.length, digest: addToDigest(this.#hasher, 0, items) });
+    stream.reusedBytes += items.length;
+    const out = new Writer();
+    const reused = found.map((each) => each !== undefined);
+    writeSnapshotSummaryReply(out, { stream: stream.offer.stream, number, reused });
+    if (!this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotSummaryReply, out.take(), 'normal'))
+      this.#refuse(key, stream, number, 'the reply to a summary could not be sent');
+  }
+
   /** Writes the chunk's items under the new generation. Returns the problem if they are invalid. */
   #stage(stream: Stream, chunk: SnapshotChunk): string | undefined {
-    const prefix = generationPrefix(stream.replica.group, stream.generation);
-    let { digest } = stream;
+    let digest = (stream.digest + (stream.reused[0]?.digest ?? 0)) >>> 0;
     try {
       readItems(chunk.items, (suffix, value) => {
         if (suffix.length === 0 || suffix.length > SUFFIX_BYTES_MAX) {
@@ -245,17 +300,22 @@ export class SnapshotReceiver {
     const isRefused = this.#rare.take('snapshot-chunk-refused');
     if (digest !== chunk.digest || isRefused) return 'the digest does not match';
     stream.digest = digest;
-    readItems(chunk.items, (suffix, value) => {
+    this.#put(stream, chunk.items);
+    return undefined;
+  }
+
+  #put({ replica, generation }: Stream, items: Uint8Array): void {
+    const prefix = generationPrefix(replica.group, generation);
+    readItems(items, (suffix, value) => {
       const stored = new Uint8Array(PREFIX_BYTES + suffix.length);
       stored.set(prefix);
       stored.set(suffix, PREFIX_BYTES);
       this.#stateStore.put(stored, value);
     });
-    return undefined;
   }
 
   #finish(key: string, stream: Stream, number: number): void {
-    const { replica, meta, offer } = stream;
+    const { replica, meta, offer, reusedBytes } = stream;
     let stored: Uint8Array | undefined;
     try {
       stored = this.#stateStore.get(metaKey(replica.group, stream.generation));
@@ -276,6 +336,8 @@ export class SnapshotReceiver {
       );
       return;
     }
+    this.reusedBytes += reusedBytes;
+    if (reusedBytes > 0) this.#log.log('info', 'snapshot-incremental', { group: replica.name, reusedBytes });
     this.#streams.delete(key);
     replica.staging.stage({ meta, generation: stream.generation });
     this.#complete(replica, snapshotMessage(offer, meta));

@@ -1,10 +1,8 @@
 import {
-  assert,
   backoffMs,
   type Message,
   prefixEnd,
   type RaftId,
-  Reader,
   type SnapshotMeta,
   type StoreId,
   TokenBucket,
@@ -24,31 +22,26 @@ import {
   FrameKind,
   limits,
   readSnapshotAck,
+  readSnapshotSummaryReply,
   SnapshotVerdict,
   writeSnapshotChunk,
   writeSnapshotMeta,
   writeSnapshotOffer,
+  writeSnapshotSummary,
 } from '@flotilla/wire';
-import { decodeMeta, generationPrefix, metaKey, PREFIX_BYTES, type ReplicaMeta } from '../replica/layout.ts';
+import { decodeMeta, generationPrefix, metaKey, type ReplicaMeta } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
+import { addToDigest, type Chunk, scanItems } from './chunks.ts';
+import { splitIntoSegments } from './segments.ts';
+import { SummarizedChunks } from './summarized-chunks.ts';
 
 /** Backoff after a rejected or abandoned snapshot. It doubles with each failure. */
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 10_000;
 
-/** The cost of small records depends on their count. This many take a few milliseconds at each end. */
-const CHUNK_ITEMS_MAX = 1_024;
-
 /** By follower, the backoff after a rejected or abandoned snapshot. */
 export type SnapshotBackoffs = Map<RaftId, { readonly restMs: number; readonly until: number }>;
-
-interface Chunk {
-  readonly items: Uint8Array;
-  /** The first key of the next chunk. */
-  readonly next: Uint8Array | undefined;
-  readonly digest: number;
-}
 
 interface Stream {
   readonly id: number;
@@ -63,18 +56,14 @@ interface Stream {
   cursor: Uint8Array | undefined;
   nextChunk: number;
   acknowledged: number;
-  sentBytes: number;
+  readBytes: number;
+  /** Undefined unless the snapshot is incremental. */
+  readonly summarized: SummarizedChunks | undefined;
   /** The lane was full, so no further chunk is read until the next tick. */
   isBlocked: boolean;
   digest: number;
   /** When the last acknowledgement arrived, for the timeout. */
   acknowledgedAt: number;
-}
-
-/** The checksum of one item, used by both ends. */
-export function itemDigest(hasher: Hasher, key: Uint8Array, value: Uint8Array): number {
-  const keyHash = hasher.hash(key);
-  return (keyHash ^ Math.imul(hasher.hash(value), 0x9e3779b1)) >>> 0;
 }
 
 /**
@@ -94,6 +83,7 @@ export class SnapshotSender {
   readonly #log: LogSink;
   readonly #reported: (replica: Replica) => void;
   readonly #guard: (replica: Replica, work: () => void) => void;
+  readonly #isIncremental: (storeId: StoreId) => boolean;
   readonly #now: () => number;
   readonly #rare: Failpoints;
   readonly #streams = new Map<number, Stream>();
@@ -110,6 +100,8 @@ export class SnapshotSender {
     readonly reported: (replica: Replica) => void;
     /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
+    /** Whether to send summaries to this store. */
+    readonly isIncremental: (storeId: StoreId) => boolean;
     readonly now: () => number;
     readonly rare?: Failpoints | undefined;
   }) {
@@ -120,6 +112,7 @@ export class SnapshotSender {
     this.#log = options.log;
     this.#reported = options.reported;
     this.#guard = options.guard;
+    this.#isIncremental = options.isIncremental;
     this.#now = options.now;
     this.#rare = options.rare ?? noFailpoints;
     this.#pace = new TokenBucket(options.tuning.snapshotBytesPerSecond, options.now());
@@ -133,7 +126,7 @@ export class SnapshotSender {
     for (const stream of this.#streams.values()) {
       if (stream.replica === replica && stream.storeId === storeId) this.#end(stream);
     }
-    const isFull = this.#streams.size >= this.#tuning.snapshotsOutMax || this.#rare.take('snapshot-no-view');
+    const isFull = !this.#hasSlot(replica, message.to) || this.#rare.take('snapshot-no-view');
     const isBackingOff = this.#now() < (replica.snapshotBackoffs.get(message.to)?.until ?? 0);
     const mayBegin = !isFull && !isBackingOff && this.#links.isUp(storeId);
     const view = mayBegin ? this.#stateStore.snapshot() : undefined;
@@ -155,7 +148,8 @@ export class SnapshotSender {
       cursor: prefix,
       nextChunk: 0,
       acknowledged: 0,
-      sentBytes: 0,
+      readBytes: 0,
+      summarized: this.#isIncremental(storeId) ? new SummarizedChunks() : undefined,
       isBlocked: false,
       digest: 0,
       acknowledgedAt: this.#now(),
@@ -186,7 +180,7 @@ export class SnapshotSender {
   turn(): boolean {
     if (this.#streams.size === 0 || !this.#pace.allows(this.#now())) return false;
     for (const stream of this.#streams.values()) {
-      if (stream.isBlocked || !this.#sendChunk(stream)) continue;
+      if (stream.isBlocked || !this.#sendNext(stream)) continue;
       // Round robin among the streams.
       this.#streams.delete(stream.id);
       this.#streams.set(stream.id, stream);
@@ -203,6 +197,7 @@ export class SnapshotSender {
     if (ack.verdict === SnapshotVerdict.next) {
       if (ack.number + 1 > stream.acknowledged)
         stream.acknowledged = Math.min(ack.number + 1, stream.nextChunk);
+      stream.summarized?.releaseBefore(stream.acknowledged);
       return;
     }
     const isComplete = ack.verdict === SnapshotVerdict.done;
@@ -216,6 +211,14 @@ export class SnapshotSender {
     }
     this.#end(stream);
     this.#report(replica, message.to, isComplete);
+  }
+
+  onSummaryReply(storeId: StoreId, body: Uint8Array): void {
+    const reply = readSnapshotSummaryReply(body);
+    const stream = this.#streams.get(reply.stream);
+    if (stream?.storeId !== storeId) return;
+    if (stream.summarized?.onReply(reply) === false)
+      this.#abandon(stream, 'the reply to a summary is missing');
   }
 
   dropped(storeId: StoreId): void {
@@ -240,6 +243,14 @@ export class SnapshotSender {
         this.#abandon(stream, 'the group wrote more during the transfer than its log can hold');
       else stream.isBlocked = false;
     }
+  }
+
+  /** Read replicas share one slot, so that their slow links cannot delay the recovery of a voter. */
+  #hasSlot({ membership }: Replica, to: RaftId): boolean {
+    const streams = [...this.#streams.values()];
+    if (streams.length >= this.#tuning.snapshotsOutMax) return false;
+    if (!membership.isReadReplica(to)) return true;
+    return !streams.some(({ replica, message }) => replica.membership.isReadReplica(message.to));
   }
 
   #fail(stream: Stream): void {
@@ -296,12 +307,37 @@ export class SnapshotSender {
   }
 
   /** False if the stream has to wait for its receiver or its lane. */
-  #sendChunk(stream: Stream): boolean {
+  #sendNext(stream: Stream): boolean {
+    const { summarized, cursor, nextChunk } = stream;
     const window = this.#rare.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
-    if (stream.cursor === undefined || stream.nextChunk - stream.acknowledged >= window) return false;
-    const chunk = this.#readChunk(stream, stream.cursor);
+    const compared = summarized?.sendable(nextChunk, window);
+    if (compared !== undefined) return this.#sendChunk(stream, compared);
+    const isFull = summarized?.isFull ?? nextChunk - stream.acknowledged >= window;
+    const chunk = cursor === undefined || isFull ? undefined : this.#readChunk(stream, cursor);
     if (chunk === undefined) return false;
-    const { items, next, digest } = chunk;
+    const isSent =
+      summarized === undefined
+        ? this.#sendChunk(stream, chunk)
+        : this.#sendSummary(stream, summarized, chunk);
+    if (!isSent) return false;
+    stream.digest = chunk.digest;
+    stream.cursor = chunk.next;
+    stream.readBytes += chunk.items.length;
+    this.#pace.take(chunk.items.length);
+    stream.replica.retention.retain(stream.message.to, stream.readBytes);
+    return true;
+  }
+
+  #sendSummary(stream: Stream, summarized: SummarizedChunks, chunk: Chunk): boolean {
+    const segments = splitIntoSegments(this.#hasher, chunk.items);
+    const out = new Writer();
+    writeSnapshotSummary(out, { stream: stream.id, number: summarized.nextNumber, segments });
+    if (!this.#send(stream, FrameKind.snapshotSummary, out)) return false;
+    summarized.add(chunk, segments);
+    return true;
+  }
+
+  #sendChunk(stream: Stream, { items, next, digest }: Chunk): boolean {
     const out = new Writer(items.length + 32);
     writeSnapshotChunk(out, {
       stream: stream.id,
@@ -310,17 +346,14 @@ export class SnapshotSender {
       digest,
       items,
     });
-    if (!this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotChunk, out.take(), 'normal')) {
-      stream.isBlocked = true;
-      return false;
-    }
-    stream.digest = digest;
-    stream.cursor = next;
+    if (!this.#send(stream, FrameKind.snapshotChunk, out)) return false;
     stream.nextChunk++;
-    stream.sentBytes += items.length;
-    this.#pace.take(items.length);
-    stream.replica.retention.retain(stream.message.to, stream.sentBytes);
     return true;
+  }
+
+  #send(stream: Stream, kind: FrameKind, out: Writer): boolean {
+    stream.isBlocked = !this.#links.send(stream.storeId, Lane.bulk, kind, out.take(), 'normal');
+    return !stream.isBlocked;
   }
 
   /** Returns undefined if the read failed, which ends the stream. */
@@ -341,25 +374,9 @@ export class SnapshotSender {
   }
 
   #nextChunk(stream: Stream, from: Uint8Array): Chunk {
-    const out = new Writer(limits.snapshotChunkBytes);
-    let digest = stream.digest;
-    let next: Uint8Array | undefined;
     const bytesMax = this.#rare.take('snapshot-chunk-of-one') ? 0 : limits.snapshotChunkBytes;
-    let count = 0;
-    stream.view.scan(from, stream.end, (key, value) => {
-      const isFull = count === CHUNK_ITEMS_MAX || out.length + key.length + value.length > bytesMax;
-      if (count++ > 0 && isFull) {
-        next = key.slice();
-        return false;
-      }
-      assert(key.length > PREFIX_BYTES, 'a key of a replica is longer than its prefix');
-      const suffix = key.subarray(PREFIX_BYTES);
-      out.bytes16(suffix);
-      out.bytes32(value);
-      digest = (digest + itemDigest(this.#hasher, suffix, value)) >>> 0;
-      return true;
-    });
-    return { items: out.take(), next, digest };
+    const { items, next } = scanItems(stream.view, from, stream.end, bytesMax);
+    return { items, next, digest: addToDigest(this.#hasher, stream.digest, items) };
   }
 }
 
@@ -373,10 +390,4 @@ function metaIn(view: StateSnapshot, replica: Replica): ReplicaMeta | undefined 
     view.close();
     throw cause;
   }
-}
-
-/** Walks the items of a chunk. */
-export function readItems(items: Uint8Array, visit: (suffix: Uint8Array, value: Uint8Array) => void): void {
-  const from = new Reader(items);
-  while (from.remaining > 0) visit(from.bytes16(0xffff), from.bytes32(limits.peerFrameBytes));
 }

@@ -131,6 +131,11 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.host.snapshotsInstalled,
     ],
     [
+      'snapshot_reused_bytes_total',
+      'Snapshot bytes that this store already had and did not receive.',
+      ({ stats }) => stats.host.snapshotReusedBytes ?? 0,
+    ],
+    [
       'snapshots_active',
       'Snapshot transfers in progress.',
       ({ stats: { host } }) => [

@@ -69,6 +69,7 @@ export type ChangeRequest = Extract<
       | 'policy'
       | 'forget'
       | 'setReplicas'
+      | 'setLearners'
       | 'setPlacement'
       | 'recordBackup'
       | 'changeAuth'
@@ -474,6 +475,8 @@ function commandOf(
     case 'undrain':
     case 'forget':
       return { kind: method, store: params.store };
+    case 'setLearners':
+      return { kind: method, gid: params.gid, stores: params.stores };
     case 'setPlacement':
       return { kind: method, scope: params.scope, policy: params.policy };
     case 'doubleShards':

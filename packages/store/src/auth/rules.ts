@@ -62,6 +62,7 @@ export const adminRules: { readonly [M in AdminMethod]: 'user' | 'monitor' | 'ad
   policy: 'change',
   replace: 'change',
   setReplicas: 'change',
+  setLearners: 'change',
   setPlacement: 'change',
   cancelReplace: 'change',
   drain: 'change',

@@ -1,5 +1,5 @@
 import type { Replica } from '@flotilla/host';
-import type { GroupRecord } from '@flotilla/wire';
+import { allReplicas, type GroupRecord } from '@flotilla/wire';
 import { Comparison } from './comparison.ts';
 import {
   type CheckDone,
@@ -144,6 +144,8 @@ export class Checker {
   }
 }
 
-function isMember({ group, raftId }: Replica, { incarnation, replicas }: GroupRecord): boolean {
-  return incarnation === group.incarnation && replicas.some((place) => place.raftId === raftId);
+function isMember({ group, raftId }: Replica, record: GroupRecord): boolean {
+  return (
+    record.incarnation === group.incarnation && allReplicas(record).some((place) => place.raftId === raftId)
+  );
 }

@@ -94,7 +94,8 @@ export class Comparison {
   #evaluateAt(index: number, digests: Digests): void {
     const own = digests.get(this.#context.storeId);
     if (own === undefined) return;
-    const all = [...digests.values()];
+    // The digest of a read replica does not count towards the majority.
+    const all = this.#record.replicas.flatMap(({ storeId }) => digests.get(storeId) ?? []);
     const agreed = all.find(
       (digest) => all.filter((other) => other === digest).length >= quorumOf(this.#record),
     );

@@ -1,6 +1,13 @@
 import type { StoreId } from '@flotilla/base';
 import { type Host, isWaitingForUpgrade, type Replica } from '@flotilla/host';
-import type { AdminParams, ClusterConfig, GroupRecord, ReplicaPlace, VerifyProblem } from '@flotilla/wire';
+import {
+  type AdminParams,
+  allReplicas,
+  type ClusterConfig,
+  type GroupRecord,
+  type ReplicaPlace,
+  type VerifyProblem,
+} from '@flotilla/wire';
 import type { Forwarding } from '../admin/forwarding.ts';
 import type { Respond } from '../admin/replies.ts';
 import type { StorePorts } from '../ports.ts';
@@ -48,7 +55,7 @@ export function groupRecord(context: IntegrityContext, gid: number): GroupRecord
 export function localGids({ config, storeId }: IntegrityContext): number[] {
   const { controller, groups } = config();
   return [controller, ...groups]
-    .filter(({ replicas }) => replicas.some((place) => place.storeId === storeId))
+    .filter((record) => allReplicas(record).some((place) => place.storeId === storeId))
     .map(({ gid }) => gid);
 }
 

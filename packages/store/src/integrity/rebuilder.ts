@@ -141,6 +141,12 @@ export class Rebuilder {
     if (this.#cooldownMs(suspect) > 0 && !this.#checker.findings().has(record.gid)) {
       return 'it failed again soon after a rebuild, so the next rebuild is delayed; the disk may be failing';
     }
+    // The store could not tell such a replica from its replacement.
+    if (
+      suspect.raftId === 0 &&
+      record.learners?.some(({ storeId }) => storeId === this.#context.storeId) === true
+    )
+      return 'its Raft ID is unreadable: remove this read replica, and then add it again';
     if (record.change !== undefined && this.#blockingReplica(record) === undefined)
       return 'a membership change of the group is in progress';
     const reachable = remoteMembers(this.#context, record).filter(({ storeId }) =>

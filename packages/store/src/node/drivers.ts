@@ -4,6 +4,7 @@ import { FirstConfig } from '../bootstrap/first-config.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
 import { ExpiryDriver } from '../expiry/expiry-driver.ts';
 import { AutoRebalance } from '../placement/auto-rebalance.ts';
+import { LearnerDriver } from '../placement/learner-driver.ts';
 import { MemberDriver } from '../placement/member-driver.ts';
 import type { StoreComponents } from './components.ts';
 import type { StoreContext } from './context.ts';
@@ -34,6 +35,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
     components.leaderPlacement,
     new MemberDriver({ ...context, mayRestartRebuild: (gid) => integrity.mayRestartRebuild(gid) }),
+    new LearnerDriver(context),
     integrity,
     components.repair,
     components.compaction,

@@ -12,9 +12,9 @@ export function readinessFailures(context: StoreContext, health: Health, isShutt
   if (isShuttingDown) reasons.push('this store is draining');
   for (const { group, why } of host.unopened()) reasons.push(stoppedText(groupNameText(group), why));
   for (const gid of missingGroups(context)) reasons.push(`${formatGroup(gid)} has no replica here yet`);
-  const incoming = incomingReplicas(context);
+  const exempt = nonVoters(context);
   for (const replica of host.replicas()) {
-    const problem = incoming.has(replica) ? undefined : health.problemOf(replica);
+    const problem = exempt.has(replica) ? undefined : health.problemOf(replica);
     if (problem !== undefined) reasons.push(problem);
   }
   return reasons;
@@ -47,14 +47,16 @@ function missingGroups({ storeId, host, config }: StoreContext): number[] {
 /**
  * Returns the new replicas that do not vote yet. No quorum depends on them and their snapshots can take long,
  * so they do not affect readiness. A lost replica that one of them replaces still counts as missing.
+ * Also returns the read replicas: a site that is cut off must stay ready to serve stale reads.
  */
-function incomingReplicas({ host, config }: StoreContext): Set<Replica> {
+function nonVoters({ host, config }: StoreContext): Set<Replica> {
   const { controller, groups } = config();
-  const incoming = new Set<Replica>();
+  const found = new Set<Replica>();
   for (const { gid, change } of [controller, ...groups]) {
     const replica = host.replica(gid);
+    if (replica?.membership.isReadReplica(replica.raftId) === true) found.add(replica);
     if (replica === undefined || replica.raftId !== change?.add.raftId) continue;
-    if (!replica.confState.voters.includes(replica.raftId)) incoming.add(replica);
+    if (!replica.confState.voters.includes(replica.raftId)) found.add(replica);
   }
-  return incoming;
+  return found;
 }

@@ -1,7 +1,7 @@
 import { assert, type GroupName, groupNameText, type RaftId, type StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
-import { type ClusterConfig, type GroupRecord, incomingReplica, type ReplicaPlace } from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, namedReplicas, type ReplicaPlace } from '@flotilla/wire';
 
 export interface ReplicaReconcilerOptions {
   readonly storeId: StoreId;
@@ -59,13 +59,13 @@ export class ReplicaReconciler {
 
   /** Keeps or removes the replica of a group that still exists. */
   #reconcileReplica(local: LocalReplica, record: GroupRecord): void {
-    const named = namedPlaces(record);
+    const named = namedReplicas(record);
     const next = this.#placeOf(named);
     if (isReplicaRemoved(local, record, next)) {
       // An unreadable Raft ID could be any of those allocated so far.
       this.#remove(local.group, local.raftId || record.nextRaftId - 1, 'replica-replaced');
     } else {
-      this.#options.host.learnMembers(local.group, named);
+      this.#options.host.learnMembers(local.group, named, record.learners);
     }
   }
 
@@ -91,7 +91,7 @@ export class ReplicaReconciler {
   #create(record: GroupRecord): void {
     const { gid, incarnation, founders, change } = record;
     const { host, log } = this.#options;
-    const own = this.#placeOf(namedPlaces(record));
+    const own = this.#placeOf(namedReplicas(record));
     if (own === undefined || this.#busy.has(gid)) return;
     // Do not create the replica of a change that is being cancelled.
     if (change?.cancelling === true && change.add.raftId === own.raftId) return;
@@ -111,12 +111,6 @@ export class ReplicaReconciler {
     this.#busy.delete(gid);
     this.reconcile();
   }
-}
-
-/** Returns the group's members and its incoming replica. */
-function namedPlaces({ replicas, change }: GroupRecord): readonly ReplicaPlace[] {
-  const incoming = incomingReplica(change);
-  return incoming === undefined ? replicas : [...replicas, incoming];
 }
 
 /**
@@ -145,5 +139,5 @@ function isReplicaRemoved(
   if (raftId === 0) return next === undefined || (change?.cancelling === true && change.add === next);
   if (raftId >= record.nextRaftId) return false;
   const isCorrupt = !isHealthy && change?.remove === raftId && change.add.raftId === next?.raftId;
-  return (isCorrupt && !change.cancelling) || !namedPlaces(record).some((place) => place.raftId === raftId);
+  return (isCorrupt && !change.cancelling) || !namedReplicas(record).some((place) => place.raftId === raftId);
 }

@@ -20,6 +20,7 @@ import {
   recoveredClusterId,
   recoveryCount,
   type StoreRecord,
+  withLearners,
 } from '@flotilla/wire';
 import { highest } from './copies.ts';
 import { planShards, type ShardPlan, servesAsPlanned } from './plan-shards.ts';
@@ -84,7 +85,7 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
     const isKept = group.record.gid !== 0 && group.isSettled && servesAsPlanned(group, shards);
     return isKept ? { record: group.record, rebuild: undefined } : rebuilt(group, reports);
   });
-  const records = outcomes.map(({ record }) => ({ ...record, leaving: false }));
+  const records = outcomes.map((outcome) => ({ ...withSurvivingLearners(outcome, reports), leaving: false }));
   const clusterId = recoveredClusterId(
     formerClusterId,
     new Xxh64().hash(utf8Encode(JSON.stringify(reports))),
@@ -184,6 +185,23 @@ function rebuilt({ record, best, voters }: GroupRemains, reports: readonly Survi
       voters: replicas,
     },
   };
+}
+
+/** The read replicas of a rebuilt group start again under new Raft IDs, except one that has become a voter. */
+function withSurvivingLearners(
+  { record, rebuild }: GroupOutcome,
+  reports: readonly SurvivorReport[],
+): GroupRecord {
+  const surviving = (record.learners ?? []).filter((place) =>
+    reports.some(
+      ({ storeId, incarnation }) => storeId === place.storeId && incarnation === place.storeIncarnation,
+    ),
+  );
+  if (rebuild === undefined) return withLearners(record, surviving);
+  const learners = surviving
+    .filter(({ storeId }) => storeId !== rebuild.storeId)
+    .map((place, at) => ({ ...place, raftId: record.nextRaftId + at }));
+  return withLearners({ ...record, nextRaftId: record.nextRaftId + learners.length }, learners);
 }
 
 interface GroupOutcome {

@@ -1,5 +1,5 @@
 import { type ConfState, sameGroup } from '@flotilla/base';
-import { type GroupRecord, type ReplicaPlace, sameReplicas } from '@flotilla/wire';
+import { allReplicas, type GroupRecord, type ReplicaPlace, sameReplicas } from '@flotilla/wire';
 import { highest } from './copies.ts';
 import type { ReplicaContent, ReplicaReport, SurvivorReport } from './report.ts';
 
@@ -11,7 +11,7 @@ export interface IntactReplica {
 /** What is left of one group. */
 export interface GroupRemains {
   readonly record: GroupRecord;
-  /** The intact replica with the most recent log, as in an election. */
+  /** The intact replica with the most recent log, as in an election. A read replica loses a tie. */
   readonly best: IntactReplica | undefined;
   /** The members in the config that can still vote. */
   readonly voters: readonly ReplicaPlace[];
@@ -30,7 +30,13 @@ export function remainsOf(record: GroupRecord, reports: readonly SurvivorReport[
     const content = replicaOn(store, record)?.content;
     return content === undefined ? [] : [{ store, content }];
   });
-  const best = highest(intact, ({ content }) => [content.lastTerm, content.lastIndex]);
+  const isLearner = (store: SurvivorReport): boolean =>
+    record.learners?.some(({ storeId }) => storeId === store.storeId) === true;
+  const best = highest(intact, ({ store, content }) => [
+    content.lastTerm,
+    content.lastIndex,
+    isLearner(store) ? 0 : 1,
+  ]);
   const canVote = (place: ReplicaPlace): boolean => survives(place, record, reports);
   const voters = record.replicas.filter(canVote);
   const isMajority =
@@ -44,7 +50,10 @@ export function remainsOf(record: GroupRecord, reports: readonly SurvivorReport[
   const isSettled =
     hasQuorum &&
     record.change === undefined &&
-    sameReplicas(members, record.replicas) &&
+    sameReplicas(
+      members,
+      allReplicas(record).toSorted((left, right) => left.raftId - right.raftId),
+    ) &&
     intact.every(({ content }) => content.lastStepIndex <= commit);
   return { record, best, voters, hasQuorum, isSettled };
 }

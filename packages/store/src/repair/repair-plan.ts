@@ -5,7 +5,13 @@ import {
   type StoreId,
   type StoreLocation,
 } from '@flotilla/base';
-import { INCOMING_PER_STORE_MAX, intendedStores, policyOf, type RepairCommand } from '@flotilla/controller';
+import {
+  avoidLearnerStores,
+  INCOMING_PER_STORE_MAX,
+  intendedStores,
+  policyOf,
+  type RepairCommand,
+} from '@flotilla/controller';
 import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
 
 /** Decides which replicas self-repair replaces, and on which stores. */
@@ -147,7 +153,8 @@ function chooseTarget(
   const safe = fitting.filter((store) => exposure([...staying, store]) <= exposure(members));
   safe.sort((left, right) => right.spareBytes - left.spareBytes);
   if (safe.length === 0) return 'domains';
-  return chooseStore(bestReplacements(policyOf(config, group.gid), members, from, safe), staying) ?? 'policy';
+  const suitable = bestReplacements(policyOf(config, group.gid), members, from, safe);
+  return chooseStore(avoidLearnerStores(config, suitable), staying) ?? 'policy';
 }
 
 /** 2 if the loss of one node would cost the group its quorum, 1 if that of one zone would, and otherwise 0. */

@@ -48,7 +48,8 @@ export class SimClient {
       coldCodec: new MsgpackControlCodec(),
       rare: world.rare.of(id),
     };
-    this.core = overrides.makeCore?.(ports, options) ?? new ClientCore(ports, options);
+    const located = { region: world.links.regions?.regionOf(id), ...options };
+    this.core = overrides.makeCore?.(ports, located) ?? new ClientCore(ports, located);
   }
 
   /** Retries until a store responds. */

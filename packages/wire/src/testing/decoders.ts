@@ -77,6 +77,12 @@ import {
   writeSnapshotChunk,
   writeSnapshotOffer,
 } from '../snapshot-frames.ts';
+import {
+  readSnapshotSummary,
+  readSnapshotSummaryReply,
+  writeSnapshotSummary,
+  writeSnapshotSummaryReply,
+} from '../snapshot-summaries.ts';
 import { readTimeBody, writeTimeBody } from '../time-entries.ts';
 import { decodeTransactionCommand, encodeTransactionCommand } from '../transactions.ts';
 import {
@@ -330,6 +336,22 @@ export const decoders: readonly Decoder[] = [
     written((out) =>
       writeSnapshotChunk(out, { stream: 1, number: 2, last: true, digest: 3, items: utf8Encode('i') }),
     ),
+  ],
+  [
+    'snapshot summary',
+    readSnapshotSummary,
+    written((out) =>
+      writeSnapshotSummary(out, {
+        stream: 1,
+        number: 2,
+        segments: [{ firstKey: Uint8Array.of(1), bytes: 9, hashLow: 3, hashHigh: 4 }],
+      }),
+    ),
+  ],
+  [
+    'snapshot summary reply',
+    readSnapshotSummaryReply,
+    written((out) => writeSnapshotSummaryReply(out, { stream: 1, number: 2, reused: [true, false] })),
   ],
   ['snapshot ack', readSnapshotAck, new Uint8Array(13)],
   ...steps.map(

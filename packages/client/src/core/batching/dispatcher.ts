@@ -381,7 +381,7 @@ export class Dispatcher implements DispatchContext {
     }
     if (lane.needsLeader && this.#failpoints.take('leader-forgotten')) group.forgetLeader();
     if (!lane.needsLeader && this.#failpoints.take('other-replica')) lane.replicaCursor++;
-    const choice = chooseTarget(lane, this.links, now);
+    const choice = chooseTarget(lane, this.links, this.settings.region, now);
     if ('link' in choice) {
       const capacity = choice.link.isCrowded ? 0 : this.settings.inFlightMax - choice.link.inFlight;
       return capacity > 0 && this.#send(lane, choice.link, capacity, now);

@@ -101,7 +101,7 @@ export class ReplyHandler implements BatchOwner {
     lane.search.end();
     lane.retryReason = undefined;
     if (lane.needsLeader) lane.group.confirmLeader(link.storeId);
-    else if (batch.isBehind) lane.replicaCursor++;
+    else if (batch.isBehind) lane.skip(link.storeId, this.#now());
   }
 
   onRefusal(batch: Batch, reply: Exclude<BatchReply, { status: typeof BatchStatus.results }>): void {
@@ -303,10 +303,10 @@ export class ReplyHandler implements BatchOwner {
     const { links, ports } = this.#dispatcher;
     const now = this.#now();
     if (!lane.needsLeader) {
-      lane.replicaCursor++;
+      lane.skip(link.storeId, now);
       lane.misses++;
       const searchMs = lane.search.miss(now);
-      if (lane.misses < lane.group.replicas.length) return;
+      if (lane.misses < lane.group.readers.length) return;
       lane.misses = 0;
       this.#dispatcher.pauseLane(lane, seekDelayMs(ports.random, searchMs), retryReasons.leaderless);
       return;
@@ -361,8 +361,8 @@ export class ReplyHandler implements BatchOwner {
     const { lane } = batch;
     const retryReason = overload(why);
     lane.misses++;
-    lane.replicaCursor++;
-    if (lane.needsLeader || lane.misses >= lane.group.replicas.length) {
+    lane.skip(batch.link.storeId, this.#now());
+    if (lane.needsLeader || lane.misses >= lane.group.readers.length) {
       const delay = Math.max(retryAfterMs, this.#jitterOf(Math.min(6, lane.misses)));
       this.#dispatcher.pauseLane(lane, delay, retryReason);
       if (!lane.needsLeader) lane.misses = 0;

@@ -21,6 +21,7 @@ export class Links {
   readonly #failed = new Set<string>();
   /** The addresses in the latest config. */
   #advertised: ReadonlySet<string> = new Set();
+  #regions: ReadonlyMap<StoreId, string | undefined> = new Map();
   #cursor: number;
 
   constructor(owner: LinkOwner, endpoints: readonly string[]) {
@@ -32,6 +33,10 @@ export class Links {
 
   of(storeId: StoreId): Link | undefined {
     return this.#byStore.get(storeId);
+  }
+
+  regionOf(storeId: StoreId): string | undefined {
+    return this.#regions.get(storeId);
   }
 
   all(): Link[] {
@@ -82,6 +87,7 @@ export class Links {
 
   /** Learns stores and addresses from a config, without opening or closing connections. */
   take(config: ClusterConfig): void {
+    this.#regions = new Map(config.stores.map(({ storeId, region }) => [storeId, region]));
     this.#advertised = new Set(config.stores.map((store) => store.address));
     for (const store of config.stores) {
       if (store.address === '') continue;

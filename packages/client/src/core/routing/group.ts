@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
-import { type GroupRecord, ReadLevel } from '@flotilla/wire';
+import { allReplicas, type GroupRecord, ReadLevel } from '@flotilla/wire';
 import { CongestionWindow } from '../batching/congestion-window.ts';
 import { OperationQueue } from '../batching/operation-queue.ts';
 import type { RetryReason } from '../failure.ts';
@@ -58,6 +58,8 @@ export class Lane {
   /** Round-robin replica position of a lane that needs no leader. `misses` counts consecutive failures. */
   replicaCursor: number;
   misses = 0;
+  /** When each replica last failed to serve this lane. */
+  readonly failedAtMs: Map<StoreId, number> = new Map();
   readonly search: Search = new Search();
   /** Why the lane is blocked; used in timeout errors. */
   retryReason: RetryReason | undefined;
@@ -79,6 +81,12 @@ export class Lane {
     return this.retries.length + this.fresh.length;
   }
 
+  /** Directs the next batch to another replica. */
+  skip(storeId: StoreId | undefined, nowMs: number): void {
+    this.replicaCursor++;
+    if (storeId !== undefined) this.failedAtMs.set(storeId, nowMs);
+  }
+
   peek(): Operation | undefined {
     return this.retries.length > 0 ? this.retries.peek() : this.fresh.peek();
   }
@@ -92,6 +100,8 @@ export class Group {
   readonly gid: number;
   incarnation: number;
   replicas: readonly StoreId[];
+  /** The voters and the read replicas. */
+  readers: readonly StoreId[];
   /** The last known leader. */
   leader: StoreId | undefined;
   /** The leader has served a batch. Until then, the client sends one small batch at a time. */
@@ -110,11 +120,13 @@ export class Group {
     this.gid = record.gid;
     this.incarnation = record.incarnation;
     this.replicas = record.replicas.map((replica) => replica.storeId);
+    this.readers = allReplicas(record).map((replica) => replica.storeId);
     this.replicaCursor = replicaCursor;
   }
 
   update(record: GroupRecord): void {
     this.replicas = record.replicas.map((replica) => replica.storeId);
+    this.readers = allReplicas(record).map((replica) => replica.storeId);
     const isSame = record.incarnation === this.incarnation;
     this.incarnation = record.incarnation;
     if (!isSame || (this.leader !== undefined && !this.replicas.includes(this.leader))) this.forgetLeader();

@@ -2,10 +2,12 @@ import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { tuning } from '../options.ts';
 import type { Group, Lane } from './group.ts';
+import { nearestLink } from './nearest.ts';
 
 /**
  * The store for a lane's next batch: the known leader, or else the replicas in round-robin order. Stores that
- * are down or slow to connect are skipped.
+ * are down or slow to connect are skipped. Other reads go to the nearest replica if the client has a region or the
+ * group has read replicas.
  */
 
 export type Choice =
@@ -13,9 +15,12 @@ export type Choice =
   /** No store is available. Retry after `waitMs`, or when a link changes. */
   | { readonly waitMs: number; readonly allDead: boolean };
 
-export function chooseTarget(lane: Lane, links: Links, nowMs: number): Choice {
+export function chooseTarget(lane: Lane, links: Links, region: string | undefined, nowMs: number): Choice {
   const group = lane.group;
   if (!lane.needsLeader) {
+    const isByDistance = region !== undefined || group.readers.length > group.replicas.length;
+    const link = isByDistance ? nearestLink(lane, links, region, nowMs) : undefined;
+    if (link !== undefined) return link.isOpen ? { link } : { waitMs: tuning.slowDial, allDead: false };
     return roundRobin(group, links, nowMs, lane.replicaCursor, lane.misses === 0, (cursor) => {
       lane.replicaCursor = cursor;
     });

@@ -78,8 +78,8 @@ function roundTrips({ config, reports, addProblem }: FindingContext): void {
 /** A draining store receives no new replicas, which is easy to forget. */
 function draining({ config, groups, reports, addProblem }: FindingContext): void {
   for (const { storeId } of config.stores.filter((store) => store.draining)) {
-    const held = groups.filter(({ replicas, incoming }) =>
-      [...replicas, incoming].some((replica) => replica?.storeId === storeId),
+    const held = groups.filter(({ replicas, incoming, learners = [] }) =>
+      [...replicas, ...learners, incoming].some((replica) => replica?.storeId === storeId),
     );
     if (held.length > 0) {
       addProblem({

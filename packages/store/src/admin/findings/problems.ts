@@ -3,6 +3,7 @@ import { type ClusterConfig, type GroupStatus, type StatusProblem, severities } 
 import type { StoreReport } from '../status/report.ts';
 import { findAdvice } from './advice.ts';
 import { findInGroups } from './groups.ts';
+import { findInLearners } from './learners.ts';
 import { findInLinks } from './links.ts';
 import { findInMoves } from './moves.ts';
 import { findInPlacement } from './placement.ts';
@@ -27,6 +28,7 @@ export function findProblems(
   };
   findInGroups(context);
   findInStores(context);
+  findInLearners(context);
   findInLinks(context);
   findInMoves(context);
   findInShards(context);

@@ -125,8 +125,8 @@ function pendingRepair(context: FindingContext): void {
 function emptyStores(context: FindingContext): void {
   const { groups, addProblem } = context;
   for (const storeId of downStores(context)) {
-    const isUsed = groups.some(({ replicas, incoming }) =>
-      [...replicas, incoming].some((replica) => replica?.storeId === storeId),
+    const isUsed = groups.some(({ replicas, incoming, learners = [] }) =>
+      [...replicas, ...learners, incoming].some((replica) => replica?.storeId === storeId),
     );
     if (isUsed) continue;
     addProblem({

@@ -8,6 +8,7 @@ import {
   incomingReplica,
   MovePhase,
   type MoveStatus,
+  namedReplicas,
   type ReplicaPlace,
   type ReplicaStatus,
   type StatusPage,
@@ -21,6 +22,7 @@ import type { ReplicaReport, StoreReport } from './report.ts';
 
 /** Groups and stores per page. Keeps the worst-case page below the control codec's element limit. */
 const ITEMS_PER_PAGE = 25;
+const ITEMS_PER_PAGE_WITH_LEARNERS = 12;
 /** Per group. */
 const SHARDS_SHOWN_MAX = 30;
 const MOVES_SHOWN_MAX = 100;
@@ -56,7 +58,8 @@ export function wholeStatus({ clusterId, config, reports }: StatusSurvey): Omit<
 export function makeStatus({ after, ...survey }: StatusSurvey & { readonly after: string }): StatusPage {
   const whole = wholeStatus(survey);
   const begin = after === '' ? 0 : Number(after);
-  const end = begin + ITEMS_PER_PAGE;
+  const hasLearners = whole.groups.some(({ learners }) => learners !== undefined);
+  const end = begin + (hasLearners ? ITEMS_PER_PAGE_WITH_LEARNERS : ITEMS_PER_PAGE);
   const rest = begin === 0 ? {} : { problems: [], moves: [], hottest: [] };
   return {
     ...whole,
@@ -86,7 +89,7 @@ function shown(group: GroupStatus): GroupStatus {
 }
 
 function reportOn(record: GroupRecord, raftId: number, reports: ReadonlyMap<StoreId, StoreReport>) {
-  const place = [...record.replicas, ...incoming(record)].find((replica) => replica.raftId === raftId);
+  const place = namedReplicas(record).find((replica) => replica.raftId === raftId);
   const report = place === undefined ? undefined : reports.get(place.storeId);
   const { gid, incarnation } = record;
   return report?.replicas.find(
@@ -137,6 +140,7 @@ function groupStatus(
     term: leader?.term ?? 0,
     replicas,
     incoming: added,
+    ...(record.learners === undefined ? {} : { learners: record.learners.map(statusOf) }),
     shards: owned,
     operations: (leader?.serving ?? []).reduce((sum, { rate }) => sum + (rate?.operations ?? 0), 0),
     commitIndex: leader?.commitIndex ?? 0,
@@ -159,7 +163,9 @@ function storeStatus(
     region,
     node: vitals?.node,
     up: report !== undefined,
-    replicas: groups.filter((group) => group.replicas.some((replica) => replica.storeId === storeId)).length,
+    replicas: groups.filter(({ replicas, learners = [] }) =>
+      [...replicas, ...learners].some((replica) => replica.storeId === storeId),
+    ).length,
     leaders: groups.filter((group) => group.leader === storeId).length,
     version: vitals?.version ?? '',
     clockAheadMs: vitals?.aheadMs ?? 0,
