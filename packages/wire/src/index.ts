@@ -43,6 +43,7 @@ export * from './requests.ts';
 export * from './results.ts';
 export * from './snapshot-frames.ts';
 export * from './snapshot-summaries.ts';
+export * from './split-entries.ts';
 export * from './status.ts';
 export * from './time-entries.ts';
 export * from './transitions.ts';
