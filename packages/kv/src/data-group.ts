@@ -3,6 +3,7 @@ import type { Hasher, StateStore } from '@flotilla/ports';
 import {
   backupLimits,
   type CopyRequestBody,
+  depthOfField,
   ENTRY_FORMAT,
   EntryBody,
   type EntryHead,
@@ -17,16 +18,18 @@ import {
   readBackupRequest,
   readEntryHead,
   readMoveEntry,
+  readSplitEntry,
   readTimeBody,
   type ShardDigests,
   Status,
+  shardOfField,
   type TimeShare,
   writeMoveOutcome,
   writeRefused,
   writeStatus,
 } from '@flotilla/wire';
 import { BackupTable } from './backup/backup-table.ts';
-import { BatchApplier, writeNoSuchShard, writeNotServing, writeRestoring } from './commands/batch.ts';
+import { BatchApplier, writeRestoring } from './commands/batch.ts';
 import { isWellFormedBatch } from './commands/batch-validation.ts';
 import { Executor } from './commands/executor.ts';
 import { MergedScan } from './commands/merged-scan.ts';
@@ -46,9 +49,12 @@ import { RestoreApplier } from './restore/applier.ts';
 import { loadMarker } from './restore/marker.ts';
 import { SessionTable } from './sessions/session-table.ts';
 import { type Shard, ShardState } from './shards/shard.ts';
+import { ShardLookup } from './shards/shard-lookup.ts';
 import { readShard, writeShard } from './shards/shard-record.ts';
 import { isKnown, type ShardLoad, type ShardStatus, statusOf } from './shards/shard-status.ts';
 import { ShardTable } from './shards/shard-table.ts';
+import { SplitApplier } from './split/applier.ts';
+import { loadSplitPoints } from './split/split-points.ts';
 import { SystemItems } from './system/system-items.ts';
 import { ReservationGate } from './transactions/admission.ts';
 import { TransactionApplier, type TransactionCounts } from './transactions/applier.ts';
@@ -74,7 +80,7 @@ export interface DataGroupOptions {
    */
   readonly prefix: Uint8Array;
   readonly hasher: Hasher;
-  /** The cluster's shard count, which never changes. */
+  /** The cluster's shard count at depth 0, which never changes. */
   readonly shardCount: number;
   /** Size limit of the session row cache. */
   readonly rowCacheBytes?: number;
@@ -96,6 +102,7 @@ export class DataGroup {
   readonly #gid: number;
   readonly #store: StateStore;
   readonly #shards: ShardTable;
+  readonly #lookup: ShardLookup;
   readonly #records: RecordTable;
   readonly #sessions: SessionTable;
   readonly #batches: BatchApplier;
@@ -104,6 +111,7 @@ export class DataGroup {
   readonly #changes: ChangeIndex;
   readonly #purge: Purge;
   readonly #moves: MoveApplier;
+  readonly #splits: SplitApplier;
   readonly #groupKey: Uint8Array;
   readonly #shardHead: Uint8Array;
   readonly #writer: Writer = new Writer(256);
@@ -131,11 +139,12 @@ export class DataGroup {
     this.#groupKey = keys.head(GROUP_SHARD, 0, GroupKind.group);
     this.#shardHead = keys.head(GROUP_SHARD, 0, GroupKind.shard);
     this.#shards = new ShardTable(options.shardCount, keys);
+    this.#lookup = new ShardLookup(options.gid, this.#shards);
     const executor = new Executor(store, this.#records);
     const systemItems = new SystemItems(store, hasher, this.#changes);
     this.#systemItems = systemItems;
     this.#watches = new WatchTable(systemItems);
-    this.polls = new PollReader(options.gid, this.#shards);
+    this.polls = new PollReader(this.#lookup, this.#shards);
     this.transactions = new TransactionTable(systemItems);
     this.reservations = new ReservationGate(this.#shards, this.transactions);
     const transactions = new TransactionApplier({
@@ -155,8 +164,8 @@ export class DataGroup {
       watches: this.#watches,
     });
     this.#batches = new BatchApplier(
-      options.gid,
-      this.#shards,
+      this.#lookup,
+      options.shardCount,
       this.#sessions,
       executor,
       transactions,
@@ -181,6 +190,16 @@ export class DataGroup {
       (shard) => this.#loadServing(shard),
     );
     this.#moves = new MoveApplier(this.#shards, this.#sessions, this.#purge, source, target);
+    this.#splits = new SplitApplier({
+      store,
+      hasher,
+      shards: this.#shards,
+      sessions: this.#sessions,
+      items: systemItems,
+      transactions: this.transactions,
+      purge: this.#purge,
+      activated: (shard) => this.#loadServing(shard),
+    });
   }
 
   /** Rebuilds in-memory state from storage, discarding unflushed changes. Must be called first. */
@@ -207,12 +226,10 @@ export class DataGroup {
       this.#storedTimestamp = this.#lastTimestamp;
     }
     const head = this.#shardHead;
+    const shardCount = this.#shards.countMax(this.#format);
     this.#store.scan(head, kindPrefixEnd(head), (key, value) => {
       const number = (key[head.length] as number) * 256 + (key[head.length + 1] as number);
-      assert(
-        number < this.#shards.shardCount,
-        () => `stored shard ${number} is out of range for ${this.#shards.shardCount} shards`,
-      );
+      assert(number < shardCount, () => `stored shard ${number} is out of range for ${shardCount} shards`);
       readShard(value, this.#shards.getOrCreate(number));
       return true;
     });
@@ -222,13 +239,14 @@ export class DataGroup {
     this.#purge.sweep(this.#shards);
   }
 
-  /** Rebuilds the in-memory state of a serving shard from its items, after a load or a move. */
+  /** Rebuilds the in-memory state of a serving shard from its items, after a load, a move or a split. */
   #loadServing(shard: Shard): void {
     findNextDue(this.#store, shard, 0);
     if (this.#format === ENTRY_FORMAT) return;
     this.transactions.load(shard);
     this.#watches.load(shard);
     loadMarker(this.#systemItems, shard);
+    loadSplitPoints(this.#store, shard);
   }
 
   /** The names of the feeds whose readers have something to learn from the last entry. */
@@ -288,6 +306,9 @@ export class DataGroup {
       case EntryBody.backup:
         this.#applyBackup(index, entry, head, out);
         break;
+      case EntryBody.split:
+        this.#applySplit(index, entry, head);
+        break;
       case EntryBody.upgrade:
         this.#format = Math.max(this.#format, format);
         break;
@@ -295,7 +316,7 @@ export class DataGroup {
         unreachable(kind);
     }
     this.#watches.endEntry();
-    if (this.#sessions.isFull) this.#sessions.flush();
+    this.#sessions.endEntry();
   }
 
   #advance(head: EntryHead): void {
@@ -345,6 +366,13 @@ export class DataGroup {
     this.backups.apply(index, step, out);
   }
 
+  #applySplit(index: number, entry: Uint8Array, head: EntryHead): void {
+    const step = tryDecode(() => readSplitEntry(new Reader(entry, head.bodyAt)));
+    if (step === undefined) return;
+    this.#advance(head);
+    this.#splits.apply(index, step);
+  }
+
   #applyMove(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
     const step = tryDecode(() => {
       const from = new Reader(entry, head.bodyAt);
@@ -357,7 +385,7 @@ export class DataGroup {
       return;
     }
     this.#advance(head);
-    const outcome = this.#moves.apply(index, step, this.#lastTimestamp, out !== undefined);
+    const outcome = this.#moves.apply(index, step, this.#lastTimestamp, this.#format, out !== undefined);
     this.#watches.afterMove(this.#shards.get(step.shard));
     if (out !== undefined) writeMoveOutcome(out, outcome);
   }
@@ -446,16 +474,12 @@ export class DataGroup {
 
   /** Returns the shard that a read names, or writes why it cannot be read here. */
   #admitRead(field: number, epoch: number, out: Writer): Shard | undefined {
-    const shard = this.#shards.get(field);
-    if (field >= this.#shards.shardCount) {
-      writeNoSuchShard(out, field, this.#shards.shardCount, this.#format);
-    } else if (shard?.state !== ShardState.serving || shard.epoch !== epoch) {
-      writeNotServing(out, this.#gid, shard);
-    } else if (shard.restoring !== undefined) {
-      writeRestoring(out);
-    } else {
-      return shard;
-    }
+    const shard =
+      this.#format === ENTRY_FORMAT
+        ? this.#lookup.find(field, 0, epoch, out)
+        : this.#lookup.find(shardOfField(field), depthOfField(field), epoch, out);
+    if (shard?.restoring === undefined) return shard;
+    writeRestoring(out);
     return undefined;
   }
 

@@ -10,12 +10,14 @@ import {
   Op,
   operations,
   type RecoveryCommand,
+  type SplitEntry,
   stampEntry,
   type TimeShare,
   writeBackupRequest,
   writeBatchHead,
   writeCommand,
   writeMoveEntry,
+  writeSplitEntry,
   writeTimeBody,
 } from '@flotilla/wire';
 
@@ -55,6 +57,14 @@ export function backupEntry(step: BackupEntry): Uint8Array {
   const out = new Writer(32);
   beginEntry(out, EntryBody.backup, 0, 2);
   writeBackupRequest(out, step);
+  return out.finish();
+}
+
+/** Encodes a log entry that advances the split of a shard. */
+export function splitEntry(step: SplitEntry): Uint8Array {
+  const out = new Writer(32);
+  beginEntry(out, EntryBody.split, 0, 2);
+  writeSplitEntry(out, step);
   return out.finish();
 }
 

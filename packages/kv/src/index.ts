@@ -4,7 +4,7 @@ export { prepareBatch } from './commands/prepare.ts';
 export type { ReadContext } from './commands/shard-reads.ts';
 export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
-export { backupEntry, moveEntry, recoveryEntry, timeEntry, upgradeEntry } from './entries.ts';
+export { backupEntry, moveEntry, recoveryEntry, splitEntry, timeEntry, upgradeEntry } from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
 export type { StoredRecord } from './offline/offline-shards.ts';
 export { assignShards, storedRecords } from './offline/offline-shards.ts';
@@ -12,7 +12,13 @@ export { GROUP_SHARD } from './records/keys.ts';
 export { ShardState } from './shards/shard.ts';
 export type { ShardNames } from './shards/shard-record.ts';
 export { readShardNames } from './shards/shard-record.ts';
-export type { ExportStatus, ShardLoad, ShardStatus, StagingStatus } from './shards/shard-status.ts';
+export type {
+  ExportStatus,
+  ShardLoad,
+  ShardStatus,
+  SplitStatus,
+  StagingStatus,
+} from './shards/shard-status.ts';
 export type { StoredShard } from './shards/stored-shards.ts';
 export { storedShards } from './shards/stored-shards.ts';
 export type { TransactionCounts } from './transactions/applier.ts';

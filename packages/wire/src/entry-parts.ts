@@ -3,6 +3,8 @@ import { checkCommandCount, emptyCommand, Op, operations, readCommand } from './
 import { EntryBody, entryBodyOf, readBatchHead, readEntryHead } from './entry.ts';
 import { isSupportedFormat } from './limits.ts';
 import { MoveStep, readMoveEntry } from './move-entries.ts';
+import { shardOfField } from './placement.ts';
+import { readSplitEntry } from './split-entries.ts';
 import { readTimeBody } from './time-entries.ts';
 
 /** One action in a data group's entry, such as one command of a batch; used to inspect logs. */
@@ -13,7 +15,7 @@ export interface EntryPart {
   readonly key: Uint8Array | undefined;
 }
 
-export type EntryPartName = keyof typeof Op | keyof typeof MoveStep | 'expire';
+export type EntryPartName = keyof typeof Op | keyof typeof MoveStep | 'expire' | 'split';
 
 /**
  * Actions that are rejected while a disk is nearly full. Deletes are exempt because they free space. Of the
@@ -22,6 +24,7 @@ export type EntryPartName = keyof typeof Op | keyof typeof MoveStep | 'expire';
 const partsNeedingSpace: ReadonlySet<EntryPartName> = new Set<EntryPartName>([
   ...(Object.keys(Op) as (keyof typeof Op)[]).filter((name) => operations[Op[name]].needsSpace),
   'importChunk',
+  'split',
 ]);
 
 function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code: number): Name {
@@ -44,7 +47,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
       return Array.from({ length: count }, () => {
         const command = emptyCommand();
         readCommand(from, command);
-        return { name: nameOf(Op, command.op), shard: command.shard, key: command.key };
+        return { name: nameOf(Op, command.op), shard: shardOfField(command.shard), key: command.key };
       });
     }
     case EntryBody.time:
@@ -53,6 +56,8 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
       const { step, shard } = readMoveEntry(from);
       return [{ name: nameOf(MoveStep, step), shard, key: undefined }];
     }
+    case EntryBody.split:
+      return [{ name: 'split', shard: readSplitEntry(from).shard, key: undefined }];
     case EntryBody.upgrade:
     case EntryBody.backup:
       return [];

@@ -28,6 +28,8 @@ export const EntryBody = {
   upgrade: 4,
   /** Sets, renews or drops the marks of a backup. Since format 2. */
   backup: 5,
+  /** Advances the split of a shard. Since format 2. */
+  split: 6,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -38,6 +40,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.move]: 1,
   [EntryBody.upgrade]: 2,
   [EntryBody.backup]: 2,
+  [EntryBody.split]: 2,
 };
 
 /** Undefined if the entry's format has no such kind. */

@@ -38,3 +38,15 @@ export function shardField({
 export function depthOfField(field: number): number {
   return field >>> DEPTH_SHIFT;
 }
+
+export function shardOfField(field: number): number {
+  return field & ((1 << DEPTH_SHIFT) - 1);
+}
+
+/** The shard count at depth 0, which is the same in all configs of a cluster. */
+export function initialShardCount(config: {
+  readonly shards: readonly unknown[];
+  readonly depth?: number;
+}): number {
+  return config.shards.length >> (config.depth ?? 0);
+}

@@ -164,6 +164,20 @@ export function writeRedirect(
   out.u32(epoch);
 }
 
+/** The depth and the epoch that a split gave both halves, and the last revision of their parent. */
+export interface SplitPoint {
+  readonly depth: number;
+  readonly epoch: number;
+  readonly revision: number;
+}
+
+export function writeSplit(out: Writer, { depth, epoch, revision }: SplitPoint): void {
+  out.u8(Status.split);
+  out.u8(depth);
+  out.u32(epoch);
+  out.u53(revision);
+}
+
 export function writeWait(out: Writer, status: WaitStatus, retryAfterMs: number): void {
   out.u8(status);
   out.u16(retryAfterMs);

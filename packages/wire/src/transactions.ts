@@ -2,7 +2,7 @@ import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { type Command, Op } from './commands.ts';
 import { SESSION_BYTES } from './entry.ts';
 import { limits, sessionLimits, transactionLimits } from './limits.ts';
-import { shardField } from './placement.ts';
+import { depthOfField, shardField, shardOfField } from './placement.ts';
 
 /**
  * Bodies of the transaction commands.
@@ -55,7 +55,7 @@ export interface TransactionWrite {
 /** The checks and writes of a transaction in one shard. */
 export interface Part {
   readonly shard: number;
-  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  /** 0 if absent. */
   readonly depth?: number;
   readonly checks: readonly TransactionCheck[];
   readonly writes: readonly TransactionWrite[];
@@ -202,9 +202,15 @@ function readWrite(from: Reader): TransactionWrite {
 }
 
 function readPart(from: Reader): Part {
-  const shard = from.u16();
+  const field = from.u16();
+  const depth = depthOfField(field);
   const checks = readList(from, transactionLimits.checks, readCheck);
-  return { shard, checks, writes: readList(from, transactionLimits.writes, readWrite) };
+  const part = {
+    shard: shardOfField(field),
+    checks,
+    writes: readList(from, transactionLimits.writes, readWrite),
+  };
+  return depth === 0 ? part : { ...part, depth };
 }
 
 export function encodeTransactionCommand(command: TransactionCommand): Uint8Array {
@@ -259,7 +265,13 @@ export function decodeTransactionCommand(op: TransactionCommand['op'], body: Uin
   return command;
 }
 
-/** Decodes the body of a command and checks its limits. Returns the reason if it is invalid. */
+/** The highest shard that the command refers to without having a part in it; 0 if there is none. */
+export function highestPeerShard(command: TransactionCommand): number {
+  if (command.op === Op.prepare) return command.home;
+  return command.op === Op.commit ? Math.max(0, ...command.participants) : 0;
+}
+
+/** Decodes the body of a command and checks its limits. Returns the reason if it is invalid. `shardCount` is that of depth 0. */
 export function readTransactionCommand(
   { op, shard, value }: Command,
   shardCount: number,
@@ -272,17 +284,16 @@ export function readTransactionCommand(
     throw error;
   }
   const parts = partsOf(command);
-  if (!isRecoveryOp(op) && parts[0]?.shard !== shard) return `its first part is not that of shard ${shard}`;
+  if (!isRecoveryOp(op) && (parts[0] === undefined || shardField(parts[0]) !== shard))
+    return `its first part is not that of shard ${shardOfField(shard)}`;
   let checks = 0;
   let writes = 0;
-  let highest = command.op === Op.prepare ? command.home : 0;
-  if (command.op === Op.commit) highest = Math.max(highest, ...command.participants);
   for (const part of parts) {
     checks += part.checks.length;
     writes += part.writes.length;
-    highest = Math.max(highest, part.shard);
+    const count = shardCount << (part.depth ?? 0);
+    if (part.shard >= count) return `shard ${part.shard} of a cluster that has ${count}`;
   }
-  if (highest >= shardCount) return `shard ${highest} of a cluster that has ${shardCount}`;
   const isLarge = checks > transactionLimits.checks || writes > transactionLimits.writes;
   return isLarge ? `a transaction of ${checks} checks and ${writes} writes` : command;
 }

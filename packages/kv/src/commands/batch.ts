@@ -1,4 +1,4 @@
-import { Reader, unreachable, type Writer } from '@flotilla/base';
+import { Reader, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   type Command,
@@ -19,8 +19,7 @@ import {
   Status,
   sessionLimits,
   sessionOpenedAt,
-  shardOf,
-  writeRedirect,
+  shardOfField,
   writeRefused,
   writeStatus,
   writeWait,
@@ -28,56 +27,21 @@ import {
 import type { RestoreApplier } from '../restore/applier.ts';
 import type { SessionRow } from '../sessions/session-row.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
-import { type Shard, ShardState } from '../shards/shard.ts';
-import type { ShardTable } from '../shards/shard-table.ts';
+import type { Shard } from '../shards/shard.ts';
+import type { ShardLookup } from '../shards/shard-lookup.ts';
 import { commandSpan, isPlaced } from '../transactions/admission.ts';
 import type { TransactionApplier } from '../transactions/applier.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import type { Executor, SessionCommand } from './executor.ts';
 import { writeOutcome } from './outcome.ts';
+import { isInShard } from './prepare.ts';
 import { writeLocked } from './shard-reads.ts';
 
-const NOT_READY_RETRY_MS = 10;
 const THROTTLED_RETRY_MS = 100;
 const TOO_MANY_SESSIONS_RETRY_MS = 1000;
 
-export function writeNotReady(out: Writer): void {
-  writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
-}
-
 export function writeRestoring(out: Writer): void {
   writeWait(out, Status.notReady, restoreLimits.closedRetry);
-}
-
-/** Writes the result for a shard that this group does not serve at the client's epoch. */
-export function writeNotServing(out: Writer, gid: number, shard: Shard | undefined): void {
-  if (shard === undefined) {
-    writeRedirect(out, Status.wrongGroup, 0, 0);
-    return;
-  }
-  switch (shard.state) {
-    case ShardState.importing:
-      // Do not redirect to the source, which will reject the request or already has.
-      writeNotReady(out);
-      return;
-    case ShardState.frozen:
-      writeRedirect(out, Status.moved, shard.hintGid, shard.hintEpoch);
-      return;
-    case ShardState.serving:
-      writeRedirect(out, Status.wrongGroup, gid, shard.epoch);
-      return;
-    case ShardState.absent:
-      writeRedirect(out, Status.wrongGroup, shard.hintGid, shard.hintEpoch);
-      return;
-    default:
-      unreachable(shard.state);
-  }
-}
-
-/** No shard has split, so any depth in the shard field is ahead of this replica. */
-export function writeNoSuchShard(out: Writer, field: number, shardCount: number, format: number): void {
-  if (format > 1 && depthOfField(field) > 0) writeNotReady(out);
-  else writeRefused(out, `shard ${field} of a cluster that has ${shardCount}`);
 }
 
 /**
@@ -85,8 +49,9 @@ export function writeNoSuchShard(out: Writer, field: number, shardCount: number,
  * before it executes. A failed check changes no state, and its result applies only to this attempt.
  */
 export class BatchApplier {
-  readonly #gid: number;
-  readonly #shards: ShardTable;
+  readonly #lookup: ShardLookup;
+  /** At depth 0. */
+  readonly #shardCount: number;
   readonly #sessions: SessionTable;
   readonly #executor: Executor;
   readonly #transactions: TransactionApplier;
@@ -101,8 +66,8 @@ export class BatchApplier {
   #floor = 0;
 
   constructor(
-    gid: number,
-    shards: ShardTable,
+    lookup: ShardLookup,
+    shardCount: number,
     sessions: SessionTable,
     executor: Executor,
     transactions: TransactionApplier,
@@ -114,8 +79,8 @@ export class BatchApplier {
     this.#transactions = transactions;
     this.#watches = watches;
     this.#hasher = hasher;
-    this.#gid = gid;
-    this.#shards = shards;
+    this.#lookup = lookup;
+    this.#shardCount = shardCount;
     this.#sessions = sessions;
     this.#executor = executor;
   }
@@ -137,18 +102,8 @@ export class BatchApplier {
 
   #apply(format: number, stamp: number, refused: boolean, out: Writer | undefined): void {
     const command = this.#command;
-    const { shardCount } = this.#shards;
-    if (command.shard >= shardCount) {
-      if (out !== undefined) writeNoSuchShard(out, command.shard, shardCount, format);
-      return;
-    }
-    const shard = this.#shards.get(command.shard);
-    // Stores send recovery commands without tracking epochs. Only one group serves a shard, which is enough.
-    if (format > 1 && shard !== undefined && isRecoveryOp(command.op)) command.epoch = shard.epoch;
-    if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {
-      if (out !== undefined) writeNotServing(out, this.#gid, shard);
-      return;
-    }
+    const shard = this.#findShard(format, out);
+    if (shard === undefined) return;
     const fault = commandFault(command, format);
     if (fault !== undefined || refused) {
       if (out !== undefined) this.#writeRefusal(fault, out);
@@ -180,29 +135,35 @@ export class BatchApplier {
     shard.trafficBytes += command.key.length + this.#executor.work - work;
   }
 
+  #findShard(format: number, out: Writer | undefined): Shard | undefined {
+    const { op, shard: field, epoch } = this.#command;
+    if (format === 1) return this.#lookup.find(field, 0, epoch, out);
+    const number = shardOfField(field);
+    // Only one group serves a shard, which is enough: stores do not track epochs, and the depths of the parts are checked
+    // after the session row, which may show that the attempt committed before a split.
+    if (isTransactionOp(op)) return this.#lookup.findServing(number, out);
+    return this.#lookup.find(number, depthOfField(field), epoch, out);
+  }
+
   /**
    * The leader rejects a command by setting one bit, so the reason is derived from the command. A valid
    * command on the correct shard was rejected by write throttling or range delete throttling.
    */
   #writeRefusal(fault: string | undefined, out: Writer): void {
-    const { shard, op, key } = this.#command;
+    const { shard, op } = this.#command;
     if (fault !== undefined) {
       writeRefused(out, fault);
     } else if (isTransactionOp(op)) {
       this.#writeTransactionRefusal(out);
-    } else if (
-      !hasSession(op) ||
-      op === Op.deleteRange ||
-      shardOf(key, this.#shards.shardCount, this.#hasher) === shard
-    ) {
+    } else if (isInShard(this.#command, { shardCount: this.#shardCount, hasher: this.#hasher })) {
       writeWait(out, Status.throttled, THROTTLED_RETRY_MS);
     } else {
-      writeRefused(out, `its key does not belong to shard ${shard}`);
+      writeRefused(out, `its key does not belong to shard ${shardOfField(shard)}`);
     }
   }
 
   #writeTransactionRefusal(out: Writer): void {
-    const { shardCount } = this.#shards;
+    const shardCount = this.#shardCount;
     const body = readTransactionCommand(this.#command, shardCount);
     if (typeof body === 'string') writeRefused(out, body);
     else if (isRecoveryOp(body.op)) writeRefused(out, 'only stores may send it');
@@ -217,7 +178,7 @@ export class BatchApplier {
       this.#watches.apply(shard, command, Math.max(stamp, shard.timeFloor), out);
       return;
     }
-    const body = readTransactionCommand(command, this.#shards.shardCount);
+    const body = readTransactionCommand(command, this.#shardCount);
     if (typeof body !== 'string')
       this.#executor.work += this.#transactions.apply(shard, body, command.value, stamp, out);
     else if (out !== undefined) writeRefused(out, body);

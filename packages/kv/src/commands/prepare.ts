@@ -6,12 +6,14 @@ import {
   clearLeaderPart,
   commandBytes,
   commandFault,
+  depthOfField,
   ENTRY_BYTES_MAX,
   ENTRY_FORMAT,
   EntryBody,
   type EntryHead,
   emptyCommand,
   hasSession,
+  highestPeerShard,
   isRecoveryOp,
   isTransactionOp,
   limits,
@@ -25,6 +27,7 @@ import {
   refuseCommand,
   sessionLimits,
   shardOf,
+  shardOfField,
   stampEntry,
 } from '@flotilla/wire';
 import { isPlaced, type ReservationGate } from '../transactions/admission.ts';
@@ -32,7 +35,13 @@ import { rangeDeleteKeys } from './executor.ts';
 
 /** Lets the leader reject commands whose key does not hash to the shard that they name. */
 export interface Placement {
+  /** The shard count at depth 0. */
   readonly shardCount: number;
+  /**
+   * The shards that exist or that an open doubling creates; `shardCount` by default. A transaction that refers to another
+   * one must wait, because no store could finish it.
+   */
+  readonly knownShards?: number;
   readonly hasher: Hasher;
 }
 
@@ -103,10 +112,10 @@ function validateCommands(
       (reservations === undefined ||
         !hasSession(scratch.op) ||
         reservations.gate.admitsWrite(scratch, reservations.now)) &&
-      (admits === undefined || admits(scratch.shard, commandBytes(scratch))) &&
+      (admits === undefined || admits(shardOfField(scratch.shard), commandBytes(scratch))) &&
       (admitsRange === undefined ||
         scratch.op !== Op.deleteRange ||
-        admitsRange(scratch.shard, rangeDeleteKeys(scratch)));
+        admitsRange(shardOfField(scratch.shard), rangeDeleteKeys(scratch)));
     if (!isAdmitted) refuseCommand(entry, head, at);
   }
   from.expectEnd();
@@ -114,10 +123,14 @@ function validateCommands(
 
 function isInvalid(command: Command, format: number, placement: Placement | undefined): boolean {
   if (commandFault(command, format) !== undefined) return true;
-  if (placement === undefined) return false;
-  const { shardCount, hasher } = placement;
-  if (command.op === Op.deleteRange || !hasSession(command.op)) return command.shard >= shardCount;
-  return shardOf(command.key, shardCount, hasher) !== command.shard;
+  return placement !== undefined && !isInShard(command, placement);
+}
+
+/** Whether the shard exists at the command's depth, and holds its key if it has one. */
+export function isInShard({ op, key, shard: field }: Command, { shardCount, hasher }: Placement): boolean {
+  const count = shardCount << depthOfField(field);
+  if (op === Op.deleteRange || !hasSession(op)) return shardOfField(field) < count;
+  return shardOf(key, count, hasher) === shardOfField(field);
 }
 
 function admitsTransaction(
@@ -132,6 +145,8 @@ function admitsTransaction(
   // A client may only release the locks of an attempt that it has given up.
   if (isRecoveryOp(body.op)) return body.op === Op.resolve && !body.commits;
   if (placement !== undefined && !isPlaced(body, placement.shardCount, placement.hasher)) return false;
+  if (highestPeerShard(body) >= (placement?.knownShards ?? placement?.shardCount ?? limits.shardCountMax))
+    return false;
   if (admits !== undefined && !partsOf(body).every((part) => admits(part.shard, partBytes(part))))
     return false;
   return reservations === undefined || reservations.gate.admitsTransaction(body, reservations.now);

@@ -40,10 +40,10 @@ export class MoveApplier {
 
   /**
    * `stamp` is the highest log time applied, including this entry's. `needsOutcome` is true if a caller awaits the
-   * outcome.
+   * outcome. `format` is the group's.
    */
-  apply(index: number, step: MoveEntry, stamp: number, needsOutcome: boolean): MoveOutcome {
-    if (step.shard >= this.#shards.shardCount) return { answer: unknownShardOutcome(step.step) };
+  apply(index: number, step: MoveEntry, stamp: number, format: number, needsOutcome: boolean): MoveOutcome {
+    if (step.shard >= this.#shards.countMax(format)) return { answer: unknownShardOutcome(step.step) };
     const shard = this.#shards.getOrCreate(step.shard);
     const before = shard.named;
     const outcome = this.#decide(shard, index, step, stamp, needsOutcome);

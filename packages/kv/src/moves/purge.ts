@@ -63,7 +63,7 @@ export class Purge {
         Number.isSafeInteger(generation + 1),
         () => `shard ${shard} has keys of generation ${generation}`,
       );
-      if (shards.get(shard)?.named.includes(generation) !== true) this.#release(shard, generation);
+      if (!shards.uses(shard, generation)) this.#release(shard, generation);
       from = keys.copyHead(shard, generation + 1);
     }
   }

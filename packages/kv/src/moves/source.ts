@@ -137,6 +137,7 @@ function exportOf(shard: Shard, moveId: number): OpenExport | undefined {
 }
 
 function canExport(shard: Shard, moveId: number, epoch: number): boolean {
+  if (shard.split !== undefined) return false;
   return shard.state === ShardState.serving && moveId > shard.fence && shard.epoch + 1 === epoch;
 }
 

@@ -15,12 +15,12 @@ import {
   openPage,
   type Page,
 } from '@flotilla/wire';
-import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import { keyUnder } from '../records/keys.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { subtractStoredRow } from '../sessions/session-row.ts';
 import { type Shard, ShardState, type Staging } from '../shards/shard.ts';
 import { subtractSystemItem } from '../system/system-items.ts';
-import { compareToCursor, cursorEnd } from './cursor.ts';
+import { compareToCursor, cursorEnd, recordKeyAt } from './cursor.ts';
 import { isLiveKind, itemHead, itemRevision, liveKindOf } from './item-kinds.ts';
 import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
 
@@ -168,12 +168,6 @@ export class MoveTarget {
     shard.rows.add(row.hashHi, row.hashLo);
     this.#store.put(keyUnder(itemHead(shard, row.kind), row.name), row.stored);
   }
-}
-
-/** Returns the lower bound of the record keys at or after the cursor. */
-function recordKeyAt({ recordHead }: Shard, cursor: Uint8Array): Uint8Array {
-  const isPastRecords = (cursor[0] ?? ItemKind.record) > ItemKind.record;
-  return isPastRecords ? kindPrefixEnd(recordHead) : keyUnder(recordHead, cursor.subarray(1));
 }
 
 function mayBegin(shard: Shard, step: BeginImport): boolean {

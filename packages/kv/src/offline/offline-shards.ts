@@ -72,6 +72,7 @@ function serve(
   shard.openExport = undefined;
   shard.staging = undefined;
   shard.mark = undefined;
+  shard.split = undefined;
 }
 
 /** The items of a staged copy are from different revisions, so its history may have gaps. */

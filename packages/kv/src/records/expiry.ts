@@ -111,6 +111,7 @@ export function removeExpired(
       }
       store.delete(keyUnder(shard.rowHead, session));
       sessions.evict(shard, session);
+      shard.split?.mirrorDelete(store, ItemKind.row, session);
     }
   }
   findNextDue(store, shard, shard.nextDue);

@@ -263,6 +263,7 @@ export class RecordTable {
     if (shard.mark !== undefined) this.#saveImage(shard.mark);
     this.#stored = undefined;
     this.#store.put(this.#fullKey, stored);
+    shard.split?.mirrorPut(this.#store, this.#hasher, ItemKind.record, key, stored);
     if (oldExpiresAt !== expiresAt) this.#moveExpiry(shard, key, oldExpiresAt, expiresAt);
   }
 
@@ -309,6 +310,7 @@ export class RecordTable {
     if (shard.mark !== undefined) this.#saveImage(shard.mark);
     this.#stored = undefined;
     this.#store.delete(this.#fullKey);
+    shard.split?.mirrorDelete(this.#store, ItemKind.record, key);
     if (expiresAt !== 0) this.#store.delete(expiryKey(shard.expiryHead, expiresAt, key));
   }
 }

@@ -40,6 +40,7 @@ const ITEM_WORK = 1024;
 export interface RestoreApplierOptions {
   readonly store: StateStore;
   readonly hasher: Hasher;
+  /** At depth 0. */
   readonly shardCount: number;
   readonly records: RecordTable;
   readonly items: SystemItems;
@@ -178,7 +179,7 @@ export class RestoreApplier {
 
   #checkPlacement(shard: Shard, key: Uint8Array): void {
     const { shardCount, hasher } = this.#options;
-    if (shardOf(key, shardCount, hasher) !== shard.number)
+    if (shardOf(key, shardCount << shard.depth, hasher) !== shard.number)
       throw new DecodeError(`a key does not belong to shard ${shard.number}`);
   }
 }

@@ -28,6 +28,8 @@ export class SessionTable {
   #old: Map<number, SessionRow> = new Map();
   #youngBytes = 0;
   #dirty: SessionRow[] = [];
+  /** Mirroring a row reads the store, which the flush at the end of a storage transaction must not do. */
+  #hasRowToMirror = false;
 
   constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex, bytesMax: number) {
     this.#changes = changes;
@@ -85,6 +87,7 @@ export class SessionTable {
     row.dirty = true;
     row.shard.dirty = true;
     this.#dirty.push(row);
+    if (row.shard.split !== undefined) this.#hasRowToMirror = true;
   }
 
   #write(row: SessionRow): void {
@@ -96,6 +99,7 @@ export class SessionTable {
     const stored = row.encode(this.#hasher, rowScratch);
     this.#store.put(row.key, stored);
     row.dirty = false;
+    shard.split?.mirrorPut(this.#store, this.#hasher, ItemKind.row, session, stored);
     if (shard.openExport !== undefined) {
       const former = SESSION_BYTES + storedBytes;
       const now = SESSION_BYTES + stored.length;
@@ -115,6 +119,12 @@ export class SessionTable {
   /** Whether the cache should be flushed before the current apply batch ends. */
   get isFull(): boolean {
     return this.#dirty.length >= DIRTY_ROWS_MAX || this.#youngBytes * 2 > this.#bytesMax;
+  }
+
+  /** Flushes the rows if they cannot wait for the end of the apply batch. */
+  endEntry(): void {
+    if (this.#hasRowToMirror || this.isFull) this.flush();
+    this.#hasRowToMirror = false;
   }
 
   flush(): void {

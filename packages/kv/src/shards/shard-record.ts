@@ -1,7 +1,8 @@
 import { assert, EMPTY_BYTES, NewerFormatError, Reader, type Writer } from '@flotilla/base';
-import { CURSOR_BYTES_MAX } from '@flotilla/wire';
+import { CURSOR_BYTES_MAX, writeDigests } from '@flotilla/wire';
 import { readMarkFields, writeMarkFields } from '../backup/mark.ts';
 import { KeySpace } from '../records/keys.ts';
+import type { Split } from '../split/split.ts';
 import { Shard, ShardState } from './shard.ts';
 
 /**
@@ -11,7 +12,9 @@ import { Shard, ShardState } from './shard.ts';
  *   move u53 · epoch u32 · generation u53 · revision u53 · time floor u53 · digests of records and rows ·
  *   records u53 · their bytes u53 · rows u53 · has export u8 · [move u53 · r0 u53 · index u53 · bytes u53], and
  *   while Importing: source gid u32 · its incarnation u53 · cursor bytes16 · is complete u8 · pos u53, or
- *   once a backup has reached the copy (format 2): attempt u53 · is marked u8 · [the fields of the mark]
+ *   after a backup or during a split (format 2): attempt u53 · is marked u8 · [the fields of the mark], and
+ *   during a split: upper shard u16 · generation u53 · cursor bytes16 · digests and counts of each half, as above ·
+ *   digest of the upper half's events
  */
 const SHARD_FORMAT = 1;
 
@@ -28,13 +31,7 @@ export function writeShard(out: Writer, shard: Shard): void {
   out.u53(shard.generation);
   out.u53(shard.revision);
   out.u53(shard.timeFloor);
-  for (const sum of [shard.records, shard.rows]) {
-    out.u32(sum.hi);
-    out.u32(sum.lo);
-  }
-  out.u53(shard.recordCount);
-  out.u53(shard.recordBytes);
-  out.u53(shard.rowCount);
+  writeTotals(out, shard);
   const open = shard.openExport;
   out.bool(open !== undefined);
   if (open !== undefined) {
@@ -43,10 +40,11 @@ export function writeShard(out: Writer, shard: Shard): void {
     out.u53(open.index);
     out.u53(open.bytes);
   }
-  if (shard.backupAttempt > 0) {
+  if (shard.backupAttempt > 0 || shard.split !== undefined) {
     out.u53(shard.backupAttempt);
     out.bool(shard.mark !== undefined);
     if (shard.mark !== undefined) writeMarkFields(out, shard.mark.fields);
+    if (shard.split !== undefined) writeOpenSplit(out, shard.split);
   }
   const { staging } = shard;
   if (staging === undefined) return;
@@ -84,18 +82,13 @@ function readCopy(from: Reader, shard: Shard): void {
   shard.useGeneration(from.u53());
   shard.revision = from.u53();
   shard.timeFloor = from.u53();
-  for (const sum of [shard.records, shard.rows]) {
-    sum.hi = from.u32();
-    sum.lo = from.u32();
-  }
-  shard.recordCount = from.u53();
-  shard.recordBytes = from.u53();
-  shard.rowCount = from.u53();
+  readTotals(from, shard);
   if (from.bool()) shard.setExport(from.u53(), from.u53(), from.u53(), from.u53());
   if (shard.state !== ShardState.importing) {
     if (from.remaining === 0) return;
     shard.backupAttempt = from.u53();
     if (from.bool()) shard.setMark(readMarkFields(from));
+    if (from.remaining > 0) readOpenSplit(from, shard);
     return;
   }
   shard.staging = {
@@ -105,6 +98,41 @@ function readCopy(from: Reader, shard: Shard): void {
     isComplete: from.bool(),
     pos: from.u53(),
   };
+}
+
+function writeTotals(out: Writer, shard: Shard): void {
+  writeDigests(out, shard);
+  out.u53(shard.recordCount);
+  out.u53(shard.recordBytes);
+  out.u53(shard.rowCount);
+}
+
+function readTotals(from: Reader, shard: Shard): void {
+  for (const sum of [shard.records, shard.rows]) {
+    sum.hi = from.u32();
+    sum.lo = from.u32();
+  }
+  shard.recordCount = from.u53();
+  shard.recordBytes = from.u53();
+  shard.rowCount = from.u53();
+}
+
+function writeOpenSplit(out: Writer, { lower, upper, cursor, upperEvents }: Split): void {
+  out.u16(upper.number);
+  out.u53(upper.generation);
+  out.bytes16(cursor);
+  writeTotals(out, lower);
+  writeTotals(out, upper);
+  out.u32(upperEvents.hi);
+  out.u32(upperEvents.lo);
+}
+
+function readOpenSplit(from: Reader, shard: Shard): void {
+  const split = shard.openSplit(from.u16(), from.u53());
+  split.cursor = from.bytes16(CURSOR_BYTES_MAX).slice();
+  readTotals(from, split.lower);
+  readTotals(from, split.upper);
+  split.upperEvents.add(from.u32(), from.u32());
 }
 
 /** The generations that a stored shard record references, for tools that compare replicas. */

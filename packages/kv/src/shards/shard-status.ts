@@ -19,6 +19,16 @@ export interface ShardStatus {
   readonly rowCount: number;
   readonly openExport: ExportStatus | undefined;
   readonly staging: StagingStatus | undefined;
+  /** How often a serving shard has split; absent if it never has. */
+  readonly depth?: number;
+  readonly split?: SplitStatus;
+}
+
+export interface SplitStatus {
+  /** The part of `recordBytes` that the halves hold. */
+  readonly copiedBytes: number;
+  /** If so, the split waits for transactions, a backup or a restore. */
+  readonly isCopied: boolean;
 }
 
 /** A frozen shard retains its export until `Forget`. */
@@ -52,7 +62,7 @@ export function isKnown(shard: Shard): boolean {
 }
 
 export function statusOf(shard: Shard): ShardStatus {
-  const { openExport: open, staging } = shard;
+  const { openExport: open, staging, depth, split } = shard;
   return {
     shard: shard.number,
     state: shard.state,
@@ -69,5 +79,9 @@ export function statusOf(shard: Shard): ShardStatus {
     rowCount: shard.rowCount,
     openExport: open && { moveId: open.moveId, r0: open.r0, bytes: open.bytes },
     staging: staging && { ...staging },
+    ...(depth > 0 && { depth }),
+    ...(split && {
+      split: { copiedBytes: split.lower.recordBytes + split.upper.recordBytes, isCopied: split.isCopied },
+    }),
   };
 }

@@ -1,3 +1,4 @@
+import { limits } from '@flotilla/wire';
 import type { KeySpace } from '../records/keys.ts';
 import { Shard } from './shard.ts';
 
@@ -6,15 +7,25 @@ import { Shard } from './shard.ts';
  * cluster's shards. A shard without an entry is Absent with fence 0.
  */
 export class ShardTable {
-  readonly shardCount: number;
+  readonly #shardCount: number;
   readonly #keys: KeySpace;
   readonly #byNumber: Map<number, Shard> = new Map();
   /** Sorted by shard number, so that behaviour does not depend on insertion order. */
   #known: Shard[] = [];
 
   constructor(shardCount: number, keys: KeySpace) {
-    this.shardCount = shardCount;
+    this.#shardCount = shardCount;
     this.#keys = keys;
+  }
+
+  /** The cluster's shard count at a depth. */
+  countAt(depth: number): number {
+    return this.#shardCount << depth;
+  }
+
+  /** The bound on shard numbers in a group of this format. It cannot know how often other groups' shards have split. */
+  countMax(format: number): number {
+    return format > 1 ? limits.shardCountMax : this.#shardCount;
   }
 
   get(number: number): Shard | undefined {
@@ -26,7 +37,7 @@ export class ShardTable {
     return this.#known;
   }
 
-  /** Returns the shard, creating it if needed. The number must be below `shardCount`. */
+  /** Returns the shard, creating it if needed. */
   getOrCreate(number: number): Shard {
     const existing = this.#byNumber.get(number);
     if (existing !== undefined) return existing;
@@ -35,6 +46,13 @@ export class ShardTable {
     this.#known.push(shard);
     this.#known.sort((left, right) => left.number - right.number);
     return shard;
+  }
+
+  /** Whether a shard record references the generation. All others may be purged. */
+  uses(number: number, generation: number): boolean {
+    if (this.get(number)?.named.includes(generation) === true) return true;
+    // A generation is a log index, so only the other half of the same split shares it.
+    return this.#known.some(({ split }) => split?.lower.generation === generation);
   }
 
   clear(): void {

@@ -1,14 +1,15 @@
-import { assert, compareBytes } from '@flotilla/base';
-import { DigestSum } from '@flotilla/wire';
+import { assert, compareBytes, must } from '@flotilla/base';
+import { DigestSum, type SplitPoint } from '@flotilla/wire';
 import { Mark, type MarkFields } from '../backup/mark.ts';
 import { GroupKind, type KeySpace, Kind } from '../records/keys.ts';
+import { Split } from '../split/split.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import type { ShardFeeds } from '../watch/shard-feeds.ts';
 
 /**
  * State of one shard in one group. Unless noted otherwise, fields are replicated: identical on all replicas,
- * stored in the shard record and included in snapshots. This file defines the state transitions; `MoveSource`
- * and `MoveTarget` decide which one an entry triggers.
+ * stored in the shard record and included in snapshots. This file defines the state transitions; `MoveSource`,
+ * `MoveTarget` and `SplitApplier` decide which one an entry triggers.
  */
 export const ShardState = { absent: 0, importing: 1, serving: 2, frozen: 3 } as const;
 export type ShardState = (typeof ShardState)[keyof typeof ShardState];
@@ -66,6 +67,8 @@ export class Shard {
   backupAttempt = 0;
   /** Set while that attempt needs the shard. A marked shard cannot freeze. */
   mark: Mark | undefined = undefined;
+  /** Set while a serving copy is being divided. It cannot move meanwhile. */
+  split: Split | undefined = undefined;
 
   /** Lower bound on the next expiry time, used to skip expiry scans. Not replicated. */
   nextDue: number = Number.POSITIVE_INFINITY;
@@ -78,6 +81,8 @@ export class Shard {
   feeds: ShardFeeds | undefined = undefined;
   /** The backup being restored into a serving copy, according to its system items. Clients wait meanwhile. */
   restoring: string | undefined = undefined;
+  /** The splits that produced a serving copy, oldest first, according to its system items. */
+  splitPoints: readonly SplitPoint[] = [];
   /** Whether the stored shard record is out of date. */
   dirty = false;
   recordHead: Uint8Array = new Uint8Array(0);
@@ -97,7 +102,16 @@ export class Shard {
     this.key[head.length + 1] = number;
   }
 
-  /** The generations in use. All other generations of this shard may be purged. */
+  get depth(): number {
+    return this.splitPoints.length;
+  }
+
+  /** Whether only intents can still delay the switch to the halves. Backups and restores work on whole shards. */
+  get isAboutToSplit(): boolean {
+    return this.split?.isCopied === true && this.mark === undefined && this.restoring === undefined;
+  }
+
+  /** The generations in use, apart from that of an open split. */
   get named(): readonly number[] {
     const liveGenerations = this.state === ShardState.absent ? [] : [this.generation];
     if (this.openExport !== undefined) liveGenerations.push(this.openExport.index);
@@ -132,6 +146,39 @@ export class Shard {
     this.mark = new Mark(this.#keys, this.number, fields);
   }
 
+  /** Opens two empty halves, this shard and `upper`, under a new generation. */
+  openSplit(upper: number, generation: number): Split {
+    const split = new Split(new Shard(this.number, this.#keys), new Shard(upper, this.#keys));
+    split.lower.useGeneration(generation);
+    split.upper.useGeneration(generation);
+    this.split = split;
+    return split;
+  }
+
+  /** The commit point of a split: this shard serves the lower half from here on, and `upper` the other. */
+  finishSplit(upper: Shard, id: number): void {
+    const split = must(this.split, 'an open split');
+    this.split = undefined;
+    upper.#serveHalf(split.upper, this, id);
+    this.#serveHalf(split.lower, this, id);
+  }
+
+  #serveHalf(half: Shard, parent: Shard, id: number): void {
+    const { epoch, revision, timeFloor, backupAttempt, splitPoints } = parent;
+    this.#beginCopy(id, epoch + 1, half.generation);
+    this.revision = revision;
+    this.timeFloor = timeFloor;
+    this.backupAttempt = backupAttempt;
+    this.splitPoints = splitPoints;
+    this.records.add(half.records.hi, half.records.lo);
+    this.rows.add(half.rows.hi, half.rows.lo);
+    this.recordCount = half.recordCount;
+    this.recordBytes = half.recordBytes;
+    this.rowCount = half.rowCount;
+    this.state = ShardState.serving;
+    this.#closeMove(id);
+  }
+
   /** The commit point of a move: the copy is immutable from here on. `time` is its final log time. */
   freeze(moveId: number, target: number, time: number): void {
     assert(this.state === ShardState.serving, () => `shard ${this.number} is not served here`);
@@ -146,6 +193,7 @@ export class Shard {
     this.hintEpoch = this.epoch + 1;
     this.transactions = undefined;
     this.restoring = undefined;
+    this.splitPoints = [];
     this.nextDue = Number.POSITIVE_INFINITY;
     this.dirty = true;
   }
@@ -263,6 +311,10 @@ export class Shard {
     assert(
       this.mark === undefined || state === ShardState.serving,
       () => `shard ${this.number} is marked in state ${state}`,
+    );
+    assert(
+      this.split === undefined || (state === ShardState.serving && open === undefined),
+      () => `shard ${this.number} splits during a move`,
     );
     if (state === ShardState.importing) {
       assert(this.moveId > this.fence, () => `shard ${this.number} stages for closed move ${this.moveId}`);

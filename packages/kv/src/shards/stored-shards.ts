@@ -2,6 +2,7 @@ import type { StateView } from '@flotilla/ports';
 import { DigestSum } from '@flotilla/wire';
 import { getOrdered, getU32 } from '../records/fields.ts';
 import { GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
+import { loadSplitPoints } from '../split/split-points.ts';
 import { Shard } from './shard.ts';
 import { readShard } from './shard-record.ts';
 import { isKnown, type ShardStatus, statusOf } from './shard-status.ts';
@@ -57,6 +58,7 @@ export function storedShards(state: StateView, prefix: Uint8Array): StoredShard[
   const copies = copiesIn(state, keys);
   return shards.map((shard) => {
     const copy = copies.get(copyName(shard.number, shard.generation)) ?? new Copy();
+    loadSplitPoints(state, shard);
     return { ...statusOf(shard), isWhole: copy.matches(shard) };
   });
 }

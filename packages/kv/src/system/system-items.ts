@@ -7,13 +7,13 @@ import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 
 /**
- * System items hold the state of transactions, watches and restores. Like records, they belong to a shard: they move with
- * it, and its digest of session rows covers them.
+ * System items hold the state of transactions, watches, restores and splits. Like records, they belong to a shard: they
+ * move with it, and its digest of session rows covers them.
  *
  *   name: type u8 · ID      stored: revision u53 · payload · item hash u64
  */
 
-export const SystemItemType = { intent: 1, decision: 2, feed: 3, event: 4, restore: 6 } as const;
+export const SystemItemType = { intent: 1, decision: 2, feed: 3, event: 4, restore: 6, splits: 7 } as const;
 export type SystemItemType = (typeof SystemItemType)[keyof typeof SystemItemType];
 
 const PAYLOAD_AT = 8;
@@ -40,7 +40,7 @@ export function payloadOf(stored: Uint8Array): Uint8Array {
   return stored.subarray(PAYLOAD_AT, stored.length - HASH_BYTES);
 }
 
-function keyOf({ systemHead }: Shard, type: SystemItemType, id: Uint8Array): Uint8Array {
+export function systemItemKey({ systemHead }: Shard, type: SystemItemType, id: Uint8Array): Uint8Array {
   const key = new Uint8Array(systemHead.length + 1 + id.length);
   key.set(systemHead);
   key[systemHead.length] = type;
@@ -62,7 +62,7 @@ export class SystemItems {
 
   /** Returns the payload, which is valid until the next call to the store. */
   get(shard: Shard, type: SystemItemType, id: Uint8Array): Uint8Array | undefined {
-    const stored = this.#store.get(keyOf(shard, type, id));
+    const stored = this.#store.get(systemItemKey(shard, type, id));
     return stored && payloadOf(stored);
   }
 
@@ -73,7 +73,7 @@ export class SystemItems {
     fromId: Uint8Array,
     visit: (id: Uint8Array, payload: Uint8Array) => boolean,
   ): void {
-    const head = keyOf(shard, type, EMPTY_BYTES);
+    const head = systemItemKey(shard, type, EMPTY_BYTES);
     this.#store.scan(keyUnder(head, fromId), kindPrefixEnd(head), (key, stored) =>
       visit(key.subarray(head.length), payloadOf(stored)),
     );
@@ -81,7 +81,7 @@ export class SystemItems {
 
   /** Visits the item of a type with the highest ID, if there is one. `visit` must not call the store. */
   last(shard: Shard, type: SystemItemType, visit: (id: Uint8Array, payload: Uint8Array) => void): void {
-    const head = keyOf(shard, type, EMPTY_BYTES);
+    const head = systemItemKey(shard, type, EMPTY_BYTES);
     const visitOne = (key: Uint8Array, stored: Uint8Array): boolean => {
       visit(key.subarray(head.length), payloadOf(stored));
       return false;
@@ -90,7 +90,7 @@ export class SystemItems {
   }
 
   put(shard: Shard, type: SystemItemType, id: Uint8Array, payload: Uint8Array): void {
-    const key = keyOf(shard, type, id);
+    const key = systemItemKey(shard, type, id);
     const name = key.subarray(shard.systemHead.length);
     assert(name.length <= limits.systemNameBytes, () => `a system item has a name of ${name.length} bytes`);
     const hashAt = name.length + PAYLOAD_AT + payload.length;
@@ -105,15 +105,17 @@ export class SystemItems {
     shard.rows.add(hasher.high, hasher.low);
     this.#replace(shard, key, this.#store.get(key), item.length);
     this.#store.put(key, item.subarray(name.length));
+    shard.split?.mirrorPut(this.#store, hasher, ItemKind.system, name, item.subarray(name.length));
   }
 
   delete(shard: Shard, type: SystemItemType, id: Uint8Array): void {
-    const key = keyOf(shard, type, id);
+    const key = systemItemKey(shard, type, id);
     const stored = this.#store.get(key);
     if (stored === undefined) return;
     const name = key.subarray(shard.systemHead.length);
     this.#replace(shard, key, stored, name.length + Math.floor(stored.length / REMOVED_PER_WEIGHT));
     this.#store.delete(key);
+    shard.split?.mirrorDelete(this.#store, ItemKind.system, name);
   }
 
   /** Takes the former item out of the digest, saves it for a backup, and records the change for an open move. */

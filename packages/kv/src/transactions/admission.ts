@@ -1,5 +1,13 @@
 import type { Hasher } from '@flotilla/ports';
-import { CheckKind, type Command, Op, partsOf, shardOf, type TransactionCommand } from '@flotilla/wire';
+import {
+  CheckKind,
+  type Command,
+  Op,
+  partsOf,
+  shardOf,
+  shardOfField,
+  type TransactionCommand,
+} from '@flotilla/wire';
 import { ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import { checkSpans, keySpan, rangeSpan, type Span, writeSpans } from './spans.ts';
@@ -10,10 +18,10 @@ export function commandSpan({ op, key, value }: Command): Span {
   return op === Op.deleteRange ? rangeSpan(key, value) : keySpan(key);
 }
 
-/** Whether every key belongs to the shard of its part. */
+/** Whether every key belongs to the shard of its part. `shardCount` is that of depth 0. */
 export function isPlaced(command: TransactionCommand, shardCount: number, hasher: Hasher): boolean {
-  return partsOf(command).every(({ shard, checks, writes }) => {
-    const belongs = (key: Uint8Array): boolean => shardOf(key, shardCount, hasher) === shard;
+  return partsOf(command).every(({ shard, depth = 0, checks, writes }) => {
+    const belongs = (key: Uint8Array): boolean => shardOf(key, shardCount << depth, hasher) === shard;
     return (
       writes.every(({ key }) => belongs(key)) &&
       checks.every(({ kind, key }) => kind === CheckKind.range || belongs(key))
@@ -32,7 +40,7 @@ export class ReservationGate {
   }
 
   admitsWrite(command: Command, now: () => number): boolean {
-    const reservations = this.#shards.get(command.shard)?.transactions?.reservations;
+    const reservations = this.#shards.get(shardOfField(command.shard))?.transactions?.reservations;
     return (
       reservations?.hasReads !== true ||
       !reservations.delaysWrites([commandSpan(command)], Number.POSITIVE_INFINITY, now())

@@ -160,6 +160,9 @@ export class TransactionApplier {
   }
 
   #prepare(shard: Shard, command: Prepare, body: Uint8Array): Outcome | Wait {
+    const replan = this.#replan([command.part]);
+    if (replan !== undefined) return replan;
+    if (this.#isDraining(shard)) return LOCKED;
     const { intents, intentBytes } = this.#table.of(shard);
     if (intents.size >= transactionLimits.intentsPerShard) return FULL;
     if (intentBytes + body.length > transactionLimits.intentBytesPerShard) return FULL;
@@ -172,8 +175,8 @@ export class TransactionApplier {
   /** The commit point. The home's group takes no locks: it validates and writes in this one step. */
   #commit(home: Shard, command: Commit): Outcome | Wait {
     const { parts, participants, priority } = command;
-    const moved = parts.find((part) => this.#shards.get(part.shard)?.state !== ShardState.serving);
-    if (moved !== undefined) return failedTransaction(TransactionFailure.replan, moved.shard);
+    const replan = this.#replan(parts);
+    if (replan !== undefined) return replan;
     if (parts.some((part) => this.#shards.get(part.shard)?.restoring !== undefined)) return RESTORING;
     const isDistributed = participants.length > 0;
     if (isDistributed && this.#table.of(home).decisions.size >= transactionLimits.decisionsPerShard)
@@ -184,6 +187,24 @@ export class TransactionApplier {
     if (isDistributed) this.#table.addDecision(home, command);
     if (this.#counts !== undefined) this.#counts.committed++;
     return OK;
+  }
+
+  /** Returns undefined if this group serves all parts at their depths. */
+  #replan(parts: readonly Part[]): Outcome | undefined {
+    for (const { shard: number, depth = 0 } of parts) {
+      const shard = this.#shards.get(number);
+      if (shard?.state === ShardState.serving && shard.depth === depth) continue;
+      const point = shard?.splitPoints[depth];
+      return failedTransaction(TransactionFailure.replan, number, point?.depth, point?.epoch);
+    }
+    return undefined;
+  }
+
+  /** A split waits for the last intent. New ones are held off, unless an old one shows that its home is unavailable. */
+  #isDraining(shard: Shard): boolean {
+    if (!shard.isAboutToSplit) return false;
+    const since = this.#now(shard) - transactionLimits.patienceMax;
+    return [...this.#table.of(shard).intents.values()].every(({ preparedAt }) => preparedAt > since);
   }
 
   /** Returns undefined if no lock conflicts with the parts and all their checks hold. */

@@ -133,6 +133,14 @@ export class TransactionTable {
     return prepareIn(payload);
   }
 
+  /** Has the leader settle the shard's intents without waiting for their patience to end. */
+  woundAll(shard: Shard): void {
+    for (const intent of this.of(shard).intents.values()) {
+      this.hasUrgentWork ||= !intent.isWounded;
+      intent.isWounded = true;
+    }
+  }
+
   hasDecision(shard: Shard, attempt: Attempt): boolean {
     return shard.transactions?.decisions.has(nameOf(attempt)) === true;
   }

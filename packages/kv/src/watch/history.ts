@@ -1,6 +1,6 @@
 import { Reader, Scratch } from '@flotilla/base';
 import { eventWeight, limits, type ShardEvent } from '@flotilla/wire';
-import { getOrdered, setOrdered, setU16, setU53 } from '../records/fields.ts';
+import { getOrdered, getU16, setOrdered, setU16, setU53 } from '../records/fields.ts';
 import type { Shard } from '../shards/shard.ts';
 import { type SystemItems, SystemItemType } from '../system/system-items.ts';
 
@@ -48,7 +48,7 @@ export class History {
     return this.#oldest?.time;
   }
 
-  /** Total weight of the events. */
+  /** Total weight of the events. After a split it includes those in between that went to the other half. */
   get bytes(): number {
     return this.#endOffset - (this.#oldest?.offset ?? 0);
   }
@@ -105,6 +105,11 @@ export class History {
     // A replica that restarts now would begin at 0, and all replicas must store the same offsets.
     if (this.#oldest === undefined) this.#endOffset = 0;
   }
+}
+
+/** Returns the key in the payload of an event. */
+export function eventKey(payload: Uint8Array): Uint8Array {
+  return payload.subarray(KEY_AT, KEY_AT + getU16(payload, KEY_AT - 2));
 }
 
 function idOf(revision: number): Uint8Array {

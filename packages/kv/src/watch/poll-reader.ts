@@ -9,8 +9,8 @@ import {
   writeEvent,
   writeStatus,
 } from '@flotilla/wire';
-import { writeNotReady, writeNotServing } from '../commands/batch.ts';
-import { type Shard, ShardState } from '../shards/shard.ts';
+import type { Shard } from '../shards/shard.ts';
+import type { ShardLookup } from '../shards/shard-lookup.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { Feed } from './feed.ts';
 
@@ -33,11 +33,11 @@ export interface WatchUsage {
 
 /** Answers polls from the applied state of a group. */
 export class PollReader {
-  readonly #gid: number;
+  readonly #lookup: ShardLookup;
   readonly #shards: ShardTable;
 
-  constructor(gid: number, shards: ShardTable) {
-    this.#gid = gid;
+  constructor(lookup: ShardLookup, shards: ShardTable) {
+    this.#lookup = lookup;
     this.#shards = shards;
   }
 
@@ -53,9 +53,9 @@ export class PollReader {
   /** Whether all positions are valid and have no events to read. Uses only memory. */
   isIdle({ filter, positions }: Poll): boolean {
     return positions.every((position) => {
-      const shard = this.#shards.get(position.shard);
+      const shard = this.#lookup.find(position.shard, position.depth, position.epoch, undefined);
       const feed = shard?.feeds?.get(filter);
-      if (feed === undefined || !isServed(shard, position) || !isCovered(shard, feed, position)) return false;
+      if (shard === undefined || feed === undefined || !isCovered(shard, feed, position)) return false;
       return feed.nextAfter(position.revision) === undefined;
     });
   }
@@ -64,20 +64,14 @@ export class PollReader {
   read({ filter, positions }: Poll, bytesMax: number, out: Writer): number {
     const progress = { bytesLeft: bytesMax, examinedBytes: 0, events: 0 };
     for (const position of positions) {
-      const shard = this.#shards.get(position.shard);
-      const feed = shard?.feeds?.get(filter);
-      if (position.depth > 0) writeNotReady(out);
-      else if (!isServed(shard, position)) writeNotServing(out, this.#gid, shard);
-      else if (feed === undefined || !isCovered(shard, feed, position))
-        writeStatus(out, Status.cursorExpired);
+      const shard = this.#lookup.find(position.shard, position.depth, position.epoch, out);
+      if (shard === undefined) continue;
+      const feed = shard.feeds?.get(filter);
+      if (feed === undefined || !isCovered(shard, feed, position)) writeStatus(out, Status.cursorExpired);
       else writeEvents(shard, feed, position, progress, out);
     }
     return progress.events;
   }
-}
-
-function isServed(shard: Shard | undefined, { depth, epoch }: PollPosition): shard is Shard {
-  return depth === 0 && shard?.state === ShardState.serving && shard.epoch === epoch;
 }
 
 /** A position beyond the shard's revision comes from a history that this cluster does not have. */

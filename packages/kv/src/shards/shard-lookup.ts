@@ -1,0 +1,70 @@
+import { unreachable, type Writer } from '@flotilla/base';
+import { Status, writeRedirect, writeRefused, writeSplit, writeWait } from '@flotilla/wire';
+import { type Shard, ShardState } from './shard.ts';
+import type { ShardTable } from './shard-table.ts';
+
+const NOT_READY_RETRY_MS = 10;
+
+/** Finds the shard that a request names, and tells a client with outdated routes where to go instead. */
+export class ShardLookup {
+  readonly #gid: number;
+  readonly #shards: ShardTable;
+
+  constructor(gid: number, shards: ShardTable) {
+    this.#gid = gid;
+    this.#shards = shards;
+  }
+
+  /** Returns the shard if this group serves it at that depth and epoch. Otherwise writes the result of the request. */
+  find(number: number, depth: number, epoch: number, out: Writer | undefined): Shard | undefined {
+    const shard = this.#shards.get(number);
+    if (shard?.state === ShardState.serving && shard.depth === depth && shard.epoch === epoch) return shard;
+    if (out === undefined) return undefined;
+    const count = this.#shards.countAt(depth);
+    const point = shard?.state === ShardState.serving ? shard.splitPoints[depth] : undefined;
+    if (number >= count) writeRefused(out, `shard ${number} of a cluster that has ${count}`);
+    // Before the epoch: with a redirect alone, the client would send the same shard number again.
+    else if (point !== undefined) writeSplit(out, point);
+    else if (this.#isBeforeSplit(number, depth)) writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+    else this.#writeNotServing(out, shard);
+    return undefined;
+  }
+
+  /** Like `find`, at any depth and epoch. */
+  findServing(number: number, out: Writer | undefined): Shard | undefined {
+    const shard = this.#shards.get(number);
+    if (shard?.state === ShardState.serving) return shard;
+    if (out !== undefined) this.#writeNotServing(out, shard);
+    return undefined;
+  }
+
+  /** Whether this replica still serves the keys as part of a shard of a lower depth. */
+  #isBeforeSplit(number: number, depth: number): boolean {
+    const parent = depth === 0 ? undefined : this.#shards.get(number % this.#shards.countAt(depth - 1));
+    return parent?.state === ShardState.serving && parent.depth < depth;
+  }
+
+  #writeNotServing(out: Writer, shard: Shard | undefined): void {
+    if (shard === undefined) {
+      writeRedirect(out, Status.wrongGroup, 0, 0);
+      return;
+    }
+    switch (shard.state) {
+      case ShardState.importing:
+        // Do not redirect to the source, which will reject the request or already has.
+        writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+        return;
+      case ShardState.frozen:
+        writeRedirect(out, Status.moved, shard.hintGid, shard.hintEpoch);
+        return;
+      case ShardState.serving:
+        writeRedirect(out, Status.wrongGroup, this.#gid, shard.epoch);
+        return;
+      case ShardState.absent:
+        writeRedirect(out, Status.wrongGroup, shard.hintGid, shard.hintEpoch);
+        return;
+      default:
+        unreachable(shard.state);
+    }
+  }
+}
