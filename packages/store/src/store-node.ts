@@ -7,6 +7,7 @@ import {
   type ClusterConfig,
   type ClusterOverview,
   type ConfigSummary,
+  initialShardCount,
   isAllowedOnFullDisk,
   type MoveProgress,
 } from '@flotilla/wire';
@@ -222,9 +223,9 @@ export class StoreNode {
     };
   }
 
+  /** The count before any doubling. */
   get #shardCount(): number {
-    const { shards } = this.#holder.config;
-    return shards.length > 0 ? shards.length : this.#options.shardCount;
+    return initialShardCount(this.#holder.config) || this.#options.shardCount;
   }
 
   #createMachine(group: GroupName, prefix: Uint8Array): GroupMachine {

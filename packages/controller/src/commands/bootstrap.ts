@@ -1,5 +1,11 @@
 import { CONTROLLER_GID } from '@flotilla/base';
-import { type ClusterPolicy, defaultPolicy, newGroupRecord, type ShardRecord } from '@flotilla/wire';
+import {
+  type ClusterPolicy,
+  defaultPolicy,
+  initialShardCount,
+  newGroupRecord,
+  type ShardRecord,
+} from '@flotilla/wire';
 import { formatList } from '../text.ts';
 import type { BootstrapCommand } from './command.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
@@ -43,7 +49,7 @@ export function bootstrap(view: ControllerView, command: BootstrapCommand): Deci
 /** Compares only the immutable fields: members and stores may have changed since bootstrap. */
 function isSameCluster(view: ControllerView, command: BootstrapCommand): boolean {
   if (command.clusterId !== view.clusterId) return false;
-  return command.shardCount === view.config.shards.length >> (view.config.depth ?? 0);
+  return command.shardCount === initialShardCount(view.config);
 }
 
 /** Returns why the members and stores are inconsistent, or undefined if they are valid. */

@@ -16,6 +16,7 @@ import {
   readEntryHead,
   readResult,
   Status,
+  shardOfField,
   TransactionFailure,
   writeBatchHead,
   writeDenied,
@@ -133,7 +134,7 @@ function deny({ access, protocol }: Caller, op: Op, need: Need): Uint8Array {
 /** Every shard receives the same steps, so shard 0 stands for all. */
 function auditRestore(access: Access, { shard, value }: Command): void {
   const step = auditedRestoreSteps.find((name) => RestoreStep[name] === value[0]);
-  if (shard === 0 && step !== undefined) access.record('restore', 'allowed', { step });
+  if (shardOfField(shard) === 0 && step !== undefined) access.record('restore', 'allowed', { step });
 }
 
 function withoutDenied(entry: Uint8Array, denials: Denials): Uint8Array {

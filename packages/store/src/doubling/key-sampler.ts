@@ -14,6 +14,7 @@ import {
   readCommand,
   readEntryHead,
   readRead,
+  shardOfField,
 } from '@flotilla/wire';
 
 const SAMPLE_MS = 1_000;
@@ -73,7 +74,7 @@ function take({ shard, keys, keysMax }: Sampling, accesses: Iterable<Access>): v
   try {
     for (const access of accesses) {
       if (keys.length >= keysMax) return;
-      if (access.shard % limits.shardCountMax === shard && access.key.length <= limits.keyBytes)
+      if (shardOfField(access.shard) === shard && access.key.length <= limits.keyBytes)
         keys.push(Uint8Array.from(access.key));
     }
   } catch (error) {

@@ -13,6 +13,7 @@ import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
+import { SplitDriver } from '../doubling/split-driver.ts';
 import { Health } from '../health.ts';
 import { LoadRecorder } from '../history/load-recorder.ts';
 import { SpikeDetector } from '../history/spikes.ts';
@@ -50,6 +51,7 @@ export class StoreComponents {
   readonly logClock: LogClock;
   readonly format: StoreFormat;
   readonly moves: Moves;
+  readonly splits: SplitDriver;
   readonly authorizer: Authorizer;
   readonly service: RpcService;
   readonly relay: ClientRelay;
@@ -87,6 +89,7 @@ export class StoreComponents {
       random: ports.random.fork('moves'),
       tuning: { ...moveTuning, ...options.moveTuning },
     });
+    this.splits = new SplitDriver(context);
     this.authorizer = new Authorizer(context, {
       holder,
       commitFailed,
@@ -106,6 +109,7 @@ export class StoreComponents {
         protocolMin: clientProtocolMin(holder.config),
       }),
       shardCount,
+      knownShards: () => holder.config.shards.length * (holder.config.extensions?.doubling ? 2 : 1),
       relay: (storeId, client) => this.relay.open(storeId, client),
       onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
     });
@@ -173,6 +177,7 @@ export class StoreComponents {
         () => this.integrity.conditions(),
         () => this.upgrades.conditions(),
         () => this.repair.conditions(),
+        () => this.splits.conditions(),
         () => this.logTime.conditions(),
         () => this.transactions.conditions(),
         () => restoreConditions(host, context.config()),

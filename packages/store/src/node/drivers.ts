@@ -32,6 +32,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.authorizer,
     new Registrar({ ...context, self, format }),
     components.moves,
+    components.splits,
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
     components.leaderPlacement,
     new MemberDriver({ ...context, mayRestartRebuild: (gid) => integrity.mayRestartRebuild(gid) }),

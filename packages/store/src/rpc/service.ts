@@ -46,7 +46,10 @@ export interface ServiceOptions
   readonly stamps: LogClock;
   readonly throttle: WriteThrottle;
   readonly now: () => number;
+  /** The count before any doubling. */
   readonly shardCount: () => number;
+  /** The count when the open doubling, if any, has ended. */
+  readonly knownShards: () => number;
   readonly onAdmin: (connection: ClientConnection, body: Uint8Array) => void;
 }
 
@@ -229,7 +232,8 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
-    const placement = { shardCount: this.#options.shardCount(), hasher: this.#options.hasher };
+    const { shardCount, knownShards, hasher } = this.#options;
+    const placement = { shardCount: shardCount(), knownShards: knownShards(), hasher };
     const ranges = this.#rangeDeletes;
     const keysBefore = ranges.keys;
     const malformed = prepareBatch(
