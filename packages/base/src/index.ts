@@ -48,6 +48,7 @@ export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u64BigAt } from 
 export type { PlacementPolicies, PlacementPolicy, PlacementScope } from './placement-policy.ts';
 export {
   bestReplacements,
+  chooseVoters,
   formatPlacement,
   placementObstacle,
   placementOf,

@@ -105,8 +105,19 @@ export function planPlacement(
   candidates: readonly PlacementCandidate[],
   count: number = current.length,
 ): StoreLocation[] | undefined {
+  const size = policy.survive === undefined ? count : Math.max(count, SURVIVING_VOTERS_MIN);
+  const voters = chooseVoters(policy, current, candidates, size);
+  return voters.length === size ? voters : undefined;
+}
+
+/** Chooses as many of a group's `size` voters as the policy allows, preferring the current ones. */
+export function chooseVoters(
+  policy: PlacementPolicy,
+  current: readonly StoreLocation[],
+  candidates: readonly PlacementCandidate[],
+  size: number,
+): StoreLocation[] {
   const { survive, leaderRegion } = policy;
-  const size = survive === undefined ? count : Math.max(count, SURVIVING_VOTERS_MIN);
   const voters: StoreLocation[] = [];
   const fits = (store: StoreLocation): boolean => {
     if (!isAllowed(policy, store) || voters.some(({ storeId }) => storeId === store.storeId)) return false;
@@ -120,7 +131,7 @@ export function planPlacement(
     return store !== undefined;
   };
   if (leaderRegion !== undefined) add((store) => store.region === leaderRegion && fits(store));
-  while (voters.length < size) if (!add(fits)) return undefined;
+  while (voters.length < size) if (!add(fits)) break;
   return voters;
 }
 

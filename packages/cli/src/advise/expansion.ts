@@ -1,4 +1,4 @@
-import { chooseStore, type PlacementCandidate } from '@flotilla/base';
+import { chooseVoters, type PlacementCandidate, type PlacementPolicies, placementOf } from '@flotilla/base';
 import type { Topology } from '../members/placement.ts';
 import type { StoreOutlook } from './outlook.ts';
 
@@ -41,6 +41,7 @@ export interface Expansion {
 export interface ClusterShape extends Topology {
   readonly shardCount: number;
   readonly draining: readonly string[];
+  readonly placements?: PlacementPolicies | undefined;
 }
 
 export function planExpansion(outlooks: readonly StoreOutlook[], cluster: ClusterShape): Expansion {
@@ -79,7 +80,7 @@ function planJoin(needed: number, cluster: ClusterShape, spares: readonly Placem
   const existing = dataGroups(cluster);
   const replicas = Math.max(...existing.map((group) => group.replicas.length));
   const firstGid = Math.max(...existing.map(({ gid }) => gid)) + 1;
-  const unused = new Set(spares);
+  let unused = spares;
   const newStores: string[] = [];
   const placeholder = (): PlacementCandidate => {
     const storeId = `NEW${newStores.length + 1}`;
@@ -87,12 +88,9 @@ function planJoin(needed: number, cluster: ClusterShape, spares: readonly Placem
     return { storeId, zone: '', replicas: 0 };
   };
   const words = Array.from({ length: needed - existing.length }, (_, at) => {
-    const members: PlacementCandidate[] = [];
-    while (members.length < replicas) {
-      const store = chooseStore([...unused], members) ?? placeholder();
-      unused.delete(store);
-      members.push(store);
-    }
+    const members = chooseVoters(placementOf(cluster.placements, firstGid + at), [], unused, replicas);
+    unused = unused.filter((store) => !members.includes(store));
+    while (members.length < replicas) members.push(placeholder());
     return `${firstGid + at}=${members.map(({ storeId }) => storeId).join(',')}`;
   });
   const command = `flotilla join ${words.join(' ')}`;

@@ -64,7 +64,12 @@ async function clusterOutlook(database: Database, days: number): Promise<Cluster
   }
   if (stores.length === 0) throw new CommandFailure(`no store returned its history: ${missing[0]?.why}`);
   const draining = config.stores.filter((store) => store.draining).map(({ storeId }) => storeId);
-  return { days, stores, missing, ...planExpansion(stores, { ...status, draining }) };
+  return {
+    days,
+    stores,
+    missing,
+    ...planExpansion(stores, { ...status, draining, placements: config.extensions?.placements }),
+  };
 }
 
 export const adviseCommand: CommandSpec = {
