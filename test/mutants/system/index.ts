@@ -7,6 +7,7 @@ import { lineage } from './lineage.ts';
 import { locks } from './locks.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
+import { placements } from './placement.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
@@ -25,6 +26,7 @@ export const sabotages: readonly Sabotage[] = [
   ...configs,
   ...members,
   ...repairs,
+  ...placements,
   ...lineage,
   ...budgets,
   ...transactions,

@@ -1,0 +1,34 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts';
+
+const replacements = changeOf('controller/membership/replacements.ts');
+const constraints = changeOf('controller/placement/constraints.ts');
+
+/** Three regions under light load, with frequent membership changes. */
+const regional: World = {
+  seconds: 20,
+  movesMs: 700,
+  clients: 1,
+  thinkMs: 300,
+  faults: ['slow'],
+  regionsPercent: 100,
+};
+
+const rows: readonly Row[] = [
+  [
+    'placement-not-enforced',
+    'a request that violates a placement policy is refused',
+    ['placement'],
+    regional,
+    constraints('if (reason === undefined) return', "if (reason !== '') return"),
+  ],
+  [
+    'placement-ignored-by-drain',
+    'a drain chooses stores that meet the placement policy',
+    ['placement'],
+    regional,
+    replacements('(config, suitable)', '(config, free)'),
+  ],
+];
+
+export const placements: readonly Sabotage[] = sabotagesOf(rows);
