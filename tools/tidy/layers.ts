@@ -35,9 +35,10 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   // The client core has a stricter row below: only the promise facade may import a transport.
   client: impure(['base', 'ports', 'wire', 'transport'], []),
   server: impure(stores, ['pino', 'prom-client', 'zod', 'yaml']),
+  gateway: impure(['client'], []),
   console: impure(['wire'], []),
   cli: impure(
-    ['base', 'client', 'server', 'console', 'testkit'],
+    ['base', 'client', 'server', 'gateway', 'console', 'testkit'],
     [
       '@aws-sdk/client-s3',
       '@aws-sdk/lib-storage',
@@ -63,6 +64,7 @@ export const nodePackages: readonly string[] = [
   'storage',
   'transport',
   'server',
+  'gateway',
   'console',
   'cli',
   'testkit',

@@ -63,7 +63,7 @@ export interface ScanOptions {
   readonly withTtl?: boolean;
 }
 
-function readCredentials({
+export function readCredentials({
   tlsCa,
   tlsCert,
   tlsKey,

@@ -11,6 +11,7 @@ import { compactCommand } from './commands/compact.ts';
 import { dataCommands } from './commands/data.ts';
 import { debugCommand } from './commands/debug.ts';
 import { devCommand } from './commands/dev.ts';
+import { gatewayCommand } from './commands/gateway.ts';
 import { healthCommands } from './commands/health.ts';
 import { inspectCommand } from './commands/inspect.ts';
 import { transferCommands } from './commands/load-dump.ts';
@@ -47,12 +48,13 @@ const EXIT_CODES =
   'Exit codes: 0 success, 1 usage error or request rejected, 2 cluster degraded, 3 unavailable.';
 
 /** Commands that run unattended. Their supervisor may never read stderr, so exit must not block on it. */
-const SERVICES: readonly (string | undefined)[] = ['store', 'dev'];
+const SERVICES: readonly (string | undefined)[] = ['store', 'dev', 'gateway'];
 const SERVICE_NOTES_WAIT_MS = 1_000;
 
 const specs: readonly CommandSpec[] = [
   devCommand,
   storeCommand,
+  gatewayCommand,
   certCommand,
   ...dataCommands,
   watchCommand,

@@ -1,0 +1,117 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import type { GatewayOptions } from '@flotilla/gateway';
+import {
+  addressText,
+  type HostPort,
+  isLoopback,
+  parseAddress,
+  parseSecretPath,
+} from '@flotilla/server/texts';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { readCredentials } from '../database.ts';
+import { CommandFailure } from '../failure.ts';
+import { type Access, parseOption } from '../globals.ts';
+import { untilSignal } from '../moves/until-signal.ts';
+import { flagOf, integerOption } from './arguments.ts';
+
+function listenAddress(options: Options): HostPort {
+  const text = String(options.listen);
+  // Without a port, the parser would choose that of a store.
+  if (!/(^|:)\d+$/.test(text)) throw new CommandFailure(`--listen: "${text}" has no port: use HOST:PORT`);
+  const address = parseOption('--listen', () => parseAddress(text));
+  if (isLoopback(address.host) || options.listenCert !== undefined || options.insecure === true)
+    return address;
+  throw new CommandFailure(
+    `--listen ${text} is not a loopback address, so data and tokens would cross the network in clear text: ` +
+      'set --listen-cert and --listen-key, or --insecure on a trusted network',
+  );
+}
+
+async function listenerTls(options: Options, { tlsPostQuantum }: Access): Promise<GatewayOptions['tls']> {
+  if (options.listenCert === undefined && options.listenKey === undefined) return undefined;
+  const read = (name: string): string => {
+    const path = options[name];
+    if (typeof path !== 'string') throw new CommandFailure('give both --listen-cert and --listen-key');
+    return parseOption(flagOf(name), () => readFileSync(parseSecretPath(path), 'utf8'));
+  };
+  const pair = { cert: read('listenCert'), key: read('listenKey') };
+  const { createSecureContext } = await import('node:tls');
+  parseOption('--listen-cert and --listen-key are not a PEM certificate and its key', () =>
+    createSecureContext(pair),
+  );
+  return { ...pair, postQuantum: tlsPostQuantum };
+}
+
+/** The process's own credentials may come from its environment, so they are used only on request. */
+function connector({ globals, output }: Context, shares: boolean): GatewayOptions['connect'] {
+  const { endpoints, timeoutMs, access } = globals;
+  const hasOwn = access.tokenFile !== undefined || access.tlsCert !== undefined;
+  if (shares && !hasOwn) throw new CommandFailure('--share-credentials needs --token-file or --tls-cert');
+  if (hasOwn && !shares) output.note('--token-file and --tls-cert are ignored without --share-credentials');
+  const trust = readCredentials({ ...access, tlsCert: undefined, tlsKey: undefined, tokenFile: undefined });
+  const anonymous = shares ? readCredentials(access) : trust;
+  return async (token) => {
+    const { connect } = await import('@flotilla/client');
+    const credentials = token === undefined ? anonymous : { ...trust, token };
+    return connect({ endpoints, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
+  };
+}
+
+export const gatewayCommand: CommandSpec = {
+  usage: 'gateway',
+  summary: 'serve the cluster to Redis clients until SIGTERM',
+  examples: [
+    'gateway --listen 127.0.0.1:6379',
+    'gateway --listen 0.0.0.0:6379 --listen-cert gateway.crt --listen-key gateway.key --tls-ca ca.crt',
+  ],
+  options: (command) => {
+    command
+      .option('--listen <address>', 'host and port for Redis clients', '127.0.0.1:6379')
+      .option('--listen-cert <file>', 'serve TLS with this certificate')
+      .option('--listen-key <file>', 'private key for --listen-cert')
+      .option('--insecure', 'allow an address other than loopback without TLS')
+      .option('--share-credentials', 'give connections without AUTH the rights of --token-file or --tls-cert')
+      .option('--strict-order', 'run pipelined commands one at a time, even on different keys')
+      .option('--max-connections <n>', 'refuse connections beyond this number', '10000');
+  },
+  async run(context, _args, options) {
+    const { globals, output } = context;
+    const address = listenAddress(options);
+    const tls = await listenerTls(options, globals.access);
+    const shares = options.shareCredentials === true;
+    const { Gateway } = await import('@flotilla/gateway');
+    const gateway = await Gateway.start({
+      ...address,
+      tls,
+      connect: connector(context, shares),
+      timeoutMs: globals.timeoutMs,
+      strictOrder: options.strictOrder === true,
+      maxConnections: integerOption(options, 'maxConnections', 1, 1_000_000),
+      warn: (message) => output.note(message),
+    }).catch((error: NodeJS.ErrnoException) => {
+      if (error.syscall === undefined) throw error;
+      throw new CommandFailure(
+        `cannot listen on ${addressText(address)} (${error.code}): choose another --listen address`,
+      );
+    });
+    const needsAuth = !gateway.allowsAnonymous;
+    if (shares && needsAuth) {
+      await gateway.close();
+      throw new CommandFailure(
+        'the cluster refused the shared credentials: check --token-file and --tls-cert',
+      );
+    }
+    await untilSignal(async (signal) => {
+      const stopped = once(signal, 'abort');
+      const url = `${tls === undefined ? 'redis' : 'rediss'}://${addressText(address)}`;
+      const who = needsAuth ? 'clients must send AUTH with a token' : 'anyone who can connect has access';
+      await (output.json
+        ? output.value({ event: 'ready', url, needsAuth })
+        : output.line(`gateway is ready at ${url}; ${who}`));
+      await output.flush();
+      await stopped;
+      await gateway.close();
+    });
+  },
+};

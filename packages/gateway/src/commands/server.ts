@@ -1,0 +1,71 @@
+import type { Reply } from '../resp/reply.ts';
+import type { Session } from '../server/session.ts';
+import { type Args, type Commands, keyless } from './command.ts';
+import { Glob } from './glob.ts';
+
+/** The version whose commands and messages the gateway follows. Clients select features by it. */
+export const REDIS_VERSION = '7.0.15';
+
+/** The Redis settings that describe how the cluster behaves. */
+const SETTINGS = {
+  appendfsync: 'always',
+  appendonly: 'yes',
+  databases: '1',
+  maxmemory: '0',
+  'maxmemory-policy': 'noeviction',
+  save: '',
+  timeout: '0',
+};
+
+function info({ shared }: Session, args: Args): Reply {
+  const sections = {
+    Server: {
+      redis_version: REDIS_VERSION,
+      server_name: 'flotilla',
+      redis_mode: 'standalone',
+      process_id: process.pid,
+      uptime_in_seconds: Math.floor(process.uptime()),
+    },
+    Clients: { connected_clients: shared.budget.holders },
+    Memory: {
+      used_memory: process.memoryUsage.rss(),
+      mem_clients_normal: shared.budget.usedBytes,
+      maxmemory_policy: SETTINGS['maxmemory-policy'],
+    },
+    Persistence: { loading: 0 },
+    Stats: {
+      total_connections_received: shared.totals.connections,
+      total_commands_processed: shared.totals.commands,
+    },
+    Replication: { role: 'master' },
+    Cluster: { cluster_enabled: 0 },
+  };
+  const wanted = args.map((name) => name.toLowerCase());
+  const wantsAll = wanted.length === 0 || wanted.some((name) => /^(all|default|everything)$/.test(name));
+  const texts = Object.entries(sections)
+    .filter(([title]) => wantsAll || wanted.includes(title.toLowerCase()))
+    .map(([title, fields]) =>
+      [`# ${title}`, ...Object.entries(fields).map((field) => field.join(':')), ''].join('\r\n'),
+    );
+  return { type: 'verbatim', text: texts.join('\r\n') };
+}
+
+function getConfig(_: Session, patterns: Args): Reply {
+  const fields: Record<string, string> = {};
+  for (const pattern of patterns) {
+    const glob = new Glob(pattern.toLowerCase());
+    for (const [name, value] of Object.entries(SETTINGS)) if (glob.matches(name)) fields[name] = value;
+  }
+  return { type: 'map', fields };
+}
+
+function time(): Reply {
+  const now = Date.now();
+  return [String(Math.floor(now / 1000)), String((now % 1000) * 1000)];
+}
+
+export const serverCommands: Commands = {
+  info: { arity: -1, run: info },
+  time: keyless(1, time),
+  'config|get': { arity: -3, run: getConfig },
+};

@@ -1,0 +1,68 @@
+import { readEach } from '../execution/commit.ts';
+import { Access, type Operation } from '../execution/working-set.ts';
+import { checkResultSize, OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
+import type { Session } from '../server/session.ts';
+import { type Args, type Commands, distinctKeys, keyless } from './command.ts';
+
+function multi({ transaction }: Session): Reply {
+  if (transaction.isOpen) throw new ReplyError('ERR MULTI calls can not be nested');
+  transaction.isOpen = true;
+  return OK;
+}
+
+function combine(queued: readonly Operation[], watched: ReadonlyMap<string, number>): Operation {
+  return {
+    keys: distinctKeys([...watched.keys(), ...queued.flatMap(({ keys }) => keys)]),
+    access: queued.reduce<number>((bits, { access }) => bits | access, watched.size > 0 ? Access.value : 0),
+    apply(data) {
+      for (const [key, version] of watched) if (!data.hasVersion(key, version)) return { type: 'null-array' };
+      let bytes = 0;
+      return queued.map((operation) => {
+        const reply = operation.apply(data);
+        bytes += sizeOf(reply);
+        checkResultSize(bytes);
+        data.checkSize();
+        return reply;
+      });
+    },
+  };
+}
+
+function exec(session: Session): Promise<Reply> {
+  const { isOpen, hasFailed, queued, watched } = session.transaction;
+  if (!isOpen) throw new ReplyError('ERR EXEC without MULTI');
+  session.endTransaction();
+  if (hasFailed) throw new ReplyError('EXECABORT Transaction discarded because of previous errors.');
+  return new Promise((resolve) => session.login.executor.submit(combine(queued, watched), resolve));
+}
+
+function discard(session: Session): Reply {
+  if (!session.transaction.isOpen) throw new ReplyError('ERR DISCARD without MULTI');
+  return unwatch(session);
+}
+
+async function watch({ db, transaction }: Session, args: Args): Promise<Reply> {
+  if (transaction.isOpen) throw new ReplyError('ERR WATCH inside MULTI is not allowed');
+  try {
+    const added = distinctKeys(args).filter((key) => !transaction.watched.has(key));
+    await readEach(db, added, (key, record) => transaction.watch(key, record?.version ?? 0));
+  } catch (error) {
+    // A pipelined EXEC must not run without its condition.
+    transaction.hasFailed = true;
+    throw error;
+  }
+  return OK;
+}
+
+function unwatch(session: Session): Reply {
+  session.endTransaction();
+  return OK;
+}
+
+export const transactionCommands: Commands = {
+  multi: { arity: 1, inMulti: 'run', run: multi },
+  exec: { arity: 1, inMulti: 'run', writes: true, run: exec },
+  discard: { arity: 1, inMulti: 'run', run: discard },
+  watch: { arity: -2, inMulti: 'run', run: watch },
+  unwatch: { arity: 1, inMulti: keyless(1, () => OK), run: unwatch },
+};

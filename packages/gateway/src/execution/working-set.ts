@@ -1,0 +1,89 @@
+import { checkResultSize, type Reply } from '../resp/reply.ts';
+
+/** The expiry time of a key without a TTL. */
+export const NEVER: number = Number.POSITIVE_INFINITY;
+
+/** Bits that say what an operation does with its keys. One that reads and writes must include `value`. */
+export const Access = { value: 1, expiry: 2, write: 4 } as const;
+
+/** A command, or the commands of one EXEC. */
+export interface Operation {
+  readonly keys: readonly string[];
+  readonly access: number;
+  /** Runs again after a conflict, so it may change only `data`. */
+  readonly apply: (data: WorkingSet) => Reply;
+}
+
+export interface Entry {
+  value: string | undefined;
+  /** Undefined if it has been neither read nor set. */
+  expiresAt: number | undefined;
+  /** The version that was read; 0 if the key was absent or not read. */
+  readonly version: number;
+  isChanged: boolean;
+  keepsExpiry: boolean;
+}
+
+/** An in-memory copy of the keys that some operations use. */
+export class WorkingSet {
+  readonly entries: Map<string, Entry> = new Map();
+  /** The time at which the operations run. */
+  now = 0;
+  #bytes = 0;
+
+  load(key: string, value: string | undefined, version: number): Entry {
+    const keepsExpiry = value !== undefined;
+    const entry = {
+      value,
+      version,
+      expiresAt: keepsExpiry ? undefined : NEVER,
+      isChanged: false,
+      keepsExpiry,
+    };
+    this.entries.set(key, entry);
+    this.#bytes += value?.length ?? 0;
+    return entry;
+  }
+
+  get(key: string): string | undefined {
+    return this.entries.get(key)?.value;
+  }
+
+  has(key: string): boolean {
+    return this.get(key) !== undefined;
+  }
+
+  /** Needs `Access.expiry`. */
+  expiresAt(key: string): number {
+    return this.entries.get(key)?.expiresAt ?? NEVER;
+  }
+
+  hasVersion(key: string, version: number): boolean {
+    const entry = this.entries.get(key);
+    return entry?.version === version && !entry.isChanged;
+  }
+
+  /** Without `expiresAt`, the key keeps its expiry. A time that has passed deletes the key. */
+  set(key: string, value: string, expiresAt?: number): void {
+    if (expiresAt !== undefined && expiresAt <= this.now) this.delete(key);
+    else this.#change(key, value, expiresAt);
+  }
+
+  delete(key: string): void {
+    this.#change(key, undefined, NEVER);
+  }
+
+  checkSize(): void {
+    checkResultSize(this.#bytes);
+  }
+
+  #change(key: string, value: string | undefined, expiresAt: number | undefined): void {
+    const entry = this.entries.get(key) ?? this.load(key, undefined, 0);
+    this.#bytes += (value?.length ?? 0) - (entry.value?.length ?? 0);
+    entry.value = value;
+    entry.isChanged = true;
+    if (expiresAt === undefined) return;
+    entry.expiresAt = expiresAt;
+    entry.keepsExpiry = false;
+  }
+}

@@ -1,0 +1,25 @@
+export const limits = {
+  /** The cluster's limits. They are checked early, so that a command cannot fail those combined with it. */
+  keyBytes: 1024,
+  valueBytes: 1_048_576,
+  transactionKeys: 10_000,
+  /** An inline command or a length header. */
+  lineBytes: 65_536,
+  arguments: 65_536,
+  /** One request, or all that MULTI has queued. */
+  requestBytes: 16_777_216,
+  /** The values that one command or transaction holds, and its reply. */
+  resultBytes: 67_108_864,
+  /** A connection starts no further command while those in progress name this many keys. */
+  batchKeys: 128,
+  readAheadBytes: 1_048_576,
+  /** Requests and replies of all connections. */
+  bufferBytes: 268_435_456,
+  connections: 10_000,
+  credentials: 256,
+  cursors: 65_536,
+  scanCount: 1000,
+} as const;
+
+/** Counted for each argument or reply element in addition to its contents. */
+export const ELEMENT_BYTES = 32;

@@ -1,0 +1,86 @@
+import { hash } from 'node:crypto';
+import type { Db } from '@flotilla/client';
+import { Executor } from '../execution/executor.ts';
+import { isDenial } from '../execution/failures.ts';
+import { limits } from '../limits.ts';
+import { ReplyError } from '../resp/reply.ts';
+
+export type Connect = (token: string | undefined) => Promise<Db>;
+
+/** One connection's use of a client. */
+export interface Login {
+  /** Identifies the credential. */
+  readonly id: string;
+  readonly user: string;
+  readonly executor: Executor;
+  release(): void;
+}
+
+interface Client {
+  readonly executor: Promise<Executor>;
+  logins: number;
+}
+
+function close({ executor }: Client): Promise<void> {
+  return executor.then(
+    ({ db }) => db.close(),
+    () => {},
+  );
+}
+
+/**
+ * Keeps one client per token, so that the stores decide what each connection may do. Unused clients stay open
+ * until their place is needed, because each new one costs a session in every shard that it writes.
+ */
+export class ClientPool {
+  readonly #connect: Connect;
+  readonly #timeoutMs: number;
+  readonly #clients = new Map<string, Client>();
+
+  constructor(connect: Connect, timeoutMs: number) {
+    this.#connect = connect;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Asks the cluster each time, because a token can be revoked. Returns undefined if the cluster refuses it. */
+  async logIn(token: string | undefined): Promise<Login | undefined> {
+    const id = token === undefined ? '' : hash('sha256', token);
+    const client = this.#clients.get(id) ?? this.#open(id, token);
+    const isPooled = (): boolean => this.#clients.get(id) === client;
+    const release = (): void => {
+      if (--client.logins === 0 && !isPooled()) void close(client);
+    };
+    client.logins++;
+    let executor: Executor | undefined;
+    try {
+      executor = await client.executor;
+      const { user = 'default' } = await executor.db.whoami();
+      return { id, user, executor, release };
+    } catch (error) {
+      if (isPooled() && (executor === undefined || isDenial(error))) this.#clients.delete(id);
+      release();
+      if (isDenial(error)) return undefined;
+      throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(Array.from(this.#clients.values(), close));
+  }
+
+  #open(id: string, token: string | undefined): Client {
+    if (this.#clients.size === limits.credentials) {
+      const unused = [...this.#clients].find(([, { logins }]) => logins === 0);
+      if (unused === undefined)
+        throw new ReplyError(`TRYAGAIN this gateway already serves ${limits.credentials} different tokens`);
+      this.#clients.delete(unused[0]);
+      void close(unused[1]);
+    }
+    const client = {
+      executor: this.#connect(token).then((db) => new Executor(db, this.#timeoutMs)),
+      logins: 0,
+    };
+    this.#clients.set(id, client);
+    return client;
+  }
+}

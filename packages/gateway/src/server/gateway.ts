@@ -1,0 +1,131 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer } from 'node:tls';
+import { limits } from '../limits.ts';
+import { BufferBudget } from './buffer-budget.ts';
+import { ClientPool, type Connect } from './client-pool.ts';
+import { Connection } from './connection.ts';
+import { Cursors } from './cursors.ts';
+import type { Shared } from './session.ts';
+
+export interface GatewayOptions {
+  readonly host: string;
+  readonly port: number;
+  /** Opens a client with the token of an AUTH command, or for the connections that send none. */
+  readonly connect: Connect;
+  /** The timeout of those clients. */
+  readonly timeoutMs: number;
+  /** The listener's certificate and key, in PEM. */
+  readonly tls?:
+    | { readonly cert: string; readonly key: string; readonly postQuantum?: 'prefer' | 'require' | undefined }
+    | undefined;
+  /** Runs the commands of a connection one at a time. */
+  readonly strictOrder?: boolean;
+  readonly maxConnections?: number;
+  readonly maxBufferBytes?: number;
+  readonly warn: (message: string) => void;
+}
+
+const HANDSHAKE_MS = 10_000;
+/** Sockets beyond the connection limit that are accepted only to report it. */
+const SPARE_SOCKETS = 64;
+
+function createListener({ tls }: GatewayOptions, accept: (socket: Socket) => void): Server {
+  const tcp = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
+  if (tls === undefined) return createServer(tcp, accept);
+  const { cert, key, postQuantum } = tls;
+  const curve = postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768' } : {};
+  const server = createTlsServer(
+    { ...tcp, ...curve, cert, key, minVersion: 'TLSv1.3', handshakeTimeout: HANDSHAKE_MS },
+    accept,
+  );
+  return server.on('tlsClientError', (_, socket) => socket.destroy());
+}
+
+/** A server that presents a cluster as one standalone Redis. */
+export class Gateway {
+  readonly #shared: Shared;
+  readonly #server: Server;
+  readonly #timeoutMs: number;
+  readonly #maxConnections: number;
+  readonly #connections = new Set<Connection>();
+  /** Includes those that are in a handshake or closing. */
+  readonly #sockets = new Set<Socket>();
+  #allowsAnonymous = false;
+
+  private constructor(options: GatewayOptions) {
+    this.#timeoutMs = options.timeoutMs;
+    this.#maxConnections = options.maxConnections ?? limits.connections;
+    this.#shared = {
+      pool: new ClientPool(options.connect, options.timeoutMs),
+      cursors: new Cursors(),
+      budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
+      totals: { connections: 0, commands: 0 },
+      strictOrder: options.strictOrder === true,
+      warn: options.warn,
+    };
+    this.#server = createListener(options, (socket) => this.#accept(socket));
+    this.#server.maxConnections = this.#maxConnections + SPARE_SOCKETS;
+    this.#server.on('connection', (socket) => {
+      this.#sockets.add(socket);
+      socket.on('close', () => this.#sockets.delete(socket));
+    });
+  }
+
+  /** Rejects if the cluster is unreachable or the address cannot be bound. */
+  static async start(options: GatewayOptions): Promise<Gateway> {
+    const gateway = new Gateway(options);
+    const { pool } = gateway.#shared;
+    try {
+      const login = await pool.logIn(undefined);
+      login?.release();
+      gateway.#allowsAnonymous = login !== undefined;
+      await once(gateway.#server.listen(options.port, options.host), 'listening');
+    } catch (error) {
+      await pool.close();
+      throw error;
+    }
+    gateway.#server.on('error', ({ message }) => options.warn(`cannot accept a connection: ${message}`));
+    return gateway;
+  }
+
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  /** Whether commands needed no AUTH when the gateway started. */
+  get allowsAnonymous(): boolean {
+    return this.#allowsAnonymous;
+  }
+
+  /** Starts no further command, and waits for twice the timeout at most until the others are answered. */
+  async close(): Promise<void> {
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    for (const connection of this.#connections) connection.end();
+    const timer = setTimeout(() => {
+      for (const socket of this.#sockets) socket.destroy();
+    }, 2 * this.#timeoutMs);
+    await closed;
+    clearTimeout(timer);
+    await this.#shared.pool.close();
+  }
+
+  #accept(socket: Socket): void {
+    // Every error is followed by 'close'.
+    socket.on('error', () => {});
+    if (!this.#server.listening) {
+      socket.destroy();
+    } else if (this.#connections.size >= this.#maxConnections) {
+      socket.end('-ERR max number of clients reached\r\n', () => socket.destroy());
+    } else {
+      const connection = new Connection(socket, this.#shared);
+      this.#connections.add(connection);
+      void connection
+        .serve()
+        .catch((error: Error) =>
+          this.#shared.warn(`closed a connection after an internal error: ${error.stack}`),
+        )
+        .finally(() => this.#connections.delete(connection));
+    }
+  }
+}

@@ -1,0 +1,86 @@
+import type { Db } from '@flotilla/client';
+import { type Protocol, ReplyError } from '../resp/reply.ts';
+import type { BufferBudget } from './buffer-budget.ts';
+import type { ClientPool, Login } from './client-pool.ts';
+import type { Cursors } from './cursors.ts';
+import { PendingTransaction } from './pending-transaction.ts';
+
+/** What the connections of one gateway have in common. */
+export interface Shared {
+  readonly pool: ClientPool;
+  readonly cursors: Cursors;
+  readonly budget: BufferBudget;
+  readonly totals: { connections: number; commands: number };
+  readonly strictOrder: boolean;
+  readonly warn: (message: string) => void;
+}
+
+const NO_AUTH = 'NOAUTH Authentication required.';
+
+/** The state of a connection that its commands can read and change. */
+export class Session {
+  readonly shared: Shared;
+  readonly id: number;
+  /** Aborted when the socket has closed. */
+  readonly signal: AbortSignal;
+  protocol: Protocol = 2;
+  name = '';
+  transaction: PendingTransaction = new PendingTransaction();
+  /** No further command starts. */
+  isEnding = false;
+  #login: Login | undefined;
+  #needsToken = false;
+
+  constructor(shared: Shared, signal: AbortSignal) {
+    this.shared = shared;
+    this.signal = signal;
+    this.id = ++shared.totals.connections;
+  }
+
+  get isLoggedIn(): boolean {
+    return this.#login !== undefined;
+  }
+
+  get login(): Login {
+    if (this.#login === undefined) throw new ReplyError(NO_AUTH);
+    return this.#login;
+  }
+
+  get db(): Db {
+    return this.login.executor.db;
+  }
+
+  /** The name `default` stands for whichever user has the token. A failure keeps the previous login. */
+  async logIn(user: string, token: string): Promise<void> {
+    // Commands that are pipelined after a failed AUTH must not run anonymously.
+    this.#needsToken = true;
+    const login = /^[!-~]{1,4096}$/.test(token) ? await this.shared.pool.logIn(token) : undefined;
+    if (login === undefined || (user !== 'default' && user !== login.user)) {
+      login?.release();
+      throw new ReplyError('WRONGPASS invalid username-password pair or user is disabled.');
+    }
+    this.#login?.release();
+    this.#login = login;
+  }
+
+  /** Logs in without a token, if that is necessary and the cluster allows it. */
+  async requireLogin(): Promise<void> {
+    if (!this.#needsToken) this.#login ??= await this.shared.pool.logIn(undefined);
+    if (this.isLoggedIn) return;
+    this.#needsToken = true;
+    throw new ReplyError(NO_AUTH);
+  }
+
+  endTransaction(): void {
+    this.transaction = new PendingTransaction();
+  }
+
+  reset(): void {
+    this.#login?.release();
+    this.#login = undefined;
+    this.#needsToken = false;
+    this.protocol = 2;
+    this.name = '';
+    this.endTransaction();
+  }
+}
