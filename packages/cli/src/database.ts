@@ -86,10 +86,17 @@ export class Database {
   }
 
   /** Omit `access` for a loopback cluster without authentication. */
-  static async open(endpoints: readonly string[], timeoutMs: number, access?: Access): Promise<Database> {
+  static async open(
+    endpoints: readonly string[],
+    timeoutMs: number,
+    access?: Access,
+    region?: string,
+  ): Promise<Database> {
     const { connect } = await import('@flotilla/client');
     const credentials = access === undefined ? {} : readCredentials(access);
-    return new Database(await connect({ endpoints, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials }));
+    return new Database(
+      await connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials }),
+    );
   }
 
   /** Whether a store of this cluster accepts a connection at the address. */
@@ -242,6 +249,10 @@ export class Database {
     plan: boolean,
   ): Promise<MembersResult> {
     return this.#db.admin.replace(gid, places, { plan });
+  }
+
+  setLearners(gid: number, stores: readonly string[], plan: boolean): Promise<ChangeResult> {
+    return this.#db.admin.setLearners(gid, stores, { plan });
   }
 
   setReplicas(gid: number, stores: readonly string[], plan: boolean): Promise<ChangeResult> {

@@ -25,6 +25,7 @@ export interface Globals {
   /** Whether --timeout was explicit. Otherwise bulk commands use a longer default. */
   readonly timeoutGiven: boolean;
   readonly read: ReadOptions;
+  readonly region?: string | undefined;
   readonly access: Access;
 }
 
@@ -51,6 +52,10 @@ export function addGlobals(program: Command): void {
     .option(
       '--read <level>',
       'read consistency: linearizable (default), follower, stale, or stale=2s to set the maximum age',
+    )
+    .option(
+      '--region <name>',
+      'region of this client or store, for nearest reads and placement policies (FLOTILLA_REGION)',
     )
     .option('--tls-ca <file>', 'enable TLS and trust only these CAs (FLOTILLA_TLS_CA)')
     .option('--tls-cert <file>', 'TLS certificate of this client or store (FLOTILLA_TLS_CERT)')
@@ -93,6 +98,7 @@ export function readGlobals(options: Readonly<Record<string, unknown>>, environm
     timeoutMs: parseOption('--timeout', () => readTimeout(timeout)),
     timeoutGiven: timeout !== undefined,
     read: parseOption('--read', () => readLevel((options.read as string | undefined) ?? 'linearizable')),
+    region: ((options.region as string | undefined) ?? environment.FLOTILLA_REGION) || undefined,
     access: readAccess(options as Readonly<Record<string, string | undefined>>, environment),
   };
 }

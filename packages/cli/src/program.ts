@@ -178,7 +178,12 @@ async function runSpec(spec: CommandSpec, base: Omit<Context, 'database'>, comma
   const context: Context = {
     ...base,
     async database(timeoutMs = base.globals.timeoutMs) {
-      const database = await Database.open(base.globals.endpoints, timeoutMs, base.globals.access);
+      const database = await Database.open(
+        base.globals.endpoints,
+        timeoutMs,
+        base.globals.access,
+        base.globals.region,
+      );
       open.push(database);
       return database;
     },

@@ -24,6 +24,8 @@ export interface Shape {
   readonly replaceAfterMs?: number | undefined;
   /** If set, the cluster spans three regions, and this is the round trip between the nearest two. */
   readonly regionRoundTripMs?: number | undefined;
+  /** If set, snapshots are incremental, and an operator gives each group up to this many read replicas. */
+  readonly learnersMax?: number | undefined;
   /** Mean time that a caller waits between a response and its next call. */
   readonly thinkMs: number;
   /** Calls that each caller starts per turn. The values are assigned to clients round-robin. */
@@ -106,6 +108,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     // Each chunk costs a round trip.
     pieceBytes: pick(regionRoundTripMs === undefined ? CHUNK_SIZES_BYTES : CHUNK_SIZES_BYTES.slice(-2)),
     regionRoundTripMs,
+    learnersMax: drawLearnersMax(options),
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     finalizeAtMs: drawFinalizeAtMs(options),
@@ -139,6 +142,11 @@ function drawFinalizeAtMs(options: SimulationOptions): number | undefined {
 function drawReplaceAfterMs({ seed, repairPercent = 0 }: SimulationOptions): number | undefined {
   const random = new Prng(seed).fork('repair');
   return random.below(100) < repairPercent ? limits.replaceAfterMsMin + random.below(500) : undefined;
+}
+
+function drawLearnersMax({ seed, learnersPercent = 0 }: SimulationOptions): number | undefined {
+  const random = new Prng(seed).fork('learners');
+  return random.below(100) < learnersPercent ? 1 + random.below(SPARE_STORES) : undefined;
 }
 
 function drawRegionRoundTripMs({ seed, regionsPercent = 0 }: SimulationOptions): number | undefined {

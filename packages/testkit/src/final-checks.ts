@@ -6,6 +6,7 @@ import { describeConfState } from '@flotilla/raft';
 import {
   type AdminMethod,
   type AdminParams,
+  allReplicas,
   type ClusterConfig,
   clusterFormat,
   entryFormats,
@@ -41,6 +42,8 @@ export interface FinalChecksOptions {
   readonly keys: KeySpace;
   /** Whether the run changes the number of replicas of groups. */
   readonly resizes?: boolean;
+  /** Whether an operator has set read replicas, which leaders add and remove after the config changes. */
+  readonly hasLearners?: boolean;
 }
 
 /** Checks that after the last fault the cluster converges in bounded time and leaves no orphaned state. */
@@ -49,15 +52,17 @@ export class FinalChecks {
   readonly #recorder: Recorder;
   readonly #keys: KeySpace;
   readonly #resizes: boolean;
+  readonly #hasLearners: boolean;
   readonly #client: SimClient;
   #writes = 0;
   #dueMs = 0;
 
-  constructor({ cluster, recorder, keys, resizes = false }: FinalChecksOptions) {
+  constructor({ cluster, recorder, keys, resizes = false, hasLearners = false }: FinalChecksOptions) {
     this.#cluster = cluster;
     this.#recorder = recorder;
     this.#keys = keys;
     this.#resizes = resizes;
+    this.#hasLearners = hasLearners;
     this.#client = cluster.addClient('last', LIVENESS_MS);
   }
 
@@ -186,9 +191,13 @@ export class FinalChecks {
       () => open().length === 0,
       () => `not all replicas are where they should be: ${open().join(', ')}`,
     );
-    for (const { node } of this.#cluster.stores) {
-      for (const replica of node?.host.replicas() ?? []) this.#checkMembers(replica);
-    }
+    const mismatches = (): string =>
+      this.#cluster.stores
+        .flatMap(({ node }) => [...(node?.host.replicas() ?? [])])
+        .flatMap((replica) => this.#memberMismatch(replica) ?? [])
+        .join('; ');
+    if (this.#hasLearners) this.#within(() => mismatches() === '', mismatches);
+    if (mismatches() !== '') throw new CheckFailure('membership', mismatches());
     this.#cluster.world.events.tell('every group has its replicas');
   }
 
@@ -224,16 +233,18 @@ export class FinalChecks {
     this.endReplacements();
   }
 
-  /** Checks that the config and the group's Raft membership agree. */
-  #checkMembers(replica: Replica): void {
+  /** Describes how the config and the group's Raft membership differ. */
+  #memberMismatch(replica: Replica): string | undefined {
     const { controller, groups } = this.#config;
     const record = [controller, ...groups].find(({ gid }) => gid === replica.group.gid);
-    if (!replica.isServing || record === undefined) return;
+    if (!replica.isServing || record === undefined) return undefined;
     const named = record.replicas.map((place) => place.raftId).join();
     const { voters, votersOutgoing, learners } = replica.confState;
-    if (voters.join() === named && votersOutgoing.length + learners.length === 0) return;
+    const readers = (record.learners ?? []).map((place) => place.raftId).join();
+    if (voters.join() === named && votersOutgoing.length === 0 && learners.join() === readers)
+      return undefined;
     const words = describeConfState(replica.confState);
-    throw new CheckFailure('membership', `group ${replica.name} has ${words}, the config names ${named}`);
+    return `group ${replica.name} has ${words}, the config names ${named} and learners [${readers}]`;
   }
 
   #isCurrentIncarnation({ storeId, storeIncarnation }: ReplicaPlace): boolean {
@@ -328,7 +339,7 @@ export class FinalChecks {
       if (node === undefined || node.config.number !== newest) return false;
       const { groups, controller } = node.config;
       const own = [controller, ...groups].filter((group) =>
-        group.replicas.some((place) => place.storeId === id && this.#cluster.isSound(place, group)),
+        allReplicas(group).some((place) => place.storeId === id && this.#cluster.isSound(place, group)),
       );
       const replicas = [...node.host.replicas()];
       const sound = replicas.filter(({ group, raftId }) => !losses.hasLost(group, raftId));

@@ -52,6 +52,7 @@ export function replayCommand(options: SimulationOptions): string {
   };
   add('workload', options.workload);
   add('repair', options.repairPercent ?? 0);
+  add('learners', options.learnersPercent ?? 0);
   add('regions', options.regionsPercent ?? 0);
   add('stores', stores);
   add('replicas', replicas);

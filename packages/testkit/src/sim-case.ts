@@ -1,6 +1,6 @@
 import { failpointDescriptions } from '@flotilla/ports';
 import { moveTuning } from '@flotilla/store';
-import { limits } from '@flotilla/wire';
+import { learnerLimits, limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, type Shape, STORES_MAX } from './cluster-shape.ts';
 import { fieldsOf, InputError, integerOf, listOf, numberOf, oneOf, probabilityOf, textOf } from './input.ts';
 import { type FrozenStore, frozenHarms } from './quorum-liveness.ts';
@@ -59,6 +59,8 @@ const shapeRow: ShapeRow = {
   replaceAfterMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, limits.replaceAfterMsMin),
   regionRoundTripMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0, 200)),
+  learnersMax: (value, place) =>
+    value === undefined ? undefined : integerOf(value, place, 0, learnerLimits.perGroup),
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);

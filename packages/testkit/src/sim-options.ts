@@ -18,6 +18,7 @@ const usage = `usage: ${simCommand} [options]
                 or one of those
   --moves MS    mean interval between shard moves (default 2000; 0 disables moves)
   --repair P    percentage of seeds that resize groups and run self-repair (default 50, or 0 without moves)
+  --learners P  percentage of seeds with read replicas and incremental snapshots (default 50, or 0 without moves)
   --regions P   percentage of seeds with three regions, placement policies and regional faults (default 25, or 0 without moves)
   --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
   --replicas N  voters in the controller and initial groups, and the maximum for later groups (default ${REPLICAS})
@@ -44,6 +45,7 @@ const BUDGET_S = 300;
 const DEFAULT_MOVES_MS = 2_000;
 const DEFAULT_REGIONS_PERCENT = 25;
 const DEFAULT_REPAIR_PERCENT = 50;
+const DEFAULT_LEARNERS_PERCENT = 50;
 
 /** Parsed command-line options. Plain data, so that they can be passed to worker threads. */
 export interface SimOptions {
@@ -82,6 +84,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         workload: text,
         moves: text,
         repair: text,
+        learners: text,
         regions: text,
         stores: text,
         replicas: text,
@@ -166,6 +169,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       ...(values.workload === undefined ? {} : { workload: workloadOf(values.workload as string) }),
       ...(movesMs === 0 ? {} : { movesMs }),
       repairPercent: count('repair', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REPAIR_PERCENT),
+      learnersPercent: count('learners', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_LEARNERS_PERCENT),
       regionsPercent: count('regions', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REGIONS_PERCENT),
       ...(stores === undefined ? {} : { stores }),
       ...(replicas === undefined ? {} : { replicas }),

@@ -20,6 +20,7 @@ import { checkSimulationOptions } from './simulation-input.ts';
 import {
   cancelSome,
   finalizer,
+  learnerPlacer,
   moveShard,
   replacer,
   resizer,
@@ -75,6 +76,8 @@ export interface SimulationOptions {
   readonly repairPercent?: number;
   /** Percentage of seeds with three regions, placement policies and regional faults. Default: 0. */
   readonly regionsPercent?: number;
+  /** Percentage of seeds with read replicas and incremental snapshots. Default: 0. */
+  readonly learnersPercent?: number;
   /**
    * Memtable checkpoint interval. With `off`, every commit goes directly to disk. Default: derived from the
    * seed.
@@ -124,6 +127,10 @@ export interface SimulationResult {
   readonly coordination?: Readonly<CoordinationCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
   readonly repair?: Readonly<RepairCounts>;
+  /** Additions and removals of read replicas that leaders proposed. */
+  readonly learnerChanges?: number;
+  /** Snapshots that reused some of their receiver's state. */
+  readonly incrementalSnapshots?: number;
   /** Absent unless the run has regions. */
   readonly regions?: Readonly<RegionCounts>;
   /** Number of times that each failpoint fired. */
@@ -154,6 +161,7 @@ const EXTRA_GROUPS = 2;
 const CANCEL_INTERVAL_MS = 40;
 /** Pause between the restarts of a rolling upgrade, and between attempts to finalize it. */
 const UPGRADE_STEP_MS = 200;
+const LEARNERS_INTERVAL_MS = 1_000;
 const PLACEMENT_INTERVAL_MS = 1_500;
 const RESIZE_INTERVAL_MS = 150;
 
@@ -217,7 +225,7 @@ class Simulation {
     this.#cluster = new SimCluster(options.seed, {
       ...shape,
       regions: regionsOf(shape, options.clients),
-      tuning: { logKeepBytes: shape.logKeepBytes },
+      tuning: { logKeepBytes: shape.logKeepBytes, incrementalSnapshots: shape.learnersMax !== undefined },
       sabotage: isDiskSabotage(options.sabotage) ? options.sabotage : undefined,
     });
     const { world } = this.#cluster;
@@ -246,7 +254,7 @@ class Simulation {
 
   run(): void {
     const { world } = this.#cluster;
-    const { finalizeAtMs, replaceAfterMs } = this.#schedule.shape;
+    const { finalizeAtMs, replaceAfterMs, learnersMax } = this.#schedule.shape;
     if (finalizeAtMs !== undefined) {
       for (const store of this.#cluster.stores) store.formatMax = entryFormats.min;
     }
@@ -261,6 +269,8 @@ class Simulation {
     if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
     if (replaceAfterMs !== undefined) this.#startRepair(replaceAfterMs);
+    if (learnersMax !== undefined)
+      this.#startOperator('sites', LEARNERS_INTERVAL_MS, learnerPlacer(learnersMax));
     if (world.links.regions !== undefined) this.#startPlacement();
     world.time.advance(500);
     this.#plan(this.#schedule.faults);
@@ -272,6 +282,7 @@ class Simulation {
       recorder: this.#recorder,
       keys: this.#keys,
       resizes: replaceAfterMs !== undefined,
+      hasLearners: learnersMax !== undefined,
     });
     checks.answer([...this.#workers, ...this.#operators]);
     const isMoving = this.#options.movesMs !== undefined;
@@ -511,6 +522,8 @@ class Simulation {
       scans: this.#recorder.scans.length,
       elections: this.#cluster.elections,
       snapshots: world.logged.get('snapshot-installed') ?? 0,
+      learnerChanges: world.logged.get('learners-change') ?? 0,
+      incrementalSnapshots: world.logged.get('snapshot-incremental') ?? 0,
       crashes: stores.reduce((sum, store) => sum + store.crashes, 0),
       powerCuts: stores.reduce((sum, store) => sum + store.powerCuts, 0),
       faults: this.#faults,

@@ -9,6 +9,8 @@ const names = [
   'operations',
   'elections',
   'snapshots',
+  'incrementalSnapshots',
+  'learnerChanges',
   'crashes',
   'powerCuts',
   'faults',
@@ -37,11 +39,12 @@ export class Totals {
     if (!passed) this.failed++;
     if (checker === 'digest') this.#digests++;
     this.#virtualMs += result.virtualMs;
-    for (const name of names) this.#add(name, result[name]);
+    for (const name of names) this.#add(name, result[name] ?? 0);
     for (const [name, count] of Object.entries(result.moves)) this.#add(name, count);
     for (const [name, count] of Object.entries(result.repair ?? {})) this.#add(name, count);
     for (const [name, count] of Object.entries(result.coordination ?? {}))
       this.#coordination[name as keyof CoordinationCounts] += count;
+    if ((result.learnerChanges ?? 0) > 0) this.#add('withLearners', 1);
     if (result.regions !== undefined) this.#add('regional', 1);
     this.#add('constrained', result.regions?.constrained ?? 0);
     for (const [kind, count] of Object.entries(result.faultCounts)) add(this.#faults, kind, count);
@@ -58,6 +61,7 @@ export class Totals {
       `moves: ${of('begun')} begun, ${of('done')} done, ${of('cancelled')} cancelled, ${of('hit')} with faults in them, ` +
         `${of('restarted')} copies restarted, ${this.#digests} digests that differ`,
       `replicas: ${of('added')} added, ${of('removed')} removed, ${of('repairs')} replacements ordered by self-repair`,
+      `read replicas: ${of('withLearners')} seeds, ${of('learnerChanges')} additions and removals, ${of('incrementalSnapshots')} incremental snapshots`,
       `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,

@@ -90,7 +90,7 @@ export function incomingReplica(change: MemberChange | undefined): ReplicaPlace 
 }
 
 /** The limit per cluster keeps the read replicas within the extension section of a config. */
-export const learnerLimits = { perGroup: 8, perCluster: 2_048 } as const;
+export const learnerLimits = { perGroup: 7, perCluster: 2_048 } as const;
 
 export interface GroupRecord {
   readonly gid: number;

@@ -37,9 +37,44 @@ async function storesOf(database: Database, gid: number): Promise<readonly strin
   return (group?.replicas ?? []).map((place) => place.storeId);
 }
 
-async function printStores({ output }: Context, gid: number, stores: readonly string[]): Promise<void> {
-  if (output.json) await output.value({ gid, stores });
-  else await output.line(`group ${gid} runs on ${stores.join(', ')}`);
+async function learnersOf(database: Database, gid: number): Promise<readonly string[]> {
+  const { groups } = await database.config();
+  return (groups.find((each) => each.gid === gid)?.learners ?? []).map((place) => place.storeId);
+}
+
+async function printStores(context: Context, gid: number, stores: readonly string[]): Promise<void> {
+  const { output } = context;
+  const learners = await learnersOf(await context.database(), gid);
+  const suffix = learners.length === 0 ? '' : `, with read replicas on ${learners.join(', ')}`;
+  if (output.json) await output.value({ gid, stores, ...(learners.length === 0 ? {} : { learners }) });
+  else await output.line(`group ${gid} runs on ${stores.join(', ')}${suffix}`);
+}
+
+async function waitForLearners(context: Context, gid: number, learners: readonly string[]): Promise<void> {
+  const database = await context.database();
+  await waitForReplicas(context, database, { gid, learners });
+  const current = await learnersOf(database, gid);
+  const gone = learners.filter((store) => !current.includes(store));
+  if (gone.length > 0)
+    throw new CommandFailure(
+      `the change was superseded: group ${gid} has no read replica on ${gone.join(', ')}`,
+    );
+  await printStores(context, gid, await storesOf(database, gid));
+}
+
+async function setLearners(context: Context, gid: number, list: string, onlyPlan: boolean): Promise<void> {
+  const wanted = list === 'none' ? [] : storeListOf(list, '--learners');
+  const database = await context.database();
+  const before = await learnersOf(database, gid);
+  const result = await database.setLearners(gid, wanted, onlyPlan);
+  await printResult(context, result, onlyPlan);
+  if (onlyPlan) return;
+  // Another site that is cut off must not delay this change. A repeated command follows all sites.
+  await waitForLearners(
+    context,
+    gid,
+    result.changed ? wanted.filter((store) => !before.includes(store)) : wanted,
+  );
 }
 
 const replace: CommandSpec = {
@@ -82,6 +117,10 @@ const replace: CommandSpec = {
     warnAboutPlacement(context, result, before);
     await printResult(context, result, onlyPlan);
     if (onlyPlan) return;
+    if ((await learnersOf(database, gid)).includes(places.to)) {
+      await waitForLearners(context, gid, [places.to]);
+      return;
+    }
     await waitForReplicas(context, database, { gid });
     const stores = await storesOf(database, gid);
     if (!stores.includes(places.to)) {
@@ -93,15 +132,23 @@ const replace: CommandSpec = {
 
 const replicas: CommandSpec = {
   usage: 'replicas <gid>',
-  summary: 'show or set the stores of a group (0: the controller), which also sets its number of replicas',
-  examples: ['replicas 0 --stores s1,s2,s3', 'replicas 1 --stores s1,s2,s3,s4,s5 --plan'],
+  summary: 'show or set the stores that hold the voters or the read replicas of a group (0: the controller)',
+  examples: ['replicas 0 --stores s1,s2,s3', 'replicas 1 --learners s4,s5 --plan'],
   options: (command: Command) => {
-    command.option('--stores <ids>', 'all stores that are to hold a replica, separated by commas');
+    command
+      .option('--stores <ids>', 'all stores that are to hold a voter, separated by commas')
+      .option('--learners <ids>', 'all stores that are to hold a read replica, or none');
     planOption(command);
   },
   async run(context, args, options) {
     const gid = gidOf(args[0] as string, 0);
     const onlyPlan = options.plan === true;
+    if (options.learners !== undefined) {
+      if (options.stores !== undefined)
+        throw new CommandFailure('--stores and --learners are mutually exclusive: set the voters first');
+      await setLearners(context, gid, String(options.learners), onlyPlan);
+      return;
+    }
     if (options.stores === undefined) {
       if (onlyPlan)
         throw new CommandFailure(`specify the stores: flotilla replicas ${gid} --stores a,b,c --plan`);

@@ -47,7 +47,7 @@ export const storeCommand: CommandSpec = {
     const { environmentName, kebab, settingNames, settings } = await import('@flotilla/server/config');
     command.option('--config <file>', 'YAML settings file (FLOTILLA_CONFIG)');
     for (const name of settingNames) {
-      // TLS and token flags already exist as global options, with the same environment variables.
+      // The region, TLS and token flags already exist as global options, with the same environment variables.
       if (command.parent?.options.some(({ long }) => long === `--${kebab(name)}`)) continue;
       const { placeholder, help, fallback } = settings[name];
       const flag =

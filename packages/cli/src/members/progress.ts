@@ -31,14 +31,19 @@ export interface ReplicaProgress {
 }
 
 /** One group, or all replicas of a store. */
-export type Watched = { readonly gid: number } | { readonly store: string };
+type WatchedVoters = { readonly gid: number } | { readonly store: string };
+
+type WatchedLearners = { readonly gid: number; readonly learners: readonly string[] };
+
+export type Watched = WatchedVoters | WatchedLearners;
 
 export function activeReplacements(
   config: ClusterConfig,
   status: ClusterStatus,
   watched: Watched,
 ): readonly ReplicaProgress[] {
-  return steps(config, status, watched).map((step) => {
+  const open = 'learners' in watched ? learnerSteps(config, status, watched) : steps(config, status, watched);
+  return open.map((step) => {
     const group = status.groups.find(({ gid }) => gid === step.gid);
     const isRemoval = step.phase === 'removing';
     if (group === undefined || (group.leader !== '' && !isRemoval)) return step;
@@ -51,28 +56,51 @@ export function activeReplacements(
   });
 }
 
-function steps(config: ClusterConfig, status: ClusterStatus, watched: Watched): readonly ReplicaProgress[] {
-  return [config.controller, ...config.groups].flatMap(({ gid, replicas, change }): ReplicaProgress[] => {
-    const from = replicas.find((place) => place.raftId === change?.remove)?.storeId ?? '';
-    const isWatched = 'gid' in watched ? gid === watched.gid : from === watched.store;
-    const hasTarget = config.extensions?.replicaTargets?.some((target) => target.gid === gid) === true;
-    if (change === undefined && isWatched && hasTarget) {
-      return [{ gid, from: '', to: '', phase: 'queued', lag: undefined }];
-    }
-    if (change === undefined || !isWatched) {
-      const isHeld = 'store' in watched && replicas.some((place) => place.storeId === watched.store);
-      return isHeld ? [{ gid, from: watched.store, to: '', phase: 'queued', lag: undefined }] : [];
-    }
-    const seen = status.groups.find((group) => group.gid === gid);
-    const progress = { gid, from, to: change.add.storeId };
-    if (change.cancelling) return [{ ...progress, phase: 'cancelling', lag: undefined }];
-    if (progress.to === '') return [{ ...progress, phase: 'removing', lag: undefined }];
-    const { role = 'unknown', match = 0 } = seen?.incoming ?? {};
-    if (role === 'unknown') return [{ ...progress, phase: 'waiting', lag: undefined }];
-    if (role !== 'learner') return [{ ...progress, phase: 'joining', lag: 0 }];
-    const lag = Math.max(0, (seen?.commitIndex ?? 0) - match);
-    return [{ ...progress, phase: 'copying', lag }];
-  });
+/** A leader sends snapshots to one read replica at a time, so only the first unfinished one is shown. */
+function learnerSteps(
+  config: ClusterConfig,
+  status: ClusterStatus,
+  { gid, learners }: WatchedLearners,
+): readonly ReplicaProgress[] {
+  if (status.configNumber < config.number)
+    return [{ gid, from: '', to: '', phase: 'queued', lag: undefined }];
+  const group = status.groups.find((each) => each.gid === gid);
+  const next = group?.learners?.find(({ storeId, role }) => learners.includes(storeId) && role !== 'learner');
+  if (group === undefined || next === undefined) return [];
+  const progress = { gid, from: '', to: next.storeId };
+  if (next.role === 'unknown') return [{ ...progress, phase: 'waiting', lag: undefined }];
+  return [{ ...progress, phase: 'copying', lag: Math.max(0, group.commitIndex - next.match) }];
+}
+
+function steps(
+  config: ClusterConfig,
+  status: ClusterStatus,
+  watched: WatchedVoters,
+): readonly ReplicaProgress[] {
+  return [config.controller, ...config.groups].flatMap(
+    ({ gid, replicas, learners = [], change }): ReplicaProgress[] => {
+      const from = replicas.find((place) => place.raftId === change?.remove)?.storeId ?? '';
+      const isWatched = 'gid' in watched ? gid === watched.gid : from === watched.store;
+      const hasTarget = config.extensions?.replicaTargets?.some((target) => target.gid === gid) === true;
+      if (change === undefined && isWatched && hasTarget) {
+        return [{ gid, from: '', to: '', phase: 'queued', lag: undefined }];
+      }
+      if (change === undefined || !isWatched) {
+        const isHeld =
+          'store' in watched && [...replicas, ...learners].some((place) => place.storeId === watched.store);
+        return isHeld ? [{ gid, from: watched.store, to: '', phase: 'queued', lag: undefined }] : [];
+      }
+      const seen = status.groups.find((group) => group.gid === gid);
+      const progress = { gid, from, to: change.add.storeId };
+      if (change.cancelling) return [{ ...progress, phase: 'cancelling', lag: undefined }];
+      if (progress.to === '') return [{ ...progress, phase: 'removing', lag: undefined }];
+      const { role = 'unknown', match = 0 } = seen?.incoming ?? {};
+      if (role === 'unknown') return [{ ...progress, phase: 'waiting', lag: undefined }];
+      if (role !== 'learner') return [{ ...progress, phase: 'joining', lag: 0 }];
+      const lag = Math.max(0, (seen?.commitIndex ?? 0) - match);
+      return [{ ...progress, phase: 'copying', lag }];
+    },
+  );
 }
 
 const phaseLabels: Readonly<Record<ReplicaPhase, string>> = {

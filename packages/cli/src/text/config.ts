@@ -28,6 +28,7 @@ interface GroupInput {
   readonly gid: number;
   readonly incarnation: number;
   readonly replicas: readonly { readonly raftId: number; readonly storeId: string }[];
+  readonly learners?: readonly { readonly raftId: number; readonly storeId: string }[];
   readonly leaving: boolean;
 }
 
@@ -76,7 +77,9 @@ function shardsText(shards: readonly number[]): string {
 
 function groupRow(config: ConfigInput, group: GroupInput): string[] {
   const shards = shardsOf(config, group.gid);
-  const stores = group.replicas.map((replica) => replica.storeId).join(',');
+  const voters = group.replicas.map((replica) => replica.storeId).join(',');
+  const learners = group.learners?.map((replica) => replica.storeId).join(',');
+  const stores = learners === undefined ? voters : `${voters} (read replicas: ${learners})`;
   const arriving = config.shards.filter((shard) => shard.intent?.target === group.gid).length;
   const notes = [arriving > 0 ? `${plural(arriving, 'shard')} arriving` : '', group.leaving ? 'leaving' : ''];
   const owned = group.gid === 0 ? 'controller' : shardsText(shards);

@@ -12,6 +12,12 @@ export interface ProblemInput {
   readonly command: string;
 }
 
+interface ReplicaInput {
+  readonly storeId: string;
+  readonly role: string;
+  readonly match: number;
+}
+
 export interface StatusInput {
   readonly health: 'healthy' | 'degraded' | 'unavailable';
   readonly headline: string;
@@ -41,11 +47,8 @@ export interface StatusInput {
     readonly gid: number;
     readonly leader: string;
     readonly term: number;
-    readonly replicas: readonly {
-      readonly storeId: string;
-      readonly role: string;
-      readonly match: number;
-    }[];
+    readonly replicas: readonly ReplicaInput[];
+    readonly learners?: readonly ReplicaInput[] | undefined;
     readonly shards: number;
     readonly operations: number;
     readonly commitIndex: number;
@@ -153,9 +156,13 @@ function groupTable(status: StatusInput): string[] {
       group.gid === 0 ? '-' : shardCell(group.shards, group.shardsNotServing.length),
       String(group.commitIndex),
       String(group.appliedIndex),
-      group.replicas
-        .map((replica) => `${replica.storeId}${roleMark(replica.role)} (${replica.match})`)
-        .join('  '),
+      [
+        ...group.replicas.map((replica) => `${replica.storeId}${roleMark(replica.role)} (${replica.match})`),
+        ...(group.learners ?? []).map(
+          ({ storeId, role, match }) =>
+            `${storeId} read replica${role === 'unknown' ? ', unknown' : ''} (${match})`,
+        ),
+      ].join('  '),
     ]),
   );
 }

@@ -7,6 +7,9 @@ import type { LeaseReader } from './lease-reader.ts';
 /** Limit of waiting batches per replica. Without a quorum they would accumulate indefinitely. */
 const READS_WAITING_MAX = 65_536;
 
+/** A read replica that is further behind rejects follower reads, which would wait until it has caught up. */
+const LEARNER_LAG_MS_MAX = 3_000;
+
 /** Tracks the replicas that have pending reads, so that a turn visits only those. */
 export class ReadScheduler {
   readonly reader: LeaseReader;
@@ -45,7 +48,7 @@ export class ReadScheduler {
     return true;
   }
 
-  /** Rejects all reads of a stopped replica. */
+  /** Rejects all waiting reads of the replica. */
   drop(replica: Replica): void {
     replica.reads.refuseAll({ kind: 'not-leader' });
     this.#waiting.delete(replica);
@@ -68,6 +71,10 @@ export class ReadScheduler {
   tick(replica: Replica, now: number): void {
     const { reads } = replica;
     if (reads.isIdle) return;
+    if (replica.membership.isReadReplica(replica.raftId) && replica.stalenessMs(now) > LEARNER_LAG_MS_MAX) {
+      this.drop(replica);
+      return;
+    }
     reads.dropExpired(now);
     reads.retry(this.#rare.take('read-asked-again') ? now : now - this.#tuning.readRetryMs);
     this.#waiting.set(replica, reads.olderCount);

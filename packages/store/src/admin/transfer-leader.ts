@@ -25,6 +25,11 @@ export function transferLeader(
     reply(success({ leader: store }));
     return;
   }
+  if (replica.membership.isReadReplica(target)) {
+    const what = `store ${store} holds a read replica of group ${gid}, which cannot lead: name a voter`;
+    reply(failure('not-a-replica', what));
+    return;
+  }
   if (!context.links.isUp(store)) {
     const what = `store ${store} is not connected to the leader of group ${gid}: start it first`;
     reply(failure('store-down', what));

@@ -35,9 +35,6 @@ import { type BatchOwner, WriteBatch } from './write-batch.ts';
 
 const OLD_CLIENTS_LISTED = 10;
 
-/** A read replica that is further behind rejects follower reads, which would wait until it has caught up. */
-const LEARNER_LAG_MS_MAX = 3_000;
-
 export interface ServiceOptions
   extends Omit<ConnectionOwner, 'onFrame' | 'onClosed' | 'onReplies' | 'backlog'> {
   readonly host: Host;
@@ -283,11 +280,6 @@ export class RpcService implements BatchOwner {
       this.#readStale(replica, work, connection, head.request, head.maxAgeMs);
     } else if (head.level === ReadLevel.linearizable && !replica.isLeader) {
       this.#options.host.rouse(replica);
-      work.refused({ kind: 'not-leader' });
-    } else if (
-      replica.membership.isReadReplica(replica.raftId) &&
-      replica.stalenessMs(now) > LEARNER_LAG_MS_MAX
-    ) {
       work.refused({ kind: 'not-leader' });
     } else {
       this.#options.host.read(replica, work);

@@ -202,6 +202,26 @@ const resizeSome: Decision = ({ random, stores, config, replicasMin }) => {
   return { method: 'setReplicas', params, words, soonThen: cancelReplacement };
 };
 
+/** Sets a group's read replicas, or sometimes moves or rebuilds one. Other operators promote and drain them. */
+export function learnerPlacer(learnersMax: number): Decision {
+  return ({ random, config }) => {
+    if (config.groups.length === 0) return undefined;
+    const { gid, replicas, learners } = pick(random, config.groups);
+    const free = config.stores
+      .filter(({ storeId, draining }) => !draining && !replicas.some((place) => place.storeId === storeId))
+      .map(({ storeId }) => storeId);
+    if (learners !== undefined && random.chance(0.2)) {
+      const from = pick(random, learners).storeId;
+      const to = pick(random, [from, ...free]);
+      const words = `read replica of group ${gid} from ${from} to ${to}`;
+      return { method: 'replace', params: { plan: false, gid, from, to }, words };
+    }
+    const stores = shuffle(random, free).slice(0, random.chance(0.15) ? 0 : learnersMax);
+    const words = `read replicas of group ${gid} on [${stores.join(' ')}]`;
+    return { method: 'setLearners', params: { plan: random.chance(0.05), gid, stores }, words };
+  };
+}
+
 /** The parameters of a policy request that changes nothing. */
 export const SAME_POLICY = { auto: undefined, moveBytesPerSecond: undefined, movesPerStore: undefined };
 
