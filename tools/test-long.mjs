@@ -64,6 +64,7 @@ const suites = {
   'two-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '2')],
   'five-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '5')],
   'model-move': [bootstrap(model, 'move', '--minutes', '20')],
+  'model-split': [bootstrap(model, 'split', '--minutes', '10')],
   'model-raft': [bootstrap(model, 'raft', '--minutes', '10')],
   'mutants-raft': [bootstrap('test/mutants/main.ts', 'raft')],
   'mutants-system': [bootstrap('test/mutants/main.ts', 'system')],

@@ -10,11 +10,32 @@ const sessions = changeOf('kv/sessions/session-table.ts');
 const driver = changeOf('store/moves/target/move-driver.ts');
 const cleanup = changeOf('store/moves/cleanup.ts');
 const shard = changeOf('kv/shards/shard.ts');
+const lookup = changeOf('kv/shards/shard-lookup.ts');
 const source = changeOf('kv/moves/source.ts');
 const target = changeOf('kv/moves/target.ts');
 
-const notServing = 'if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {';
-const readNotHere = '} else if (shard?.state !== ShardState.serving || shard.epoch !== epoch) {';
+/** Lets a caller name a second state in which a shard counts as served. */
+const secondState = [
+  lookup(
+    'epoch: number, out: Writer | undefined)',
+    'epoch: number, out: Writer | undefined, also?: keyof typeof ShardState)',
+  ),
+  lookup(
+    'shard?.state === ShardState.serving && shard.depth',
+    '(shard?.state === ShardState.serving || (also && shard?.state === ShardState[also])) && shard.depth',
+  ),
+];
+
+/** Makes the requests of one file, in both formats, also reach a shard in that state. */
+function servedWhile(file: typeof batch, state: 'frozen' | 'importing'): ReturnType<typeof batch>[] {
+  return [
+    ...secondState,
+    ...['field, 0, epoch, out', 'depthOfField(field), epoch, out'].map((call) =>
+      file(call, `${call}, '${state}'`),
+    ),
+  ];
+}
+
 const pageOfRows = 'if (next === undefined && kind <= ItemKind.row) {';
 const skipDigestCheck = target(
   'if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {',
@@ -27,42 +48,28 @@ const rows: readonly Row[] = [
     'a frozen shard executes nothing',
     ['one owner'],
     moving,
-    batch(
-      notServing,
-      `const isHere = shard?.state === ShardState.serving || shard?.state === ShardState.frozen;
-    if (!isHere || shard.epoch !== command.epoch) {`,
-    ),
+    ...servedWhile(batch, 'frozen'),
   ],
   [
     'writes-before-the-activation',
     'a shard that is being imported executes nothing',
     ['one owner', 'move steps'],
     moving,
-    batch(
-      notServing,
-      `const isHere = shard?.state === ShardState.serving || shard?.state === ShardState.importing;
-    if (!isHere || shard.epoch !== command.epoch) {`,
-    ),
+    ...servedWhile(batch, 'importing'),
   ],
   [
     'reads-after-the-freeze',
     'a frozen shard answers no reads',
     ['linearizability', 'scans'],
     { ...hot, faults: ['deaf', 'move-leader'] },
-    dataGroup(
-      readNotHere,
-      '} else if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.frozen) || shard.epoch !== epoch) {',
-    ),
+    ...servedWhile(dataGroup, 'frozen'),
   ],
   [
     'reads-before-the-activation',
     'a shard that is being imported answers no reads',
     ['linearizability', 'scans'],
     { ...movingLong, thinkMs: 25 },
-    dataGroup(
-      readNotHere,
-      '} else if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.importing) || shard.epoch !== epoch) {',
-    ),
+    ...servedWhile(dataGroup, 'importing'),
   ],
   [
     'rows-left-behind',

@@ -59,7 +59,7 @@ const rows: readonly Row[] = [
     'a command is executed only under the epoch that its shard has',
     ['exactly once'],
     moving,
-    batch('shard.epoch !== command.epoch', 'shard.epoch < command.epoch'),
+    changeOf('kv/shards/shard-lookup.ts')('shard.epoch === epoch', 'shard.epoch >= epoch'),
   ],
   [
     'time-of-the-local-clock',

@@ -537,7 +537,10 @@ const moves: readonly Row[] = [
     'the target of a move rebuilds the locks and decisions of the shard',
     ['serializability', 'liveness'],
     moving,
-    dataGroup('(shard) => this.#loadServing(shard)', '(shard) => findNextDue(store, shard, 0)'),
+    dataGroup(
+      'this.#format, (shard) => this.#loadServing(shard)',
+      'this.#format, (shard) => findNextDue(store, shard, 0)',
+    ),
   ],
   [
     'transaction-items-not-among-the-changes',
@@ -551,9 +554,9 @@ const moves: readonly Row[] = [
     'only the group that serves a shard answers settle and resolve',
     ['a former owner'],
     stateMachine,
-    batch(
-      'if (shard?.state !== ShardState.serving ||',
-      'if (shard === undefined || (shard.state !== ShardState.serving && !isRecoveryOp(command.op)) ||',
+    changeOf('kv/shards/shard-lookup.ts')(
+      'if (shard?.state === ShardState.serving) return shard;',
+      'if (shard !== undefined) return shard;',
     ),
   ],
   [

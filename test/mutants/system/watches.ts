@@ -52,8 +52,8 @@ const rows: readonly Row[] = [
     ['watch'],
     moving,
     dataGroup(
-      '(shard) => this.#loadServing(shard)',
-      '(shard) => {\n        this.#loadServing(shard);\n        shard.feeds = undefined;\n      }',
+      'this.#format, (shard) => this.#loadServing(shard)',
+      'this.#format, (shard) => {\n        this.#loadServing(shard);\n        shard.feeds = undefined;\n      }',
     ),
   ],
   [

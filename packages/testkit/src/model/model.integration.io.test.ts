@@ -54,6 +54,14 @@ test.each(['elections', 'one-term', 'swap-small', 'learner', 'proposal'])(
   },
 );
 
+// The large search and the faulty variants run in the `model-split` suite.
+test('the exhaustive searches of the split model find no violation', { timeout: 400_000 }, async () => {
+  const { code, output } = await model('split', '--clean');
+  expect(output).not.toMatch(/then:|not empty/);
+  expect(output).toMatch(/^participant .* empty /m);
+  expect(code).toBe(0);
+});
+
 test('the default model is move', async () => {
   const [unnamed, moves] = await Promise.all([model('--list'), model('move', '--list')]);
   expect(unnamed).toEqual(moves);

@@ -3,6 +3,8 @@ import { variants as moveVariants } from './move/variants/index.ts';
 import type { Patch } from './patches.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
 import { variants as raftVariants } from './raft/variants/index.ts';
+import { allBounds as splitBounds } from './split/bounds.ts';
+import { variants as splitVariants } from './split/variants.ts';
 
 // The model registry. It must not import the code under test, which `search-child.ts` loads after installing
 // the patches.
@@ -55,6 +57,14 @@ export const models: readonly Model[] = [
     variantNoun: 'core',
     bounds: raftBounds,
     variants: raftVariants,
+    sharesTime: false,
+  },
+  {
+    name: 'split',
+    about: 'splits in the real groups, with retries, transactions, a watch and moves',
+    variantNoun: 'protocol',
+    bounds: splitBounds,
+    variants: splitVariants,
     sharesTime: false,
   },
 ];

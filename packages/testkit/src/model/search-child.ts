@@ -5,6 +5,7 @@ import { loadWith, noAssertions } from './patches.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
 import { opened } from './raft/opened-source.ts';
 import type { SearchLimits, SearchResult } from './search.ts';
+import { allBounds as splitBounds } from './split/bounds.ts';
 
 /** Runs the searches that its argument names and prints one line of JSON for each; see `jobs.ts`. */
 
@@ -40,7 +41,10 @@ const [{ Search }, { CoveringSearch }, { Walks }] = await Promise.all([
   import('./covering-search.ts'),
   import('./walk.ts'),
 ]);
-const explore = isRaft ? await raftSearch() : await moveSearch();
+const explore = await found(
+  { move: moveSearch, raft: raftSearch, split: splitSearch }[model.name],
+  'search',
+)();
 for (const patch of unused()) throw new Error(`${patch.file} was loaded without its patch, or not at all`);
 
 async function moveSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
@@ -50,6 +54,11 @@ async function moveSearch(): Promise<(name: string, limits: SearchLimits) => Sea
     const world = new MoveWorld(bounds);
     return (bounds.walks ? new Walks(world, limits, job.seed) : new Search(world, limits)).run();
   };
+}
+
+async function splitSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
+  const { SplitWorld } = await import('./split/split-world.ts');
+  return (name, limits) => new Search(new SplitWorld(named(splitBounds, name), limits.sought), limits).run();
 }
 
 async function raftSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {

@@ -1,12 +1,12 @@
 import {
-  batch,
   copyReader,
   deltaCheck,
   index,
   isReady,
+  isServed,
+  lookup,
   noDigest,
   noRowDigest,
-  notServed,
   pageCheck,
   patch,
   shard,
@@ -24,9 +24,9 @@ export const copies: readonly Variant[] = [
     bounds: 'one-write',
     patches: [
       patch(
-        batch,
-        notServed,
-        'if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.frozen) || shard.epoch !== command.epoch) {',
+        lookup,
+        isServed,
+        '(shard?.state === ShardState.serving || shard?.state === ShardState.frozen) && shard.depth',
       ),
     ],
   },
@@ -37,9 +37,9 @@ export const copies: readonly Variant[] = [
     bounds: 'one-write',
     patches: [
       patch(
-        batch,
-        notServed,
-        'if ((shard?.state !== ShardState.serving && shard?.state !== ShardState.importing) || shard.epoch !== command.epoch) {',
+        lookup,
+        isServed,
+        '(shard?.state === ShardState.serving || shard?.state === ShardState.importing) && shard.depth',
       ),
     ],
   },

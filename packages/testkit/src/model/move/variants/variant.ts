@@ -25,6 +25,7 @@ export function patch(file: string, find: string, replace: string): Patch {
 export const target = 'kv/src/moves/target.ts';
 export const source = 'kv/src/moves/source.ts';
 export const batch = 'kv/src/commands/batch.ts';
+export const lookup = 'kv/src/shards/shard-lookup.ts';
 export const shard = 'kv/src/shards/shard.ts';
 export const index = 'kv/src/moves/change-index.ts';
 export const copyReader = 'kv/src/moves/copy-reader.ts';
@@ -39,7 +40,7 @@ export const noRowDigest: Patch = patch(target, digests, 'if (!shard.records.equ
 
 /** Source fragments shared by several variants. */
 export const keepRow = 'row.storeResult(seq, this.#floor, shard.revision, executor.outcome);';
-export const notServed = 'if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {';
+export const isServed = 'shard?.state === ShardState.serving && shard.depth';
 export const pageCheck = 'if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;';
 export const deltaCheck = 'if (delta.from > staging.pos || delta.to <= staging.pos) return;';
 export const isReady = 'if (!isComplete || pos !== revision) return';
