@@ -121,3 +121,19 @@ describe.each([200, 400])('with round trips of %i ms', (roundTripMs) => {
     expect((await db.getMany(keys)).map((record) => record?.text())).toEqual(['xxx', 'xxx']);
   });
 });
+
+test('steady stale reads stay in their region although the group has no writes', async () => {
+  const machines = { a: ['s1', 's2'], b: ['s3', 'app'] };
+  using cluster = testCluster({ groups: 1, regions: { machines, roundTripsMs: [['a', 'b', 200]] } });
+  const db = cluster.client({ name: 'app' });
+  await cluster.run(async () => {
+    await db.admin.transferLeader(1, 's1');
+    await cluster.advance(2_000);
+    for (let count = 0; count < 50; count++) {
+      const startMs = cluster.now();
+      await db.get('key', { read: 'stale' });
+      expect(cluster.now() - startMs).toBeLessThan(100);
+      await cluster.advance(500);
+    }
+  });
+});

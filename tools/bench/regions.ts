@@ -109,6 +109,8 @@ async function measure(seed: number): Promise<Readonly<Record<Figure, number>>> 
     seed,
     groups: 1,
     record: false,
+    // Unsynchronized clocks would become a fault within the hour.
+    clockDrift: false,
     regions: { machines, roundTripsMs, jitter: JITTER },
   });
   const scenario = new Scenario(cluster);

@@ -23,6 +23,8 @@ export interface ClusterOptions {
   readonly checkpointMs?: number | undefined;
   readonly sabotage?: DiskSabotage | undefined;
   readonly regions?: RegionLayout | undefined;
+  /** Default: true. */
+  readonly clockDrift?: boolean | undefined;
 }
 
 /** Maximum initial wall clock skew between two machines, and maximum difference in clock rate. */
@@ -75,7 +77,7 @@ export class SimCluster {
         checkpointMs: options.checkpointMs,
         sabotage: options.sabotage,
         disk: diskOf(0.5 + random.unit()),
-        clockRate: 1 + (random.unit() - 0.5) * CLOCK_RATE_SPREAD,
+        clockRate: 1 + (random.unit() - 0.5) * (options.clockDrift === false ? 0 : CLOCK_RATE_SPREAD),
         wallOffsetMs: (random.unit() - 0.5) * WALL_SPREAD_MS,
       });
     });

@@ -294,12 +294,13 @@ export class RpcService implements BatchOwner {
     maxAgeMs: number,
   ): void {
     const staleness = this.#options.host.stalenessMs(replica);
+    // A quiesced replica ages. Waking it early keeps steady readers from being sent to another region.
+    if (staleness > maxAgeMs / 2) this.#options.host.rouse(replica);
     if (staleness <= maxAgeMs) {
       this.stats.staleBatches++;
       this.#options.host.readNow(replica, work);
       return;
     }
-    this.#options.host.rouse(replica);
     const why = Number.isFinite(staleness)
       ? `this replica may be ${Math.ceil(staleness)} ms behind`
       : 'the staleness of this replica is unknown';

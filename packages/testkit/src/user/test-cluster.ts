@@ -23,6 +23,8 @@ export interface TestClusterOptions {
   readonly shards?: number;
   /** Places stores and clients in regions. Default: one data centre. */
   readonly regions?: RegionLayout;
+  /** Store clocks drift apart by up to 1%, so that skew moves leaders after a few minutes. Default: true. */
+  readonly clockDrift?: boolean;
   /** Records all client calls for `story` and `check`. Default: true. */
   readonly record?: boolean;
   /** Called for each logged event, with its virtual time. */
@@ -98,6 +100,7 @@ export class TestCluster implements Disposable {
       shards: wholeNumber('shards', shards, groups, limits.shardCountMax),
       tuning: {},
       regions: options.regions,
+      clockDrift: options.clockDrift,
       pieceBytes: limits.importPieceBytes,
     });
     const { world } = this.#cluster;
