@@ -3,6 +3,7 @@ import type { MoveTuning } from '@flotilla/store';
 import { limits } from '@flotilla/wire';
 import { regionLayout } from './regions/regional-schedule.ts';
 import type { SimulationOptions } from './simulation.ts';
+import { DOUBLINGS_MAX } from './workload/doubler.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import type { RegionLayout } from './world/sim-regions.ts';
 
@@ -26,6 +27,8 @@ export interface Shape {
   readonly regionRoundTripMs?: number | undefined;
   /** If set, snapshots are incremental, and an operator gives each group up to this many read replicas. */
   readonly learnersMax?: number | undefined;
+  /** If set, an operator tries to double the shard count from this time under load on. */
+  readonly doubleAtMs?: number | undefined;
   /** Mean time that a caller waits between a response and its next call. */
   readonly thinkMs: number;
   /** Calls that each caller starts per turn. The values are assigned to clients round-robin. */
@@ -93,6 +96,7 @@ export function shapeOf(options: SimulationOptions): Shape {
   const random = new Prng(seed).fork('shape');
   const pick = <T>(values: readonly T[]): T => values[random.below(values.length)] as T;
   const regionRoundTripMs = drawRegionRoundTripMs(options);
+  const doubleAtMs = drawDoubleAtMs(options);
   const isMoving = movesMs !== undefined;
   // Few operations and few concurrent callers per key keep the linearizability search short.
   const bursts = burst === undefined ? drawBursts(new Prng(seed).fork('bursts'), clients) : [burst];
@@ -103,7 +107,9 @@ export function shapeOf(options: SimulationOptions): Shape {
     stores: stores ?? Math.min(STORES_MAX, (replicas ?? REPLICAS) + (isMoving ? SPARE_STORES : 0)),
     groups: groups ?? (isMoving ? 3 + random.below(2) : 2),
     replicas,
-    shards: isMoving ? pick(SHARD_COUNTS) : 16,
+    // Two doublings lead to the usual count.
+    shards: (isMoving ? pick(SHARD_COUNTS) : 16) >> (doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
+    doubleAtMs,
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
     // Each chunk costs a round trip.
     pieceBytes: pick(regionRoundTripMs === undefined ? CHUNK_SIZES_BYTES : CHUNK_SIZES_BYTES.slice(-2)),
@@ -147,6 +153,11 @@ function drawReplaceAfterMs({ seed, repairPercent = 0 }: SimulationOptions): num
 function drawLearnersMax({ seed, learnersPercent = 0 }: SimulationOptions): number | undefined {
   const random = new Prng(seed).fork('learners');
   return random.below(100) < learnersPercent ? 1 + random.below(SPARE_STORES) : undefined;
+}
+
+function drawDoubleAtMs({ seed, seconds, doublingsPercent = 0 }: SimulationOptions): number | undefined {
+  const random = new Prng(seed).fork('doublings');
+  return random.below(100) < doublingsPercent ? Math.floor(random.unit() * seconds * 400) : undefined;
 }
 
 function drawRegionRoundTripMs({ seed, regionsPercent = 0 }: SimulationOptions): number | undefined {

@@ -22,7 +22,7 @@ export class EntryWatch {
   readonly #furthest = new Map<string, number>();
   /** Called for each move step or membership change, on every replica that applies it. */
   onStep: (store: SimStore, step: MoveStep | 'members', asLeader: boolean) => void = () => {};
-  /** Called once for each entry that contains a move step. */
+  /** Called once for each entry that contains a step of a move or a split. */
   onFirst: (group: GroupName, entry: Uint8Array) => void = () => {};
 
   constructor(world: SimWorld, stores: () => readonly SimStore[]) {
@@ -40,8 +40,14 @@ export class EntryWatch {
       if (data[1] === EntryBody.move) {
         this.onStep(store, stepOf(data), replica.isLeader);
         if (isFirst) this.onFirst(group, data);
+      } else if (isFirst && data[1] === EntryBody.split) {
+        this.onFirst(group, data);
       } else if (isFirst) {
-        for (const listener of this.#world.recordListeners) for (const change of changes) listener(change);
+        // The others are repetitions in the halves of an open split.
+        const served = changes.filter(
+          ({ shard, generation }) => machine.shard(shard)?.generation === generation,
+        );
+        for (const listener of this.#world.recordListeners) for (const change of served) listener(change);
       }
     }
     const name = groupNameText(group);

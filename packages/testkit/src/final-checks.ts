@@ -7,6 +7,7 @@ import {
   type AdminMethod,
   type AdminParams,
   allReplicas,
+  backupLimits,
   type ClusterConfig,
   clusterFormat,
   entryFormats,
@@ -121,6 +122,37 @@ export class FinalChecks {
         if (outcome.kind !== 'not-applied') done();
       }),
     );
+  }
+
+  /** Checks that an open doubling finishes. It may have to wait for the marks of a crashed backup to expire. */
+  endDoubling(): void {
+    const moveId = this.#config.extensions?.doubling?.id;
+    if (moveId === undefined) return;
+    const isOpen = (): boolean => this.#config.extensions?.doubling !== undefined;
+    const isPaused = (): boolean => this.#config.extensions?.doubling?.paused === true;
+    const isMarked = this.#cluster.stores.some(({ node }) =>
+      [...(node?.host.replicas() ?? [])].some(
+        ({ machine }) => machine instanceof DataGroup && machine.backups.usage().marks > 0,
+      ),
+    );
+    this.#begin();
+    if (isMarked) this.#dueMs += backupLimits.markLife;
+    while (isOpen()) {
+      this.#letMovesRun();
+      if (isPaused())
+        this.#cluster.ask(
+          this.#client,
+          'resume',
+          { moveId, shard: undefined },
+          Math.min(RESUME_MS, this.#leftMs),
+        );
+      this.#within(
+        () => !isOpen() || isPaused() || this.#config.policy.moveBytesPerSecond !== 0,
+        () => `doubling ${moveId} is still open`,
+      );
+    }
+    this.#cluster.world.events.tell('the doubling has ended');
+    this.answer([]);
   }
 
   /** Checks that all moves finish within the same deadline as the calls. */

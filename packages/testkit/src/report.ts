@@ -54,6 +54,7 @@ export function replayCommand(options: SimulationOptions): string {
   add('repair', options.repairPercent ?? 0);
   add('learners', options.learnersPercent ?? 0);
   add('regions', options.regionsPercent ?? 0);
+  add('doublings', options.doublingsPercent ?? 0);
   add('stores', stores);
   add('replicas', replicas);
   add('groups', groups);

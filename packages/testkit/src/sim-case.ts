@@ -59,6 +59,8 @@ const shapeRow: ShapeRow = {
   replaceAfterMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, limits.replaceAfterMsMin),
   regionRoundTripMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0, 200)),
+  doubleAtMs: (value, place) =>
+    value === undefined ? undefined : integerOf(value, place, 0, Number.MAX_SAFE_INTEGER),
   learnersMax: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, 0, learnerLimits.perGroup),
   thinkMs: pause,

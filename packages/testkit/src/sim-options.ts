@@ -20,6 +20,7 @@ const usage = `usage: ${simCommand} [options]
   --repair P    percentage of seeds that resize groups and run self-repair (default 50, or 0 without moves)
   --learners P  percentage of seeds with read replicas and incremental snapshots (default 50, or 0 without moves)
   --regions P   percentage of seeds with three regions, placement policies and regional faults (default 25, or 0 without moves)
+  --doublings P percentage of seeds that double the shard count up to twice (default 33, or 0 without moves)
   --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
   --replicas N  voters in the controller and initial groups, and the maximum for later groups (default ${REPLICAS})
   --groups N    initial data groups (default 3 or 4, or 2 without moves)
@@ -44,6 +45,7 @@ const BUDGET_S = 300;
 
 const DEFAULT_MOVES_MS = 2_000;
 const DEFAULT_REGIONS_PERCENT = 25;
+const DEFAULT_DOUBLINGS_PERCENT = 33;
 const DEFAULT_REPAIR_PERCENT = 50;
 const DEFAULT_LEARNERS_PERCENT = 50;
 
@@ -86,6 +88,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         repair: text,
         learners: text,
         regions: text,
+        doublings: text,
         stores: text,
         replicas: text,
         groups: text,
@@ -170,6 +173,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       ...(movesMs === 0 ? {} : { movesMs }),
       repairPercent: count('repair', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REPAIR_PERCENT),
       learnersPercent: count('learners', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_LEARNERS_PERCENT),
+      doublingsPercent: count('doublings', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_DOUBLINGS_PERCENT),
       regionsPercent: count('regions', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REGIONS_PERCENT),
       ...(stores === undefined ? {} : { stores }),
       ...(replicas === undefined ? {} : { replicas }),

@@ -32,6 +32,7 @@ import type { CoordinationCounts } from './workload/coordination/activity.ts';
 import type { Application } from './workload/coordination/application.ts';
 import { CoordinationLoad } from './workload/coordination/load.ts';
 import type { Workload } from './workload/coordination/workloads.ts';
+import { DOUBLINGS_MAX, Doubler } from './workload/doubler.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
@@ -76,6 +77,8 @@ export interface SimulationOptions {
   readonly repairPercent?: number;
   /** Percentage of seeds with three regions, placement policies and regional faults. Default: 0. */
   readonly regionsPercent?: number;
+  /** Percentage of seeds in which an operator doubles the shard count. Default: 0. */
+  readonly doublingsPercent?: number;
   /** Percentage of seeds with read replicas and incremental snapshots. Default: 0. */
   readonly learnersPercent?: number;
   /**
@@ -123,6 +126,8 @@ export interface SimulationResult {
   /** Commands that were sent once more after they had been executed. */
   readonly echoes: number;
   readonly moves: MoveCounts;
+  /** Completed doublings of the shard count. */
+  readonly doublings?: number;
   /** Absent if the workload is `plain`. */
   readonly coordination?: Readonly<CoordinationCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
@@ -163,6 +168,7 @@ const CANCEL_INTERVAL_MS = 40;
 const UPGRADE_STEP_MS = 200;
 const LEARNERS_INTERVAL_MS = 1_000;
 const PLACEMENT_INTERVAL_MS = 1_500;
+const DOUBLING_INTERVAL_MS = 100;
 const RESIZE_INTERVAL_MS = 150;
 
 /**
@@ -249,6 +255,7 @@ class Simulation {
       recorder: this.#recorder,
       random: this.#random.fork('coordination'),
       upgrades: shape.finalizeAtMs !== undefined,
+      shardCountMax: shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     });
   }
 
@@ -286,6 +293,7 @@ class Simulation {
     });
     checks.answer([...this.#workers, ...this.#operators]);
     const isMoving = this.#options.movesMs !== undefined;
+    checks.endDoubling();
     if (this.#coordination !== undefined) checks.endBackups(this.#coordination);
     if (isMoving) checks.endMoves();
     if (core.frozen.size > 0) {
@@ -408,19 +416,23 @@ class Simulation {
   }
 
   #startOperators(): void {
-    const { groups, operatorPauseMs } = this.#schedule.shape;
+    const { groups, operatorPauseMs, doubleAtMs } = this.#schedule.shape;
+    const { time } = this.#cluster.world;
+    const doubler = doubleAtMs === undefined ? undefined : new Doubler(() => time.monoMs(), doubleAtMs);
+    if (doubler !== undefined) this.#startOperator('doubler', DOUBLING_INTERVAL_MS, doubler.decide);
+    const slowed = (decide: Decision): Decision => doubler?.slowed(decide) ?? decide;
     const { movesMs } = this.#options;
     if (movesMs === undefined) {
       this.#startOperator('op', operatorPauseMs, routineMaintenance(groups + EXTRA_GROUPS));
       return;
     }
     this.#startOperator('op', operatorPauseMs, routineMaintenance(0));
-    this.#startOperator('mover', movesMs, moveShard);
+    this.#startOperator('mover', movesMs, slowed(moveShard));
     this.#startOperator('replacer', REPLACEMENT_INTERVAL_FACTOR * movesMs, replacer);
     this.#startOperator(
       'shuffler',
       SHUFFLE_INTERVAL_FACTOR * movesMs,
-      shuffler(MOVING_GROUPS_MIN, MOVING_GROUPS_MAX),
+      slowed(shuffler(MOVING_GROUPS_MIN, MOVING_GROUPS_MAX)),
     );
   }
 
@@ -531,6 +543,7 @@ class Simulation {
       strikes: this.#injector.strikes,
       echoes: this.#echo?.count ?? 0,
       moves: world.tally.counts,
+      doublings: world.configs.newest?.depth ?? 0,
       ...(coordination === undefined ? {} : { coordination }),
       ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
       ...(this.#placements === undefined ? {} : { regions: this.#placements.counts }),

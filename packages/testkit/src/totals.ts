@@ -46,6 +46,8 @@ export class Totals {
       this.#coordination[name as keyof CoordinationCounts] += count;
     if ((result.learnerChanges ?? 0) > 0) this.#add('withLearners', 1);
     if (result.regions !== undefined) this.#add('regional', 1);
+    this.#add('doublings', result.doublings ?? 0);
+    if ((result.doublings ?? 0) > 0) this.#add('doubled', 1);
     this.#add('constrained', result.regions?.constrained ?? 0);
     for (const [kind, count] of Object.entries(result.faultCounts)) add(this.#faults, kind, count);
     for (const [point, count] of Object.entries(result.rare)) add(this.#failpoints, point, count);
@@ -62,6 +64,7 @@ export class Totals {
         `${of('restarted')} copies restarted, ${this.#digests} digests that differ`,
       `replicas: ${of('added')} added, ${of('removed')} removed, ${of('repairs')} replacements ordered by self-repair`,
       `read replicas: ${of('withLearners')} seeds, ${of('learnerChanges')} additions and removals, ${of('incrementalSnapshots')} incremental snapshots`,
+      `doublings: ${of('doublings')} in ${of('doubled')} seeds`,
       `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,

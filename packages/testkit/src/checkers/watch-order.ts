@@ -1,11 +1,11 @@
 import type { RecordChange } from '../world/record-changes.ts';
 import { CheckFailure } from './failure.ts';
 
-/** All changes of records so far, by shard, in the order in which they were applied. */
+/** All changes of records so far, in the order in which they were applied, by their shard after the last possible doubling. */
 export type AppliedHistory = ReadonlyMap<number, readonly RecordChange[]>;
 
 /** A delivered event. Unlike a change, a deletion has a revision too. */
-export interface DeliveredEvent extends Omit<RecordChange, 'version'> {
+export interface DeliveredEvent extends Omit<RecordChange, 'version' | 'generation'> {
   readonly revision: number;
 }
 
@@ -49,21 +49,22 @@ export class WatchOrder {
     }
   }
 
-  delivered(event: DeliveredEvent): void {
-    const { shard, revision } = event;
+  /** `shard` is that of the key in the history. Revisions give the order within a shard that has yet to split. */
+  delivered(event: DeliveredEvent, shard: number): void {
+    const { revision } = event;
     const changes = this.#history.get(shard) ?? [];
     const due = [
       ...new Set(this.#positionsIn(shard).flatMap((position) => this.#next(shard, position) ?? [])),
     ];
     const fitting = due.filter((at) => isEventOf(event, changes[at] as RecordChange));
-    const what = `${this.#name} delivered ${formatChange(event)} at revision ${revision} of shard ${shard}`;
+    const what = `${this.#name} delivered ${formatChange(event)} at revision ${revision} of shard ${event.shard}`;
     if (fitting.length === 0) {
       const expected = due.map((at) => formatChange(changes[at] as RecordChange)).join(' or ');
       throw new CheckFailure('watch', `${what}, but the next change is ${expected || 'still to come'}`);
     }
-    const last = this.#revisions.get(shard) ?? 0;
+    const last = this.#revisions.get(event.shard) ?? 0;
     if (revision <= last) throw new CheckFailure('watch', `${what}, after an event at revision ${last}`);
-    this.#revisions.set(shard, revision);
+    this.#revisions.set(event.shard, revision);
     this.#positions.set(
       shard,
       fitting.map((at) => at + 1),

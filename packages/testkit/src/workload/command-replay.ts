@@ -4,16 +4,23 @@ import {
   beginEntry,
   beginFrame,
   type ClusterConfig,
+  type Command,
+  commandFormat,
+  depthOfField,
   EntryBody,
   emptyCommand,
   entryFormats,
   FrameKind,
+  hasSession,
+  Op,
   protocol,
   Role,
   readBatchHead,
   readCommand,
   readEntryHead,
   sealFrame,
+  shardOf,
+  shardOfField,
   writeBatchHead,
   writeCommand,
   writeHello,
@@ -77,7 +84,10 @@ export class CommandReplay {
     const { session, floor } = readBatchHead(from);
     const command = emptyCommand();
     readCommand(from, command);
-    const shard = this.#options.config()?.shards[command.shard];
+    const config = this.#options.config();
+    if (config === undefined) return;
+    const place = this.#placeOf(command, config);
+    const shard = config.shards[place.shard];
     const address = shard && this.#options.leaderOf(shard.owner);
     if (shard === undefined || address === undefined) return;
     const useStaleEpoch = shard.epoch > 1 && this.#options.random.chance(STALE_EPOCH_CHANCE);
@@ -85,14 +95,27 @@ export class CommandReplay {
     const out = new Writer(256);
     beginFrame(out);
     writeWriteHead(out, { request: ++this.#request, gid: shard.owner, timeLeftMs: TIME_LEFT_MS });
-    beginEntry(out, EntryBody.clientBatch, 1, head.format);
+    beginEntry(out, EntryBody.clientBatch, 1, Math.max(head.format, commandFormat({ ...command, ...place })));
     writeBatchHead(out, { session, floor });
-    writeCommand(out, { ...command, epoch: useStaleEpoch ? shard.epoch - 1 : shard.epoch });
+    writeCommand(out, { ...command, ...place, epoch: useStaleEpoch ? shard.epoch - 1 : shard.epoch });
     const frame = sealFrame(out, FrameKind.write, this.#options.world.hasher);
     const link = this.#link(address);
     if (!link.isOpen) return;
     this.count++;
     link.socket.send(frame);
+  }
+
+  /** After a doubling, most replays go to the half that has their key. */
+  #placeOf(
+    { op, key, shard: field }: Command,
+    { shards, depth = 0 }: ClusterConfig,
+  ): { shard: number; depth: number } {
+    const { random, world } = this.#options;
+    const isRehashed =
+      depthOfField(field) < depth && hasSession(op) && op !== Op.deleteRange && random.chance(0.8);
+    return isRehashed
+      ? { shard: shardOf(key, shards.length, world.hasher), depth }
+      : { shard: shardOfField(field), depth: depthOfField(field) };
   }
 
   /** Returns the connection to `address`, dialing if there is none. */

@@ -1,11 +1,13 @@
 import { type GroupName, Reader, sameGroup, utf8Decode } from '@flotilla/base';
-import { recordKeyOf, replicaOf } from './state-keys.ts';
+import { copyOf, recordKeyOf, replicaOf } from './state-keys.ts';
 
 const HASH_BYTES = 8;
 
 /** A change of one record. */
 export interface RecordChange {
   readonly shard: number;
+  /** Of the copy that changed. */
+  readonly generation: number;
   readonly key: string;
   /** Undefined for a deletion, whose versions are 0. */
   readonly value: string | undefined;
@@ -26,7 +28,7 @@ export class RecordChanges {
     const group = replicaOf(stateKey)?.group;
     const record = group && recordKeyOf(group.gid, stateKey);
     if (group === undefined || record === undefined) return;
-    const place = { group, shard: record.shard, key: utf8Decode(record.name) };
+    const place = { group, shard: record.shard, generation: copyOf(stateKey), key: utf8Decode(record.name) };
     const deletion = { ...place, value: undefined, version: 0, createVersion: 0 };
     if (stored === undefined) {
       if (existed) this.#changes.push(deletion);

@@ -12,6 +12,7 @@ import { formatFacts, type ShardFacts } from './shard-facts.ts';
  * - ownership passes only to the target of the open intent, which already serves at the next epoch;
  * - an intent is removed only after its source has closed the move;
  * - with no open intent, the owner serves at the config's epoch;
+ * - no intent is open during a doubling, which ends only when each owner serves both halves;
  * - a group is removed only when it holds no data and no shard refers to it.
  */
 export class ConfigChecker {
@@ -41,8 +42,18 @@ export class ConfigChecker {
     }
     this.#known.set(config.number, this.#digest(config));
     this.#newest = config;
-    for (const [shard, record] of config.shards.entries()) {
-      this.#shard(config, shard, before?.shards[shard], record);
+    const { shards, depth = 0 } = config;
+    const id = config.extensions?.doubling?.id;
+    this.#moves.doubling = id === undefined ? undefined : { id, count: shards.length, depth };
+    const hasDoubled = depth > (before?.depth ?? 0);
+    for (const [shard, record] of shards.entries()) {
+      this.#shard(
+        config,
+        shard,
+        before?.shards[hasDoubled ? shard % (shards.length / 2) : shard],
+        record,
+        hasDoubled,
+      );
     }
     this.#groups(config, before);
     this.onConfig(config, before);
@@ -60,17 +71,24 @@ export class ConfigChecker {
       this.#fail(config, `${by} has a different config with the same number`);
   }
 
-  #shard(config: ClusterConfig, shard: number, before: ShardRecord | undefined, now: ShardRecord): void {
+  #shard(
+    config: ClusterConfig,
+    shard: number,
+    before: ShardRecord | undefined,
+    now: ShardRecord,
+    hasSplit: boolean,
+  ): void {
     const fail = (what: string): never => this.#fail(config, `shard ${shard}: ${what}`);
     const { owner, epoch, intent } = now;
     const [ownerBefore, epochBefore] = [before?.owner ?? 0, before?.epoch ?? 0];
     const flips = owner !== ownerBefore;
-    if (epoch !== epochBefore + (flips ? 1 : 0)) {
+    if (epoch !== epochBefore + (flips || hasSplit ? 1 : 0)) {
       fail(`epoch ${epochBefore} becomes ${epoch}, owner ${ownerBefore} becomes ${owner}`);
     }
     if (flips && owner !== before?.intent?.target) {
       fail(`group ${owner} owns it, and the open intent was for group ${before?.intent?.target ?? 'none'}`);
     }
+    if (intent !== undefined && this.#moves.doubling !== undefined) fail('it moves during a doubling');
     const isNew = intent !== undefined && intent.moveId !== before?.intent?.moveId;
     if (isNew && intent.moveId !== config.number) fail(`a new intent has the number ${intent.moveId}`);
     if (isNew && intent.target === owner) fail('an intent targets the current owner');
@@ -80,8 +98,9 @@ export class ConfigChecker {
     if (before?.intent !== undefined && before.intent.moveId !== intent?.moveId && !flips) {
       this.#withdrawn(config, shard, before, before.intent.moveId);
     }
-    // After an ownership change or the end of an intent, the owner must be serving.
-    const mustServe = owner !== 0 && (flips || (intent === undefined && before?.intent !== undefined));
+    // After an ownership change, a split or the end of an intent, the owner must be serving.
+    const mustServe =
+      owner !== 0 && (flips || hasSplit || (intent === undefined && before?.intent !== undefined));
     if (!mustServe) return;
     const holder = this.#moves.holder(shard);
     const isOwner = config.groups.some(

@@ -6,6 +6,7 @@ import {
   MoveStep,
   readEntryHead,
   readMoveEntry,
+  readSplitEntry,
   readTimeBody,
   type ShardDigests,
 } from '@flotilla/wire';
@@ -53,12 +54,15 @@ interface Ownership {
  * - at most one group serves a shard, and some group always has its data;
  * - a target activates the frozen revision and digests at the next epoch, without moving time backward;
  * - only the serving group executes commands, and revisions are contiguous across groups;
+ * - a shard splits once per doubling, and both halves continue its revision and time at the next epoch;
  * - a session's command executes at most once, wherever it is retried.
  */
 export class MoveChecker {
   readonly #groups = new Map<string, Group>();
   readonly #ownership = new Map<number, Ownership>();
   readonly #sessions = new SessionModel();
+  /** The doubling that the newest config orders, and the shard count and depth before it. */
+  doubling: { readonly id: number; readonly count: number; readonly depth: number } | undefined;
   /** Called for each step that changed the shard's state. */
   onStep: (step: MoveEntry, before: ShardFacts, after: ShardFacts) => void = () => {};
   /** Called for each client batch whose commands were all executed. */
@@ -76,6 +80,7 @@ export class MoveChecker {
     if (head.kind === EntryBody.clientBatch) this.#batch(group, entry, head, state);
     if (head.kind === EntryBody.time) this.#time(group, entry, head, state);
     if (head.kind === EntryBody.move) this.#step(group, entry, head, state);
+    if (head.kind === EntryBody.split) this.#split(group, entry, head, state);
     return true;
   }
 
@@ -135,6 +140,34 @@ export class MoveChecker {
       this.#expectOnly(group, shard, expected, after, () => `changed with the time entry ${group.index}`);
       group.shards.set(shard, after);
     }
+  }
+
+  #split(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
+    const { id, shard } = readSplitEntry(new Reader(entry, head.bodyAt));
+    const before = group.shards.get(shard) ?? INITIAL_FACTS;
+    const after = state.facts(shard);
+    if (differences(before, after).length === 0) return;
+    const { doubling } = this;
+    const words = `entry ${group.index} of doubling ${id} in group ${group.name}`;
+    if (before.state !== 'serving' || doubling?.id !== id || doubling.depth !== this.#sessions.depthOf(shard))
+      this.#fail('split', shard, `${words} changed a shard that no config orders to split`);
+    const upper = shard + doubling.count;
+    const expected = {
+      ...before,
+      fence: id,
+      moveId: id,
+      epoch: before.epoch + 1,
+      revision: before.revision + 1,
+      generation: after.generation,
+    };
+    for (const half of [shard, upper]) {
+      const wrong = differences(expected, state.facts(half));
+      if (wrong.length > 0)
+        this.#fail('split', shard, `${words} gave shard ${half} the wrong ${wrong.join(', ')}`);
+      group.shards.set(half, expected);
+    }
+    this.#ownership.set(upper, { holder: group, frozen: undefined });
+    this.#sessions.split(shard, upper);
   }
 
   #expectOnly(

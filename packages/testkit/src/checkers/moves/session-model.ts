@@ -2,6 +2,7 @@ import { hexEncode, Reader } from '@flotilla/base';
 import {
   type Command,
   commandFault,
+  depthOfField,
   type EntryHead,
   emptyCommand,
   hasSession,
@@ -14,6 +15,7 @@ import {
   readTransactionCommand,
   sessionLimits,
   sessionOpenedAt,
+  shardOfField,
 } from '@flotilla/wire';
 
 /** The shard state that, with the session, determines whether a command executes. */
@@ -40,8 +42,25 @@ export class SessionModel {
   /** Shards that transactions or watches have used. Locks delay their commands, and events take revisions. */
   readonly #unpredicted = new Set<number>();
 
+  readonly #depths = new Map<number, number>();
+
   /** Shards that have received a step of a restore, which may raise their time floor. */
   readonly restored: Set<number> = new Set();
+
+  depthOf(shard: number): number {
+    return this.#depths.get(shard) ?? 0;
+  }
+
+  /** Both halves inherit the rows, and execute only commands of the next depth. */
+  split(lower: number, upper: number): void {
+    const depth = this.depthOf(lower) + 1;
+    this.#depths.set(lower, depth).set(upper, depth);
+    if (!this.predicts(lower)) this.#unpredicted.add(upper);
+    for (const [key, { floor, kept }] of [...this.#rows]) {
+      const [shard, session] = key.split(' ');
+      if (Number(shard) === lower) this.#rows.set(`${upper} ${session}`, { floor, kept: new Set(kept) });
+    }
+  }
 
   predicts(shard: number): boolean {
     return !this.#unpredicted.has(shard);
@@ -65,7 +84,8 @@ export class SessionModel {
     for (let at = 0; at < head.count; at++) {
       const command = this.#command;
       readCommand(from, command);
-      const { shard, seqOffset, epoch } = command;
+      const { seqOffset, epoch } = command;
+      const shard = shardOfField(command.shard);
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
       if (command.op === Op.restore) this.restored.add(shard);
@@ -76,6 +96,7 @@ export class SessionModel {
         }
         continue;
       }
+      if (depthOfField(command.shard) !== this.depthOf(shard)) continue;
       const { epoch: served, timeFloor } = view(shard);
       if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
         continue;

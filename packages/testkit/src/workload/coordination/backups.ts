@@ -69,7 +69,8 @@ export class Backups implements Activity {
       opening.start();
     });
     const copy: Copy = { shards: cut.shards, records: new Map(), items: [] };
-    const base = caller.random.chance(0.3) ? this.#base : undefined;
+    const base =
+      caller.random.chance(0.3) && this.#base?.shards.length === cut.shards.length ? this.#base : undefined;
     let { failure } = cut;
     for (const mark of cut.shards) failure ??= yield* copyShard(caller, cut, mark, base, copy);
     caller.completed(() => `backed up with attempt ${cut.attempt}: ${failure?.message ?? 'ok'}`);

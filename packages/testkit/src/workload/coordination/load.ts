@@ -15,21 +15,20 @@ import { runTask, type Task } from './task.ts';
 import { Watches } from './watches.ts';
 import type { Workload } from './workloads.ts';
 
-const activityOf: Record<
-  Exclude<Workload, 'plain' | 'coordination' | 'backup'>,
-  (world: SimWorld) => Activity
-> = {
+type ActivityMaker = (world: SimWorld, shardCountMax: number) => Activity;
+
+const activityOf: Record<Exclude<Workload, 'plain' | 'coordination' | 'backup'>, ActivityMaker> = {
   bank: () => new Bank(),
   append: () => new Lists(),
   skew: () => new Shifts(),
   fencing: () => new Fencing(),
-  watch: (world) => new Watches(world),
+  watch: (world, shardCountMax) => new Watches(world, shardCountMax),
 };
 
 /** Mean pause between two backups of one caller. */
 const BACKUP_PAUSE_MS = 500;
 
-function makersOf(workload: Exclude<Workload, 'plain'>): readonly ((world: SimWorld) => Activity)[] {
+function makersOf(workload: Exclude<Workload, 'plain'>): readonly ActivityMaker[] {
   if (workload === 'coordination') return Object.values(activityOf);
   // Transfers, and every kind of plain write.
   return workload === 'backup' ? [activityOf.bank, activityOf.watch] : [activityOf[workload]];
@@ -41,6 +40,8 @@ export interface CoordinationLoadOptions {
   readonly recorder: Recorder;
   readonly random: Prng;
   readonly upgrades: boolean;
+  /** The shard count after the last doubling that the run may have. */
+  readonly shardCountMax: number;
 }
 
 /** The clients of a workload with transactions or watches. */
@@ -56,7 +57,7 @@ export class CoordinationLoad {
     const { workload, cluster, recorder, upgrades } = options;
     this.#options = options;
     this.#context = { recorder, events: cluster.world.events, counts: this.counts, upgrades };
-    this.#activities = makersOf(workload).map((make) => make(cluster.world));
+    this.#activities = makersOf(workload).map((make) => make(cluster.world, options.shardCountMax));
     this.#backups = workload === 'coordination' || workload === 'backup' ? [new Backups(cluster.world)] : [];
   }
 

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '@flotilla/base';
 import { WatchStream } from '@flotilla/client/core';
-import { FilterKind } from '@flotilla/wire';
+import { FilterKind, shardOf } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
 import { type AppliedHistory, WatchOrder } from '../../checkers/watch-order.ts';
 import type { RecordChange } from '../../world/record-changes.ts';
@@ -31,10 +31,12 @@ class Subscription {
   readonly #kind: FilterKind;
   readonly #key: string;
   readonly #history: AppliedHistory;
+  readonly #shardOf: (key: string) => number;
   #consumer: Caller | undefined;
   #saved: { readonly order: WatchOrder; cursor: () => string } | undefined;
 
-  constructor(kind: FilterKind, key: string, history: AppliedHistory) {
+  constructor(kind: FilterKind, key: string, history: AppliedHistory, shardOfKey: (key: string) => number) {
+    this.#shardOf = shardOfKey;
     this.#kind = kind;
     this.#key = key;
     this.#history = history;
@@ -89,7 +91,7 @@ class Subscription {
         const value = event.createVersion === 0 ? undefined : utf8Decode(event.value);
         context.counts.watchEvents++;
         caller.completed(() => `received revision ${event.revision} of ${key} from ${name}`);
-        order.delivered({ ...event, key, value });
+        order.delivered({ ...event, key, value }, this.#shardOf(key));
         saved.cursor = event.cursor;
         // A slow consumer lets events gather in the buffer and in the shards.
         if (random.chance(0.05)) yield* caller.sleep(300 * random.unit());
@@ -112,14 +114,16 @@ class Subscription {
 export class Watches implements Activity {
   readonly #subscriptions: readonly Subscription[];
 
-  constructor(world: SimWorld) {
+  constructor(world: SimWorld, shardCountMax: number) {
+    const shardOfKey = (key: string): number => shardOf(utf8Encode(key), shardCountMax, world.hasher);
     const history = new Map<number, RecordChange[]>();
     world.recordListeners.push((change) => {
-      const changes = history.get(change.shard) ?? [];
+      const shard = shardOfKey(change.key);
+      const changes = history.get(shard) ?? [];
       changes.push(change);
-      history.set(change.shard, changes);
+      history.set(shard, changes);
     });
-    this.#subscriptions = FILTERS.map(([kind, key]) => new Subscription(kind, key, history));
+    this.#subscriptions = FILTERS.map(([kind, key]) => new Subscription(kind, key, history, shardOfKey));
   }
 
   *step(caller: Caller): Task {
