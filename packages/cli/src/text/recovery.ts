@@ -65,6 +65,9 @@ export function planLines(plan: RecoveryPlan): string[] {
     ...shardLines(plan, 'restoring', 'to stay closed by an unfinished restore'),
     ...shardLines(plan, 'lost', 'lost, to restart empty'),
     ...(plan.endedMoves > 0 ? [`to be ended: ${plural(plan.endedMoves, 'open shard move')}`] : []),
+    ...(plan.config.extensions?.doubling === undefined
+      ? []
+      : [`to be finished after the start: the doubling to ${plan.shards.length} shards`]),
     ...(intents > 0
       ? [`to be settled after the start: ${plural(intents, 'prepared transaction part')}`]
       : []),

@@ -6,6 +6,7 @@ import { recordExpiresAt, recordValue } from '../records/record-table.ts';
 import { Shard, ShardState } from '../shards/shard.ts';
 import { readShard, writeShard } from '../shards/shard-record.ts';
 import type { ShardStatus } from '../shards/shard-status.ts';
+import { addSplitPoint, loadSplitPoints } from '../split/split-points.ts';
 import { SystemItems, SystemItemType } from '../system/system-items.ts';
 
 /** Reads and changes the shards of a stopped replica, outside the log and the rules of moves. */
@@ -15,6 +16,8 @@ const PAGE_BYTES = 1024 * 1024;
 export interface ShardAssignment {
   /** The epoch of each shard that the group is to serve. */
   readonly epochs: ReadonlyMap<number, number>;
+  /** The depth of a shard that starts empty or from an unfinished copy. Any other keeps its own. */
+  readonly depth: number;
   /** Closes all moves up to this ID. */
   readonly fence: number;
   /** Above the revision of every copy. */
@@ -59,8 +62,9 @@ function serve(
   group: StoredGroup,
   shard: Shard,
   epoch: number,
-  { fence, revision, index }: ShardAssignment,
+  { depth, fence, revision, index }: ShardAssignment,
 ): void {
+  const mayLackDepth = shard.state === ShardState.absent || shard.staging?.isComplete === false;
   if (shard.state === ShardState.absent) shard.activateEmpty(fence, epoch, index);
   if (shard.state === ShardState.importing) dropWatchItems(group, shard);
   shard.state = ShardState.serving;
@@ -73,6 +77,13 @@ function serve(
   shard.staging = undefined;
   shard.mark = undefined;
   shard.split = undefined;
+  if (mayLackDepth) raiseDepth(group, shard, depth);
+}
+
+function raiseDepth({ store, hasher }: StoredGroup, shard: Shard, depth: number): void {
+  const items = new SystemItems(store, hasher, new ChangeIndex(store));
+  loadSplitPoints(store, shard);
+  while (shard.depth < depth) addSplitPoint(items, shard);
 }
 
 /** The items of a staged copy are from different revisions, so its history may have gaps. */

@@ -13,7 +13,24 @@ export function copyOf(status: ShardStatus): ShardCopy {
     isExporting: openExport !== undefined,
     lastMoveId: Math.max(status.fence, status.moveId, openExport?.moveId ?? 0),
     hintEpoch,
+    depth: status.depth ?? 0,
+    isSplitting: status.split !== undefined,
   };
+}
+
+/** Returns the shards that a copy would become at a depth. Their record counts are estimates with the right sum. */
+export function partsAt(copy: ShardCopy, initialCount: number, depth: number): ShardCopy[] {
+  const { depth: own = 0 } = copy;
+  const splitsBehind = depth - own;
+  if (splitsBehind <= 0) return [copy];
+  const length = 2 ** splitsBehind;
+  return Array.from({ length }, (_, at) => ({
+    ...copy,
+    shard: copy.shard + at * initialCount * 2 ** own,
+    epoch: copy.epoch + splitsBehind,
+    recordCount: Math.floor((copy.recordCount + at) / length),
+    splitsBehind,
+  }));
 }
 
 /** A staged copy has the data of the epoch before its own, and loses a tie against its source. */

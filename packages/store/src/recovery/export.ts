@@ -1,9 +1,16 @@
 import { equalBytes, groupNameText, plural, sameGroup } from '@flotilla/base';
 import { machinePrefix, quarantineReason, replayReplica } from '@flotilla/host';
-import { DataGroup, recoveryEntry, type ShardStatus, type StoredRecord, storedRecords } from '@flotilla/kv';
+import {
+  DataGroup,
+  recoveryEntry,
+  ShardState,
+  type ShardStatus,
+  type StoredRecord,
+  storedRecords,
+} from '@flotilla/kv';
 import type { StateView } from '@flotilla/ports';
-import { encodeTransactionCommand, Op } from '@flotilla/wire';
-import { copyOf, newestCopies } from './copies.ts';
+import { encodeTransactionCommand, initialShardCount, Op, shardOf } from '@flotilla/wire';
+import { copyOf, newestCopies, partsAt } from './copies.ts';
 import { damageOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
 
 /** Above the index of every log entry. */
@@ -29,18 +36,34 @@ interface ReplayedGroup {
 export function* exportRecords(store: OfflineStore, observer: ExportObserver): Generator<StoredRecord> {
   const groups = replayGroups(store, observer);
   resolveIntents(groups, observer);
-  const copies = newestCopies(
-    groups.flatMap((group) =>
-      [...group.machine.shards()].map((status) => ({ group, status, copy: copyOf(status) })),
-    ),
+  const config = savedConfig(store);
+  const held = groups.flatMap((group) => [...group.machine.shards()].map((status) => ({ group, status })));
+  // Groups split at different times, so a copy may be the newest for only some of its keys.
+  const depth = held.reduce((most, { status }) => Math.max(most, status.depth ?? 0), config.depth ?? 0);
+  const initialCount = initialShardCount(config);
+  const parts = newestCopies(
+    held.flatMap((source) => {
+      const whole = copyOf(source.status);
+      // Only a serving copy has its depth loaded.
+      const own = whole.state === ShardState.serving ? whole : { ...whole, depth: config.depth ?? 0 };
+      return partsAt(own, initialCount, depth).map((copy) => ({ source, copy }));
+    }),
   );
-  const shardCount = savedConfig(store).shards.length;
-  if (copies.size < shardCount) observer.note(`the store holds ${copies.size} of ${shardCount} shards`);
-  for (const [shard, { group, status, copy }] of [...copies].sort(([left], [right]) => left - right)) {
+  const shardCount = initialCount * 2 ** depth;
+  if (parts.size < shardCount) observer.note(`the store holds ${parts.size} of ${shardCount} shards`);
+  const sources = new Map([...parts.values()].map(({ source, copy }) => [source, copy]));
+  for (const [source, copy] of [...sources].sort(
+    ([left], [right]) => left.status.shard - right.status.shard,
+  )) {
+    const { group, status } = source;
+    const { shard } = status;
     if (!copy.isComplete) observer.note(`shard ${shard} is the unfinished copy of a move and lacks keys`);
     if (group.machine.restoring(shard) !== undefined)
       observer.note(`shard ${shard} is part of an unfinished restore and may lack keys`);
-    yield* readableRecords(store.stateStore, group.prefix, status, observer);
+    const isNewest = ({ key }: StoredRecord): boolean =>
+      copy.splitsBehind === undefined || parts.get(shardOf(key, shardCount, store.hasher))?.source === source;
+    for (const record of readableRecords(store.stateStore, group.prefix, status, observer))
+      if (isNewest(record)) yield record;
   }
 }
 

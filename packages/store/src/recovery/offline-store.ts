@@ -3,7 +3,7 @@ import { ControllerGroup } from '@flotilla/controller';
 import { isNewerFormat, machinePrefix } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import type { ControlCodec, Hasher, LogReader, LogStore, ReplicaRecord, StateStore } from '@flotilla/ports';
-import { type ClusterConfig, limits } from '@flotilla/wire';
+import { type ClusterConfig, initialShardCount, limits } from '@flotilla/wire';
 import { ConfigHolder } from '../config/holder.ts';
 
 /** The storage of a stopped store. */
@@ -29,12 +29,12 @@ export function savedConfig({ stateStore }: OfflineStore): ClusterConfig {
 export function offlineMachine(
   { stateStore, hasher, codec }: OfflineStore,
   { group, generation }: Pick<ReplicaRecord, 'group' | 'generation'>,
-  { shards }: ClusterConfig,
+  config: ClusterConfig,
 ): ControllerGroup | DataGroup {
   const store = withoutRelease(stateStore);
   const prefix = machinePrefix(group, generation);
   if (group.gid === 0) return new ControllerGroup({ store, prefix, codec });
-  const shardCount = shards.length || limits.shardCountMax;
+  const shardCount = initialShardCount(config) || limits.shardCountMax;
   return new DataGroup({ gid: group.gid, store, prefix, hasher, shardCount });
 }
 

@@ -20,6 +20,8 @@ export interface ShardPlan {
   readonly epoch: number;
   readonly condition: ShardCondition;
   readonly records: number;
+  /** Set if the shard is still part of a copy from before a doubling. */
+  readonly splitsBehind?: number;
 }
 
 interface HeldCopy {
@@ -55,6 +57,7 @@ export function planShards(config: ClusterConfig, groups: readonly GroupRemains[
       epoch: isUnchanged ? copy.epoch : epoch + 1,
       condition,
       records: copy.recordCount,
+      ...(copy.splitsBehind === undefined ? {} : { splitsBehind: copy.splitsBehind }),
     };
   });
 }

@@ -23,6 +23,7 @@ import {
   withLearners,
 } from '@flotilla/wire';
 import { highest } from './copies.ts';
+import { afterDoublings, pairHalves, reopenDoubling } from './plan-doubling.ts';
 import { planShards, type ShardPlan, servesAsPlanned } from './plan-shards.ts';
 import type { ReplicaContent, SurvivorReport } from './report.ts';
 import { type GroupRemains, remainsOf, replicaOn } from './survivors.ts';
@@ -77,9 +78,12 @@ export interface RecoveryPlan {
 export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
   const reports = [...given].sort((left, right) => (left.storeId < right.storeId ? -1 : 1));
   const formerClusterId = commonClusterId(reports);
-  const former = newestConfig(reports);
-  const remains = [former.controller, ...former.groups].map((record) => remainsOf(record, reports));
-  const shards = planShards(former, remains);
+  const newest = newestConfig(reports);
+  const { former, remains } = afterDoublings(
+    newest,
+    [newest.controller, ...newest.groups].map((record) => remainsOf(record, reports)),
+  );
+  const shards = pairHalves(planShards(former, remains), remains);
   const outcomes = remains.map((group) => {
     // The controller's state always changes, because it holds the config.
     const isKept = group.record.gid !== 0 && group.isSettled && servesAsPlanned(group, shards);
@@ -100,9 +104,9 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
     excluded: former.stores.filter((store) => !isSurvivor(store)),
     groups: remains.map((group, at) => describe(group, must(outcomes[at], 'an outcome per group'), reports)),
     shards,
-    endedMoves: former.shards.filter(({ intent }) => intent !== undefined).length,
+    endedMoves: newest.shards.filter(({ intent }) => intent !== undefined).length,
     revisionFloor: revisionFloor(reports, formerClusterId),
-    config: recoveredConfig(former, records, shards, reports),
+    config: reopenDoubling(recoveredConfig(former, records, shards, reports), shards),
   };
 }
 

@@ -7,8 +7,8 @@ import {
   replayReplica,
   storedMeta,
 } from '@flotilla/host';
-import { assignShards, DataGroup } from '@flotilla/kv';
-import { sameReplicas } from '@flotilla/wire';
+import { assignShards, DataGroup, upgradeEntry } from '@flotilla/kv';
+import { clusterFormat, sameReplicas } from '@flotilla/wire';
 import { saveConfig } from '../config/holder.ts';
 import { type OfflineStore, offlineMachine, type WritableOfflineStore } from './offline-store.ts';
 import type { Rebuild, RecoveryPlan } from './plan.ts';
@@ -48,13 +48,26 @@ function rewriteState(store: OfflineStore, rebuild: Rebuild, plan: RecoveryPlan)
   if (rebuild.isEmpty) machine.load();
   else replayReplica(store, recordOf(logStore, group), machine);
   if (machine instanceof DataGroup) {
-    const owned = plan.shards.filter(({ owner }) => owner === group.gid);
+    const { config } = plan;
+    const doublings = config.extensions?.doubling === undefined ? 0 : 1;
+    const depth = (config.depth ?? 0) + doublings;
+    if (depth > 0) {
+      // A group of format 1, as an empty one is, would not load the depths of its shards.
+      machine.apply(index, upgradeEntry(clusterFormat(config)), undefined);
+      machine.flush();
+    }
+    // A copy that has yet to split has the number of its lower half.
+    const owned = plan.shards.filter(
+      ({ shard, owner, splitsBehind }) =>
+        owner === group.gid && (splitsBehind === undefined || shard < config.shards.length),
+    );
     assignShards(
       { store: stateStore, prefix: machinePrefix(group, generation), hasher },
       [...machine.shards()].map(({ shard }) => shard),
       {
-        epochs: new Map(owned.map(({ shard, epoch }) => [shard, epoch])),
-        fence: plan.config.number,
+        epochs: new Map(owned.map(({ shard, epoch, splitsBehind = 0 }) => [shard, epoch - splitsBehind])),
+        depth,
+        fence: config.number - doublings,
         revision: plan.revisionFloor,
         index,
       },

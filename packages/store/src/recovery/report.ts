@@ -37,7 +37,7 @@ export interface ReplicaContent {
   readonly lastTerm: number;
   /** The highest index that the replica knows to be committed. */
   readonly commit: number;
-  /** The last unapplied entry that is a move step or a membership change; 0 if none. */
+  /** The last unapplied entry that is a step of a move or a split, or a membership change; 0 if none. */
   readonly lastStepIndex: number;
   /** The membership at `commit`, and each later one. */
   readonly confStates: readonly ConfState[];
@@ -64,4 +64,9 @@ export interface ShardCopy extends Pick<ShardStatus, 'shard' | 'state' | 'epoch'
   /** The highest move ID that the shard record names. */
   readonly lastMoveId: number;
   readonly hintEpoch: number;
+  /** How often it has split; unreliable unless it is complete. */
+  readonly depth?: number;
+  readonly isSplitting?: boolean;
+  /** Set on a part of a copy: the number of splits that would separate it. */
+  readonly splitsBehind?: number;
 }

@@ -121,7 +121,7 @@ function contentOf(store: OfflineStore, record: ReplicaRecord, config: ClusterCo
 }
 
 function isStep({ kind, data }: Entry): boolean {
-  return kind !== EntryKind.normal || data[1] === EntryBody.move;
+  return kind !== EntryKind.normal || data[1] === EntryBody.move || data[1] === EntryBody.split;
 }
 
 /** Recovery deletes the other replicas of a group, so it must not choose a corrupt one. */
