@@ -25,6 +25,8 @@ beforeEach(() => {
   replica = {
     raft,
     members,
+    membership: { isReadReplica: () => false },
+    confState: { learners: [] },
     raftId: 1,
     name: '4.2',
     broken: undefined,

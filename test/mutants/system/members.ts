@@ -40,10 +40,7 @@ const rows: readonly Row[] = [
     'a joining replica is kept although it is not yet a member',
     ['liveness'],
     moving,
-    reconciler(
-      '  return incoming === undefined ? replicas : [...replicas, incoming];',
-      '  return incoming === undefined ? replicas : replicas;',
-    ),
+    reconciler('this.#placeOf(namedReplicas(record));', 'this.#placeOf(record.replicas);'),
   ],
   [
     'lost-disk-not-made-good',
