@@ -46,6 +46,8 @@ export function quorumDomain(members: readonly StoreLocation[]): FailureDomain |
 export interface PlacementCandidate extends StoreLocation {
   /** The number of replicas that the store holds. */
   readonly replicas: number;
+  /** Such a store is probably remote, so it is the last choice for a voter. */
+  readonly hasReadReplicas?: boolean;
 }
 
 /**
@@ -61,6 +63,7 @@ export function chooseStore<T extends PlacementCandidate>(
     .filter(({ storeId }) => !members.some((member) => member.storeId === storeId))
     .sort(
       (left, right) =>
+        Number(left.hasReadReplicas === true) - Number(right.hasReadReplicas === true) ||
         shared('node', left) - shared('node', right) ||
         shared('zone', left) - shared('zone', right) ||
         left.replicas - right.replicas,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import { placeGroups, placementWarnings } from '../members/placement.ts';
+import { placeGroups, placementWarnings, withReadReplicas } from '../members/placement.ts';
 import { followMoves } from '../moves/follow.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 import { configJson, configLines, summaryLine } from '../text/config.ts';
@@ -41,9 +41,10 @@ const join: CommandSpec = {
     }
     const plan = options.plan === true;
     const database = await context.database();
-    const [status, { stores, extensions }] = await Promise.all([database.status(), database.config()]);
+    const [status, current] = await Promise.all([database.status(), database.config()]);
+    const { stores, extensions } = current;
     const draining = stores.filter((store) => store.draining).map(({ storeId }) => storeId);
-    const groups = placeGroups(wanted, status, draining, extensions?.placements);
+    const groups = placeGroups(wanted, withReadReplicas(status, current), draining, extensions?.placements);
     const result = await database.join(groups, plan);
     for (const warning of placementWarnings(groups, status)) context.output.note(warning);
     await printChange(context, result, plan, { groups });

@@ -54,6 +54,13 @@ describe('join without stores', () => {
     expect(database.join).toHaveBeenCalledWith({ 2: ['s4', 's6', 's9'], 3: ['s5', 's2', 's3'] }, true);
   });
 
+  test('avoids a store with read replicas', async () => {
+    const groups = config.groups.map((each) => ({ ...each, learners: [{ storeId: 's9' }] }));
+    database.config.mockResolvedValue({ ...config, groups });
+    await run('join 2');
+    expect(database.join).toHaveBeenCalledWith({ 2: ['s4', 's6', 's3'] }, false);
+  });
+
   test('keeps the stores of an existing group', async () => {
     await run('join 1');
     expect(database.join).toHaveBeenCalledWith({ 1: ['s1', 's2', 's3'] }, false);

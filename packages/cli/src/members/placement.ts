@@ -9,7 +9,7 @@ import {
   plural,
   quorumDomain,
 } from '@flotilla/base';
-import type { MembersResult } from '@flotilla/client';
+import type { ClusterConfig, MembersResult } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
 /** Chooses stores for new groups and warns about placements that one failure would make unavailable. */
@@ -26,6 +26,13 @@ export interface Topology {
     readonly gid: number;
     readonly replicas: readonly { readonly storeId: string }[];
   }[];
+}
+
+/** Marks the stores that hold read replicas. */
+export function withReadReplicas(topology: Topology, { groups }: ClusterConfig): Topology {
+  const holders = new Set(groups.flatMap(({ learners = [] }) => learners.map(({ storeId }) => storeId)));
+  const stores = topology.stores.map((store) => ({ ...store, hasReadReplicas: holders.has(store.storeId) }));
+  return { ...topology, stores };
 }
 
 function storesOf({ groups }: Topology, gid: number): string[] | undefined {

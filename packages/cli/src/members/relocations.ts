@@ -1,6 +1,6 @@
 import { type PlacementPolicies, placementOf, placementViolations, planPlacement } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/client';
-import type { Topology } from './placement.ts';
+import { type Topology, withReadReplicas } from './placement.ts';
 
 /** A group that violates its placement policy. */
 export interface Relocation {
@@ -18,11 +18,11 @@ export function planRelocations(
   policies: PlacementPolicies | undefined,
   gids: readonly number[],
 ): Relocation[] {
-  const usable = topology.stores
+  const usable = withReadReplicas(topology, config)
+    .stores.map((store) => ({ ...store }))
     .filter(
       ({ storeId, up }) => up && config.stores.some((store) => store.storeId === storeId && !store.draining),
-    )
-    .map((store) => ({ ...store }));
+    );
   const groups = [config.controller, ...config.groups].filter(({ gid }) => gids.includes(gid));
   return groups.flatMap(({ gid, replicas }): Relocation[] => {
     const policy = placementOf(policies, gid);

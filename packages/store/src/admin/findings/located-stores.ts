@@ -12,10 +12,12 @@ export function locatedStores({ config, groups, reports }: FindingContext): Loca
   for (const { storeId } of groups.flatMap(({ replicas }) => replicas)) {
     counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
   }
+  const learners = config.groups.flatMap((group) => group.learners ?? []);
   return config.stores.map((store) => ({
     ...store,
     node: reports.get(store.storeId)?.vitals.node,
     replicas: counts.get(store.storeId) ?? 0,
+    hasReadReplicas: learners.some(({ storeId }) => storeId === store.storeId),
     isUsable: !store.draining && reports.has(store.storeId),
   }));
 }

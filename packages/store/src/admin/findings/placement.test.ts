@@ -11,7 +11,7 @@ function findings(...places: readonly string[]): StatusProblem[] {
   });
   const problems: StatusProblem[] = [];
   findInPlacement({
-    config: { stores } as unknown as ClusterConfig,
+    config: { groups: [], stores } as unknown as ClusterConfig,
     groups: [0, 1].map((gid) => ({ gid, replicas: stores.slice(0, 3) }) as unknown as GroupStatus),
     reports: new Map(
       stores
