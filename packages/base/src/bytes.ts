@@ -48,7 +48,8 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   for (let at = prefix.length - 1; at >= 0; at--) {
     const byte = prefix[at] as number;
     if (byte === 0xff) continue;
-    const end = prefix.slice(0, at + 1);
+    // A `Buffer`'s own `slice` would not copy.
+    const end = Uint8Array.prototype.slice.call(prefix, 0, at + 1);
     end[at] = byte + 1;
     return end;
   }
