@@ -1,3 +1,4 @@
+import { toBinary, toBytes } from '../binary.ts';
 import { Access, NEVER, type WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { OK, type Reply, ReplyError } from '../resp/reply.ts';
@@ -116,7 +117,8 @@ function getrange(data: WorkingSet, [key, from, to]: Args): Reply {
   if (start < 0n && start > end) return '';
   const value = data.get(key) ?? '';
   const position = (index: bigint): number => Math.max(0, Number(index) + (index < 0n ? value.length : 0));
-  return value.slice(position(start), position(end) + 1);
+  // Copied, because a slice would keep the whole value in memory without being counted.
+  return toBinary(toBytes(value.slice(position(start), position(end) + 1)));
 }
 
 function setrange(data: WorkingSet, [key, from, part]: Args): Reply {

@@ -1,0 +1,228 @@
+import { connect, type Db } from '@flotilla/client';
+import { Gateway, type GatewayOptions } from '@flotilla/gateway';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../harness/cluster.ts';
+import { HOST } from '../harness/redis.ts';
+import { removeDirectories } from '../harness/resources.ts';
+import { endAll } from '../harness/running.ts';
+import { until } from '../harness/waits.ts';
+import { encode, RespClient } from './resp-client.ts';
+
+const MIB = 'x'.repeat(2 ** 20);
+const like = (pattern: RegExp): unknown => expect.stringMatching(pattern);
+const times = <T>(length: number, make: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => make(at));
+let cluster: Cluster;
+let db: Db;
+
+beforeAll(async () => {
+  cluster = await Cluster.start({ stores: 1, args: ['--groups', '2', '--shards', '4'] });
+  db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+});
+afterAll(async () => {
+  await db.close();
+  await endAll();
+  removeDirectories();
+});
+
+async function start({ timeoutMs = 60_000, ...options }: Partial<GatewayOptions> = {}): Promise<Gateway> {
+  const gateway = await Gateway.start({
+    host: HOST,
+    port: 0,
+    timeoutMs,
+    connect: () => connect({ endpoints: cluster.endpoints, timeoutMs }),
+    warn: expect.unreachable,
+    ...options,
+  });
+  onTestFinished(() => gateway.close());
+  return gateway;
+}
+
+async function open(options?: Partial<GatewayOptions>): Promise<RespClient> {
+  return new RespClient((await start(options)).port);
+}
+
+test('two gateways and a native client increment one counter, which keeps its TTL', async () => {
+  using first = await open();
+  using second = await open();
+  await first.call('SET hot 0 EX 1000');
+  const steps = [
+    () => first.call('INCR hot'),
+    () => second.call('INCR hot'),
+    async () => `:${(await db.increment('hot')).text}`,
+  ];
+  const seen = new Set<unknown>();
+  await Promise.all(
+    steps.map(async (step) => {
+      for (let count = 0; count < 40; count++) seen.add(await step());
+    }),
+  );
+  expect(seen).toEqual(new Set(times(120, (at) => `:${at + 1}`)));
+  expect(await first.call('TTL hot')).toMatch(/^:(9\d\d|100\d)$/);
+});
+
+test('MGET never sees part of an MSET from another gateway', async () => {
+  using writer = await open();
+  using reader = await open();
+  const keys = times(12, (at) => `whole${at}`);
+  const written = writer.send(...times(20, (round) => ['MSET', ...keys.flatMap((key) => [key, `${round}`])]));
+  for (let last: unknown; last !== '$19'; ) {
+    const [, ...values] = await reader.call(['MGET', ...keys]);
+    expect(new Set(values).size).toBe(1);
+    [last] = values;
+  }
+  await written;
+});
+
+test('a pipeline on one key becomes one write', async () => {
+  using client = await open();
+  expect(await client.send(...times(100, () => 'INCR combined'))).toEqual(times(100, (at) => `:${at + 1}`));
+  const record = await db.get('combined');
+  expect(record).toMatchObject({ version: record?.createVersion });
+});
+
+test.each([false, true])(
+  'a write overtakes a slower one on another key unless strictOrder: %s',
+  async (strictOrder) => {
+    using client = await open({ strictOrder });
+    await client.send('INCR {order}slow', 'SET {order}fast 1');
+    const [slow, fast] = await db.getMany(['{order}slow', '{order}fast']);
+    expect(Number(slow?.version) < Number(fast?.version)).toBe(strictOrder);
+  },
+);
+
+test.each([
+  ['the same value', 'SET w 1', ['SET w 1'], 'null*'],
+  ['a new TTL', 'SET w 1', ['EXPIRE w 100'], 'null*'],
+  ['deletion and creation', 'SET w 1', ['DEL w', 'SET w 1'], 'null*'],
+  ['creation', 'DEL w', ['SET w 1'], 'null*'],
+  ['a failed condition', 'SET w 1', ['SET w 2 NX'], ['*', '+OK']],
+  ['creation and deletion, a documented difference', 'DEL w', ['SET w 1', 'DEL w'], ['*', '+OK']],
+])('WATCH after %s', async (_, setup, changes, reply) => {
+  using client = await open();
+  using other = await open();
+  await client.send(setup, 'WATCH w');
+  await other.send(...changes);
+  expect((await client.send('MULTI', 'SET guarded 1', 'EXEC'))[2]).toEqual(reply);
+});
+
+test('a failed WATCH or an unsupported command aborts the transaction', async () => {
+  using client = await open();
+  for (const head of [
+    [['WATCH', ''], 'MULTI'],
+    ['MULTI', 'LPUSH l 1'],
+    ['MULTI', 'FLUSHDB'],
+  ])
+    expect((await client.send(...head, 'SET aborted 1', 'EXEC'))[3]).toMatch(/^-EXECABORT/);
+  expect(await db.exists('aborted')).toBe(false);
+});
+
+test('keys expire, and distant times are accepted', async () => {
+  using client = await open();
+  expect(await client.send('SET brief 1 PX 50', 'SET late 1 PXAT 9223372036854775807')).toEqual([
+    '+OK',
+    '+OK',
+  ]);
+  await until('the expiry', async () => (await client.call('TTL brief')) === ':-2' || undefined);
+  expect(await client.call('EXPIRETIME late')).toMatch(/^:25340230\d{4}$/);
+});
+
+test('a cursor works on other connections, and is refused by another gateway', async () => {
+  const { port } = await start();
+  using first = new RespClient(port);
+  using second = new RespClient(port);
+  using elsewhere = await open();
+  await first.call('MSET page1 x page2 x page3 x');
+  const [, cursor] = await first.call('SCAN 0 MATCH page* COUNT 2');
+  const next = `SCAN ${String(cursor).slice(1)} MATCH page*`;
+  expect(await second.send('DEL page1 page2', next)).toEqual([':2', ['*', '$0', ['*', '$page3']]]);
+  expect(await elsewhere.call(next)).toMatch(/^-ERR invalid cursor/);
+});
+
+test('a command beyond a limit changes nothing and does not affect its neighbours', async () => {
+  using client = await open();
+  const key = 'k'.repeat(1024);
+  const mset = (count: number): string[] => [
+    'MSET',
+    ...times(count, (at) => [`many${at}`, `${count}`]).flat(),
+  ];
+  const cases = [
+    [['SET', key, MIB], '+OK'],
+    [['SET', key, `${MIB}x`], like(/^-ERR string exceeds/)],
+    [['APPEND', key, 'x'], like(/^-ERR string exceeds/)],
+    [['MGET', ...times(64, () => key)], like(/^-ERR the result exceeds/)],
+    [['STRLEN', key], ':1048576'],
+    [['TTL', key], ':-1'],
+    [['GET', `${key}k`], like(/^-ERR a key must have/)],
+    [mset(1000), '+OK'],
+    [mset(1001), like(/^-ERR the transaction has 1001 writes/)],
+    ['GET many0', '$1000'],
+  ] as const;
+  expect(await client.send(...cases.map(([command]) => command))).toEqual(cases.map(([, reply]) => reply));
+  const replies = await client.send('MULTI', ...times(16, () => ['SET', 'queued', MIB]), 'EXEC');
+  expect(replies.slice(-3)).toEqual(['+QUEUED', like(/^-ERR the transaction exceeds/), like(/^-EXECABORT/)]);
+});
+
+test('a client may send a large pipeline before it reads', async () => {
+  using client = await open();
+  const replies = await client.send(...times(48, () => ['ECHO', MIB]));
+  expect(replies.map(({ length }) => length)).toEqual(times(48, () => 1 + MIB.length));
+});
+
+test('full buffers close only the connection that does not read', async () => {
+  const warnings: string[] = [];
+  const { port } = await start({ maxBufferBytes: 8 * MIB.length, warn: (text) => warnings.push(text) });
+  using other = new RespClient(port);
+  using slow = new RespClient(port);
+  await expect(slow.send(...times(64, () => ['ECHO', MIB]))).rejects.toThrow();
+  expect(warnings).toEqual([like(/buffers are full/)]);
+  expect(await other.call('INFO')).toMatch(/connected_clients:1\r.*mem_clients_normal:\d{1,3}\r/s);
+});
+
+test('connections beyond the limit are refused', async () => {
+  const { port } = await start({ maxConnections: 1 });
+  using first = new RespClient(port);
+  await first.call('PING');
+  using second = new RespClient(port);
+  expect(await second.read()).toBe('-ERR max number of clients reached');
+  await first.call('QUIT');
+  using third = new RespClient(port);
+  expect(await third.call('PING')).toBe('+PONG');
+});
+
+test.each([
+  ['the end of the input', 'GET last\r\n*1\r\n', '$1'],
+  ['a protocol error', '*x\r\nDEL last\r\n', '-ERR Protocol error: invalid multibulk length'],
+])('commands before %s are answered', async (_, rest, reply) => {
+  using client = await open();
+  client.socket.end(`SET last 1\r\n${rest}`);
+  expect([await client.read(), await client.read()]).toEqual(['+OK', reply]);
+  await expect(client.read()).rejects.toThrow('closed');
+  expect(await db.exists('last')).toBe(true);
+});
+
+test('a shutdown answers exactly the commands that were applied', async () => {
+  const gateway = await start();
+  using client = new RespClient(gateway.port);
+  client.socket.write(encode('INCR drained').repeat(200_000));
+  let last = await client.read();
+  const closed = gateway.close();
+  await expect(async () => {
+    for (;;) last = await client.read();
+  }).rejects.toThrow('closed');
+  await closed;
+  expect(last).toBe(`:${(await db.get('drained'))?.text()}`);
+  expect(last).not.toBe(':200000');
+});
+
+test('during an outage, only a write that was sent has an unknown outcome', async () => {
+  using client = await open({ timeoutMs: 1000 });
+  await until('a write', async () => (await client.call('SET sent 0')) === '+OK' || undefined);
+  const { pid } = cluster.store('s1');
+  process.kill(pid, 'SIGSTOP');
+  const replies = await client
+    .send('SET sent 1', 'GET sent2', 'INCR unsent')
+    .finally(() => process.kill(pid, 'SIGCONT'));
+  expect(replies).toEqual([like(/^-UNKNOWN/), like(/^-TRYAGAIN/), like(/^-TRYAGAIN/)]);
+  await until('recovery', async () => (await client.call('GET unsent')) === 'null$' || undefined);
+});

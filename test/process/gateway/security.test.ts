@@ -1,0 +1,183 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
+import { connect, type Db } from '@flotilla/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { commands } from '../../../packages/gateway/src/commands/table.ts';
+import { call } from '../harness/in-process.ts';
+import { HOST, hasRedis, outputOf, redisTool, startGateway } from '../harness/redis.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from '../harness/resources.ts';
+import { endAll, Running } from '../harness/running.ts';
+import { RespClient } from './resp-client.ts';
+
+const directory = temporaryDirectory();
+const file = (name: string): string => join(directory, name);
+const tokenOf = (user: string): string => `the-token-of-the-user-${user}`;
+const trust = ['--tls-ca', file('ca.crt')];
+const listener = ['--listen-cert', file('gateway.crt'), '--listen-key', file('gateway.key')];
+/** Both credentials have all rights. */
+const own = ['--tls-cert', file('s1.crt'), '--tls-key', file('s1.key'), '--token-file', file('root')];
+let address: string;
+let root: Db;
+let port: number;
+
+function open(to = port, ecdhCurve = 'X25519'): RespClient {
+  return new RespClient(connectTls({ host: HOST, port: to, ca: readFileSync(file('ca.crt')), ecdhCurve }));
+}
+
+/** Returns the first word of each reply. */
+async function codes(client: RespClient, ...pipeline: string[]): Promise<string> {
+  return (await client.send(...pipeline)).map((reply) => String(reply).split(/[ ,]/)[0]).join(' ');
+}
+
+beforeAll(async () => {
+  for (const line of ['ca --cluster c1', 'store s1', `client gateway --hosts ${HOST}`])
+    expect(await call(['cert', ...line.split(' '), '--dir', directory])).toMatchObject({ code: 0 });
+  writeFileSync(file('root'), tokenOf('root'), { mode: 0o600 });
+  address = `${HOST}:${await freePorts(1)}`;
+  const args = ['--id=s1', '--bootstrap=s1', '--shards=4', '--data', file('data'), '--listen', address];
+  await new Running(['store', ...args, ...trust, ...own]).line(/^store s1 is ready/);
+  root = await connect({
+    endpoints: address,
+    tls: { ca: readFileSync(file('ca.crt')) },
+    token: tokenOf('root'),
+    timeoutMs: 60_000,
+  });
+  await root.admin.join({ 1: ['s1'], 2: ['s1'] });
+  const { auth } = root.admin;
+  await auth.addRole('orders', { read: ['orders/', 'catalog/'], write: ['orders/', 'inbox/'] });
+  for (const [user, role] of Object.entries({ root: 'admin', shop: 'orders', former: 'orders' }))
+    await auth.addUser(user, { roles: [role], tokens: [tokenOf(user)] });
+  await auth.enable();
+  for (const key of ['secret', 'catalog/1', 'orders/1']) await root.put(key, '7');
+  ({ port } = await startGateway([address], ...trust, ...listener, ...own, '--timeout=30s'));
+});
+afterAll(async () => {
+  await root.close();
+  await endAll();
+  removeDirectories();
+});
+
+test('without AUTH no command runs, although the gateway was given credentials', async () => {
+  using client = open();
+  for (const [name, { arity }] of commands) {
+    if (['auth', 'quit', 'reset'].includes(name)) continue;
+    const words = [...name.split('|'), 'secret', '1', '1'].slice(0, Math.abs(arity));
+    expect(await client.call(words), name).toBe('-NOAUTH Authentication required.');
+  }
+});
+
+test('AUTH needs a known token and the name of its user, and RESET ends it', async () => {
+  using client = open();
+  for (const wrong of [tokenOf('nobody'), `root ${tokenOf('shop')}`, 'a\r\nb', ''])
+    expect(await codes(client, `AUTH ${wrong}`, 'GET orders/1')).toBe('-WRONGPASS -NOAUTH');
+  expect(await codes(client, `AUTH ${tokenOf('root')}`, 'GET secret', 'RESET', 'GET secret')).toBe(
+    '+OK $7 +RESET -NOAUTH',
+  );
+  expect(await codes(client, `HELLO 3 AUTH shop ${tokenOf('shop')}`, 'AUTH wrong', 'ACL WHOAMI')).toBe(
+    '% -WRONGPASS $shop',
+  );
+});
+
+test('a user can neither read nor change keys outside its prefixes', async () => {
+  using client = open();
+  await client.call(`AUTH shop ${tokenOf('shop')}`);
+  const before = await root.getMany(['secret', 'orders/1']);
+  for (const [name, command] of commands) {
+    if (!('keys' in command) || command.keys === 0) continue;
+    const words = [name, 'secret', command.keys === 2 ? 'orders/1' : '1', '1'].slice(
+      0,
+      Math.abs(command.arity),
+    );
+    expect(await codes(client, words.join(' '), 'MULTI', words.join(' '), 'EXEC'), name).toBe(
+      '-NOPERM +OK +QUEUED -NOPERM',
+    );
+  }
+  for (const line of [
+    'MSET orders/1 x secret x',
+    'RENAME orders/1 catalog/1',
+    'SCAN 0',
+    'KEYS *',
+    'DBSIZE',
+    'FLUSHALL',
+    'WATCH secret',
+  ])
+    expect(await client.call(line), line).toMatch(/^-NOPERM/);
+  expect(await root.getMany(['secret', 'orders/1'])).toEqual(before);
+  expect(await client.scan('MATCH', 'orders/*', 'COUNT', '1')).toEqual(['$orders/1']);
+});
+
+test('commands that are combined keep their own permissions', async () => {
+  using client = open();
+  await client.call(`AUTH ${tokenOf('shop')}`);
+  expect(await codes(client, 'SET catalog/1 x', 'GET catalog/1', 'SET inbox/1 x', 'GET inbox/1')).toBe(
+    '-NOPERM $7 +OK -NOPERM',
+  );
+});
+
+test('revocation reaches open connections', async () => {
+  using client = open();
+  const [auth, tokens] = [`AUTH ${tokenOf('former')}`, [tokenOf('former')]];
+  expect(await codes(client, auth, 'GET orders/1')).toBe('+OK $7');
+  await root.admin.auth.revokeUser('former', { roles: ['orders'] });
+  expect(await codes(client, 'GET orders/1')).toBe('-NOPERM');
+  await root.admin.auth.grantUser('former', { roles: ['orders'] });
+  expect(await codes(client, 'GET orders/1')).toBe('$7');
+  await root.admin.auth.removeUser('former');
+  expect(await codes(client, 'GET orders/1', 'SET orders/2 x', auth)).toBe('-NOPERM -NOPERM -WRONGPASS');
+  await root.admin.auth.addUser('former', { roles: ['orders'], tokens });
+  expect(await codes(client, auth, 'GET orders/1')).toBe('+OK $7');
+});
+
+test.skipIf(!hasRedis)('redis-cli authenticates over TLS', async () => {
+  const args = [
+    '--tls',
+    '--cacert',
+    file('ca.crt'),
+    '--no-auth-warning',
+    '--user',
+    'shop',
+    '--pass',
+    tokenOf('shop'),
+  ];
+  expect(await outputOf(redisTool('redis-cli', port, [...args, 'get', 'orders/1']))).toBe('7');
+});
+
+test('shared credentials apply only without AUTH, and post-quantum TLS can be required', async () => {
+  const shared = await startGateway(
+    [address],
+    ...trust,
+    ...listener,
+    ...own,
+    '--share-credentials',
+    '--tls-post-quantum=require',
+  );
+  using client = open(shared.port, 'X25519MLKEM768');
+  expect(await codes(client, 'GET secret', `AUTH ${tokenOf('shop')}`, 'GET secret')).toBe('$7 +OK -NOPERM');
+  expect(await codes(client, 'RESET', 'AUTH wrong', 'GET secret')).toBe('+RESET -WRONGPASS -NOAUTH');
+  using classical = open(shared.port);
+  await expect(classical.read()).rejects.toThrow(/handshake failure/);
+});
+
+test('invalid settings are refused', async () => {
+  // The port is taken by this test's gateway, so none of these could listen.
+  const cases = [
+    [['--listen', `0.0.0.0:${port}`], /not a loopback address.*--insecure/],
+    [listener.slice(0, 2), /give both/],
+    [[...listener.slice(0, 3), file('s1.key')], /not a PEM certificate and its key/],
+    [['--share-credentials'], /needs --token-file/],
+    [[], /cannot listen on .*EADDRINUSE/],
+  ] as const;
+  for (const [args, message] of cases) {
+    const result = await call([
+      'gateway',
+      '--endpoints',
+      address,
+      '--listen',
+      `${HOST}:${port}`,
+      ...trust,
+      ...args,
+    ]);
+    expect(result).toMatchObject({ code: 1, err: expect.stringMatching(message) });
+  }
+});
