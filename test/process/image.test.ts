@@ -66,6 +66,13 @@ test('a store runs from the image as an unprivileged user, passes its health che
   expect(await health()).toMatchObject({ code: 0 });
   // The console's static assets are not compiler output and must be copied separately.
   expect((await fetch(`http://${address}/console`)).status).toBe(200);
+  const gateway = start(entrypoint, [
+    'gateway',
+    `--listen=127.0.0.1:${await freePorts(1)}`,
+    `--endpoints=${address}`,
+  ]);
+  await gateway.line(/^gateway is ready/);
+  expect(await gateway.stop()).toEqual({ code: 0, signal: undefined });
   expect(await store.stop()).toEqual({ code: 0, signal: undefined });
 });
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { readManifest } from '../../tools/pack/manifests.ts';
 import { writeTarballs } from '../../tools/pack/packages.ts';
+import { RespClient } from './gateway/resp-client.ts';
 import { Application, nodeBinary, outputOf, workingTreeAsRepository } from './harness/application.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, type Running, root } from './harness/running.ts';
@@ -140,6 +141,19 @@ describe('with a cluster from the tarball', () => {
       for await (const event of watch) { console.log(event.type, event.key); break; }
       await db.close();`;
     expect(await clientOnly.run('node', '--input-type=module', '--eval', script)).toBe('put fenced');
+  });
+
+  test('the gateway serves Redis clients', async () => {
+    const listen = await freePorts(1);
+    const gateway = full.start(FLOTILLA, [
+      'gateway',
+      `--listen=127.0.0.1:${listen}`,
+      `--endpoints=127.0.0.1:${port}`,
+    ]);
+    await gateway.line(/^gateway is ready/);
+    using client = new RespClient(listen);
+    expect(await client.send('SET visits 1', 'INCR visits')).toEqual(['+OK', ':2']);
+    expect(await gateway.stop()).toEqual({ code: 0, signal: undefined });
   });
 
   test('load reads CSV and a JSON array', async () => {

@@ -1,8 +1,10 @@
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
+import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { connect as connectTls } from 'node:tls';
 import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -10,9 +12,10 @@ import { writeWorkspace } from '../../tools/deploy/guide.ts';
 import { hasKubectl, render } from '../../tools/deploy/kustomize.ts';
 import { PodCluster } from '../../tools/deploy/pod-cluster.ts';
 import { resolveFrom } from '../../tools/deploy/pod-names.ts';
-import { type Job, ofKind } from '../../tools/deploy/resources.ts';
+import { type Deployment, type Job, ofKind } from '../../tools/deploy/resources.ts';
 import { compile } from '../../tools/image.ts';
 import { Authority } from '../security/certificates.ts';
+import { RespClient } from './gateway/resp-client.ts';
 import { Appenders } from './harness/appenders.ts';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, root } from './harness/running.ts';
@@ -31,6 +34,13 @@ const restMs = Number(process.env.FLOTILLA_REST_MS ?? 75);
 
 function job(directory: string): Job {
   return ofKind(render(directory), 'Job')[0] as Job;
+}
+
+/** Starts a pod of the gateway's deployment and returns its address. */
+async function startGateway(pods: PodCluster, directory: string): Promise<{ host: string; port: number }> {
+  const pod = pods.startOne(ofKind(render(directory), 'Deployment')[0] as Deployment);
+  const url = new URL(/redis[^;]+/.exec(await pod.line(/^gateway is ready/))?.[0] ?? '');
+  return { host: url.hostname, port: Number(url.port) };
 }
 
 /** Requests the metrics as Prometheus would with the supplied scrape job: verifying the configured name. */
@@ -56,6 +66,9 @@ test.skipIf(!hasKubectl)(
     await pods.run(job(join(jobs, 'first-groups')));
     resolveFrom(pods.names);
     const db = await connect('flotilla://flotilla:7401');
+    using redis = new RespClient(
+      createConnection(await startGateway(pods, join(deploy, 'components', 'gateway'))),
+    );
     const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
     const load = new Appenders(db, { writers: 8, keys, restMs });
     const summaries: string[] = [];
@@ -65,6 +78,7 @@ test.skipIf(!hasKubectl)(
       load.slowestMs = 0;
       await work();
       await load.more(100);
+      expect(await redis.call('INCR steps')).toBe(`:${summaries.length + 1}`);
       summaries.push(
         `${what}: ${load.acknowledged - before} requests, ${db.retries - retries} retries, ` +
           `${[...load.refusals.values()].reduce((sum, count) => sum + count, 0)} failures, slowest ${load.slowestMs.toFixed(0)} ms`,
@@ -92,7 +106,7 @@ test.skipIf(!hasKubectl)(
 );
 
 test.skipIf(!hasKubectl)(
-  'pods with certificates serve jobs and scrapers, and reject unauthenticated clients',
+  'pods with certificates serve jobs, gateways and scrapers, and reject unauthenticated clients',
   async () => {
     const directory = temporaryDirectory();
     writeWorkspace(directory);
@@ -111,6 +125,7 @@ test.skipIf(!hasKubectl)(
     }
     const pods = new PodCluster(render(join(deploy, 'overlays', 'three-zone-tls')), directory, {
       'flotilla-tls': secret,
+      'flotilla-gateway': secret,
     });
     await pods.start();
     await pods.run(job(join(directory, 'shop', 'join')));
@@ -118,6 +133,16 @@ test.skipIf(!hasKubectl)(
     const db = await connect({ endpoints: 'flotilla:7401', tls });
     await db.put('greeting', 'hello');
     expect(await pods.exec('get', 'greeting')).toEqual(['hello']);
+    const servername = 'flotilla-gateway';
+    const listener = await authority.issue(['flotilla://shop/client/gateway'], {
+      more: [{ type: 'dns', value: servername }],
+    });
+    writeFileSync(join(secret, 'gateway.crt'), listener.cert);
+    writeFileSync(join(secret, 'gateway.key'), listener.key);
+    const gateway = await startGateway(pods, join(directory, 'shop', 'gateway'));
+    using redis = new RespClient(connectTls({ ...gateway, ca: authority.ca, servername }));
+    expect(await redis.call('GET greeting')).toMatch(/^-NOAUTH/);
+    expect(await redis.send('AUTH the-token-that-jobs-use', 'GET greeting')).toEqual(['+OK', '$hello']);
     expect(await scrape(authority.ca)).toContain('flotilla_ready');
     await expect(connect({ endpoints: 'flotilla:7401', tls: { ca: authority.ca } })).rejects.toThrow();
     await db.close();

@@ -7,7 +7,14 @@ import { environmentOf } from './environment.ts';
 import { writeWorkspace } from './guide.ts';
 import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
-import { type Container, jobsOf, ofKind, type Resource, type StatefulSet } from './resources.ts';
+import {
+  type Container,
+  type Deployment,
+  jobsOf,
+  ofKind,
+  type Resource,
+  type StatefulSet,
+} from './resources.ts';
 
 // Renders the manifests in `deploy/`, checks them against the policies, and loads their store configuration.
 
@@ -48,6 +55,18 @@ test.skipIf(!hasKubectl)('the three-region overlay spreads six stores over regio
   expect(ofKind(render(join(folder, 'overlays', 'three-region')), 'StatefulSet')).toMatchObject([
     { spec: { replicas: 6, template: { spec: { topologySpreadConstraints } } } },
   ]);
+});
+
+test.skipIf(!hasKubectl).each(['gateway', 'gateway-tls'])('the component %s fits the stores', (name) => {
+  const resources = ['base', `components/${name}`].flatMap((path) => render(join(folder, path)));
+  expect(checkManifests([...resources, ...jobs])).toEqual([]);
+  const image = ofKind(resources, 'StatefulSet')[0]?.spec.template.spec.containers[0]?.image;
+  const [{ spec }] = ofKind(resources, 'Deployment') as [Deployment];
+  const container = { image, ports: [{ name: 'redis' }], readinessProbe: { tcpSocket: { port: 'redis' } } };
+  expect(spec.template).toMatchObject({
+    metadata: { labels: spec.selector.matchLabels },
+    spec: { containers: [container] },
+  });
 });
 
 describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the overlay %s', (overlay) => {

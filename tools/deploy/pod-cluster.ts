@@ -1,8 +1,16 @@
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Running } from '../../test/process/harness/running.ts';
 import { outputOf, type Pod } from './pod.ts';
 import { NAMESPACE, PodNetwork, type Volumes } from './pod-network.ts';
-import { type Job, ofKind, type PodSpec, type Resource, type StatefulSet } from './resources.ts';
+import {
+  type Deployment,
+  type Job,
+  ofKind,
+  type PodSpec,
+  type Resource,
+  type StatefulSet,
+} from './resources.ts';
 
 /**
  * Runs rendered manifests as local processes without a control plane, emulating the Kubernetes controllers for
@@ -69,9 +77,14 @@ export class PodCluster {
   }
 
   /** Runs a job to completion and resolves to its output. A failure is an error and is not retried. */
-  run({ metadata: { name = '' }, spec: { template } }: Job): Promise<readonly string[]> {
+  run(job: Job): Promise<readonly string[]> {
+    return outputOf(this.startOne(job), job.metadata.name ?? '');
+  }
+
+  /** Starts one pod of a workload, without probes or DNS records. */
+  startOne({ metadata: { name = '' }, spec: { template } }: Job | Deployment): Running {
     const identity = { name, namespace: NAMESPACE, labels: template.metadata.labels ?? {}, node: 'node-0' };
-    return outputOf(this.#network.startJob(identity, template.spec, this.#mountSecrets(template.spec)), name);
+    return this.#network.startJob(identity, template.spec, this.#mountSecrets(template.spec));
   }
 
   async #ready(): Promise<void> {

@@ -22,7 +22,11 @@ const STORE_MEBIBYTES = 1_280;
 
 /** Returns one message per violation. */
 export function checkManifests(resources: readonly Resource[]): string[] {
-  const owners = [...ofKind(resources, 'StatefulSet'), ...jobsOf(resources)];
+  const owners = [
+    ...ofKind(resources, 'StatefulSet'),
+    ...ofKind(resources, 'Deployment'),
+    ...jobsOf(resources),
+  ];
   const pods = owners.map(({ spec }) => spec.template);
   const prefixed = (resource: Resource, problems: Iterable<string>): string[] =>
     [...problems].map((problem) => `${nameOf(resource)}: ${problem}`);
@@ -154,11 +158,15 @@ function* selectorProblems(resource: Resource, pods: readonly PodTemplate[]): Ge
     }
   }
   if (policy !== undefined) {
-    if (chosenBy(policy.spec.podSelector.matchLabels).length === 0) yield 'it protects no pod';
+    const chosen = chosenBy(policy.spec.podSelector.matchLabels);
+    if (chosen.length === 0) yield 'it protects no pod';
+    // Stores connect only to each other.
+    const stores = chosenBy({ 'app.kubernetes.io/component': 'store' });
+    const callers = pods.filter((pod) => chosen.includes(pod) || !stores.includes(pod));
     const allowedSelectors = policy.spec.ingress.flatMap(({ from }) =>
       from.map((each) => each.podSelector?.matchLabels),
     );
-    const blocked = pods.filter(
+    const blocked = callers.filter(
       (pod) => !allowedSelectors.some((allowedSelector) => matchesSelector(pod, allowedSelector)),
     );
     for (const { metadata } of blocked) yield `it keeps out pods with ${JSON.stringify(metadata.labels)}`;

@@ -29,6 +29,11 @@ export interface StatefulSet extends Resource {
   };
 }
 
+export interface Deployment extends Resource {
+  readonly kind: 'Deployment';
+  readonly spec: { readonly selector: Selector; readonly template: PodTemplate };
+}
+
 export interface Job extends Resource {
   readonly kind: 'Job';
   readonly spec: { readonly backoffLimit: number; readonly template: PodTemplate };
@@ -131,7 +136,7 @@ export interface Probe {
   readonly failureThreshold?: number;
 }
 
-type Known = StatefulSet | Job | CronJob | Service | NetworkPolicy | PodDisruptionBudget;
+type Known = StatefulSet | Deployment | Job | CronJob | Service | NetworkPolicy | PodDisruptionBudget;
 
 /** All resources of one kind. */
 export function ofKind<K extends Known['kind']>(

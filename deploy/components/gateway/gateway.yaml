@@ -1,0 +1,107 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: flotilla-gateway
+  labels: &gateways
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/component: gateway
+spec:
+  replicas: 2
+  selector:
+    matchLabels: *gateways
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: flotilla
+        app.kubernetes.io/component: gateway
+        flotilla-client: "true"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: *gateways
+      containers:
+        - name: gateway
+          image: flotilla
+          args: [gateway, "--listen=[::]:6379", --insecure]
+          env:
+            - name: FLOTILLA_ENDPOINTS
+              value: flotilla:7401
+          ports:
+            - name: redis
+              containerPort: 6379
+          # The port opens once the gateway has reached the cluster.
+          readinessProbe:
+            tcpSocket:
+              port: redis
+            periodSeconds: 2
+          resources:
+            requests:
+              cpu: 250m
+              memory: 1Gi
+            limits:
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-gateway
+  labels: &gateways
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/component: gateway
+spec:
+  selector: *gateways
+  # A client may continue a SCAN on another of its connections, and only one gateway knows the cursor.
+  sessionAffinity: ClientIP
+  ports:
+    - name: redis
+      port: 6379
+      targetPort: redis
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: flotilla-gateway
+  labels: &gateways
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/component: gateway
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: *gateways
+---
+# Admits only pods that may also reach the stores.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: flotilla-gateway
+  labels: &gateways
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/component: gateway
+spec:
+  podSelector:
+    matchLabels: *gateways
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: redis
+      from:
+        - podSelector:
+            matchLabels:
+              flotilla-client: "true"
