@@ -19,6 +19,8 @@ const suites = {
   fuzz: [vitest('test/fuzz'), { FLOTILLA_FUZZ_SECONDS: '60', FLOTILLA_SEED: seed }],
   // One gigabyte of malformed input.
   attacks: [vitest('test/process/attacks'), { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed }],
+  // The gateway's replies against those of Redis.
+  gateway: [vitest('test/process/gateway/differential'), { FLOTILLA_SEED: seed }],
   // Sharding scenarios on twelve processes. The integration suite runs them in the simulator.
   scenarios: [vitest('test/process/scenarios')],
   // Twenty replica replacements, with a store killed during each.
