@@ -35,7 +35,7 @@ export interface StoreOptions {
   readonly clusterId: string | undefined;
   /** The stores with which to bootstrap a cluster, including this one. */
   readonly bootstrap: readonly StoreId[] | undefined;
-  /** The shard count of a cluster bootstrapped by this store. It cannot change later. */
+  /** The initial shard count of a cluster bootstrapped by this store. */
   readonly shardCount: number;
   /** How long the store serves users without confirming their rights with the controller; 0 for no limit. */
   readonly authMaxAgeMs?: number | undefined;

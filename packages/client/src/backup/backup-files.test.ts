@@ -156,6 +156,12 @@ describe('a backup', () => {
     expect(await Array.fromAsync(source.systemItems(1))).toEqual([]);
   });
 
+  test('fails if the cluster has more shards than its cut', async () => {
+    const { cluster, to } = setUp(3);
+    cluster.shardCount = async () => 2 * SHARDS;
+    await expect(createBackup(cluster, { to })).rejects.toThrow('the shard count doubled');
+  });
+
   test('copies moving shards first, reports progress and writes the manifest last', async () => {
     const { cluster, to } = setUp(30);
     cluster.moving.add(2);
