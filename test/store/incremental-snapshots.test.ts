@@ -5,6 +5,7 @@ import { FrameKind, Op, readSnapshotChunk } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import type { BenchStore } from './bench.ts';
 import { expectLearners, expectVerified, replicaOn, setLearners, withLearner } from './learners-bench.ts';
+import { sendAdmin } from './membership.ts';
 import type { MoveBench } from './moves-bench.ts';
 
 const VALUE = 'x'.repeat(1_000);
@@ -63,6 +64,21 @@ test('a returning replica receives only parts of the shard that differs', () => 
   expect([...shards]).toEqual([CHANGED_SHARD, GROUP_SHARD]);
   expect(bytes).toBeLessThan(40_000);
   expect(bench.store('s4').node.host.figures().snapshotReusedBytes).toBeGreaterThan(2_000_000);
+});
+
+test('a replica that stopped in the middle of a split catches up after the doubling', () => {
+  const bench = filled(2_000);
+  const store = bench.store('s4');
+  const isSplitting = (): boolean => bench.shard(store, 1, 1)?.split !== undefined;
+  sendAdmin(bench, 'doubleShards', { from: 4, plan: false, force: true });
+  bench.until(isSplitting);
+  store.state.commit(() => bench.time.set(0, () => store.crash()));
+  bench.until(() => bench.config.shards.length === 8 && bench.config.extensions?.doubling === undefined);
+  fallBehind(bench);
+  store.start();
+  expect(isSplitting()).toBe(true);
+  expectCaughtUp(bench);
+  expect(store.node.host.figures().snapshotReusedBytes).toBeGreaterThan(0);
 });
 
 test('a crash at any point leaves the old or the new state', () => {
