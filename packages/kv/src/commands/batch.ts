@@ -139,9 +139,11 @@ export class BatchApplier {
     const { op, shard: field, epoch } = this.#command;
     if (format === 1) return this.#lookup.find(field, 0, epoch, out);
     const number = shardOfField(field);
-    // Only one group serves a shard, which is enough: stores do not track epochs, and the depths of the parts are checked
-    // after the session row, which may show that the attempt committed before a split.
-    if (isTransactionOp(op)) return this.#lookup.findServing(number, out);
+    // Stores send recovery commands without tracking epochs or depths. Only one group serves a shard, which is enough.
+    if (isRecoveryOp(op)) return this.#lookup.findServing(number, out);
+    const shard = isTransactionOp(op) ? this.#lookup.findServing(number, undefined) : undefined;
+    // Its session row must answer: the attempt may have committed before the split.
+    if (shard !== undefined && shard.depth > depthOfField(field)) return shard;
     return this.#lookup.find(number, depthOfField(field), epoch, out);
   }
 

@@ -187,11 +187,7 @@ export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind 
     harm: 'shard unavailable',
     bounds: 'home',
     patches: [
-      patch(
-        batch,
-        'if (isTransactionOp(op)) return this',
-        'if (isTransactionOp(op) && !isRecoveryOp(op)) return this',
-      ),
+      patch(batch, 'this.#lookup.findServing(number, out)', 'this.#lookup.find(number, 0, epoch, out)'),
     ],
   },
   {
