@@ -157,7 +157,7 @@ function drawLearnersMax({ seed, learnersPercent = 0 }: SimulationOptions): numb
 
 function drawDoubleAtMs({ seed, seconds, doublingsPercent = 0 }: SimulationOptions): number | undefined {
   const random = new Prng(seed).fork('doublings');
-  return random.below(100) < doublingsPercent ? Math.floor(random.unit() * seconds * 400) : undefined;
+  return random.below(100) < doublingsPercent ? Math.floor(random.unit() ** 3 * seconds * 400) : undefined;
 }
 
 function drawRegionRoundTripMs({ seed, regionsPercent = 0 }: SimulationOptions): number | undefined {

@@ -215,6 +215,7 @@ class Simulation {
   readonly #coordination: CoordinationLoad | undefined;
   readonly #workers: (Worker | Application)[] = [];
   readonly #operators: Operator[] = [];
+  #doubler: Doubler | undefined;
   #echo: CommandReplay | undefined;
   #stepEcho: StepReplay | undefined;
   #repairs: RepairChecker | undefined;
@@ -255,6 +256,7 @@ class Simulation {
       recorder: this.#recorder,
       random: this.#random.fork('coordination'),
       upgrades: shape.finalizeAtMs !== undefined,
+      skipsBackup: (random) => this.#doubler?.holdsOff(world.configs.newest, random) === true,
       shardCountMax: shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     });
   }
@@ -420,7 +422,11 @@ class Simulation {
     const { time } = this.#cluster.world;
     const doubler = doubleAtMs === undefined ? undefined : new Doubler(() => time.monoMs(), doubleAtMs);
     if (doubler !== undefined) this.#startOperator('doubler', DOUBLING_INTERVAL_MS, doubler.decide);
-    const slowed = (decide: Decision): Decision => doubler?.slowed(decide) ?? decide;
+    this.#doubler = doubler;
+    const slowed =
+      (decide: Decision): Decision =>
+      (situation) =>
+        doubler?.holdsOff(situation.config, situation.random) === true ? undefined : decide(situation);
     const { movesMs } = this.#options;
     if (movesMs === undefined) {
       this.#startOperator('op', operatorPauseMs, routineMaintenance(groups + EXTRA_GROUPS));

@@ -1,6 +1,7 @@
 import { backups } from './backups.ts';
 import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
+import { doublings } from './doublings.ts';
 import { durability } from './durability.ts';
 import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
@@ -23,6 +24,7 @@ export const sabotages: readonly Sabotage[] = [
   ...leases,
   ...sessions,
   ...moves,
+  ...doublings,
   ...configs,
   ...members,
   ...repairs,

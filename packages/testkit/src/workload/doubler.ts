@@ -1,3 +1,4 @@
+import type { Prng } from '@flotilla/base';
 import { type ClusterConfig, clusterFormat } from '@flotilla/wire';
 import { openMoves } from './admin-requests.ts';
 import type { Decision } from './operator.ts';
@@ -38,15 +39,14 @@ export class Doubler {
     const from = config.shards.length;
     return {
       method: 'doubleShards',
-      params: { plan: false, from, force: false },
+      params: { plan: false, from, force: random.chance(0.8) },
       words: `doubling of ${from} shards`,
     };
   };
 
-  /** Makes another operator skip most rounds while a doubling waits for the open moves to end. */
-  slowed(decide: Decision): Decision {
-    return (situation) =>
-      this.#isDue(situation.config) && situation.random.chance(0.9) ? undefined : decide(situation);
+  /** Whether a move or a backup should be skipped. Most are while a doubling is due, because they would prevent it. */
+  holdsOff(config: ClusterConfig | undefined, random: Prng): boolean {
+    return config !== undefined && this.#isDue(config) && random.chance(0.95);
   }
 
   #isDue(config: ClusterConfig): boolean {

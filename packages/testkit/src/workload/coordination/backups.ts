@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, utf8Decode } from '@flotilla/base';
+import { EMPTY_BYTES, type Prng, utf8Decode } from '@flotilla/base';
 import { type Answer, type ClientFailure, Cut } from '@flotilla/client/core';
 import {
   type BackupPageResult,
@@ -33,14 +33,17 @@ interface Copy {
 /** Full and incremental backups beside the other activities. Each completed one must be one instant of the cluster. */
 export class Backups implements Activity {
   readonly #history: RecordChange[] = [];
+  readonly #skips: (random: Prng) => boolean;
   #base: Copy | undefined;
   #running: Caller | undefined;
 
-  constructor(world: SimWorld) {
+  constructor(world: SimWorld, skips: (random: Prng) => boolean) {
+    this.#skips = skips;
     world.recordListeners.push((change) => this.#history.push(change));
   }
 
   *step(caller: Caller): Task {
+    if (this.#skips(caller.random)) return;
     if (this.#running?.client.gate.isDead === false && !caller.random.chance(OVERLAP_CHANCE)) return;
     this.#running = caller;
     yield* this.#backUp(caller, caller.pick(TIMEOUTS_MS));

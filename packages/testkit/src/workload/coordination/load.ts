@@ -42,6 +42,7 @@ export interface CoordinationLoadOptions {
   readonly upgrades: boolean;
   /** The shard count after the last doubling that the run may have. */
   readonly shardCountMax: number;
+  readonly skipsBackup: (random: Prng) => boolean;
 }
 
 /** The clients of a workload with transactions or watches. */
@@ -58,7 +59,10 @@ export class CoordinationLoad {
     this.#options = options;
     this.#context = { recorder, events: cluster.world.events, counts: this.counts, upgrades };
     this.#activities = makersOf(workload).map((make) => make(cluster.world, options.shardCountMax));
-    this.#backups = workload === 'coordination' || workload === 'backup' ? [new Backups(cluster.world)] : [];
+    this.#backups =
+      workload === 'coordination' || workload === 'backup'
+        ? [new Backups(cluster.world, options.skipsBackup)]
+        : [];
   }
 
   startClient(name: string, callers: number, thinkMs: number): Application {
