@@ -28,8 +28,8 @@ const rows: readonly Row[] = [
   [
     'start-announced-before-it-is-durable',
     'peers record only a start that survives a power cut',
-    ['no error', 'liveness'],
-    { ...still, seconds: 15, faults: ['full-disk', 'power-cut', 'crash'] },
+    ['disk never saved'],
+    { test: 'packages/transport/src/lineage/guard.test.ts' },
     ledger('findPeer(this.#durable, peer)', 'findPeer(this.#latest, peer)'),
   ],
 ];
