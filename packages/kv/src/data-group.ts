@@ -474,10 +474,8 @@ export class DataGroup {
 
   /** Returns the shard that a read names, or writes why it cannot be read here. */
   #admitRead(field: number, epoch: number, out: Writer): Shard | undefined {
-    const shard =
-      this.#format === ENTRY_FORMAT
-        ? this.#lookup.find(field, 0, epoch, out)
-        : this.#lookup.find(shardOfField(field), depthOfField(field), epoch, out);
+    // Also at format 1, in which every new group and replica of a doubled cluster starts.
+    const shard = this.#lookup.find(shardOfField(field), depthOfField(field), epoch, out);
     if (shard?.restoring === undefined) return shard;
     writeRestoring(out);
     return undefined;

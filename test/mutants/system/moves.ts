@@ -28,12 +28,8 @@ const secondState = [
 
 /** Makes the requests of one file, in both formats, also reach a shard in that state. */
 function servedWhile(file: typeof batch, state: 'frozen' | 'importing'): ReturnType<typeof batch>[] {
-  return [
-    ...secondState,
-    ...['field, 0, epoch, out', 'depthOfField(field), epoch, out'].map((call) =>
-      file(call, `${call}, '${state}'`),
-    ),
-  ];
+  const calls = ['depthOfField(field), epoch, out', ...(file === batch ? ['field, 0, epoch, out'] : [])];
+  return [...secondState, ...calls.map((call) => file(call, `${call}, '${state}'`))];
 }
 
 const pageOfRows = 'if (next === undefined && kind <= ItemKind.row) {';

@@ -269,3 +269,8 @@ describe('a request', () => {
     ]);
   });
 });
+
+test('a new group that is still at format 1 redirects a read that names a depth', () => {
+  const rig = new Rig({ shardCount: 1 });
+  expect(rig.get('key', shardField({ shard: 1, depth: 1 })).status).toBe(Status.wrongGroup);
+});
