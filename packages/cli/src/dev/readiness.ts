@@ -1,12 +1,8 @@
-import { randomBytes } from 'node:crypto';
 import type { Database } from '../database.ts';
 import { CommandFailure, failureOf } from '../failure.ts';
 import type { DevPlan } from './plan.ts';
 
-/**
- * Sets up a local cluster and waits until every group accepts writes. The probe deletes an unused prefix,
- * which commits and applies a write on every shard without changing any data.
- */
+/** Sets up a local cluster, and waits until every shard has a group and the status is healthy. */
 
 const PAUSE_MS = 50;
 /**
@@ -68,7 +64,7 @@ class Waiter {
 /** A readiness condition that does not hold yet. */
 class NotReadyError extends CommandFailure {}
 
-/** Resolves when every group accepts writes, or to undefined if cancelled. */
+/** Resolves when the cluster is ready, or to undefined if cancelled. */
 export async function makeReady(
   open: () => Promise<Database>,
   plan: DevPlan,
@@ -80,12 +76,12 @@ export async function makeReady(
   try {
     await waiter.until(() => createInitialGroups(database, plan));
     if (watch.restore !== undefined) {
-      // A restore needs the newest format, and the probe below would wait for an unfinished one.
+      // A restore needs the newest format.
       const byMs = performance.now() + FINALIZE_MS;
       await waiter.until(() => finalize(database, byMs));
       if (watch.shouldContinue()) await watch.restore(database);
     }
-    const isServed = await waiter.until(() => probeShards(database));
+    const isServed = await waiter.until(() => checkAssigned(database));
     const registeredByMs = performance.now() + REGISTER_MS;
     const ids = plan.stores.map(({ id }) => id);
     await waiter.until(async () => {
@@ -135,12 +131,10 @@ function checkRegistered(stores: readonly { readonly storeId: string }[], ids: r
 }
 
 /** Returns false if the cluster has no data group to write to. */
-async function probeShards(database: Database): Promise<boolean> {
+async function checkAssigned(database: Database): Promise<boolean> {
   const { groups, shards } = await database.config();
   if (groups.length === 0 && shards.length > 0) return false;
   const unowned = shards.filter(({ owner }) => owner === 0).length;
   if (unowned > 0) throw new NotReadyError(`${unowned} of ${shards.length} shards have no group yet`);
-  // A random 32-byte prefix matches no key.
-  await database.deletePrefix(randomBytes(32));
   return true;
 }
