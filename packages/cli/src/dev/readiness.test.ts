@@ -20,7 +20,6 @@ async function readyMs(
       shards: [{ owner: 1, epoch: 1 }],
       stores: stores().map((storeId) => ({ storeId })),
     }),
-    deletePrefix: async () => {},
     finalizeUpgrade,
     status: async () => ({ headline: 'Healthy', health: 'healthy' }),
     close: async () => {},
