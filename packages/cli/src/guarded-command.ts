@@ -26,11 +26,11 @@ export async function runGuarded(
   { env, stop, graceMs }: Guard,
 ): Promise<number> {
   const detached = process.platform !== 'win32';
-  const child = spawn(file, args, { stdio: 'inherit', detached, env, cwd: resolvePath('.') });
+  let pid: number | undefined;
   /** Returns false if the processes have ended. */
   const send = (signal: NodeJS.Signals | 0): boolean => {
     try {
-      return child.pid !== undefined && process.kill(detached ? -child.pid : child.pid, signal);
+      return pid !== undefined && process.kill(detached ? -pid : pid, signal);
     } catch {
       return false;
     }
@@ -59,8 +59,11 @@ export async function runGuarded(
   ] as const;
   for (const [event, listener] of listeners) process.on(event, listener);
   stop.addEventListener('abort', terminate);
-  if (stop.aborted) terminate();
   try {
+    // After the listeners: a signal in between would leave the command running without this process.
+    const child = spawn(file, args, { stdio: 'inherit', detached, env, cwd: resolvePath('.') });
+    pid = child.pid;
+    if (stop.aborted) terminate();
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
     while (stoppedAtMs !== undefined && !isKilled && send(0)) await sleep(GROUP_POLL_MS);
     return code ?? 128 + constants.signals[signal];
