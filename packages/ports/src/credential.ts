@@ -1,4 +1,4 @@
-/** What a client proved when it connected. The store maps it to a user anew whenever users or roles change. */
+/** What a client proved when it connected. The store maps it to a user again whenever users or roles change. */
 export interface Credential {
   /** An `operator` holds a secret of a store, and is an admin whatever the users and roles say. */
   readonly kind: 'none' | 'certificate' | 'token' | 'operator';
