@@ -1,6 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
-import { putU32Big, VirtualTime } from '@flotilla/base';
+import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { checkpointLimits } from './limits.ts';
 import {
@@ -11,7 +9,6 @@ import {
   type StateSizes,
   stateSizesOf,
 } from './memory-budget.ts';
-import { type StateFile, TableStateStore, type TableWrite } from './memtable/table-state-store.ts';
 
 const MIB = 2 ** 20;
 
@@ -42,41 +39,30 @@ test('an address space limit keeps the buffers at their fixed sizes', () => {
   expect(fitSizes(stateSizesOf(2_048 * MIB), 4_096, 8_192 * MIB)).toEqual(fixedStateSizes);
 });
 
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
+/** Prints the largest growth of live memory while a store fills its memtables three times. */
+const FILL = `
+  import { putU32Big, VirtualTime } from '@flotilla/base';
+  import { checkpointLimits } from './limits.ts';
+  import { TableStateStore } from './memtable/table-state-store.ts';
 
-/** Needs a process of its own: in a shared worker, objects of earlier test files can be freed between two calls. */
-function liveBytes(): number {
-  // The second collection waits until the buffers of the first have been freed.
-  collectGarbage();
-  collectGarbage();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
-}
-
-test.each([
-  ['tiny records', 4, 0],
-  ['typical records', 46, 150],
-  ['long keys', 1_024, 0],
-  ['large values', 46, 8_192],
-])('full memtables and a full cache of %s stay within their part', (_, keyBytes, valueBytes) => {
-  const sizes = { ...stateSizesOf(512 * MIB), memtableBytes: 6 * MIB, cacheBytes: 6 * MIB };
+  const { sizes, keyBytes, valueBytes } = JSON.parse(process.argv[1]);
+  const liveBytes = () => {
+    gc();
+    gc();
+    const { heapUsed, arrayBuffers } = process.memoryUsage();
+    return heapUsed + arrayBuffers;
+  };
   const [key, value] = [new Uint8Array(keyBytes), new Uint8Array(valueBytes)];
-  const writes: TableWrite[] = [];
+  const writes = [];
   const file = {
     get: () => value,
-    write: (write: TableWrite) => writes.push(write),
+    write: (write) => writes.push(write),
     orphans: () => [],
     assertOpen() {},
-    extent: { pages: 4_000, pageBytes: 4_096, vacantBytes: Number.POSITIVE_INFINITY },
+    extent: { pages: 4_000, pageBytes: 4_096, vacantBytes: Infinity },
   };
   const before = liveBytes();
-  const store = new TableStateStore(
-    file as unknown as StateFile,
-    new VirtualTime(),
-    checkpointLimits.paceMs,
-    sizes,
-  );
+  const store = new TableStateStore(file, new VirtualTime(), checkpointLimits.paceMs, sizes);
   let peakBytes = 0;
   for (let round = 0, number = 0; round < 3; round++) {
     while (!store.isCongested) {
@@ -87,6 +73,28 @@ test.each([
     peakBytes = Math.max(peakBytes, liveBytes() - before);
     writes.shift()?.done(undefined);
   }
+  process.stdout.write(String(peakBytes));
+`;
+
+// V8's background threads can keep garbage alive, so each measurement runs in a new process without them.
+const NODE_ARGUMENTS = [
+  '--single-threaded',
+  '--expose-gc',
+  '--conditions=flotilla-source',
+  '--input-type=module',
+];
+
+test.each([
+  ['tiny records', 4, 0],
+  ['typical records', 46, 150],
+  ['long keys', 1_024, 0],
+  ['large values', 46, 8_192],
+])('full memtables and a full cache of %s stay within their part', (_, keyBytes, valueBytes) => {
+  const sizes = { ...stateSizesOf(512 * MIB), memtableBytes: 6 * MIB, cacheBytes: 6 * MIB };
+  const args = [...NODE_ARGUMENTS, '-e', FILL, JSON.stringify({ sizes, keyBytes, valueBytes })];
+  const peakBytes = Number(
+    execFileSync(process.execPath, args, { cwd: import.meta.dirname, encoding: 'utf8' }),
+  );
   expect(peakBytes).toBeGreaterThan(sizes.memtableBytes);
   expect(peakBytes).toBeLessThan(bufferBytesOf(sizes));
 });
