@@ -35,21 +35,28 @@ async function waitForMoves(db: Db, count: number): Promise<void> {
   });
 }
 
-/** During moves, kills and restarts one source store and one target store, then the controller leader. */
+/**
+ * During moves, kills and restarts one source store and one target store, then the controller leader. The moves stand still
+ * while a process starts, which on a busy machine can take as long as all of them.
+ */
 async function crashDuringMoves(
   fleet: Fleet,
   db: Db,
   old: readonly string[],
   fresh: readonly string[],
+  moveBytesPerSecond: number,
 ): Promise<void> {
   const controller = await leaderOf(db, 0);
   const ofOld = old.find((id) => id !== controller) as string;
   const ofFresh = await leaderOf(db, 3);
   expect(fresh).toContain(ofFresh);
   for (const victims of [[ofOld, ofFresh], [await leaderOf(db, 0)]]) {
+    await db.admin.policy({ moveBytesPerSecond });
+    await waitForMoves(db, 1);
     await fleet.kill(...victims);
     expect(openMoves(await db.admin.config())).toBeGreaterThan(3);
     await waitForMoves(db, 2);
+    await db.admin.policy({ moveBytesPerSecond: 1 });
     await fleet.revive(...victims);
   }
 }
@@ -69,14 +76,14 @@ test('groups join and leave under load while source, target and controller store
     expect([args, code, err]).toEqual([args, 0, '']);
     return out;
   };
-  const slowly = (rate: string) => command('policy', '--move-rate', rate, '--moves-per-store', '1');
+  const hold = () => command('policy', '--move-rate', '1B', '--moves-per-store', '1');
   const freely = () => command('policy', '--move-rate', 'unlimited', '--moves-per-store', '4');
   const newest = async (): Promise<number> => (await db.admin.config()).number;
 
-  await slowly('150KB');
+  await hold();
   const beforeJoin = await newest();
   await command('join', '3', '--stores', fresh.join(','));
-  await crashDuringMoves(fleet, db, old, fresh);
+  await crashDuringMoves(fleet, db, old, fresh, 150_000);
   await freely();
   const joined = await settled(db);
   expect(await command('moves')).toBe('');
@@ -85,10 +92,10 @@ test('groups join and leave under load while source, target and controller store
   await appenders.more(500);
 
   const leaving = shardsOf(joined, 1).length;
-  await slowly('75KB');
+  await hold();
   const beforeLeave = await newest();
   await command('leave', '1');
-  await crashDuringMoves(fleet, db, old, fresh);
+  await crashDuringMoves(fleet, db, old, fresh, 75_000);
   await freely();
   const left = await settled(db);
   expect(await command('moves')).toBe('');
