@@ -1,8 +1,13 @@
 import type { RecordChange } from '../world/record-changes.ts';
 import { CheckFailure } from './failure.ts';
 
+export interface AppliedChange extends RecordChange {
+  /** Increases with each change in the cluster. */
+  readonly order: number;
+}
+
 /** All changes of records so far, in the order in which they were applied, by their shard after the last possible doubling. */
-export type AppliedHistory = ReadonlyMap<number, readonly RecordChange[]>;
+export type AppliedHistory = ReadonlyMap<number, readonly AppliedChange[]>;
 
 /** A delivered event. Unlike a change, a deletion has a revision too. */
 export interface DeliveredEvent extends Omit<RecordChange, 'version' | 'generation'> {
@@ -30,6 +35,8 @@ export class WatchOrder {
   /** Indexes into the history. A shard without an entry is at 0. */
   readonly #positions = new Map<number, readonly number[]>();
   readonly #revisions = new Map<number, number>();
+  /** The earliest change that each shard's first event can be. */
+  readonly #firsts = new Map<number, number>();
 
   /** Call it when the watch is invoked. */
   constructor(name: string, history: AppliedHistory, matches: (key: string) => boolean) {
@@ -69,6 +76,30 @@ export class WatchOrder {
       shard,
       fitting.map((at) => at + 1),
     );
+    if (this.#firsts.has(shard)) return;
+    this.#firsts.set(shard, Math.min(...fitting));
+    this.#startedBefore(changes[Math.max(...fitting)] as AppliedChange);
+  }
+
+  /** The keys of a shard that had yet to split have one start, so none of its later changes may be skipped. */
+  #startedBefore(change: AppliedChange): void {
+    for (const [shard, changes] of this.#history) {
+      const at = changes.findIndex(
+        (each) => each.shard === change.shard && each.order > change.order && this.#matches(each.key),
+      );
+      if (at < 0) continue;
+      const first = this.#firsts.get(shard);
+      if (first === undefined) {
+        const positions = this.#positionsIn(shard).filter((position) => position <= at);
+        this.#positions.set(shard, positions);
+      } else if (first > at) {
+        const skipped = formatChange(changes[at] as RecordChange);
+        throw new CheckFailure(
+          'watch',
+          `${this.#name} delivered ${formatChange(change)}, but not ${skipped}`,
+        );
+      }
+    }
   }
 
   /** Whether every matching change so far has been delivered. */

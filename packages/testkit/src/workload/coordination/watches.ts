@@ -2,8 +2,7 @@ import { utf8Decode, utf8Encode } from '@flotilla/base';
 import { WatchStream } from '@flotilla/client/core';
 import { FilterKind, shardOf } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
-import { type AppliedHistory, WatchOrder } from '../../checkers/watch-order.ts';
-import type { RecordChange } from '../../world/record-changes.ts';
+import { type AppliedChange, type AppliedHistory, WatchOrder } from '../../checkers/watch-order.ts';
 import type { SimWorld } from '../../world/sim-world.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Activity } from './activity.ts';
@@ -116,11 +115,12 @@ export class Watches implements Activity {
 
   constructor(world: SimWorld, shardCountMax: number) {
     const shardOfKey = (key: string): number => shardOf(utf8Encode(key), shardCountMax, world.hasher);
-    const history = new Map<number, RecordChange[]>();
+    const history = new Map<number, AppliedChange[]>();
+    let order = 0;
     world.recordListeners.push((change) => {
       const shard = shardOfKey(change.key);
       const changes = history.get(shard) ?? [];
-      changes.push(change);
+      changes.push({ ...change, order: order++ });
       history.set(shard, changes);
     });
     this.#subscriptions = FILTERS.map(([kind, key]) => new Subscription(kind, key, history, shardOfKey));
