@@ -258,8 +258,12 @@ export class MoveBench extends Bench {
 
   /** Returns the shard's status on the group's replica on that store. */
   shard(store: BenchStore, gid: number, shard: number): ShardStatus | undefined {
+    return this.dataGroup(store, gid)?.shard(shard);
+  }
+
+  dataGroup(store: BenchStore, gid: number): DataGroup | undefined {
     const machine = store.isRunning ? store.node.host.replica(gid)?.machine : undefined;
-    return machine instanceof DataGroup ? machine.shard(shard) : undefined;
+    return machine instanceof DataGroup ? machine : undefined;
   }
 
   /** Returns the shard's status on the group's leader. */
@@ -292,10 +296,13 @@ export class MoveBench extends Bench {
 
   /** Proposes an arbitrary move step directly to a group. */
   propose(gid: number, step: MoveEntry): void {
+    this.proposeEntry(gid, moveEntry(step, 0));
+  }
+
+  proposeEntry(gid: number, data: Uint8Array): void {
     const store = this.leader(gid);
     const replica = store.node.host.replica(gid);
     if (replica === undefined) throw new Error(`no replica of group ${gid}`);
-    const data = moveEntry(step, 0);
     let isOver = false;
     const over = (): void => {
       isOver = true;

@@ -25,10 +25,13 @@ export interface ShardStatus {
 }
 
 export interface SplitStatus {
-  /** The part of `recordBytes` that the halves hold. */
-  readonly copiedBytes: number;
+  /** What this replica has copied since it was loaded, less what was written ahead of the copy. */
+  readonly progressBytes: number;
   /** If so, the split waits for transactions, a backup or a restore. */
   readonly isCopied: boolean;
+  readonly hasBackupMark: boolean;
+  /** Whether an intent is being settled. Until it is resolved, a split entry cannot switch to the halves. */
+  readonly hasWoundedIntent: boolean;
 }
 
 /** A frozen shard retains its export until `Forget`. */
@@ -81,7 +84,14 @@ export function statusOf(shard: Shard): ShardStatus {
     staging: staging && { ...staging },
     ...(depth > 0 && { depth }),
     ...(split && {
-      split: { copiedBytes: split.lower.recordBytes + split.upper.recordBytes, isCopied: split.isCopied },
+      split: {
+        progressBytes: split.progressBytes,
+        isCopied: split.isCopied,
+        hasBackupMark: shard.mark !== undefined,
+        hasWoundedIntent: [...(shard.transactions?.intents.values() ?? [])].some(
+          ({ isWounded }) => isWounded,
+        ),
+      },
     }),
   };
 }

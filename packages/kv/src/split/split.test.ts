@@ -125,7 +125,13 @@ describe('a split entry', () => {
   test('copies a bounded part, and reports the progress', () => {
     const rig = filled();
     step(rig, { bytesMax: 150 });
-    expect(rig.group.shard(0)?.split).toEqual({ copiedBytes: 20, isCopied: false });
+    expect(rig.group.shard(0)?.split).toMatchObject({ isCopied: false });
+    const progress = (): number => must(rig.group.shard(0)?.split, 'a split').progressBytes;
+    const copied = progress();
+    expect(copied).toBeGreaterThanOrEqual(150);
+    expect(copied).toBeLessThan(300);
+    rig.put('z', 'x'.repeat(1_000));
+    expect(progress()).toBeLessThan(copied - 1_000);
     expect(rig.group.shard(1)).toBeUndefined();
   });
 

@@ -32,6 +32,8 @@ export class Split {
   /** The part of the parent's digest of rows that the lower half lacks. */
   readonly upperEvents: DigestSum = new DigestSum();
   cursor: Uint8Array = EMPTY_BYTES;
+  /** The weight of the items copied, less that of the writes ahead of the cursor. Not stored: it serves only for pacing. */
+  progressBytes = 0;
 
   constructor(lower: Shard, upper: Shard) {
     this.lower = lower;
@@ -50,6 +52,7 @@ export class Split {
       for (const half of this.#halvesOf(hasher, item)) this.#add(store, half, item);
     }
     this.cursor = next;
+    this.progressBytes += bytes + items.length * ITEM_WEIGHT;
     if (items[0]?.kind !== ItemKind.record) return;
     for (const half of [lower, upper])
       store.filled?.(recordKeyAt(half, cursor), recordKeyAt(half, next), bytes >> 1);
@@ -63,7 +66,10 @@ export class Split {
     name: Uint8Array,
     stored: Uint8Array,
   ): void {
-    if (!this.#hasPassed(kind, name)) return;
+    if (!this.#hasPassed(kind, name)) {
+      this.progressBytes -= name.length + stored.length + ITEM_WEIGHT;
+      return;
+    }
     const item = { kind, name, stored };
     for (const half of this.#halvesOf(hasher, item)) {
       this.#remove(store, half, kind, name);

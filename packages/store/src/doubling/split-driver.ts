@@ -1,10 +1,11 @@
 import { formatRoundedDuration } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import { DataGroup, splitEntry } from '@flotilla/kv';
+import { DataGroup, type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
 import {
   type ClusterConfig,
   type DoublingRecord,
   limits,
+  type SplitEntry,
   type StatusProblem,
   stampEntry,
 } from '@flotilla/wire';
@@ -35,6 +36,8 @@ interface Run {
   readonly shards: number[];
   /** Infinite while a step or a report is in flight. */
   dueAtMs: number;
+  /** The progress of the current shard that the rate limit has allowed. Undefined after a pause, whose writes do not count. */
+  chargedBytes: number | undefined;
   wait: { readonly obstacle: Obstacle; readonly sinceMs: number } | undefined;
 }
 
@@ -91,52 +94,76 @@ export class SplitDriver {
     let shard = run.shards.at(-1);
     for (; shard !== undefined && (machine.shard(shard)?.depth ?? 0) > depth; shard = run.shards.at(-1)) {
       run.shards.pop();
+      run.chargedBytes = undefined;
       run.wait = undefined;
     }
     if (shard === undefined) {
       this.#report(replica, run);
       return;
     }
-    const obstacle = this.#obstacleOf(replica, machine, shard);
+    const status = machine.shard(shard);
+    const obstacle = this.#obstacleOf(replica, machine, shard, status?.split);
     if (obstacle !== run.wait?.obstacle) run.wait = obstacle && { obstacle, sinceMs: nowMs };
-    // A copied shard holds off new transactions, so its last step is neither paused nor paced.
-    if (obstacle === 'unfinished transactions') this.#step(replica, machine, run, shard, depth);
-    else if (obstacle !== undefined || isPaused) return;
-    else if (this.#limiter.allows('page', nowMs)) this.#step(replica, machine, run, shard, depth);
+    const bytesMax = Math.min(
+      this.#limiter.pageBytes,
+      this.#context.options.pieceBytes ?? limits.splitStepBytes,
+    );
+    const entry = { id: run.id, shard, depth, bytesMax };
+    if (obstacle === 'unfinished transactions') {
+      // A copied shard holds off new transactions, so its last step is neither paused nor paced.
+      if (status?.split?.hasWoundedIntent === true) this.#tickAfter(RETRY_MS);
+      else this.#step(replica, machine, run, entry);
+    } else if (obstacle !== undefined || isPaused) run.chargedBytes = undefined;
+    else if (this.#charge(run, status, bytesMax)) this.#step(replica, machine, run, entry);
     else this.#tickAfter(this.#limiter.pageDelayMs(nowMs) || RETRY_MS);
   }
 
-  #obstacleOf(replica: Replica, machine: DataGroup, shard: number): Obstacle | undefined {
+  #obstacleOf(
+    replica: Replica,
+    machine: DataGroup,
+    shard: number,
+    split: SplitStatus | undefined,
+  ): Obstacle | undefined {
     if (machine.restoring(shard) !== undefined) return 'a restore';
-    const split = machine.shard(shard)?.split;
-    if (split?.isCopied === true)
-      return machine.backups.usage().marks > 0 ? 'a backup' : 'unfinished transactions';
+    if (split?.isCopied === true) return split.hasBackupMark ? 'a backup' : 'unfinished transactions';
     return this.#context.host.hasFullDisk(replica) ? 'disk space' : undefined;
   }
 
-  #step(replica: Replica, machine: DataGroup, run: Run, shard: number, depth: number): void {
-    const { host, now, stampFor, options } = this.#context;
-    const bytesMax = Math.min(this.#limiter.pageBytes, options.pieceBytes ?? limits.splitStepBytes);
-    const before = machine.shard(shard);
-    const { recordBytes = 0, split } = before ?? {};
+  /**
+   * Charges the next step to the rate limit, or returns false if it must wait. Writes ahead of the copy are free, like the
+   * mirrored ones behind it; otherwise ascending inserts could outrun the copy.
+   */
+  #charge(run: Run, status: ShardStatus | undefined, bytesMax: number): boolean {
+    const nowMs = this.#context.now();
+    const { split, recordBytes = 0 } = status ?? {};
+    const progressBytes = split?.progressBytes ?? 0;
+    run.chargedBytes ??= progressBytes;
+    const stepBytes = split === undefined ? Math.min(bytesMax, recordBytes) : bytesMax;
+    const dueBytes = progressBytes + stepBytes - run.chargedBytes;
+    if (dueBytes <= 0) return true;
+    if (!this.#limiter.allows('page', nowMs)) return false;
+    this.#limiter.take('page', dueBytes, nowMs);
+    run.chargedBytes += dueBytes;
+    return true;
+  }
+
+  #step(replica: Replica, machine: DataGroup, run: Run, entry: SplitEntry): void {
+    const { host, now, stampFor } = this.#context;
+    const before = machine.shard(entry.shard);
     const startedAtMs = now();
-    if (split?.isCopied !== true) this.#limiter.take('page', Math.min(bytesMax, recordBytes), startedAtMs);
     run.dueAtMs = Number.POSITIVE_INFINITY;
     const settled = (): void => {
       this.#limiter.applied(now() - startedAtMs);
-      const after = machine.shard(shard);
-      // A step copies at least one record, whatever its size.
-      const excess = (after?.split?.copiedBytes ?? 0) - (split?.copiedBytes ?? 0) - bytesMax;
-      if (excess > 0) this.#limiter.take('page', excess, now());
-      const hasAdvanced = after?.depth !== before?.depth || after?.split?.copiedBytes !== split?.copiedBytes;
-      const delayMs = hasAdvanced ? 0 : RETRY_MS;
+      const after = machine.shard(entry.shard);
+      const hasChanged =
+        after?.depth !== before?.depth || after?.split?.progressBytes !== before?.split?.progressBytes;
+      const delayMs = hasChanged ? 0 : RETRY_MS;
       run.dueAtMs = now() + delayMs;
       this.#tickAfter(delayMs);
     };
-    const entry = splitEntry({ id: run.id, shard, depth, bytesMax });
     host.propose(
       replica,
-      new BackgroundProposal(entry, (data) => stampEntry(data, stampFor(replica)), settled),
+      new BackgroundProposal(splitEntry(entry), (data) => stampEntry(data, stampFor(replica)), settled),
     );
   }
 
@@ -161,5 +188,5 @@ export class SplitDriver {
 
 function newRun(config: ClusterConfig, { id }: DoublingRecord, gid: number): Run {
   const shards = config.shards.flatMap(({ owner }, shard) => (owner === gid ? [shard] : [])).reverse();
-  return { id, shards, dueAtMs: 0, wait: undefined };
+  return { id, shards, dueAtMs: 0, chargedBytes: undefined, wait: undefined };
 }
