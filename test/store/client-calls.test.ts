@@ -1,4 +1,4 @@
-import { ConflictError, type Db } from '@flotilla/client';
+import { ConflictError, type Db, type Tx } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 
@@ -35,6 +35,25 @@ describe('expiry', () => {
       await db.expire('k', 1_000);
       await cluster.advance(5_000);
       expect(await db.exists('k')).toBe(false);
+    }));
+
+  test('a transaction keeps the TTL of a key that it has read or written', () =>
+    withClient(async (db, cluster) => {
+      await db.put('read', 'a', { ttl: 60_000 });
+      await db.put('expired', 'a', { ttl: 1_000 });
+      await cluster.advance(20_000);
+      const keys = ['read', 'expired', 'written'];
+      const keepAll = (tx: Tx): void => {
+        for (const key of keys) tx.put(key, 'b', { keepTtl: true });
+      };
+      await expect(db.transaction(async (tx) => keepAll(tx))).rejects.toThrow('call get() first');
+      await db.transaction(async (tx) => {
+        await tx.getMany(['read', 'expired']);
+        tx.put('written', 'a', { ttl: 10_000 });
+        keepAll(tx);
+      });
+      const ttls = await Promise.all(keys.map(async (key) => Math.round(Number(await db.ttl(key)) / 10_000)));
+      expect(ttls).toEqual([4, Number.POSITIVE_INFINITY, 1]);
     }));
 
   test('a scan reports TTLs on request', () =>

@@ -48,8 +48,8 @@ export interface TransactionWrite {
   readonly key: Uint8Array;
   /** Undefined deletes the key. */
   readonly value: Uint8Array | undefined;
-  /** Counted from the installation of the write; 0 for none. */
-  readonly ttl: number;
+  /** Counted from the installation of the write; 0 for none. `keep` leaves the stored expiry, even if it has passed. */
+  readonly ttl: number | 'keep';
 }
 
 /** The checks and writes of a transaction in one shard. */
@@ -119,7 +119,7 @@ export function partBytes({ checks, writes }: Part): number {
     bytes +=
       15 + check.key.length + ('to' in check ? check.to.length : 'value' in check ? check.value.length : 0);
   }
-  for (const { key, value } of writes) bytes += 15 + key.length + (value?.length ?? 0);
+  for (const { key, value } of writes) bytes += 16 + key.length + (value?.length ?? 0);
   return bytes;
 }
 
@@ -157,7 +157,8 @@ function writePart(out: Writer, part: Part): void {
     out.bytes16(key);
     out.bool(value !== undefined);
     if (value === undefined) continue;
-    out.u53(ttl);
+    out.bool(ttl === 'keep');
+    if (ttl !== 'keep') out.u53(ttl);
     out.bytes32(value);
   }
 }
@@ -197,7 +198,7 @@ function readCheck(from: Reader): TransactionCheck {
 function readWrite(from: Reader): TransactionWrite {
   const key = readKey(from);
   if (!from.bool()) return { key, value: undefined, ttl: 0 };
-  const ttl = from.u53();
+  const ttl = from.bool() ? 'keep' : from.u53();
   return { key, value: from.bytes32(limits.valueBytes), ttl };
 }
 

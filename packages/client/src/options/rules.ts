@@ -89,11 +89,12 @@ export const txScanRules: OptionRules = {
 };
 
 export const txPutRules: OptionRules = {
-  names: ['ttl'],
-  essential: ['ttl'],
+  names: ['ttl', 'keepTtl'],
+  booleans: ['keepTtl'],
+  essential: ['ttl', 'keepTtl'],
   harmful: adviceByName({
     'use check() or get()': `${CONDITIONS} nx xx previous`,
-    'use "ttl", in ms': 'keepTtl ex px expire expires expiresIn expiresAt lease',
+    'use "ttl", in ms': 'ex px expire expires expiresIn expiresAt lease',
   }),
   suggest: suggestWrite,
 };

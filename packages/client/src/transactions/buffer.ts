@@ -8,6 +8,7 @@ import { type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { txPutRules, txScanRules } from '../options/rules.ts';
+import type { WriteOptions } from '../options/write.ts';
 import { type CallOptions, recordOf } from '../promise-operations.ts';
 import { type Bytes, KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
@@ -77,10 +78,13 @@ export class TransactionBuffer implements Tx {
     log.consumed = range;
   }
 
-  put(key: Bytes, value: Bytes, options: { readonly ttl?: number } = {}): void {
+  put(key: Bytes, value: Bytes, options: Pick<WriteOptions, 'ttl' | 'keepTtl'> = {}): void {
     const stored = this.#stored(key);
     checkOptions('a put in a transaction', options, txPutRules);
-    const ttl = options.ttl === undefined ? 0 : wholeNumber(options.ttl, 'ttl', 1);
+    const given = options.ttl === undefined ? 0 : wholeNumber(options.ttl, 'ttl', 1);
+    if (options.keepTtl === true && given > 0)
+      throw new InvalidArgumentError('give either ttl or keepTtl, not both');
+    const ttl = options.keepTtl === true ? this.#keptTtl(stored) : given;
     this.writes.set(binaryText(stored), { key: stored, value: copyOf(valueBytes(value), value), ttl });
   }
 
@@ -153,6 +157,14 @@ export class TransactionBuffer implements Tx {
       };
     }
     yield* pending.reverse();
+  }
+
+  /** The check of the read proves that the stored record had not expired when the transaction was validated. */
+  #keptTtl(key: Uint8Array): TransactionWrite['ttl'] {
+    const known = this.#find(key);
+    if (known === undefined)
+      throw new InvalidArgumentError('keepTtl needs a key that the transaction has read: call get() first');
+    return this.writes.get(binaryText(key))?.ttl ?? (known.record === undefined ? 0 : 'keep');
   }
 
   #find(key: Uint8Array): Known | undefined {

@@ -1,3 +1,4 @@
+import type { WriteOptions } from '../options/write.ts';
 import type { Bytes, KeyRecord, RangeOptions } from '../values.ts';
 
 /** A condition of a transaction. A version of 0 means that the key is absent. */
@@ -23,7 +24,8 @@ export interface Tx {
   get(key: Bytes): Promise<KeyRecord | undefined>;
   getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]>;
   scan(range: TxRange): AsyncIterable<KeyRecord>;
-  put(key: Bytes, value: Bytes, options?: { readonly ttl?: number }): void;
+  /** `keepTtl` keeps the expiry of a key that the transaction has read or written. */
+  put(key: Bytes, value: Bytes, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void;
   delete(key: Bytes): void;
   /** The commit fails with `ConflictError` unless this holds for the stored record. */
   check(check: Check): void;

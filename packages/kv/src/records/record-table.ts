@@ -235,6 +235,12 @@ export class RecordTable {
     return this.#stored !== undefined && this.version === 0;
   }
 
+  /** The expiry that a transaction gives the found record. A kept one may have passed while the key was locked. */
+  expiryOf(ttl: number | 'keep'): number {
+    if (ttl === 'keep') return this.#stored === undefined ? 0 : this.#storedExpiresAt;
+    return ttl === 0 ? 0 : Math.min(this.#now + ttl, Number.MAX_SAFE_INTEGER);
+  }
+
   /** Size of the record that is stored, expired or not. */
   get storedBytes(): number {
     return this.#stored === undefined ? 0 : this.#storedBytes;

@@ -172,7 +172,7 @@ export class RestoreApplier {
         continue;
       }
       const createVersion = records.version === 0 ? shard.revision : records.createVersion;
-      const expiresAt = ttl === 0 ? 0 : Math.min(time + ttl, Number.MAX_SAFE_INTEGER);
+      const expiresAt = records.expiryOf(ttl);
       records.write(shard.revision, createVersion, expiresAt, EMPTY_BYTES, value);
     }
   }

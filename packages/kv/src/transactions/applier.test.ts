@@ -145,6 +145,20 @@ describe('an intent', () => {
     expect(rig.group.shard(0)?.recordCount).toBe(0);
   });
 
+  test('keeps an expiry that passes while the key is locked', () => {
+    const rig = serving();
+    rig.put('brief', 'x', { flags: Flag.ttl, ttl: 100 });
+    rig.put('long', 'x', { flags: Flag.ttl, ttl: 300 });
+    prepare(rig, 1, { writes: ['brief', 'long'].map((key) => ({ ...put(key), ttl: 'keep' })) });
+    rig.now += 200;
+    rig.time([{ shard: 0, items: 10 }]);
+    resolve(rig, 1, true);
+    expect([rig.get('brief').status, rig.get('long').status]).toEqual([Status.absent, Status.record]);
+    rig.now += 100;
+    rig.apply(must(rig.group.timeEntry(rig.now), 'a time entry'));
+    expect(rig.group.shard(0)?.recordCount).toBe(0);
+  });
+
   test('is wounded by an older transaction only', () => {
     const rig = serving();
     prepare(rig, 1, { writes: [put('k')] }, 5);

@@ -251,7 +251,7 @@ export class TransactionApplier {
         continue;
       }
       const createVersion = records.version === 0 ? shard.revision : records.createVersion;
-      const expiresAt = ttl === 0 ? 0 : Math.min(now + ttl, Number.MAX_SAFE_INTEGER);
+      const expiresAt = records.expiryOf(ttl);
       records.write(shard.revision, createVersion, expiresAt, EMPTY_BYTES, value);
     }
   }
