@@ -3,6 +3,7 @@ export const limits = {
   keyBytes: 1024,
   valueBytes: 1_048_576,
   transactionKeys: 10_000,
+  transactionWrites: 1000,
   /** An inline command or a length header. */
   lineBytes: 65_536,
   arguments: 65_536,
@@ -10,13 +11,15 @@ export const limits = {
   requestBytes: 16_777_216,
   /** The values that one command or transaction holds, and its reply. */
   resultBytes: 67_108_864,
-  /** A connection starts no further command while those in progress name this many keys. */
+  /** A batch ends once it has this many commands or keys. */
   batchKeys: 128,
   readAheadBytes: 1_048_576,
   /** Requests and replies of all connections. */
   bufferBytes: 268_435_456,
   connections: 10_000,
   credentials: 256,
+  /** Clients that connect to the cluster at the same time. */
+  connecting: 16,
   cursors: 65_536,
   scanCount: 1000,
 } as const;

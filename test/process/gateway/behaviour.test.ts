@@ -1,6 +1,6 @@
-import { connect, type Db } from '@flotilla/client';
+import { connect, type Db, DeadlineError } from '@flotilla/client';
 import { Gateway, type GatewayOptions } from '@flotilla/gateway';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Cluster } from '../harness/cluster.ts';
 import { HOST } from '../harness/redis.ts';
 import { removeDirectories } from '../harness/resources.ts';
@@ -36,6 +36,21 @@ async function start({ timeoutMs = 60_000, ...options }: Partial<GatewayOptions>
   });
   onTestFinished(() => gateway.close());
   return gateway;
+}
+
+/** Counts the plain writes and the attempts of transactions. */
+async function startCounting(): Promise<{ port: number; commits: () => number }> {
+  const client = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  const transaction = client.transaction.bind(client);
+  const put = vi.spyOn(client, 'put');
+  let attempts = 0;
+  client.transaction = (body) =>
+    transaction((tx) => {
+      attempts++;
+      return body(tx);
+    });
+  const { port } = await start({ connect: async () => client });
+  return { port, commits: () => attempts + put.mock.calls.length };
 }
 
 async function open(options?: Partial<GatewayOptions>): Promise<RespClient> {
@@ -81,15 +96,77 @@ test('a pipeline on one key becomes one write', async () => {
   expect(record).toMatchObject({ version: record?.createVersion });
 });
 
-test.each([false, true])(
-  'a write overtakes a slower one on another key unless strictOrder: %s',
-  async (strictOrder) => {
-    using client = await open({ strictOrder });
-    await client.send('INCR {order}slow', 'SET {order}fast 1');
-    const [slow, fast] = await db.getMany(['{order}slow', '{order}fast']);
-    expect(Number(slow?.version) < Number(fast?.version)).toBe(strictOrder);
-  },
-);
+test('a write does not overtake a slower one on another key', async () => {
+  using client = await open();
+  await client.send('INCR {order}slow', 'SET {order}fast 1');
+  const [slow, fast] = await db.getMany(['{order}slow', '{order}fast']);
+  expect(slow?.version).toBeLessThan(Number(fast?.version));
+});
+
+test('pipelined reads never see a later write of another gateway without an earlier one', async () => {
+  using writer = await open();
+  using reader = await open();
+  const keys = times(8, (at) => `step${at}`);
+  const write = async (): Promise<void> => {
+    for (let round = 1; round <= 50; round++)
+      await writer.send(...keys.map((key, at) => (at % 2 === 0 ? `INCR ${key}` : `SET ${key} ${round}`)));
+  };
+  const read = async (): Promise<void> => {
+    for (let last = 0; last < 50; ) {
+      const replies = await reader.send(...keys.toReversed().map((key) => `GET ${key}`));
+      const rounds = replies.map((reply) => (reply === 'null$' ? 0 : Number(reply.slice(1))));
+      expect(rounds).toEqual(rounds.toSorted((left, right) => left - right));
+      [last = 0] = rounds;
+    }
+  };
+  await Promise.all([write(), read()]);
+});
+
+test('a pipeline on many keys is one commit', async () => {
+  const { port, commits } = await startCounting();
+  using client = new RespClient(port);
+  const replies = await client.send(...times(40, (at) => [`SET b${at} ${at}`, `INCR b${at}`, 'PING']).flat());
+  expect(replies).toEqual(times(40, (at) => ['+OK', `:${at + 1}`, '+PONG']).flat());
+  expect(commits()).toBe(1);
+});
+
+test('pipelines that share a key share commits instead of conflicting', async () => {
+  const { port, commits } = await startCounting();
+  const counts = await Promise.all(
+    times(20, async (at) => {
+      using client = new RespClient(port);
+      const seen: unknown[] = [];
+      while (seen.length < 10)
+        seen.push((await client.send('INCR shared', ...(at % 4 === 0 ? [] : [`INCR own${at}`])))[0]);
+      return seen;
+    }),
+  );
+  expect(new Set(counts.flat())).toEqual(new Set(times(200, (at) => `:${at + 1}`)));
+  expect(commits()).toBeLessThan(100);
+});
+
+test('pipelines do not postpone the expiry of the keys that they change', async () => {
+  using client = await open();
+  const keys = times(8, (at) => `window${at}`);
+  await client.send(...keys.map((key) => `SET ${key} 0 EX 1000`));
+  const before = await Promise.all(keys.map((key) => db.ttl(key)));
+  const start = Date.now();
+  for (let round = 0; round < 100; round++) await client.send(...keys.map((key) => `INCR ${key}`));
+  const elapsed = Date.now() - start;
+  for (const [at, key] of keys.entries())
+    expect(Number(before[at]) - Number(await db.ttl(key))).toBeGreaterThan(0.9 * elapsed);
+});
+
+test('a pipeline beyond the limits of a transaction is divided', async () => {
+  using client = await open();
+  const mset = (round: number): string[] => ['MSET', ...times(100, (at) => [`d${round}.${at}`, 'x']).flat()];
+  const copies = times(4, (at) => `COPY large large${at}`);
+  await client.call(['SET', 'large', MIB]);
+  expect(await client.send(...copies, ...times(12, mset))).toEqual([
+    ...times(4, () => ':1'),
+    ...times(12, () => '+OK'),
+  ]);
+});
 
 test.each([
   ['the same value', 'SET w 1', ['SET w 1'], 'null*'],
@@ -216,13 +293,35 @@ test('a shutdown answers exactly the commands that were applied', async () => {
 });
 
 test('during an outage, only a write that was sent has an unknown outcome', async () => {
-  using client = await open({ timeoutMs: 1000 });
-  await until('a write', async () => (await client.call('SET sent 0')) === '+OK' || undefined);
+  const { port } = await start({ timeoutMs: 1000 });
+  using writer = new RespClient(port);
+  using client = new RespClient(port);
+  await client.call('PING');
+  await writer.call('SET sent 0');
   const { pid } = cluster.store('s1');
   process.kill(pid, 'SIGSTOP');
-  const replies = await client
-    .send('SET sent 1', 'GET sent2', 'INCR unsent')
-    .finally(() => process.kill(pid, 'SIGCONT'));
-  expect(replies).toEqual([like(/^-UNKNOWN/), like(/^-TRYAGAIN/), like(/^-TRYAGAIN/)]);
+  const replies = await Promise.all([
+    writer.send('SET sent 1'),
+    client.send('GET sent2', 'INCR unsent'),
+  ]).finally(() => process.kill(pid, 'SIGCONT'));
+  expect(replies.flat()).toEqual([like(/^-UNKNOWN/), like(/^-TRYAGAIN/), like(/^-TRYAGAIN/)]);
   await until('recovery', async () => (await client.call('GET unsent')) === 'null$' || undefined);
+});
+
+test.each([
+  ['in a later batch', ['SET lost 1', 'CLIENT ID']],
+  [
+    'in the rest of a divided batch',
+    ['SET lost 1', ['MSET', ...times(1000, (at) => [`u${at}`, 'x']).flat()]],
+  ],
+  ['after EXEC', ['MULTI', 'SET lost 1', 'EXEC']],
+])('no write follows one with an unknown outcome %s', async (_, head) => {
+  const lossy = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  vi.spyOn(lossy, 'put').mockRejectedValueOnce(new DeadlineError('no reply', { outcome: 'unknown' }));
+  using client = await open({ connect: async () => lossy });
+  const replies = await client.send(...head, 'SET overtaking 1');
+  expect(replies).toContainEqual(like(/^-UNKNOWN/));
+  expect(replies.at(-1)).toMatch(/^-TRYAGAIN/);
+  await expect(client.read()).rejects.toThrow('closed');
+  expect(await db.getMany(['u0', 'overtaking'])).toEqual([undefined, undefined]);
 });

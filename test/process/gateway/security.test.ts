@@ -79,6 +79,15 @@ test('AUTH needs a known token and the name of its user, and RESET ends it', asy
   );
 });
 
+test('repeated failed logins are reported as such, and do not lock out a valid token', async () => {
+  const token = tokenOf('late');
+  await root.admin.auth.addUser('late', { roles: ['orders'], tokens: [token] });
+  using clients = new DisposableStack();
+  const tokens = [...Array.from({ length: 20 }, (_, at) => tokenOf(`nobody${at}`)), token];
+  const replies = await Promise.all(tokens.map((each) => codes(clients.use(open()), `AUTH ${each}`)));
+  expect(replies).toEqual(tokens.map((each) => (each === token ? '+OK' : '-WRONGPASS')));
+});
+
 test('a user can neither read nor change keys outside its prefixes', async () => {
   using client = open();
   await client.call(`AUTH shop ${tokenOf('shop')}`);
@@ -112,6 +121,9 @@ test('commands that are combined keep their own permissions', async () => {
   await client.call(`AUTH ${tokenOf('shop')}`);
   expect(await codes(client, 'SET catalog/1 x', 'GET catalog/1', 'SET inbox/1 x', 'GET inbox/1')).toBe(
     '-NOPERM $7 +OK -NOPERM',
+  );
+  expect(await codes(client, 'SET inbox/2 x', 'INCR orders/n', 'GET secret', 'INCR orders/n')).toBe(
+    '+OK :1 -NOPERM :2',
   );
 });
 

@@ -72,7 +72,6 @@ export const gatewayCommand: CommandSpec = {
       .option('--listen-key <file>', 'private key for --listen-cert')
       .option('--insecure', 'allow an address other than loopback without TLS')
       .option('--share-credentials', 'give connections without AUTH the rights of --token-file or --tls-cert')
-      .option('--strict-order', 'run pipelined commands one at a time, even on different keys')
       .option('--max-connections <n>', 'refuse connections beyond this number', '10000');
   },
   async run(context, _args, options) {
@@ -86,7 +85,6 @@ export const gatewayCommand: CommandSpec = {
       tls,
       connect: connector(context, shares),
       timeoutMs: globals.timeoutMs,
-      strictOrder: options.strictOrder === true,
       maxConnections: integerOption(options, 'maxConnections', 1, 1_000_000),
       warn: (message) => output.note(message),
     }).catch((error: NodeJS.ErrnoException) => {

@@ -1,5 +1,5 @@
 import { readEach } from '../execution/commit.ts';
-import { Access, type Operation } from '../execution/working-set.ts';
+import { Access, type Operation, WorkingSet } from '../execution/working-set.ts';
 import { checkResultSize, OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
 import { type Args, type Commands, distinctKeys, keyless } from './command.ts';
@@ -28,12 +28,14 @@ function combine(queued: readonly Operation[], watched: ReadonlyMap<string, numb
   };
 }
 
-function exec(session: Session): Promise<Reply> {
+async function exec(session: Session): Promise<Reply> {
   const { isOpen, hasFailed, queued, watched } = session.transaction;
   if (!isOpen) throw new ReplyError('ERR EXEC without MULTI');
   session.endTransaction();
   if (hasFailed) throw new ReplyError('EXECABORT Transaction discarded because of previous errors.');
-  return new Promise((resolve) => session.login.executor.submit(combine(queued, watched), resolve));
+  const operation = combine(queued, watched);
+  if (operation.keys.length === 0) return operation.apply(new WorkingSet());
+  return (await session.login.executor.run([operation]))[0] as Reply;
 }
 
 function discard(session: Session): Reply {

@@ -14,20 +14,18 @@ import { Access, type Entry, NEVER, type Operation, WorkingSet } from './working
 /** After this many conflicts, a single key is written by a transaction, which can reserve it. */
 const CONDITIONAL_ATTEMPTS = 2;
 
-/** Runs operations on distinct `keys` in order, as one atomic step. Returns their replies once it is durable. */
-export async function commit(
-  db: Db,
-  keys: readonly string[],
-  operations: readonly Operation[],
-  timeoutMs: number,
-): Promise<Reply[]> {
-  const access = operations.reduce((bits, operation) => bits | operation.access, 0);
+/** Runs operations in order, as one atomic step. Returns their replies once it is durable. */
+export async function commit(db: Db, operations: readonly Operation[], timeoutMs: number): Promise<Reply[]> {
+  const uses = new Map<string, number>();
+  for (const { keys, access } of operations)
+    for (const key of keys) uses.set(key, (uses.get(key) ?? 0) | access);
+  const [only] = uses.size === 1 ? uses : [];
   let deadline: number | undefined;
   for (let attempt = 0; ; attempt++) {
     try {
-      return await (keys.length === 1 && attempt < CONDITIONAL_ATTEMPTS
-        ? runOnKey(db, keys[0] as string, operations, access)
-        : db.transaction((tx) => runInTransaction(db, tx, keys, operations, access)));
+      return await (only !== undefined && attempt < CONDITIONAL_ATTEMPTS
+        ? runOnKey(db, ...only, operations)
+        : db.transaction((tx) => runInTransaction(db, tx, uses, operations)));
     } catch (error) {
       if (!(error instanceof ConflictError)) throw error;
       deadline ??= performance.now() + timeoutMs;
@@ -70,19 +68,21 @@ function applyAll(data: WorkingSet, operations: readonly Operation[]): Reply[] {
   return operations.map((operation) => {
     const reply = operation.apply(data);
     checkResultSize(sizeOf(reply));
+    data.checkSize();
     return reply;
   });
 }
 
-function ttlOption({ expiresAt = NEVER }: Entry, now: number): { readonly ttl: number } | undefined {
+function ttlOptions({ keepsExpiry, expiresAt = NEVER }: Entry, now: number): WriteOptions | undefined {
+  if (keepsExpiry) return { keepTtl: true };
   return expiresAt === NEVER ? undefined : { ttl: Math.max(1, expiresAt - now) };
 }
 
 async function runOnKey(
   db: Db,
   key: string,
-  operations: readonly Operation[],
   access: number,
+  operations: readonly Operation[],
 ): Promise<Reply[]> {
   const data = new WorkingSet();
   const keyBytes = toBytes(key);
@@ -99,9 +99,7 @@ async function runOnKey(
   const replies = applyAll(data, operations);
   const entry = data.entries.get(key);
   if (entry?.isChanged === true) {
-    let options: WriteOptions | undefined = entry.keepsExpiry
-      ? { keepTtl: true }
-      : ttlOption(entry, data.now);
+    let options = ttlOptions(entry, data.now);
     if (reads) options = { ...options, ifVersion: entry.version };
     await (entry.value === undefined
       ? db.delete(keyBytes, options)
@@ -118,28 +116,26 @@ async function validate(db: Db, key: string, entry: Entry | undefined): Promise<
   if (version !== entry.version) throw new ConflictError(key, entry.version, version);
 }
 
+/** `uses` has the access bits of each key. */
 async function runInTransaction(
   db: Db,
   tx: Tx,
-  keys: readonly string[],
+  uses: ReadonlyMap<string, number>,
   operations: readonly Operation[],
-  access: number,
 ): Promise<Reply[]> {
   const data = new WorkingSet();
-  const readsExpiry = (access & Access.expiry) !== 0;
-  if (access !== Access.write) await readEach(tx, keys, (key, record) => load(data, key, record));
-  if (readsExpiry) await loadExpiries(db, data.entries);
+  const read = [...uses.keys()].filter((key) => uses.get(key) !== Access.write);
+  await readEach(tx, read, (key, record) => load(data, key, record));
+  const timed = [...data.entries].filter(([key]) => ((uses.get(key) ?? 0) & Access.expiry) !== 0);
+  await loadExpiries(db, timed);
   const replies = applyAll(data, operations);
   const changed = [...data.entries].filter(([, entry]) => entry.isChanged);
-  // A transaction cannot keep an expiry, so it writes the remaining time.
-  await loadExpiries(db, changed);
-  const now = Date.now();
   for (const [key, entry] of changed) {
     if (entry.value === undefined) tx.delete(toBytes(key));
-    else tx.put(toBytes(key), toBytes(entry.value), ttlOption(entry, entry.keepsExpiry ? now : data.now));
+    else tx.put(toBytes(key), toBytes(entry.value), ttlOptions(entry, data.now));
   }
   // The client does not validate a transaction that consists of one read.
-  if (readsExpiry && keys.length === 1 && changed.length === 0)
-    for (const [key, entry] of data.entries) await validate(db, key, entry);
+  if (read.length === 1 && changed.length === 0)
+    for (const [key, entry] of timed) await validate(db, key, entry);
   return replies;
 }

@@ -1,67 +1,126 @@
-import { type Db, PermissionDeniedError } from '@flotilla/client';
-import { type Reply, ReplyError } from '../resp/reply.ts';
+import type { Db } from '@flotilla/client';
+import { limits } from '../limits.ts';
+import type { Reply } from '../resp/reply.ts';
 import { commit } from './commit.ts';
-import { failureReply } from './failures.ts';
+import { failureReply, isIndividual, notRunReply, UnknownOutcome } from './failures.ts';
 import { Access, type Operation } from './working-set.ts';
 
+/** Consecutive operations of one connection. */
 interface Task {
-  readonly operation: Operation;
-  readonly done: (reply: Reply) => void;
+  readonly operations: readonly Operation[];
+  readonly keys: readonly string[];
+  readonly replies: Reply[];
+  readonly done: (replies: Reply[]) => void;
 }
 
-/** Whether one operation may have caused a failure that the others would not have on their own. */
-function isIndividual(error: unknown): boolean {
-  if (error instanceof PermissionDeniedError) return error.outcome === 'not-applied';
-  return error instanceof ReplyError;
+interface Step {
+  readonly task: Task;
+  readonly operation: Operation;
+}
+
+/** Tasks that commit together. */
+interface Group {
+  readonly tasks: Task[];
+  readonly keys: Set<string>;
 }
 
 /**
- * Runs the operations of all connections that use one credential. Operations on a single key run in the order
- * of submission, and all that wait for that key share one read and one write. Others are not ordered.
+ * Runs the operations of all connections that use one credential. A key is in one commit at a time, and the tasks
+ * that have waited for it share the next, so they never conflict with each other.
  */
 export class Executor {
   readonly db: Db;
   readonly #timeoutMs: number;
-  /** Has an entry for each key with a commit in progress. */
-  readonly #waiting = new Map<string, Task[]>();
+  /** The keys of the commits in progress. */
+  readonly #busy = new Set<string>();
+  /** In order of arrival; at most one per connection. */
+  readonly #waiting: Task[] = [];
+  #isScheduled = false;
 
   constructor(db: Db, timeoutMs: number) {
     this.db = db;
     this.#timeoutMs = timeoutMs;
   }
 
-  submit(operation: Operation, done: (reply: Reply) => void): void {
-    const task = { operation, done };
-    if (operation.keys.length !== 1) {
-      void this.#run(operation.keys, [task]);
-      return;
+  /** The operations take effect in order. After one with an unknown outcome, no further commit is started for them. */
+  run(operations: readonly Operation[]): Promise<Reply[]> {
+    const keys = new Set<string>();
+    for (const operation of operations) for (const key of operation.keys) keys.add(key);
+    return new Promise((done) => {
+      this.#waiting.push({ operations, keys: [...keys], replies: [], done });
+      this.#schedule();
+    });
+  }
+
+  /** Waits for the input of the other sockets that are ready. */
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.length === 0) return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      for (const group of this.#takeGroups()) void this.#runGroup(group);
+    });
+  }
+
+  #takeGroups(): Set<Group> {
+    const groups = new Map<string, Group>();
+    // Later tasks must not take these keys, or a task with many keys could wait forever.
+    const wanted = new Set<string>();
+    for (const task of this.#waiting.splice(0)) {
+      const isFree = !task.keys.some((key) => this.#busy.has(key) || wanted.has(key));
+      if (isFree && join(groups, task)) continue;
+      this.#waiting.push(task);
+      for (const key of task.keys) wanted.add(key);
     }
-    const key = operation.keys[0] as string;
-    const queue = this.#waiting.get(key);
-    if (queue === undefined) void this.#drain(key, [task]);
-    else queue.push(task);
+    return new Set(groups.values());
   }
 
-  async #drain(key: string, queue: Task[]): Promise<void> {
-    this.#waiting.set(key, queue);
-    // Lets the rest of the caller's pipeline join the first commit.
-    await Promise.resolve();
-    while (queue.length > 0) await this.#run([key], queue.splice(0));
-    this.#waiting.delete(key);
+  async #runGroup({ tasks, keys }: Group): Promise<void> {
+    for (const key of keys) this.#busy.add(key);
+    await this.#runSteps(tasks.flatMap((task) => task.operations.map((operation) => ({ task, operation }))));
+    for (const key of keys) this.#busy.delete(key);
+    for (const { done, replies } of tasks) done(replies);
+    this.#schedule();
   }
 
-  async #run(keys: readonly string[], tasks: readonly Task[]): Promise<void> {
-    const operations = tasks.map(({ operation }) => operation);
+  /** Commits the steps together. If one of them or their size prevents that, commits each half in turn. */
+  async #runSteps(steps: readonly Step[]): Promise<void> {
+    const operations = steps.map(({ operation }) => operation);
     let replies: Reply[];
     try {
-      replies = await commit(this.db, keys, operations, this.#timeoutMs);
+      replies = await commit(this.db, operations, this.#timeoutMs);
     } catch (error) {
-      if (tasks.length > 1 && isIndividual(error)) {
-        for (const task of tasks) await this.#run(keys, [task]);
-        return;
-      }
+      if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);
       replies = operations.map(({ access }) => failureReply(error, (access & Access.write) !== 0));
     }
-    for (const [at, { done }] of tasks.entries()) done(replies[at] as Reply);
+    for (const [at, { task }] of steps.entries()) task.replies.push(replies[at] as Reply);
   }
+
+  async #runHalves(steps: readonly Step[]): Promise<void> {
+    const middle = steps.length >> 1;
+    await this.#runSteps(steps.slice(0, middle));
+    const rest: Step[] = [];
+    for (const step of steps.slice(middle)) {
+      const { replies } = step.task;
+      if (replies.some((reply) => reply instanceof UnknownOutcome)) replies.push(notRunReply());
+      else rest.push(step);
+    }
+    if (rest.length > 0) await this.#runSteps(rest);
+  }
+}
+
+/** Unites a task with the groups that have one of its keys. Returns false if they would have too many keys. */
+function join(groups: Map<string, Group>, task: Task): boolean {
+  const met = [...new Set(task.keys.flatMap((key) => groups.get(key) ?? []))];
+  const size = met.reduce((sum, { keys }) => sum + keys.size, task.keys.length);
+  if (met.length > 0 && size > limits.transactionWrites) return false;
+  const [group = { tasks: [], keys: new Set() }, ...others] = met;
+  for (const { tasks, keys } of [...others, { tasks: [task], keys: task.keys }]) {
+    for (const each of tasks) group.tasks.push(each);
+    for (const key of keys) {
+      group.keys.add(key);
+      groups.set(key, group);
+    }
+  }
+  return true;
 }

@@ -1,11 +1,26 @@
-import { FlotillaError, PermissionDeniedError, RefusedError } from '@flotilla/client';
+import { FlotillaError, PermissionDeniedError } from '@flotilla/client';
 import { ReplyError } from '../resp/reply.ts';
 
-export function isDenial(error: unknown): boolean {
-  return (
-    error instanceof PermissionDeniedError ||
-    (error instanceof RefusedError && error.reason === 'unauthenticated')
+/** The reply to a write that may have been applied, or may still be. */
+export class UnknownOutcome extends ReplyError {}
+
+export function notRunReply(): ReplyError {
+  return new ReplyError(
+    'TRYAGAIN the command was not run, because it could overtake an earlier write with an unknown outcome: connect again',
   );
+}
+
+/** Whether some operations of a failed commit may succeed without the others. */
+export function isIndividual(error: unknown): boolean {
+  if (error instanceof FlotillaError) return error.outcome === 'not-applied' && error.retry === 'never';
+  return error instanceof ReplyError;
+}
+
+export function isDenial(error: unknown): boolean {
+  if (error instanceof PermissionDeniedError) return true;
+  // A store gives the second reason for every invalid token after the fifth from this gateway.
+  const reason = error instanceof FlotillaError ? error.details.reason : undefined;
+  return reason === 'unauthenticated' || reason === 'too-many-attempts';
 }
 
 /** Converts a failure to a reply. Every code but `UNKNOWN` promises that the command changed nothing. */
@@ -14,7 +29,7 @@ export function failureReply(error: unknown, writes: boolean): ReplyError {
   const known = error instanceof FlotillaError ? error : undefined;
   const message = Buffer.from(known?.message ?? String(error)).toString('latin1');
   if (writes && known?.outcome !== 'not-applied')
-    return new ReplyError(`UNKNOWN the write may have been applied, or may still be: ${message}`);
+    return new UnknownOutcome(`UNKNOWN the write may have been applied, or may still be: ${message}`);
   if (isDenial(error)) return new ReplyError(`NOPERM ${message}`);
   return new ReplyError(`${known?.retry === 'backoff' ? 'TRYAGAIN' : 'ERR'} ${message}`);
 }

@@ -1,18 +1,20 @@
 import type { Executor } from '../execution/executor.ts';
+import { UnknownOutcome } from '../execution/failures.ts';
 import { type Operation, WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { type Reply, sizeOf } from '../resp/reply.ts';
 
-/** Consecutive commands of one connection that run concurrently, and their replies in request order. */
+/** Consecutive commands of one connection that commit together, and their replies in request order. */
 export class Batch {
   readonly replies: Reply[] = [];
   /** The size of the requests, and of the replies so far. */
   bytes = 0;
+  hasUnknownOutcome = false;
   readonly #onReply: () => void;
-  /** For each key in use, whether the executor orders its operations. */
-  readonly #isOrdered = new Map<string, boolean>();
-  #running = 0;
-  #onSettled: (() => void) | undefined;
+  readonly #operations: Operation[] = [];
+  /** The position of each operation's reply. */
+  readonly #positions: number[] = [];
+  #keyCount = 0;
 
   constructor(onReply: () => void) {
     this.#onReply = onReply;
@@ -20,49 +22,38 @@ export class Batch {
 
   get isFull(): boolean {
     return (
-      Math.max(this.replies.length, this.#isOrdered.size) >= limits.batchKeys ||
-      this.bytes >= limits.readAheadBytes
+      Math.max(this.replies.length, this.#keyCount) >= limits.batchKeys || this.bytes >= limits.readAheadBytes
     );
   }
 
-  get isRunning(): boolean {
-    return this.#running > 0;
-  }
-
-  /** Whether the operation would take effect after all in this batch that share a key with it. */
-  admits({ keys }: Operation): boolean {
-    if (keys.length === 1) return this.#isOrdered.get(keys[0] as string) !== false;
-    return !keys.some((key) => this.#isOrdered.has(key));
+  get needsCommit(): boolean {
+    return this.#operations.length > 0;
   }
 
   add(reply: Reply): void {
     this.#set(this.replies.length, reply);
+    this.#onReply();
   }
 
-  start(operation: Operation, executor: Executor): void {
+  queue(operation: Operation): void {
     if (operation.keys.length === 0) {
       this.add(operation.apply(new WorkingSet()));
       return;
     }
-    for (const key of operation.keys) this.#isOrdered.set(key, operation.keys.length === 1);
-    const at = this.replies.push(null) - 1;
-    this.#running++;
-    executor.submit(operation, (reply) => {
-      this.#set(at, reply);
-      if (--this.#running === 0) this.#onSettled?.();
-    });
+    this.#operations.push(operation);
+    this.#positions.push(this.replies.push(null) - 1);
+    this.#keyCount += operation.keys.length;
   }
 
-  settled(): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.isRunning) this.#onSettled = resolve;
-      else resolve();
-    });
+  async commit(executor: Executor): Promise<void> {
+    const replies = await executor.run(this.#operations);
+    for (const [at, reply] of replies.entries()) this.#set(this.#positions[at] as number, reply);
+    this.#onReply();
   }
 
   #set(at: number, reply: Reply): void {
     this.replies[at] = reply;
     this.bytes += sizeOf(reply);
-    this.#onReply();
+    this.hasUnknownOutcome ||= reply instanceof UnknownOutcome;
   }
 }

@@ -1,4 +1,5 @@
-import type { Db } from '@flotilla/client';
+import { setImmediate } from 'node:timers/promises';
+import { type Db, RefusedError } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { limits } from '../limits.ts';
 import { ClientPool } from './client-pool.ts';
@@ -16,5 +17,27 @@ test('a full pool shares its clients and replaces only an unused one', async () 
   await expect(pool.logIn('new')).rejects.toThrow('TRYAGAIN');
   logins[1]?.release();
   expect(await pool.logIn('new')).toMatchObject({ user: 'new' });
-  expect(closed).toEqual(['t1']);
+  expect(closed).toEqual(['new', 't1']);
+});
+
+test('invalid tokens neither displace clients nor lock out a valid token', async () => {
+  const closed: unknown[] = [];
+  let connecting = 0;
+  let most = 0;
+  const connect = async (user: string | undefined): Promise<Db> => {
+    most = Math.max(most, ++connecting);
+    await setImmediate();
+    connecting--;
+    if (user?.startsWith('wrong')) throw new RefusedError('no', { details: { reason: 'unauthenticated' } });
+    return { whoami: async () => ({ user }), close: async () => void closed.push(user) } as Db;
+  };
+  const pool = new ClientPool(connect, 1000);
+  (await pool.logIn('idle'))?.release();
+  const wrong = Promise.all(Array.from({ length: limits.credentials }, (_, at) => pool.logIn(`wrong${at}`)));
+  const [first, second] = await Promise.all([pool.logIn('valid'), pool.logIn('valid')]);
+  expect(first).toMatchObject({ user: 'valid' });
+  expect(second?.executor).toBe(first?.executor);
+  expect(new Set(await wrong)).toEqual(new Set([undefined]));
+  expect(closed).not.toContain('idle');
+  expect(most).toBe(limits.connecting);
 });

@@ -19,6 +19,8 @@ export interface Login {
 interface Client {
   readonly executor: Promise<Executor>;
   logins: number;
+  /** The cluster has accepted its token. Only then does it count towards the limit. */
+  isAdmitted: boolean;
 }
 
 function close({ executor }: Client): Promise<void> {
@@ -36,6 +38,9 @@ export class ClientPool {
   readonly #connect: Connect;
   readonly #timeoutMs: number;
   readonly #clients = new Map<string, Client>();
+  /** Each lane connects one client at a time. A connection has at most one login waiting. */
+  readonly #lanes: Promise<unknown>[] = Array.from({ length: limits.connecting }, () => Promise.resolve());
+  #isClosed = false;
 
   constructor(connect: Connect, timeoutMs: number) {
     this.#connect = connect;
@@ -51,13 +56,14 @@ export class ClientPool {
       if (--client.logins === 0 && !isPooled()) void close(client);
     };
     client.logins++;
-    let executor: Executor | undefined;
     try {
-      executor = await client.executor;
+      const executor = await client.executor;
       const { user = 'default' } = await executor.db.whoami();
+      if (!client.isAdmitted) this.#makeRoom();
+      client.isAdmitted = true;
       return { id, user, executor, release };
     } catch (error) {
-      if (isPooled() && (executor === undefined || isDenial(error))) this.#clients.delete(id);
+      if (isPooled() && (!client.isAdmitted || isDenial(error))) this.#clients.delete(id);
       release();
       if (isDenial(error)) return undefined;
       throw error;
@@ -65,22 +71,28 @@ export class ClientPool {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await Promise.all(Array.from(this.#clients.values(), close));
   }
 
   #open(id: string, token: string | undefined): Client {
-    if (this.#clients.size === limits.credentials) {
-      const unused = [...this.#clients].find(([, { logins }]) => logins === 0);
-      if (unused === undefined)
-        throw new ReplyError(`TRYAGAIN this gateway already serves ${limits.credentials} different tokens`);
-      this.#clients.delete(unused[0]);
-      void close(unused[1]);
-    }
-    const client = {
-      executor: this.#connect(token).then((db) => new Executor(db, this.#timeoutMs)),
-      logins: 0,
-    };
+    const executor = (this.#lanes.shift() as Promise<unknown>).then(async () => {
+      if (this.#isClosed) throw new ReplyError('TRYAGAIN this gateway is shutting down');
+      return new Executor(await this.#connect(token), this.#timeoutMs);
+    });
+    this.#lanes.push(executor.catch(() => {}));
+    const client = { executor, logins: 0, isAdmitted: false };
     this.#clients.set(id, client);
     return client;
+  }
+
+  #makeRoom(): void {
+    const admitted = [...this.#clients].filter(([, { isAdmitted }]) => isAdmitted);
+    if (admitted.length < limits.credentials) return;
+    const unused = admitted.find(([, { logins }]) => logins === 0);
+    if (unused === undefined)
+      throw new ReplyError(`TRYAGAIN this gateway already serves ${limits.credentials} different tokens`);
+    this.#clients.delete(unused[0]);
+    void close(unused[1]);
   }
 }

@@ -45,7 +45,7 @@ export class Connection implements Holder {
         const event = this.#nextEvent();
         const hasAllInput = socket.readableEnded;
         if (await this.#serveBatch()) continue;
-        if (hasAllInput) break;
+        if (hasAllInput || this.#session.isEnding) break;
         socket.resume();
         await event;
       }

@@ -19,8 +19,6 @@ export interface GatewayOptions {
   readonly tls?:
     | { readonly cert: string; readonly key: string; readonly postQuantum?: 'prefer' | 'require' | undefined }
     | undefined;
-  /** Runs the commands of a connection one at a time. */
-  readonly strictOrder?: boolean;
   readonly maxConnections?: number;
   readonly maxBufferBytes?: number;
   readonly warn: (message: string) => void;
@@ -61,7 +59,6 @@ export class Gateway {
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
       totals: { connections: 0, commands: 0 },
-      strictOrder: options.strictOrder === true,
       warn: options.warn,
     };
     this.#server = createListener(options, (socket) => this.#accept(socket));

@@ -1,6 +1,6 @@
 import { operationOf } from '../commands/command.ts';
 import { type Call, lookUp } from '../commands/table.ts';
-import { failureReply } from '../execution/failures.ts';
+import { failureReply, notRunReply } from '../execution/failures.ts';
 import type { Request, RequestParser } from '../resp/parser.ts';
 import { type Reply, ReplyError, sizeOf, status } from '../resp/reply.ts';
 import type { Batch } from './batch.ts';
@@ -8,12 +8,14 @@ import type { Session } from './session.ts';
 
 const QUEUED = status('QUEUED');
 
-/** Divides the requests of a connection into batches and runs them. */
+/** Divides the requests of a connection into batches, and runs one batch at a time. */
 export class Pipeline {
   readonly #session: Session;
   readonly #parser: RequestParser;
   /** A request that has to wait for the next batch. */
   #deferred: Request | undefined;
+  /** A write may still be applied, so no later command may run. */
+  #hasUnknownOutcome = false;
 
   constructor(session: Session, parser: RequestParser) {
     this.#session = session;
@@ -30,9 +32,11 @@ export class Pipeline {
     while (!batch.isFull && !session.isEnding) {
       const request = this.#deferred ?? this.#parse(batch);
       this.#deferred = undefined;
+      this.#hasUnknownOutcome ||= batch.hasUnknownOutcome;
       if (request === undefined) break;
       const bytes = sizeOf(request);
       try {
+        if (this.#hasUnknownOutcome) throw notRunReply();
         const call = lookUp(request);
         if (call instanceof ReplyError) throw call;
         if (!session.isLoggedIn && !('beforeAuth' in call.command)) await this.#logIn();
@@ -48,7 +52,10 @@ export class Pipeline {
         batch.add(failureReply(error, false));
       }
     }
-    await batch.settled();
+    if (batch.needsCommit) await batch.commit(session.login.executor);
+    this.#hasUnknownOutcome ||= batch.hasUnknownOutcome;
+    // The requests that have arrived are refused first, because clients resend those without a reply.
+    if (this.#hasUnknownOutcome && batch.replies.length === 0) session.isEnding = true;
     session.shared.totals.commands += batch.replies.length;
   }
 
@@ -89,9 +96,7 @@ export class Pipeline {
         failureReply(error, command.writes === true),
       );
     }
-    const operation = operationOf(command, args);
-    if (session.shared.strictOrder ? batch.isRunning : !batch.admits(operation)) return false;
-    batch.start(operation, session.login.executor);
+    batch.queue(operationOf(command, args));
     return true;
   }
 }

@@ -11,7 +11,6 @@ export interface Shared {
   readonly cursors: Cursors;
   readonly budget: BufferBudget;
   readonly totals: { connections: number; commands: number };
-  readonly strictOrder: boolean;
   readonly warn: (message: string) => void;
 }
 

@@ -12,6 +12,8 @@ const permanentRefusals: Readonly<Record<string, { readonly code: FailureCode; r
   'wrong-cluster': { code: 'cluster-mismatch', advice: ADVICE },
   'wrong-protocol': { code: 'protocol', advice: ADVICE },
   unauthenticated: { code: 'refused', advice: CREDENTIALS_ADVICE },
+  // A store says this only of an invalid token. A proxy may mean a passing overload.
+  'too-many-attempts': { code: 'unavailable', advice: CREDENTIALS_ADVICE },
   forbidden: { code: 'refused', advice: CREDENTIALS_ADVICE },
 };
 
