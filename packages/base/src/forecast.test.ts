@@ -59,6 +59,26 @@ test('a noisy rate with trend, season and gaps is predicted a month ahead', () =
     expect(Math.abs((result?.at(hour) ?? 0) / truth(hour) - 1)).toBeLessThan(0.15);
 });
 
+test('hours in which nothing was observed count neither as history nor as held-out days', () => {
+  const rising = history(300, (hour) => 100 + hour);
+  const sparse = forecast([...rising.slice(0, 1), ...rising.slice(-2)], 'rate');
+  expect([sparse?.method, sparse?.errors, sparse?.at(400)]).toEqual(['recent-hours', undefined, 398]);
+  const interrupted = forecast([...rising.slice(0, 100), ...rising.slice(-24)], 'rate');
+  expect(interrupted?.errors?.days).toBe(1);
+});
+
+test('a gap before a held-out day does not reveal that day to the models', () => {
+  const step = history(120, (hour) => (hour < 48 ? 10 : 17));
+  const result = forecast([...step.slice(0, 48), ...step.slice(-24)], 'size');
+  expect(result?.errors).toEqual({ days: 1, trendAndSeason: 7, sameAsYesterday: 7 });
+});
+
+test('a daily peak that the store missed yesterday is still expected', () => {
+  const load = (hour: number): number => (hour % 24 >= 9 && hour % 24 < 17 ? 900 : 100);
+  const observed = history(240, load).filter(({ hour }) => hour < 224 || hour > 234);
+  expect(forecast(observed, 'rate')?.at(252)).toBeCloseTo(900);
+});
+
 test('one import is not a trend', () => {
   const size = (hour: number): number => hour + 20 * wave(hour) + (hour > 250 ? 50_000 : 0);
   expect(forecast(history(336, size), 'size')?.at(2_000)).toBeCloseTo(size(2_000));

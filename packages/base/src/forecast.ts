@@ -26,27 +26,24 @@ export interface HeldOutErrors {
 
 export interface Forecast {
   readonly method: 'recent-hours' | 'same-as-yesterday' | 'trend-and-season';
-  /** Undefined with less than three days of history. */
+  /** Undefined with less than three days of observations. */
   readonly errors: HeldOutErrors | undefined;
   /** Returns the expected value in an hour that is not before the last observation. */
   readonly at: (hour: number) => number;
 }
 
-/** Returns the expected value that many hours after the last one. */
+/** Returns the expected value that many hours after the last observation. */
 type Predictor = (ahead: number) => number;
-type Model = (values: readonly number[], kind: SeriesKind) => Predictor;
+type Model = (observations: readonly Observation[], kind: SeriesKind) => Predictor;
 
 /** Observations must have distinct, ascending hours. Returns undefined if there are fewer than three. */
 export function forecast(observations: readonly Observation[], kind: SeriesKind): Forecast | undefined {
-  const last = observations.at(-1);
-  if (last === undefined || observations.length < HOURS_MIN) return undefined;
-  const values = interpolate(observations);
-  const errors = heldOutErrors(values, kind);
-  const simpler = values.length > DAY ? 'same-as-yesterday' : 'recent-hours';
+  if (observations.length < HOURS_MIN) return undefined;
+  const errors = heldOutErrors(observations, kind);
+  const simpler = observations.length > DAY ? 'same-as-yesterday' : 'recent-hours';
   const wins = errors !== undefined && errors.trendAndSeason < errors.sameAsYesterday;
   const method = wins ? 'trend-and-season' : simpler;
-  const predict = models[method](values, kind);
-  return { method, errors, at: (hour) => Math.max(0, predict(hour - last.hour)) };
+  return { method, errors, at: fit(models[method], observations, kind) };
 }
 
 const models: Readonly<Record<Forecast['method'], Model>> = {
@@ -55,21 +52,30 @@ const models: Readonly<Record<Forecast['method'], Model>> = {
   'trend-and-season': trendAndSeason,
 };
 
-function recentHours(values: readonly number[], kind: SeriesKind): Predictor {
-  const level = kind === 'size' ? (values.at(-1) as number) : median(values);
-  const slope = kind === 'size' ? median(differences(values)) : 0;
+function fit(model: Model, observations: readonly Observation[], kind: SeriesKind): Forecast['at'] {
+  const predict = model(observations, kind);
+  const last = lastOf(observations);
+  return (hour) => Math.max(0, predict(hour - last.hour));
+}
+
+function recentHours(observations: readonly Observation[], kind: SeriesKind): Predictor {
+  const values = observations.map(({ value }) => value);
+  const level = kind === 'size' ? lastOf(values) : median(values);
+  const slope = kind === 'size' ? median(differences(hourlyValues(observations, kind))) : 0;
   return (ahead) => level + slope * ahead;
 }
 
 /** A rate repeats the last day. A size repeats the last day's growth, or no disk would ever be expected to fill. */
-function sameAsYesterday(values: readonly number[], kind: SeriesKind): Predictor {
+function sameAsYesterday(observations: readonly Observation[], kind: SeriesKind): Predictor {
+  const values = hourlyValues(observations, kind);
   const day = values.slice(-DAY);
-  const growth = kind === 'size' ? (values.at(-1) as number) - (values.at(-1 - DAY) as number) : 0;
+  const growth = kind === 'size' ? lastOf(values) - (values.at(-1 - DAY) as number) : 0;
   return (ahead) => inDay(day, ahead) + growth * Math.ceil(ahead / DAY);
 }
 
 /** A linear trend and a daily profile. Both are medians over days, so that one import or shard move changes neither. */
-function trendAndSeason(values: readonly number[], kind: SeriesKind): Predictor {
+function trendAndSeason(observations: readonly Observation[], kind: SeriesKind): Predictor {
+  const values = hourlyValues(observations, kind);
   const days = wholeDays(values);
   const slope = median(differences(days.map(mean))) / DAY;
   const trend = (dayMean: number, hour: number): number => dayMean + slope * (hour - (DAY - 1) / 2);
@@ -79,7 +85,7 @@ function trendAndSeason(values: readonly number[], kind: SeriesKind): Predictor 
     );
   if (kind === 'size') {
     const offsets = profile((value, expected) => value - expected);
-    const level = (values.at(-1) as number) - inDay(offsets, 0);
+    const level = lastOf(values) - inDay(offsets, 0);
     return (ahead) => level + slope * ahead + inDay(offsets, ahead);
   }
   const factors = profile((value, expected) => (expected > 0 ? value / expected : 1));
@@ -87,28 +93,41 @@ function trendAndSeason(values: readonly number[], kind: SeriesKind): Predictor 
   return (ahead) => (level + slope * ahead) * inDay(factors, ahead);
 }
 
-function heldOutErrors(values: readonly number[], kind: SeriesKind): HeldOutErrors | undefined {
-  const heldOut = wholeDays(values).slice(TRAINING_DAYS_MIN).slice(-HELD_OUT_DAYS_MAX);
-  const days = heldOut.length;
+/** Scores only hours that were observed. Each day is predicted from the observations before it. */
+function heldOutErrors(observations: readonly Observation[], kind: SeriesKind): HeldOutErrors | undefined {
+  const end = lastOf(observations).hour + 1;
+  const trials = Array.from({ length: HELD_OUT_DAYS_MAX }, (_, daysAgo) => {
+    const start = end - (daysAgo + 1) * DAY;
+    return {
+      training: observations.filter(({ hour }) => hour < start),
+      heldOut: observations.filter(({ hour }) => hour >= start && hour < start + DAY),
+    };
+  }).filter(({ training, heldOut }) => training.length >= TRAINING_DAYS_MIN * DAY && heldOut.length > 0);
+  const days = trials.length;
   if (days === 0) return undefined;
   const errorOf = (model: Model): number =>
     mean(
-      heldOut.flatMap((day, at) => {
-        const predict = model(values.slice(0, (at - days) * DAY), kind);
-        return day.map((value, hour) => Math.abs(value - predict(hour + 1)));
+      trials.flatMap(({ training, heldOut }) => {
+        const at = fit(model, training, kind);
+        return heldOut.map(({ hour, value }) => Math.abs(value - at(hour)));
       }),
     );
   return { days, trendAndSeason: errorOf(trendAndSeason), sameAsYesterday: errorOf(sameAsYesterday) };
 }
 
-/** Returns one value per hour, with gaps filled linearly. */
-function interpolate(observations: readonly Observation[]): number[] {
-  return observations.flatMap(({ hour, value }, at) => {
-    const next = observations[at + 1];
-    if (next === undefined) return value;
+/** Returns one value per hour. In a gap, a rate repeats the day before if there is one. Other gaps are filled linearly. */
+function hourlyValues(observations: readonly Observation[], kind: SeriesKind): number[] {
+  const values: number[] = [];
+  for (const [at, { hour, value }] of observations.entries()) {
+    values.push(value);
+    const next = observations[at + 1] ?? { hour, value };
     const length = next.hour - hour;
-    return Array.from({ length }, (_, step) => value + ((next.value - value) * step) / length);
-  });
+    for (let step = 1; step < length; step++) {
+      const yesterday = kind === 'rate' ? values.at(-DAY) : undefined;
+      values.push(yesterday ?? value + ((next.value - value) * step) / length);
+    }
+  }
+  return values;
 }
 
 /** Splits the values into days, of which the last ends with the last value. */
@@ -121,6 +140,10 @@ function wholeDays(values: readonly number[]): number[][] {
 /** Returns the element for the time of day that is `ahead` hours after the day's last. */
 function inDay(day: readonly number[], ahead: number): number {
   return day[(ahead + DAY - 1) % DAY] as number;
+}
+
+function lastOf<T>(items: readonly T[]): T {
+  return items.at(-1) as T;
 }
 
 function differences(values: readonly number[]): number[] {
