@@ -153,6 +153,7 @@ test('free space is still sampled when LMDB cannot count the pages of a corrupt 
     const sample = vi.spyOn(stateStore, 'reusableBytes');
     await vi.waitFor(() => expect(sample.mock.results[0]?.type).toBe('throw'), 20_000);
     expect(disk.freeBytes()).toBeGreaterThan(0);
+    expect(stateStore.compactor.usage().freeBytes).toBe(0);
   });
 });
 

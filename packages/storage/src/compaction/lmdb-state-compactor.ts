@@ -62,10 +62,18 @@ export class LmdbStateCompactor implements StateCompactor {
   }
 
   usage(): StateFileUsage {
-    const environment = this.#source.environment();
-    const fileBytes = environment.file.usedBytes;
+    const fileBytes = this.#source.environment().file.usedBytes;
     const roomBytes = Math.max(0, this.#source.vacantBytes() - compactionLimits.reserveBytes);
-    return { fileBytes, freeBytes: Math.min(environment.idleBytes(), fileBytes), roomBytes };
+    return { fileBytes, freeBytes: Math.min(this.#idleBytes(), fileBytes), roomBytes };
+  }
+
+  #idleBytes(): number {
+    try {
+      return this.#source.environment().idleBytes();
+    } catch {
+      // LMDB cannot count the pages of a corrupt file. Reads and checkpoints report the corruption.
+      return 0;
+    }
   }
 
   compact(onProgress: OnProgress, done: (failure: CompactionFailure | undefined) => void): void {
