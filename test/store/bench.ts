@@ -473,15 +473,15 @@ export class RawClient implements SocketHandler {
   get(
     key: string,
     shardCount: number,
-    options: { level?: number; maxAgeMs?: number; gid?: number } = {},
+    options: { level?: number; maxAgeMs?: number; gid?: number; epoch?: number } = {},
   ): number {
     const request = ++this.#request;
     this.frame(FrameKind.read, (out) => {
       const level = options.level ?? ReadLevel.linearizable;
-      const { maxAgeMs = 0, gid = 1 } = options;
+      const { maxAgeMs = 0, gid = 1, epoch = 1 } = options;
       writeReadHead(out, { request, gid, level, maxAgeMs, timeLeftMs: 5_000, count: 1 });
       const bytes = utf8Encode(key);
-      writeRead(out, { ...emptyRead(), shard: hasher.hash(bytes) % shardCount, epoch: 1, key: bytes });
+      writeRead(out, { ...emptyRead(), shard: hasher.hash(bytes) % shardCount, epoch, key: bytes });
     });
     return request;
   }

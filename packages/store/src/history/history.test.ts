@@ -91,7 +91,7 @@ test.each([0, LOAD_HISTORY_HOURS + 1])('a reply with a sample that is %i hours o
   expect(() => decodeLoadHistory(bytes)).toThrow('too old or out of order');
 });
 
-test('load above the forecast is a spike for 15 minutes', () => {
+test('load above the forecast is a spike for 15 minutes, and until two minutes after it ends', () => {
   let state: [minute: number, work: number, expected?: number];
   const detector = new SpikeDetector({
     now: () => state[0] * 60_000,
@@ -109,5 +109,8 @@ test('load above the forecast is a spike for 15 minutes', () => {
     true,
     false,
   ]);
-  expect([hasSpike(17, 100, 100), hasSpike(18, 900, 100)]).toEqual([false, true]);
+  // A short pause does not turn lasting load into a new spike.
+  expect([hasSpike(17, 100, 100), hasSpike(18, 900, 100)]).toEqual([false, false]);
+  expect([hasSpike(20, 100, 100), hasSpike(21, 900, 100)]).toEqual([false, true]);
+  expect([hasSpike(22, 100, 100), hasSpike(23, 100, 100)]).toEqual([true, false]);
 });

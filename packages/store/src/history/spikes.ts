@@ -8,6 +8,11 @@ const SPIKE_FACTOR = 1.25;
 const WORK_RESOLUTION = 1;
 /** Load that stays above the forecast for this long is a lasting change. */
 const SPIKE_MS_MAX = 15 * 60_000;
+/**
+ * A spike ends once the load has been back at the forecast for this long. The moving average of one group needs longer
+ * to return to normal than the sum over all groups of its store.
+ */
+const DECAY_MS = 2 * 60_000;
 
 export interface SpikeDetectorOptions {
   readonly now: () => number;
@@ -19,6 +24,7 @@ export interface SpikeDetectorOptions {
 export class SpikeDetector {
   readonly #options: SpikeDetectorOptions;
   #sinceMs: number | undefined;
+  #lastAboveMs = 0;
 
   constructor(options: SpikeDetectorOptions) {
     this.#options = options;
@@ -31,8 +37,10 @@ export class SpikeDetector {
   tick(): void {
     const { now, work, expectedWork } = this.#options;
     const expected = expectedWork();
-    const isAbove = expected !== undefined && work() > SPIKE_FACTOR * expected + WORK_RESOLUTION;
-    this.#sinceMs = isAbove ? (this.#sinceMs ?? now()) : undefined;
+    if (expected !== undefined && work() > SPIKE_FACTOR * expected + WORK_RESOLUTION) {
+      this.#lastAboveMs = now();
+      this.#sinceMs ??= this.#lastAboveMs;
+    } else if (now() - this.#lastAboveMs >= DECAY_MS) this.#sinceMs = undefined;
   }
 }
 
