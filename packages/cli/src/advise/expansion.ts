@@ -38,7 +38,19 @@ export interface Expansion {
   readonly join: Join | null;
 }
 
+interface Member {
+  readonly storeId: string;
+}
+
+interface GroupShape {
+  readonly gid: number;
+  readonly replicas: readonly Member[];
+  readonly learners?: readonly Member[] | undefined;
+  readonly incoming?: Member | undefined;
+}
+
 export interface ClusterShape extends Topology {
+  readonly groups: readonly GroupShape[];
   readonly shardCount: number;
   readonly draining: readonly string[];
   readonly placements?: PlacementPolicies | undefined;
@@ -46,9 +58,7 @@ export interface ClusterShape extends Topology {
 
 export function planExpansion(outlooks: readonly StoreOutlook[], cluster: ClusterShape): Expansion {
   const groups = dataGroups(cluster).length;
-  const members = new Set(
-    dataGroups(cluster).flatMap(({ replicas }) => replicas.map((each) => each.storeId)),
-  );
+  const members = new Set(dataGroups(cluster).flatMap(storesWithData));
   const shortages = outlooks
     .flatMap((outlook) => shortagesOf(outlook, groups, members.has(outlook.storeId)))
     .sort((left, right) => left.daysUntilFull - right.daysUntilFull);
@@ -58,8 +68,14 @@ export function planExpansion(outlooks: readonly StoreOutlook[], cluster: Cluste
   return { groups, shortages, join: needed === groups ? null : planJoin(needed, cluster, spares) };
 }
 
-function dataGroups({ groups }: Topology): Topology['groups'] {
+function dataGroups({ groups }: ClusterShape): GroupShape[] {
   return groups.filter(({ gid }) => gid !== 0);
+}
+
+function storesWithData({ replicas, learners = [], incoming }: GroupShape): string[] {
+  return [...replicas, ...learners, ...(incoming === undefined ? [] : [incoming])].map(
+    ({ storeId }) => storeId,
+  );
 }
 
 function shortagesOf(outlook: StoreOutlook, groups: number, holdsData: boolean): Shortage[] {

@@ -12,7 +12,7 @@ export interface Measurement extends BenchSetup {
 }
 
 /** The defaults of `dev` and `bench`. */
-export const defaultSetup = { stores: 3, replicas: 3, keys: 100_000, valueBytes: 128 } as const;
+export const defaultSetup = { stores: 3, replicas: 3, leaders: 1, keys: 100_000, valueBytes: 128 } as const;
 
 /** Throws if the run does not measure the rate of single reads and writes. */
 export function measurementOf(path: string, { result, setup }: BenchFile): Measurement {

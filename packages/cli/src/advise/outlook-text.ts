@@ -39,7 +39,7 @@ function headline({ shortages: [first], stores, days }: ClusterOutlook): string 
   }
   return stores.some(({ diskBytes }) => diskBytes.method !== null)
     ? `No store is expected to be full within ${plural(days, 'day')}.`
-    : 'No store is full now. Forecasts start after three hours of history.';
+    : 'No disk is full now. Forecasts start after three hours of history.';
 }
 
 function whenText(days: number): string {

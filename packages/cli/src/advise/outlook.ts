@@ -46,7 +46,8 @@ function project(history: LoadHistory, name: SeriesName, kind: SeriesKind, days:
   const model = forecast(observations, kind);
   if (model === undefined) {
     const outlook = { current, peak: current, growthPerDay: null, method: null, errors: null };
-    return { outlook, values: [current] };
+    // The rate of an unfinished hour may describe only a burst, or the start of the process.
+    return { outlook, values: kind === 'size' ? [current] : [] };
   }
   // A size continues from its present value, which an import or a move may just have changed.
   const offset = kind === 'size' ? current - model.at(hour) : 0;

@@ -108,17 +108,22 @@ function readCapacity(run: Measurement | undefined): Step {
   return { name: 'reads per group', unit: 'per-second', ...groupRate(run) };
 }
 
+/** A group has stores of its own and one leader, so it gets no more than one leader's share of the measured rate. */
 function groupRate({
   path,
   opsPerSecond,
   replicas,
+  leaders,
   stores,
 }: Measurement): Pick<Step, 'value' | 'arithmetic'> {
   const share = `${plural(replicas, 'replica')} / ${plural(stores, 'store')}`;
-  return {
-    value: (opsPerSecond * replicas * TARGET_LOAD) / stores,
-    arithmetic: `${formatCount(opsPerSecond)}/s in ${path} x ${share} x ${100 * TARGET_LOAD}% target load`,
-  };
+  let value = (opsPerSecond * replicas * TARGET_LOAD) / stores;
+  let arithmetic = `${formatCount(opsPerSecond)}/s in ${path} x ${share} x ${100 * TARGET_LOAD}% target load`;
+  if (leaders * replicas > stores) {
+    value = (value * stores) / (leaders * replicas);
+    arithmetic += ` x ${stores}/${leaders * replicas} for ${leaders} leading stores`;
+  }
+  return { value, arithmetic };
 }
 
 function benchmarkNeeded(flag: string, workload: string): CommandFailure {

@@ -68,9 +68,14 @@ describe('a running cluster, with synthetic histories', () => {
 
   test('a new cluster gets its present use, and a provisional forecast after three hours', async () => {
     serve(0, growing);
-    expect((await advise()).out).toMatch(/^No store is full now.*s1 +0 h +50 GiB +40 GiB +- /s);
+    expect((await advise()).out).toMatch(/^No disk is full now.*s1 +0 h +50 GiB +40 GiB +- /s);
     serve(3, growing);
     expect((await advise()).out).toMatch(/full in 40 days.*provisional/s);
+  });
+
+  test('a busy part of the first hour is not a full CPU', async () => {
+    serve(0, () => ({ utilization: 0.95 }));
+    expect(await json()).toMatchObject({ shortages: [], join: null });
   });
 
   test('a store that is down is named and not proposed', async () => {
@@ -89,7 +94,15 @@ describe('sizing', () => {
 
   function bench(workload: string, opsPerSecond: number, change?: object): string {
     const path = join(directory, `${++files}.json`);
-    const setup = change && { stores: 3, replicas: 3, keys: 1e6, valueBytes: 118, readPercent: 0, ...change };
+    const setup = change && {
+      stores: 3,
+      replicas: 3,
+      leaders: 1,
+      keys: 1e6,
+      valueBytes: 118,
+      readPercent: 0,
+      ...change,
+    };
     const result = { workload, opsPerSecond, errors: 0 };
     writeFileSync(path, JSON.stringify({ result, setup, latencies: new Latencies().encode() }));
     return `--bench=${path}`;
@@ -103,6 +116,15 @@ describe('sizing', () => {
     );
     expect(out).toContain('4  = 30,000 / 12,000 + 60,000 / 60,000');
     expect(out).toContain('larger stores are slower');
+  });
+
+  test('a group has one leader, so it gets only a share of a rate that several leaders served', async () => {
+    const run = bench('get', 90_000, { readPercent: 100, leaders: 3 });
+    const { steps } = await json('--data=1MB', '--reads=1', run);
+    expect(steps[1]).toMatchObject({
+      value: 18_000,
+      arithmetic: expect.stringContaining('3 leading stores'),
+    });
   });
 
   test('data alone needs no benchmark', async () => {

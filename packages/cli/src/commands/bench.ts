@@ -208,7 +208,8 @@ export const benchCommand: CommandSpec = {
     if (options.out !== undefined) {
       // The result is worth keeping even if the cluster no longer answers.
       const config = await databases[0]?.config().catch(() => undefined);
-      const setup = config && setupOf(config, operationsPlan, load);
+      const status = config && (await databases[0]?.status().catch(() => undefined));
+      const setup = config && setupOf(config, status, operationsPlan, load);
       const file: BenchFile = { result, setup, latencies: loaded.latencies.encode() };
       writeFileSync(resolvePath(String(options.out)), `${JSON.stringify(file, undefined, 2)}\n`);
     }
