@@ -95,6 +95,26 @@ describe('no store is suspected', () => {
   });
 });
 
+test.each([
+  ['an active', NEVER_QUIESCE],
+  ['a quiesced', {}],
+])('false suspicions by one follower cause no election in %s group', (_, tuning) => {
+  for (const at of [0, 1]) {
+    const bench = new Bench(3, tuning);
+    let mistaken: BenchStore | undefined;
+    for (const store of bench.stores)
+      store.hooks = { rare: { take: (point) => point === 'peer-suspected' && store === mistaken } };
+    bench.withLeader().run(6_000);
+    const leader = bench.leader();
+    const { term } = leader.replica().raft;
+    expect(leader.replica().quiet.isQuiesced).toBe(tuning !== NEVER_QUIESCE);
+    mistaken = bench.followers()[at];
+    bench.run(3_000);
+    expect(suspicions(bench)).toBeGreaterThan(10);
+    expect([bench.leader().id, leader.replica().raft.term]).toEqual([leader.id, term]);
+  }
+});
+
 describe('on a distant link', () => {
   test('4,000 appends per second each take one round trip', () => {
     const bench = activeGroup(3, 1, 200);

@@ -1,4 +1,5 @@
 import { MessageKind, Reader } from '@flotilla/base';
+import { hostTuning } from '@flotilla/host';
 import { FrameKind, readRaftMessage } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
@@ -394,11 +395,30 @@ describe('no stale read', () => {
     const age = (store: BenchStore): number => store.replica().stalenessMs(bench.time.monoMs());
     expect(age(leader)).toBeLessThan(120);
     expect(age(near)).toBeLessThan(120);
+    // The majority elects a new leader within this time. If `near` could reach it, its data would be fresh again.
     cut(bench, [leader, near], bench.followers().slice(1));
     bench.run(800);
     expect(leader.replica().isLeader).toBe(true);
     expect(age(near)).toBeGreaterThan(500);
     expect(age(leader)).toBeGreaterThan(500);
+  });
+
+  test('a follower that reaches both the old and the new leader never understates its staleness', () => {
+    const bench = new Bench(5).withLeader();
+    bench.run(500);
+    const old = bench.leader();
+    const [near, ...others] = bench.followers() as [BenchStore, ...BenchStore[]];
+    cut(bench, [old], others);
+    const leaseEndsAt = bench.time.monoMs() + hostTuning.leaseMs;
+    const { term } = old.replica().raft;
+    while (near.replica().raft.term === term) {
+      const now = bench.time.monoMs();
+      expect(near.replica().stalenessMs(now)).toBeGreaterThanOrEqual(now - leaseEndsAt);
+      bench.run(1);
+    }
+    bench.run(300);
+    expect([old.replica().isLeader, near.replica().leaderStore()]).toEqual([false, bench.leader().id]);
+    expect(near.replica().stalenessMs(bench.time.monoMs())).toBeLessThan(120);
   });
 
   test('staleness is unbounded after a suspension until the replica contacts its peers again', () => {
