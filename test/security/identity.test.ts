@@ -1,3 +1,4 @@
+import { createPrivateKey } from 'node:crypto';
 import { TlsIdentity } from '@flotilla/transport';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Authority, type IssuedCertificate } from './certificates.ts';
@@ -28,11 +29,15 @@ describe('TlsIdentity', () => {
     const { ca } = authority;
     const other = await Authority.make('another one');
     const { key: otherKey } = await authority.issue(['flotilla://c1/store/s1']);
+    const encryption = { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'x' } as const;
+    const encrypted = createPrivateKey(issued.key).export(encryption).toString();
     const wrong: readonly (readonly [Partial<IssuedCertificate> & { readonly ca?: string }, RegExp])[] = [
       [{ ca: 'x' }, /^the CA certificate is not in PEM form/],
       [{ ca: ca.replace(/\n.{20}/, '\n!') }, /^the CA certificate cannot be read/],
       [{ cert: issued.key }, /^the certificate is not in PEM form/],
       [{ key: otherKey }, /^the key cannot be used with the certificate: .*mismatch/],
+      [{ key: encrypted }, /^the key must be an unencrypted private key in PEM form/],
+      [{ key: issued.cert }, /^the key must be an unencrypted private key in PEM form/],
       [{ ca: other.ca }, /^the certificate was not issued by the configured CA/],
       [{ cert: ca }, /^the certificate has no valid identity: .* and has none$/],
       [await authority.issue(['https://example']), /and has URI:https:\/\/example$/],

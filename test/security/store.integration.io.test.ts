@@ -101,6 +101,9 @@ describe('a cluster with TLS and tokens', () => {
     await db.put('kept', 'secret');
     const issued = await authority.issue(['flotilla://c1/client/shop']);
     expect(await attempt({ endpoints, tls: { ca: Buffer.from(ca), ...issued } })).toBe('welcome');
+    const fromWindows = (pem: string) => Buffer.from(`\uFEFF${pem}\n`.replaceAll('\n', '\r\n'));
+    const saved = { ca: fromWindows(ca), cert: fromWindows(issued.cert), key: fromWindows(issued.key) };
+    expect(await attempt({ endpoints, tls: saved })).toBe('welcome');
 
     const without = await attempt({ endpoints, tls: { ca } });
     expect(without).toMatch(

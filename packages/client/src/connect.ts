@@ -112,7 +112,7 @@ function tokenProvider(token: string | (() => string)): () => string {
 }
 
 function pemText(pem: string | Uint8Array | undefined): string | undefined {
-  return pem === undefined || typeof pem === 'string' ? pem : Buffer.from(pem).toString('latin1');
+  return pem === undefined || typeof pem === 'string' ? pem : Buffer.from(pem).toString('utf8');
 }
 
 /** Like {@link connect}, but over the given ports; for in-process clusters. */

@@ -1,4 +1,4 @@
-import { constants, X509Certificate } from 'node:crypto';
+import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureVersion } from 'node:tls';
 import { UsageError } from '@flotilla/base';
 import { type CertificateName, certificateNameIn, certificateNameText } from './certificate-name.ts';
@@ -42,6 +42,7 @@ export class TlsIdentity {
     if ((cert === undefined) !== (key === undefined)) {
       throw new UsageError('a certificate requires its key: provide both or neither');
     }
+    if (key !== undefined) checkKey(key);
     this.name = own[0] === undefined ? undefined : nameOf(own[0]);
     const isIssued = own.some((each) => authorities.some((authority) => isIssuedBy(each, authority)));
     if (own.length > 0 && !isIssued) {
@@ -86,6 +87,15 @@ function keyExchange(postQuantum: string): { readonly ecdhCurve?: string } {
     throw new UsageError(`${problem}: use a Node.js with OpenSSL 3.5 or later`, {}, { cause });
   }
   return options;
+}
+
+function checkKey(pem: string): void {
+  try {
+    createPrivateKey(pem);
+  } catch (cause) {
+    const advice = 'convert it with openssl pkey';
+    throw new UsageError(`the key must be an unencrypted private key in PEM form: ${advice}`, {}, { cause });
+  }
 }
 
 function certificatesIn(pem: string, what: string): X509Certificate[] {
