@@ -119,6 +119,15 @@ test('certificates of an old and a new CA with one name work together', async ()
   ]);
 });
 
+test('a post-quantum CA does not renew a classical key', async () => {
+  await issue();
+  for (const name of ['ca.crt', 'ca.key']) rmSync(join(directory, name));
+  await cert('ca --cluster=shop --algorithm=ml-dsa');
+  const before = read('s1.crt');
+  expect(await cert('renew s1')).toMatchObject({ code: 1, err: expect.stringContaining('cert store s1') });
+  expect(read('s1.crt')).toBe(before);
+});
+
 test('a rejected command changes no file', async () => {
   await issue();
   await cert('backup-key');

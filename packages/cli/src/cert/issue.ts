@@ -78,7 +78,7 @@ export async function renewLeaves(
 ): Promise<Issued[]> {
   const authority = readAuthority(directory);
   const issued: Issued[] = [];
-  for (const subject of names.map((name) => readSubject(directory, name))) {
+  for (const subject of names.map((name) => readSubject(directory, name, authority))) {
     const pem = await leafCertificate(authority, subject, days);
     directory.writeCertificate(subject.name, pem);
     issued.push({
@@ -113,16 +113,19 @@ function readAuthority(directory: KeyDirectory): Authority {
   );
 }
 
-function readSubject(directory: KeyDirectory, name: string): Subject {
+function readSubject(directory: KeyDirectory, name: string, authority: Authority): Subject {
   const { key, certificate } = directory.read(name);
   const entries = certificate.subjectAltName?.split(', ') ?? [];
   const valuesOf = (pattern: RegExp): string[] => entries.flatMap((entry) => pattern.exec(entry)?.[1] ?? []);
   const [uri] = valuesOf(/^URI:(flotilla:.*)/);
-  if (uri !== undefined && !certificate.ca)
-    return { name, uri, key, hosts: valuesOf(/^(?:DNS|IP Address):(.*)/) };
-  throw new CommandFailure(
-    `${directory.pathOf(name, 'crt')} cannot be renewed: name a store or client certificate`,
-  );
+  const problem = `${directory.pathOf(name, 'crt')} cannot be renewed`;
+  if (uri === undefined || certificate.ca)
+    throw new CommandFailure(`${problem}: name a store or client certificate`);
+  if (algorithmOf(authority.key) === 'ml-dsa' && key.asymmetricKeyType?.startsWith('ml-dsa-') !== true) {
+    const advice = `move its files away, and run flotilla cert ${uri.split('/').at(-2)} ${name}`;
+    throw new CommandFailure(`${problem}, because the CA is post-quantum and its key is not: ${advice}`);
+  }
+  return { name, uri, key, hosts: valuesOf(/^(?:DNS|IP Address):(.*)/) };
 }
 
 function expiryOf(pem: string): string {
