@@ -16,6 +16,9 @@ function grantsOf(options: Options): RoleGrants {
   // An unset shell variable must not grant everything.
   if (prefixes.some(({ length }) => length === 0))
     throw new CommandFailure('the prefix is empty: to cover every key, use --all-keys');
+  const pattern = prefix.find((text) => text.endsWith('*'));
+  if (pattern !== undefined)
+    throw new CommandFailure(`a prefix is not a pattern: remove the * from "${pattern}", or use --hex`);
   if (options.allKeys === true) prefixes.push(EMPTY_BYTES);
   if (options.access !== undefined && prefixes.length === 0)
     throw new CommandFailure('--access needs --prefix or --all-keys');

@@ -71,6 +71,11 @@ export const userCommand: CommandSpec = {
       throw new CommandFailure('--new-token is for user add and user grant: revoke a token with --token-id');
     if (action !== 'revoke' && options.tokenId !== undefined)
       throw new CommandFailure('--token-id is only for user revoke');
+    const file = (options as UserOptions).cert?.find((text) => /\/|\.(crt|pem)$/.test(text));
+    if (file !== undefined && action !== 'revoke')
+      throw new CommandFailure(
+        `--cert ${file}: give the NAME in flotilla://CLUSTER/client/NAME, not a file or URI`,
+      );
     const { auth } = await context.database();
     if (action === 'list') await listUsers(context, auth);
     else await printChange(context, await change(auth, action, name, options), false);

@@ -6,6 +6,9 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 test.each<[string, CommandSpec, string, Options]>([
   ['use --all-keys', roleCommand, 'add app', { prefix: [''] }],
   ['is not read, write or read-write', roleCommand, 'add app', { prefix: ['a'], access: 'ro' }],
+  ['is not a pattern', roleCommand, 'add app', { prefix: ['orders/*'] }],
+  ['not a file or URI', userCommand, 'add web', { cert: ['web.crt'] }],
+  ['not a file or URI', userCommand, 'grant web', { cert: ['flotilla://shop/client/web'] }],
   ['needs something to revoke', roleCommand, 'revoke app', {}],
   ['use user revoke', userCommand, 'remove web', { role: ['app'] }],
   ['only for user revoke', userCommand, 'grant web', { tokenId: ['00'] }],
