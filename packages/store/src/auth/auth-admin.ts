@@ -120,11 +120,9 @@ export class AuthAdmin {
       this.#storesBehind(result.configNumber, now() + SPREAD_MS, (behind) => {
         if (behind.length === 0) return reply(answer);
         const message = `${result.message}, but not yet confirmed by ${formatList(behind)}`;
-        reply(
-          enables
-            ? failure('unknown-outcome', `${message}: try again`, 'backoff')
-            : success({ ...result, message }),
-        );
+        if (!enables) return reply(success({ ...result, message }));
+        const what = `${message}, where every client may still have all rights`;
+        reply(failure('unknown-outcome', `${what}: restore the connection and try again`, 'backoff'));
       });
     });
   }

@@ -192,7 +192,9 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
   #expire(): void {
     if (this.#isDone) return;
     const outcome = this.#outcome();
-    const message = `${this.method} timed out: ${this.#isSent ? 'a store is still processing it' : this.#lastError}`;
+    // Why it was sent again says more than that a store has not answered yet.
+    const why = this.#isSent && this.#attempts === 1 ? 'a store is still processing it' : this.#lastError;
+    const message = `${this.method} timed out: ${why}`;
     this.failure = failure(outcome === 'unknown' ? 'deadline' : 'unavailable', message, outcome);
     this.#finish();
   }
