@@ -12,7 +12,7 @@ const puts = (keys: readonly string[]) => ({
 });
 
 /** Every kind of call on the keys with a prefix. */
-function callsOn(db: Db, prefix: string): (() => Promise<unknown>)[] {
+function keyCallsOn(db: Db, prefix: string): (() => Promise<unknown>)[] {
   const key = `${prefix}0`;
   const ttl = 60_000;
   return [
@@ -31,6 +31,16 @@ function callsOn(db: Db, prefix: string): (() => Promise<unknown>)[] {
     () =>
       db.transaction(async (tx) => tx.put('a/own', `${(await Array.fromAsync(tx.scan({ prefix }))).length}`)),
     () => db.mirror({ prefix }).then((mirror) => mirror.close()),
+    () => db.delete(key),
+    () => db.deleteRange({ prefix }),
+  ];
+}
+
+/** Also the locks and elections whose names have the prefix. */
+function callsOn(db: Db, prefix: string): (() => Promise<unknown>)[] {
+  const ttl = 60_000;
+  return [
+    ...keyCallsOn(db, prefix),
     () => db.lock(`${prefix}job`, { ttl }).then((lease) => lease.release()),
     () =>
       db
@@ -42,8 +52,6 @@ function callsOn(db: Db, prefix: string): (() => Promise<unknown>)[] {
         .election(`${prefix}chief`)
         .campaign('me', { ttl })
         .then((lease) => lease.release()),
-    () => db.delete(key),
-    () => db.deleteRange({ prefix }),
   ];
 }
 
@@ -67,6 +75,32 @@ describe('a user', () => {
         await denied(alice.admin.leave(2));
         expect(await bob.getMany(keysOf('b/'))).toEqual(before);
         expect(await alice.whoami()).toEqual({ user: 'alice', roles: ['alice'], authEnabled: true });
+      }),
+  );
+
+  test.each(['f', 'flotilla/', 'flotilla/lock'])(
+    "with the prefix %s has no access to another's locks and elections",
+    (prefix) =>
+      new AuthBench().drive(async (bench) => {
+        const root = await bench.secure();
+        await root.admin.auth.grantRole('alice', { read: [prefix], write: [prefix] });
+        const [alice, bob] = [await bench.connect('alice'), await bench.connect('bob')];
+        const ttl = 60_000;
+        await using lock = await bob.lock('b/job', { ttl });
+        await denied(alice.lock('b/other', { ttl }));
+        await denied(alice.election('b/chief').leader());
+        for (const space of ['flotilla/lock/', 'flotilla/election/']) {
+          for (const call of keyCallsOn(alice, `${space}b/`)) await denied(call());
+        }
+        await denied(alice.count({ prefix }));
+        await denied(alice.deleteRange({ prefix }));
+        await denied(alice.watch({ prefix }).ready);
+        await bob.atomic({ checks: [lock.check], ...puts(['b/k']) });
+        for (const call of callsOn(alice, `${prefix}x/`)) await call();
+        await alice.put(prefix, '1');
+        await alice.watch({ key: prefix }).ready;
+        await root.admin.auth.grantRole('alice', { read: ['flotilla/lock/'] });
+        expect(await alice.count({ prefix: 'flotilla/lock/' })).toBe(1);
       }),
   );
 
@@ -160,7 +194,12 @@ describe('enabling', () => {
     new AuthBench({ count: 4 }).drive(async (bench) => {
       const { auth } = (await bench.addUsers()).admin;
       bench.onApplied = () => bench.block(/^s4/, /^s/);
-      await expect(auth.enable({ timeout: 3_000 })).rejects.toMatchObject({ outcome: 'unknown' });
+      for (const timeout of [3_000, 4_000, 5_000]) {
+        await expect(auth.enable({ timeout })).rejects.toMatchObject({
+          outcome: 'unknown',
+          message: expect.stringContaining('not yet confirmed by s4'),
+        });
+      }
       bench.onApplied = undefined;
       bench.unblock();
       await auth.enable();

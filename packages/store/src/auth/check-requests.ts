@@ -10,7 +10,7 @@ import {
 } from '@flotilla/wire';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { Access } from './access.ts';
-import { frameRules, readRules } from './rules.ts';
+import { frameRules, mayWatch, readRules } from './rules.ts';
 
 /** Checks of frames, reads and polls. Each returns whether the request may proceed, and otherwise answers it. */
 
@@ -45,7 +45,7 @@ export function checkRead({ access, protocol }: Caller, read: Read, out: Writer)
 export function checkPoll(access: Access, { request, filter }: Poll, out: Writer): boolean {
   const staleness = access.staleness();
   if (staleness !== undefined) writeBatchWait(out, request, BatchStatus.notNow, STALE_RETRY_MS, staleness);
-  else if (access.rights.read.has(filter.key)) return true;
+  else if (mayWatch(access.rights, filter)) return true;
   else writeBatchDenied(out, request, access.deny('watch', 'read'));
   return false;
 }

@@ -1,7 +1,7 @@
-import { concatBytes, EMPTY_BYTES, hexDecode, must, utf8Encode } from '@flotilla/base';
+import { EMPTY_BYTES, hexDecode, must } from '@flotilla/base';
 import type { Credential } from '@flotilla/ports';
 import { ADMIN_ROLE, decodeAuthPolicy, MONITOR_ROLE, type RoleRecord, type UserRecord } from '@flotilla/wire';
-import { PrefixSet } from './prefix-set.ts';
+import { KeySet } from './key-set.ts';
 
 /** Each level includes those below it. A `user` can connect, and use the keys that its roles grant. */
 export const Level = { none: 0, user: 1, monitor: 2, admin: 3 } as const;
@@ -10,17 +10,14 @@ export type Level = (typeof Level)[keyof typeof Level];
 export interface Rights {
   readonly user: UserRecord | undefined;
   readonly level: Level;
-  readonly read: PrefixSet;
-  readonly write: PrefixSet;
+  readonly read: KeySet;
+  readonly write: KeySet;
 }
 
-const NO_KEYS = new PrefixSet([]);
-const ALL_KEYS = new PrefixSet([EMPTY_BYTES]);
+const NO_KEYS = new KeySet([]);
+const ALL_KEYS = new KeySet([EMPTY_BYTES]);
 const NO_RIGHTS: Rights = { user: undefined, level: Level.none, read: NO_KEYS, write: NO_KEYS };
 const ALL_RIGHTS: Rights = { user: undefined, level: Level.admin, read: ALL_KEYS, write: ALL_KEYS };
-
-/** A prefix also covers the locks and elections whose names start with it. */
-const keySpaces = ['', 'flotilla/lock/', 'flotilla/election/'].map(utf8Encode);
 
 /** One version of the users and roles, indexed by credential. */
 export class RightsTable {
@@ -50,13 +47,11 @@ export class RightsTable {
 
   #rightsOf(user: UserRecord): Rights {
     if (!this.isEnabled || user.roles.includes(ADMIN_ROLE)) return { ...ALL_RIGHTS, user };
-    const keys = (permission: 'read' | 'write'): PrefixSet => {
+    const keys = (permission: 'read' | 'write'): KeySet => {
       const prefixes = user.roles
         .flatMap((name) => this.#roles.get(name)?.[permission] ?? [])
         .map((hex) => must(hexDecode(hex), 'a prefix is hexadecimal'));
-      return new PrefixSet(
-        keySpaces.flatMap((space) => prefixes.map((prefix) => concatBytes(space, prefix))),
-      );
+      return new KeySet(prefixes);
     };
     const level = user.roles.includes(MONITOR_ROLE) ? Level.monitor : Level.user;
     return { user, level, read: keys('read'), write: keys('write') };

@@ -1,9 +1,11 @@
+import { prefixEnd } from '@flotilla/base';
 import {
   type AdminMethod,
   CheckKind,
   type Command,
   decodeFilter,
   decodeTransactionCommand,
+  FilterKind,
   Flag,
   FrameKind,
   Op,
@@ -11,8 +13,9 @@ import {
   type Read,
   ReadKind,
   type TransactionCommand,
+  type WatchFilter,
 } from '@flotilla/wire';
-import type { PrefixSet } from './prefix-set.ts';
+import type { KeySet } from './key-set.ts';
 import { Level, type Rights } from './rights.ts';
 import { ownsSession } from './session-owner.ts';
 
@@ -89,7 +92,7 @@ const writesKey: Rule<Command> = (rights, command) => {
 };
 
 /** In a command, an empty end means unbounded. */
-function hasRange(keys: PrefixSet, from: Uint8Array, to: Uint8Array): boolean {
+function hasRange(keys: KeySet, from: Uint8Array, to: Uint8Array): boolean {
   return keys.hasRange(from, to.length === 0 ? undefined : to);
 }
 
@@ -112,9 +115,13 @@ const transacts: Rule<Command> = (rights, { op, value }) => {
   return 'attempt' in body && !ownsSession(rights, body.attempt.session) ? 'session' : undefined;
 };
 
+export function mayWatch({ read }: Rights, { kind, key }: WatchFilter): boolean {
+  return kind === FilterKind.key ? read.has(key) : read.hasRange(key, prefixEnd(key));
+}
+
 const watches: Rule<Command> = (rights, { value }) => {
   const filter = decodeFilter(value);
-  return filter === undefined ? 'read' : readsKey(rights, filter);
+  return filter !== undefined && mayWatch(rights, filter) ? undefined : 'read';
 };
 
 const administers: Rule<Command> = ({ level }) => (level === Level.admin ? undefined : 'admin');

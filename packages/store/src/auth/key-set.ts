@@ -1,0 +1,68 @@
+import { compareBytes, concatBytes, prefixEnd, startsWithBytes, utf8Encode } from '@flotilla/base';
+
+/** Where clients store locks and elections by name. Sorted. */
+const NAMED_SPACES = ['flotilla/election/', 'flotilla/lock/'].map(utf8Encode);
+
+/** `to` is exclusive; undefined means unbounded. */
+interface Range {
+  readonly from: Uint8Array;
+  to: Uint8Array | undefined;
+}
+
+/** The keys that some granted prefixes cover. A lookup is a binary search. */
+export class KeySet {
+  /** Sorted, with a gap between any two. */
+  readonly #ranges: Range[] = [];
+
+  constructor(prefixes: readonly Uint8Array[]) {
+    for (const range of prefixes.flatMap(rangesOf).sort((a, b) => compareBytes(a.from, b.from))) {
+      const last = this.#ranges.at(-1);
+      if (last === undefined || !reaches(last, range.from)) this.#ranges.push(range);
+      else if (!reaches(last, range.to)) last.to = range.to;
+    }
+  }
+
+  has(key: Uint8Array): boolean {
+    const range = this.#lastStartingBy(key);
+    return range !== undefined && (range.to === undefined || compareBytes(key, range.to) < 0);
+  }
+
+  /** Whether it has every key between the bounds, which may be in either order. */
+  hasRange(from: Uint8Array, to: Uint8Array | undefined): boolean {
+    if (to !== undefined && compareBytes(from, to) > 0) return this.hasRange(to, from);
+    const range = this.#lastStartingBy(from);
+    return range !== undefined && reaches(range, to);
+  }
+
+  #lastStartingBy(key: Uint8Array): Range | undefined {
+    let low = 0;
+    let high = this.#ranges.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareBytes((this.#ranges[middle] as Range).from, key) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low === 0 ? undefined : this.#ranges[low - 1];
+  }
+}
+
+function reaches({ to }: Range, bound: Uint8Array | undefined): boolean {
+  return to === undefined || (bound !== undefined && compareBytes(bound, to) <= 0);
+}
+
+/**
+ * A prefix covers its keys, and the locks and elections whose names start with it. It does not cover the others just
+ * because their keys start with it, as they do with `f`.
+ */
+function rangesOf(prefix: Uint8Array): Range[] {
+  const ranges: Range[] = [];
+  let from = prefix;
+  for (const space of NAMED_SPACES) {
+    const names = concatBytes(space, prefix);
+    ranges.push({ from: names, to: prefixEnd(names) });
+    if (space.length <= prefix.length || !startsWithBytes(space, prefix)) continue;
+    ranges.push({ from, to: space });
+    from = prefixEnd(space) as Uint8Array;
+  }
+  return [...ranges, { from, to: prefixEnd(prefix) }];
+}
