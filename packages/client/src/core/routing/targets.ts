@@ -7,7 +7,7 @@ import { nearestLink } from './nearest.ts';
 /**
  * The store for a lane's next batch: the known leader, or else the replicas in round-robin order. Stores that
  * are down or slow to connect are skipped. Other reads go to the nearest replica if the client has a region or the
- * group has read replicas.
+ * group spans several sites.
  */
 
 export type Choice =
@@ -18,8 +18,8 @@ export type Choice =
 export function chooseTarget(lane: Lane, links: Links, region: string | undefined, nowMs: number): Choice {
   const group = lane.group;
   if (!lane.needsLeader) {
-    const isByDistance = region !== undefined || group.readers.length > group.replicas.length;
-    const link = isByDistance ? nearestLink(lane, links, region, nowMs) : undefined;
+    const link =
+      region !== undefined || spansSites(group, links) ? nearestLink(lane, links, region, nowMs) : undefined;
     if (link !== undefined) return link.isOpen ? { link } : { waitMs: tuning.slowDial, allDead: false };
     return roundRobin(group, links, nowMs, lane.replicaCursor, lane.misses === 0, (cursor) => {
       lane.replicaCursor = cursor;
@@ -35,6 +35,12 @@ export function chooseTarget(lane: Lane, links: Links, region: string | undefine
   return roundRobin(group, links, nowMs, group.replicaCursor, group.misses === 0, (cursor) => {
     group.replicaCursor = cursor;
   });
+}
+
+function spansSites({ readers, replicas }: Group, links: Links): boolean {
+  if (readers.length > replicas.length) return true;
+  const region = links.regionOf(replicas[0] as string);
+  return replicas.some((storeId) => links.regionOf(storeId) !== region);
 }
 
 function roundRobin(
