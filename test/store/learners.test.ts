@@ -81,6 +81,49 @@ describe('a read replica', () => {
     bench.until(() => bench.stores.every(({ id }) => replicaOn(bench, id) === undefined));
   });
 
+  test('is moved only to a running store, and the command can be repeated', () => {
+    const bench = withLearner();
+    const move = () => sendAdmin(bench, 'replace', { gid: 1, from: 's4', to: 's5' });
+    bench.store('s5').crash();
+    expect(move).toThrow('store-down');
+    bench.store('s5').start();
+    bench.run(2_000);
+    expect(move()).toMatchObject({ result: { changed: true } });
+    expect(move()).toMatchObject({ result: { changed: false } });
+    expectLearners(bench, ['s5']);
+  });
+
+  test('is not deleted while it may hold the last copy', () => {
+    const bench = withLearner();
+    sendAdmin(bench, 'setReplicas', { gid: 1, stores: ['s5'] });
+    bench.until(() => voters(bench) === 's5' && record(bench).change === undefined);
+    bench.store('s5').crash();
+    expect(() => setLearners(bench, [])).toThrow('last copy');
+    expect(() => sendAdmin(bench, 'drain', { store: 's4' })).toThrow('last copy');
+    for (const to of ['s1', 's4'])
+      expect(() => sendAdmin(bench, 'replace', { gid: 1, from: 's4', to })).toThrow('last copy');
+    expect(setLearners(bench, ['s1', 's4'])).toMatchObject({ result: { changed: true } });
+    recover(bench, 's1', 's2', 's3', 's4');
+    expect(bench.get('key')).toBe('value');
+  });
+
+  test('that has caught up after a snapshot retains no log', () => {
+    const bench = withLearner({ logKeepBytes: 2_000 });
+    const write = (): void => {
+      for (let at = 0; at < 50; at++) bench.put('key', 'x'.repeat(200));
+      bench.run(6_000);
+    };
+    write();
+    setLearners(bench, ['s5']);
+    expectLearners(bench, ['s5']);
+    expect(bench.store('s5').node.host.figures().snapshotsInstalled).toBe(1);
+    bench.store('s5').freeBytes = 0;
+    bench.run(1_500);
+    write();
+    const { raft } = must(replicaOn(bench, bench.leader(1).id), 'the leader');
+    expect(raft.firstIndex).toBeGreaterThan(raft.matchOf(5) + 1);
+  });
+
   test('keeps its store from being forgotten until a drain removes it', () => {
     const bench = withLearner();
     bench.store('s4').crash();

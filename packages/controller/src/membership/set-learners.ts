@@ -36,13 +36,17 @@ export function setLearners(config: ClusterConfig, { gid, stores }: SetLearnersC
   return changedGroup(config, placeLearners(group, wanted), `${state} for ${name}`, lines.join('\n'));
 }
 
-/** Moves or rebuilds a read replica. Returns undefined if `from` holds none of this group. */
+/** Moves or rebuilds a read replica. Returns undefined if the command concerns voters. */
 export function replaceLearner(
   config: ClusterConfig,
   { gid, from, to }: ReplaceCommand,
 ): Decision | undefined {
   const group = groupOf(config, gid);
-  if (group === undefined || !learnerStores(group).includes(from)) return undefined;
+  if (group === undefined || votersOf(group).includes(from)) return undefined;
+  if (!learnerStores(group).includes(from)) {
+    const text = `${nameOf(group)} has a read replica on ${to} and none on ${from} already`;
+    return learnerStores(group).includes(to) ? unchanged(text) : undefined;
+  }
   const rest = withoutLearner(group, from);
   const stores = [...learnerStores(rest), to];
   const next = placeLearners(

@@ -83,6 +83,7 @@ export class Ticker {
     const { quiescence, runner, scheduler, reads } = this.#deps;
     if (replica.isLeader) {
       replica.trail.tick();
+      replica.retention.releaseReadReplicas(replica);
       replica.staleness.noteOwnCommit(now);
       quiescence.tick(replica, now);
     }

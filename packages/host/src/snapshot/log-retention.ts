@@ -19,6 +19,13 @@ export class LogRetention {
     this.followers.delete(follower);
   }
 
+  /** Called at each leader tick. A read replica that has caught up once must not hold the log if it falls behind later. */
+  releaseReadReplicas({ raft, membership }: Replica): void {
+    for (const id of this.followers.keys()) {
+      if (membership.isReadReplica(id) && raft.matchOf(id) >= raft.commitIndex) this.release(id);
+    }
+  }
+
   clear(): void {
     this.followers.clear();
   }

@@ -28,6 +28,7 @@ import {
 import { ControllerProposal } from '../config/controller-proposal.ts';
 import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
 import { sourcesWithSpike } from '../history/spikes.ts';
+import { type LearnerRequest, learnerRemovalProblem } from './learners-check.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
 import type { Relay } from './relay.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
@@ -123,7 +124,11 @@ export class Changes {
       this.#forget(request, author, reply);
       return;
     }
-    if (request.method !== 'rebalance' && request.method !== 'drain') {
+    if (request.method === 'drain' || request.method === 'setLearners') {
+      this.#drainOrSetLearners(request, author, reply);
+      return;
+    }
+    if (request.method !== 'rebalance') {
       this.#execute(request, commandOf(request), author, undefined, reply);
       return;
     }
@@ -133,8 +138,31 @@ export class Changes {
         reply(leaderChanged('its leader just changed'));
         return;
       }
-      const command = request.method === 'drain' ? commandOf(request) : rebalanceCommand(replica, reports);
-      this.#execute(request, command, author, reports, reply);
+      this.#execute(request, rebalanceCommand(replica, reports), author, reports, reply);
+    });
+  }
+
+  #drainOrSetLearners(
+    request: Extract<ChangeRequest, { method: 'drain' | 'setLearners' }>,
+    author: string,
+    reply: Respond,
+  ): void {
+    this.#options.reports((reports) => {
+      const replica = this.#leader();
+      const problem =
+        replica?.isServing === true
+          ? this.#learnerProblem(replica, request, reports)
+          : leaderChanged('its leader just changed');
+      if (problem !== undefined) reply(problem);
+      else this.#execute(request, commandOf(request), author, reports, reply);
+    });
+  }
+
+  #learnerProblem(replica: Replica, request: LearnerRequest, reports: Reports): AdminReply | undefined {
+    if (this.#isRetry(replica, request)) return undefined;
+    return learnerRemovalProblem(machineOf(replica).config, request, {
+      reports,
+      isConnected: this.#isConnected,
     });
   }
 
@@ -154,9 +182,10 @@ export class Changes {
       // Skip the checks for a retry: the group is either mid-change, or the controller has the stored result.
       const isOpen = recordOf(replica)?.change !== undefined;
       const isChecked = !isOpen && !this.#isRetry(replica, request);
-      const problem = isChecked
-        ? replaceProblem(machineOf(replica).config, reports, this.#isConnected, request.params)
-        : undefined;
+      const { config } = machineOf(replica);
+      const problem =
+        this.#learnerProblem(replica, request, reports) ??
+        (isChecked ? replaceProblem(config, reports, this.#isConnected, request.params) : undefined);
       if (problem !== undefined) {
         reply(problem);
         return;
