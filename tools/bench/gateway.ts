@@ -1,6 +1,6 @@
 // Compares redis-benchmark through the gateway with the native client, on one cluster.
 //
-//   node tools/bootstrap.mjs tools/bench/gateway.ts [--requests 400000] [--rounds 3]
+//   node tools/bootstrap.mjs tools/bench/gateway.ts [--requests 200000] [--rounds 3]
 import { seededRandom } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
@@ -11,7 +11,7 @@ import { median, positiveOption, printTable, progress, readOptions } from './pro
 import { printRatios } from './ratios.ts';
 
 const options = readOptions('Measures SET through the gateway, relative to puts of the native client.', {
-  requests: { fallback: '400000', help: 'writes per measurement' },
+  requests: { fallback: '200000', help: 'writes per measurement' },
   keys: { fallback: '100000', help: 'number of keys for redis-benchmark -r' },
   rounds: { fallback: '3', help: 'measurements of each kind, after one as warm-up' },
 });

@@ -9,6 +9,8 @@ import { Access, type Operation } from './working-set.ts';
 interface Task {
   readonly operations: readonly Operation[];
   readonly keys: readonly string[];
+  /** Its keys, and possibly `OVERWRITES`. Tasks with a common link form a group. */
+  readonly links: readonly string[];
   readonly replies: Reply[];
   readonly done: (replies: Reply[]) => void;
 }
@@ -23,6 +25,12 @@ interface Group {
   readonly tasks: Task[];
   readonly keys: Set<string>;
 }
+
+/**
+ * Links the pipelines that only overwrite several keys: they cannot conflict, and much of the cost of a transaction
+ * is per shard. It is not a valid key.
+ */
+const OVERWRITES = '';
 
 /**
  * Runs the operations of all connections that use one credential. A key is in one commit at a time, and the tasks
@@ -44,10 +52,12 @@ export class Executor {
 
   /** The operations take effect in order. After one with an unknown outcome, no further commit is started for them. */
   run(operations: readonly Operation[]): Promise<Reply[]> {
-    const keys = new Set<string>();
-    for (const operation of operations) for (const key of operation.keys) keys.add(key);
+    const keys = [...new Set(operations.flatMap((operation) => operation.keys))];
+    const overwrites =
+      keys.length > 1 && operations.length > 1 && operations.every(({ access }) => access === Access.write);
+    const links = overwrites ? [OVERWRITES, ...keys] : keys;
     return new Promise((done) => {
-      this.#waiting.push({ operations, keys: [...keys], replies: [], done });
+      this.#waiting.push({ operations, keys, links, replies: [], done });
       this.#schedule();
     });
   }
@@ -109,13 +119,13 @@ export class Executor {
   }
 }
 
-/** Unites a task with the groups that have one of its keys. Returns false if they would have too many keys. */
+/** Unites a task with the groups that have one of its links. Returns false if they would have too many keys. */
 function join(groups: Map<string, Group>, task: Task): boolean {
-  const met = [...new Set(task.keys.flatMap((key) => groups.get(key) ?? []))];
+  const met = [...new Set(task.links.flatMap((key) => groups.get(key) ?? []))];
   const size = met.reduce((sum, { keys }) => sum + keys.size, task.keys.length);
   if (met.length > 0 && size > limits.transactionWrites) return false;
   const [group = { tasks: [], keys: new Set() }, ...others] = met;
-  for (const { tasks, keys } of [...others, { tasks: [task], keys: task.keys }]) {
+  for (const { tasks, keys } of [...others, { tasks: [task], keys: task.links }]) {
     for (const each of tasks) group.tasks.push(each);
     for (const key of keys) {
       group.keys.add(key);

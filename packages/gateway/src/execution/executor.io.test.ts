@@ -1,0 +1,81 @@
+import { setImmediate } from 'node:timers/promises';
+import type { Db, Tx } from '@flotilla/client';
+import { expect, test } from 'vitest';
+import { toBinary } from '../binary.ts';
+import { limits } from '../limits.ts';
+import { OK } from '../resp/reply.ts';
+import { Executor } from './executor.ts';
+import { Access, NEVER, type Operation } from './working-set.ts';
+
+/** An executor whose commits last until the test finishes them. */
+function rig() {
+  const running = new Map<string, () => void>();
+  const hold = (keys: string): Promise<void> => new Promise((resolve) => running.set(keys, resolve));
+  const db = {
+    put: (key: Uint8Array) => hold(toBinary(key)),
+    async transaction(body: (tx: Pick<Tx, 'put'>) => Promise<unknown>) {
+      const keys: string[] = [];
+      const replies = await body({ put: (key) => void keys.push(toBinary(key as Uint8Array)) });
+      await hold(keys.sort().join(''));
+      return replies;
+    },
+  };
+  const executor = new Executor(db as unknown as Db, 1000);
+  const mset = (keys: Iterable<string>): Operation => ({
+    keys: [...keys],
+    access: Access.write,
+    apply(data) {
+      for (const key of keys) data.set(key, '', NEVER);
+      return OK;
+    },
+  });
+  return {
+    send: (...commands: Iterable<string>[]) => void executor.run(commands.map(mset)),
+    /** Returns the commits that are then in progress. */
+    async finish(...commits: string[]): Promise<string[]> {
+      for (const keys of commits) {
+        running.get(keys)?.();
+        running.delete(keys);
+      }
+      await setImmediate();
+      await setImmediate();
+      return [...running.keys()].sort();
+    },
+  };
+}
+
+test('commands commit together only if their keys connect them', async () => {
+  const { send, finish } = rig();
+  for (const keys of ['a', 'b', 'c', 'ab', 'de']) send(keys);
+  expect(await finish()).toEqual(['ab', 'c', 'de']);
+});
+
+test('pipelines that only overwrite share a commit, but do not wait for an unrelated one', async () => {
+  const { send, finish } = rig();
+  send('a', 'b');
+  send('c', 'd');
+  expect(await finish()).toEqual(['abcd']);
+  send('e', 'f');
+  expect(await finish()).toEqual(['abcd', 'ef']);
+});
+
+test('later commands cannot keep a key from one that waits for several', async () => {
+  const { send, finish } = rig();
+  send('a');
+  send('b');
+  await finish();
+  for (const keys of ['ab', 'a', 'c']) send(keys);
+  expect(await finish('a')).toEqual(['b', 'c']);
+  expect(await finish('b', 'c')).toEqual(['ab']);
+});
+
+test('a shared commit stays within the limit of a transaction', async () => {
+  const { send, finish } = rig();
+  const many = Array.from({ length: limits.transactionWrites - 2 }, (_, at) => `x${at}`);
+  send(many);
+  send(['x0', 'y']);
+  send(['x0', 'z']);
+  const [first = '', ...others] = await finish();
+  expect([first.at(-1), others]).toEqual(['y', []]);
+  expect(await finish(first)).toEqual(['x0z']);
+});
