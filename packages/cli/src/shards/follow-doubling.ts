@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Database } from '../database.ts';
+import { CommandFailure, failureOf } from '../failure.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../text/progress.ts';
@@ -35,8 +36,14 @@ export function followDoubling(database: Database, output: Output, from: number)
         );
       }
     } catch (error) {
-      if (!signal.aborted) throw error;
-      throw interrupted(`the doubling continues: follow it with flotilla shards double --from ${from}`);
+      const advice = `the doubling continues: follow it with flotilla shards double --from ${from}`;
+      if (signal.aborted) throw interrupted(advice);
+      // A script that repeated the command without --from could double again.
+      const { exitCode, report } = failureOf(error);
+      throw new CommandFailure(`${report.message}; ${advice}`, exitCode, report.code, {
+        retry: 'never',
+        outcome: 'unknown',
+      });
     } finally {
       progress.clear();
     }

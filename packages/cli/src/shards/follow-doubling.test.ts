@@ -1,0 +1,21 @@
+import { UnavailableError } from '@flotilla/client';
+import { expect, test } from 'vitest';
+import type { Database } from '../database.ts';
+import { ExitCode, failureOf } from '../failure.ts';
+import type { Output } from '../output.ts';
+import { followDoubling } from './follow-doubling.ts';
+
+test('a failure while following does not invite a second doubling', async () => {
+  const status = () => Promise.reject(new UnavailableError('no store is reachable'));
+  const error = await followDoubling({ status } as unknown as Database, {} as Output, 8).catch(failureOf);
+  expect(error).toMatchObject({
+    exitCode: ExitCode.unavailable,
+    report: {
+      code: 'FLOTILLA_UNAVAILABLE',
+      message:
+        'no store is reachable; the doubling continues: follow it with flotilla shards double --from 8',
+      retry: 'never',
+      outcome: 'unknown',
+    },
+  });
+});
