@@ -84,6 +84,22 @@ scenario('every call works for a new client while only some shards have split', 
   expect(await db.count()).toBe(FILLER.length);
 });
 
+test.each([1, 2])('a new client learns all the splits of a transaction at once, in %i groups', (count) =>
+  new AuthBench({ shardCount: 64, groups: Array(count).fill(['s1', 's2', 's3']) }).drive(async (bench) => {
+    const db = await bench.connect();
+    await fill(db, KEYS, 'x'.repeat(2_048));
+    await db.admin.policy({ moveBytesPerSecond: 200_000 });
+    const { configNumber } = await db.admin.doubleShards({ from: 64 });
+    while (((await db.admin.status()).splitShards as number) < 48) bench.run(20);
+    await db.admin.pause(configNumber);
+    bench.run(1_000);
+    expect(bench.config.shards).toHaveLength(64);
+    const writes = KEYS.map((key) => ({ type: 'put', key, value: 'w' }) as const);
+    await (await bench.connect()).atomic({ writes }, { timeout: 200 });
+    expect((await db.getMany(KEYS)).map((record) => record?.text())).toEqual(KEYS.map(() => 'w'));
+  }),
+);
+
 scenario('a scan, a cursor, a transaction and a lock outlast two doublings and moves', async (bench, db) => {
   const many = keysOf('many/', 3_000);
   await fill(db, many);

@@ -17,6 +17,7 @@ import { unexpectedStatus } from '../operations/get-many.ts';
 import { tuning } from '../options.ts';
 import { conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
+import { ShardProbe } from '../routing/shard-probe.ts';
 import { partsByShard, type TransactionRequest } from './parts.ts';
 import { Step } from './step.ts';
 
@@ -55,6 +56,7 @@ export class TransactionCommit {
   readonly #deadlineMs: number;
   readonly #done: (commit: TransactionCommit) => void;
   readonly #steps = new Set<Step>();
+  readonly #probes = new Set<ShardProbe>();
   #parts: readonly Part[] = [];
   #attempt: OpenAttempt | undefined;
   #timer: TimerId | undefined;
@@ -225,8 +227,12 @@ export class TransactionCommit {
         this.#fail(failure('refused', TOO_LARGE, 'not-applied', { reason: 'transaction-too-large' }));
         return;
       case TransactionFailure.replan:
-        if (index > depth) routes.split({ shard, depth }, routes.owner[step.shard] as number, number);
-        else this.#preparesAll = true;
+        if (index > depth) {
+          routes.split({ shard, depth }, routes.owner[step.shard] as number, number);
+          this.#retryAfterSplit();
+          return;
+        }
+        this.#preparesAll = true;
         this.#retry(attempt);
         return;
       case TransactionFailure.aborted:
@@ -245,6 +251,21 @@ export class TransactionCommit {
       this.#patienceMs = Math.min(2 * this.#patienceMs, transactionLimits.patienceMax);
     this.#endAttempt();
     this.#after(conflictDelayMs(random, this.#retries++), () => this.start());
+  }
+
+  /** An attempt reveals only one split, and the config shows none until a doubling ends, so this asks all the shards. */
+  #retryAfterSplit(): void {
+    this.#endAttempt();
+    for (const { shard, depth = 0 } of this.#parts) {
+      // A probe that fails leaves the split to the next attempt.
+      const probe = new ShardProbe({ shard, depth }, () => {
+        this.#probes.delete(probe);
+        if (this.#probes.size === 0 && !this.#isDone) this.start();
+      });
+      probe.deadlineMs = this.#deadlineMs;
+      this.#probes.add(probe);
+    }
+    for (const probe of [...this.#probes]) this.#core.submit(probe);
   }
 
   /** Releases the locks at once if the attempt cannot have committed. Otherwise the leaders find out. */
@@ -278,6 +299,7 @@ export class TransactionCommit {
   #finish(): void {
     this.#isDone = true;
     if (this.#timer !== undefined) this.#core.ports.timers.clear(this.#timer);
+    for (const probe of [...this.#probes]) this.#core.giveUp(probe, 'aborted', 'the transaction has ended');
     this.#endAttempt();
     this.#done(this);
   }
