@@ -148,8 +148,8 @@ const policy: CommandSpec = {
 export const moveCommands: readonly CommandSpec[] = [
   move,
   moves,
-  onMove('pause', 'pause shard moves; <move> is an ID shown by flotilla moves'),
-  onMove('resume', 'resume paused shard moves'),
+  onMove('pause', 'pause shard moves or a doubling; flotilla moves shows move IDs'),
+  onMove('resume', 'resume paused shard moves or a doubling'),
   onMove('cancel', 'cancel shard moves; the shards stay in their current group'),
   rebalance,
   policy,
