@@ -42,7 +42,7 @@ export interface OperationSpec {
   /** Whether `key` and `value` are the bounds of a key range. */
   readonly isRange: boolean;
   readonly valueBytesMax: number;
-  /** Whether it is refused while a disk is nearly full. */
+  /** Whether it is refused while a disk is nearly full. A transaction is refused only if it stores a value. */
   readonly needsSpace: boolean;
   /** If false, the command ignores the session of its batch, takes no sequence number and needs no key. */
   readonly hasSession: boolean;

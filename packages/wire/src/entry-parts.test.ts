@@ -1,17 +1,25 @@
 import { DecodeError, utf8Encode, Writer } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { emptyCommand, Op, writeCommand } from './commands.ts';
+import { type Command, emptyCommand, Op, writeCommand } from './commands.ts';
 import { beginEntry, EntryBody, writeBatchHead } from './entry.ts';
 import { entryParts, isAllowedOnFullDisk } from './entry-parts.ts';
 import { MoveStep, writeMoveEntry } from './move-entries.ts';
 import { steps } from './testing/move-samples.ts';
 import { writeTimeBody } from './time-entries.ts';
+import { transactionFields } from './transactions.ts';
 
 function entryOf(kind: EntryBody, count: number, write: (out: Writer) => void): Uint8Array {
   const out = new Writer(64);
   beginEntry(out, kind, count);
   write(out);
   return out.finish();
+}
+
+function batchOf(command: Partial<Command>): Uint8Array {
+  return entryOf(EntryBody.clientBatch, 1, (out) => {
+    writeBatchHead(out, { session: new Uint8Array(16), floor: 1 });
+    writeCommand(out, { ...emptyCommand(), ...command });
+  });
 }
 
 const operations = Object.entries(Op);
@@ -48,6 +56,35 @@ test('only entries that add data are rejected while a disk is nearly full', () =
   expect(needing.map((entry) => entryParts(entry)[0]?.name)).toEqual(['importChunk']);
   expect(isAllowedOnFullDisk(batch)).toBe(false);
   expect(isAllowedOnFullDisk(new Uint8Array(0))).toBe(true);
+});
+
+test('expiry is allowed while a disk is nearly full, but the command that sets one is not', () => {
+  const expiry = entryOf(EntryBody.time, 0, (out) => writeTimeBody(out, [{ shard: 1, items: 3 }]));
+  expect(isAllowedOnFullDisk(expiry)).toBe(true);
+  expect(isAllowedOnFullDisk(batchOf({ op: Op.expire }))).toBe(false);
+});
+
+test('a transaction is allowed while a disk is nearly full unless it stores a value', () => {
+  const attempt = { session: new Uint8Array(16), floor: 0, seq: 0 };
+  const deleting = { shard: 0, checks: [], writes: [{ key: utf8Encode('k'), value: undefined, ttl: 0 }] };
+  const storing = { ...deleting, writes: [{ key: utf8Encode('k'), value: new Uint8Array(0), ttl: 0 }] };
+  const allowed = [deleting, storing].map((part) =>
+    [
+      transactionFields(0, { op: Op.prepare, attempt, priority: 1, home: 0, patienceMs: 1, part }),
+      transactionFields(0, {
+        op: Op.commit,
+        attempt,
+        priority: 1,
+        participants: [],
+        parts: [deleting, part],
+      }),
+    ].map((command) => isAllowedOnFullDisk(batchOf(command))),
+  );
+  expect(allowed).toEqual([
+    [true, true],
+    [false, false],
+  ]);
+  expect(isAllowedOnFullDisk(batchOf({ op: Op.commit, value: Uint8Array.of(1) }))).toBe(false);
 });
 
 test('an empty entry has no parts, and an invalid entry throws', () => {
