@@ -183,6 +183,27 @@ test.each([
   expect((await client.send('MULTI', 'SET guarded 1', 'EXEC'))[2]).toEqual(reply);
 });
 
+test('WATCH notices the writes of other connections in the same commit', async () => {
+  const { port } = await start();
+  await db.put('contended', '0');
+  await Promise.all(
+    times(8, async (at) => {
+      using client = new RespClient(port);
+      for (let done = 0; done < 10; ) {
+        if (at < 2) {
+          await client.send('INCR contended', `INCR bystander${at}`);
+          done++;
+          continue;
+        }
+        const [, value] = await client.send('WATCH contended', 'GET contended');
+        const next = Number(String(value).slice(1)) + 1;
+        if ((await client.send('MULTI', `SET contended ${next}`, 'EXEC'))[2] !== 'null*') done++;
+      }
+    }),
+  );
+  expect((await db.get('contended'))?.text()).toBe('80');
+});
+
 test('a failed WATCH or an unsupported command aborts the transaction', async () => {
   using client = await open();
   for (const head of [
