@@ -8,6 +8,7 @@ import {
   Op,
   RecordDigest,
   shardOf,
+  type TransactionWrite,
 } from '@flotilla/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupError } from '../../packages/client/src/backup/backup-error.ts';
@@ -20,6 +21,7 @@ const hasher = new Xxh64();
 interface Transfer {
   readonly writes: Readonly<Record<string, string | undefined>>;
   readonly isDecided: boolean;
+  readonly ttl?: TransactionWrite['ttl'];
 }
 
 interface Contents {
@@ -34,7 +36,7 @@ function shardOfText(key: string): number {
 }
 
 /** The intents of a transaction, and its decision in the last shard. */
-function itemsOf({ writes, isDecided }: Transfer, seq: number, shard: number): BackupSystemItem[] {
+function itemsOf({ writes, isDecided, ttl = 0 }: Transfer, seq: number, shard: number): BackupSystemItem[] {
   const id = new Uint8Array(24).fill(seq, 23);
   const home = SHARDS - 1;
   const own = Object.entries(writes)
@@ -42,7 +44,7 @@ function itemsOf({ writes, isDecided }: Transfer, seq: number, shard: number): B
     .map(([key, value]) => ({
       key: utf8Encode(key),
       value: value === undefined ? undefined : utf8Encode(value),
-      ttl: 0,
+      ttl,
     }));
   const attempt = { session: id.subarray(0, 16), floor: 0, seq };
   const part = { shard, checks: [], writes: own };
@@ -167,6 +169,25 @@ describe('a restore', () => {
       await cluster.advance(30_000);
       expect(await contentsOf(db)).toEqual({});
       expect((await db.put('live', '3')).version).toSatisfy((version) => version > 9_000 && version < 9_100);
+    }));
+
+  it('installs an intent that keeps expiry times, also one that passed while its key was locked', () =>
+    inCluster({}, async (db, cluster) => {
+      const time = cluster.now() + 3_600_000;
+      const values = { expired: 'old', live: 'old', permanent: 'old' };
+      const expiresAt = { expired: time - 1, live: time + 20_000 };
+      const writes = { expired: 'new', live: 'new', permanent: 'new' };
+      const from = backupOf({
+        values,
+        expiresAt,
+        time,
+        transfers: [{ writes, isDecided: true, ttl: 'keep' }],
+      });
+      await db.admin.restore({ from });
+      expect(await contentsOf(db)).toEqual({ live: 'new', permanent: 'new' });
+      expect(await db.ttl('live')).toBe(20_000);
+      expect(await db.ttl('permanent')).toBe(Number.POSITIVE_INFINITY);
+      expect(await db.admin.verify()).toMatchObject({ result: 'verified' });
     }));
 
   it('issues new tokens each time that the backup of a restored cluster is restored', async () => {

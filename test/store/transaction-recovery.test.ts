@@ -1,8 +1,19 @@
-import { must, utf8Encode } from '@flotilla/base';
-import { type Attempt, entryParts, Op, type Part, Status, type TransactionCommand } from '@flotilla/wire';
+import { must, utf8Decode, utf8Encode } from '@flotilla/base';
+import { Db } from '@flotilla/client';
+import { exportRecords } from '@flotilla/store';
+import {
+  type Attempt,
+  entryParts,
+  Op,
+  type Part,
+  Status,
+  type TransactionCommand,
+  type TransactionWrite,
+} from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { Step } from '../../packages/client/src/core/transactions/step.ts';
 import { MoveBench } from './moves-bench.ts';
+import { offline, stopAll } from './recovery-bench.ts';
 
 // Stores finish the transactions of a client that stopped after a chosen step.
 
@@ -14,6 +25,7 @@ class Transfer {
   readonly bench = MoveBench.with({ count: 4, shardCount: 2 });
   readonly home: number;
   readonly participant: number;
+  ttl: TransactionWrite['ttl'] = 0;
   readonly #attempt: Attempt;
 
   constructor() {
@@ -54,7 +66,7 @@ class Transfer {
   }
 
   #part(shard: number): Part {
-    const write = { key: utf8Encode(this.#keyIn(shard)), value: utf8Encode('new'), ttl: 0 };
+    const write = { key: utf8Encode(this.#keyIn(shard)), value: utf8Encode('new'), ttl: this.ttl };
     return { shard, checks: [], writes: [write] };
   }
 
@@ -109,6 +121,32 @@ test('a committed transaction is completed while all disks are full', () => {
   bench.run(5_000);
   expect(transfer.openItems).toBe(0);
   expect(transfer.values()).toEqual(['new', 'new']);
+});
+
+test('an offline export installs a committed intent that keeps an expiry', () => {
+  const transfer = new Transfer();
+  const { bench, participant } = transfer;
+  const key = must(bench.keys(participant, 1)[0], 'a key');
+  bench.lead(1, 's1');
+  bench.lead(2, 's2');
+  const earliest = Math.floor(bench.time.wallMs()) + 60_000;
+  void new Db(bench.core).put(key, 'old', { ttl: 60_000 });
+  bench.run(500);
+  transfer.ttl = 'keep';
+  transfer.prepare();
+  bench.run(100);
+  // Without a quorum in group 1, s2 keeps both the intent and the decision.
+  for (const id of ['s1', 's3']) bench.store(id).crash();
+  transfer.commit();
+  stopAll(bench);
+  const observer = { note: () => {}, damage: expect.unreachable };
+  const found = [...exportRecords(offline(bench.store('s2')), observer)];
+  const record = must(
+    found.find((each) => utf8Decode(each.key) === key),
+    'the record',
+  );
+  expect(utf8Decode(record.value)).toBe('new');
+  expect(record.expiresAt).toSatisfy((time) => time >= earliest && time < earliest + 500);
 });
 
 test('doctor reports an intent older than 15 s, names the deciding group, and stops once it is resolved', () => {

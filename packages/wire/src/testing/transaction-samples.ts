@@ -13,6 +13,7 @@ const part: Part = {
   ],
   writes: [
     { key, value: key, ttl: 1_000 },
+    { key, value: key, ttl: 'keep' },
     { key, value: undefined, ttl: 0 },
   ],
 };
