@@ -20,3 +20,18 @@ test('runs across regions pass under regional faults and placement policies', ()
   expect(kinds.filter((kind) => kind.startsWith('region-')).length).toBeGreaterThan(1);
   expect(results.some(({ moves }) => moves.done > 0)).toBe(true);
 });
+
+test('a placement policy that a repaired store forwards late does not block the final join', () => {
+  const options = {
+    seed: 8_100_168,
+    seconds: 6,
+    movesMs: 400,
+    workload: 'coordination',
+    stores: 4,
+    repairPercent: 50,
+    learnersPercent: 100,
+    regionsPercent: 50,
+    doublingsPercent: 100,
+  } as const;
+  expect(simulate(options).failure).toBeUndefined();
+});

@@ -170,6 +170,8 @@ const LEARNERS_INTERVAL_MS = 1_000;
 const PLACEMENT_INTERVAL_MS = 1_500;
 const DOUBLING_INTERVAL_MS = 100;
 const RESIZE_INTERVAL_MS = 150;
+/** Operator requests that timed out at a suspended or unreachable store are applied within this time of its repair. */
+const LATE_REQUESTS_MS = 1_000;
 
 /**
  * Runs one seed through bootstrap, load with faults, and the final checks. A violation is returned in
@@ -302,6 +304,8 @@ class Simulation {
       core.end();
       world.events.tell('all faults are repaired');
       checks.answer([]);
+      world.time.advance(LATE_REQUESTS_MS);
+      checks.endDoubling();
     }
     checks.endPlacements();
     checks.endReplacements();
