@@ -5,8 +5,8 @@ const applier = changeOf('kv/transactions/applier.ts');
 const batch = changeOf('kv/commands/batch.ts');
 const commit = changeOf('client/core/transactions/commit.ts');
 const dataGroup = changeOf('kv/data-group.ts');
+const entryParts = changeOf('wire/entry-parts.ts');
 const expiry = changeOf('kv/records/expiry.ts');
-const operations = changeOf('wire/commands.ts');
 const parts = changeOf('client/core/transactions/parts.ts');
 const prepare = changeOf('kv/commands/prepare.ts');
 const reads = changeOf('kv/commands/shard-reads.ts');
@@ -494,30 +494,21 @@ const limits: readonly Row[] = [
     'a follower with a full disk accepts a settle',
     ['all disks are full'],
     stores,
-    operations(
-      '[Op.settle]: { ...transaction, needsSpace: false }',
-      '[Op.settle]: { ...transaction, needsSpace: true }',
-    ),
+    entryParts('.needsSpace) return false;', '.needsSpace) return op === Op.settle;'),
   ],
   [
     'transaction-full-disk-stops-a-resolve',
     'a follower with a full disk accepts a resolve',
     ['all disks are full'],
     stores,
-    operations(
-      '[Op.resolve]: { ...transaction, needsSpace: false }',
-      '[Op.resolve]: { ...transaction, needsSpace: true }',
-    ),
+    entryParts('.needsSpace) return false;', '.needsSpace) return op === Op.resolve;'),
   ],
   [
     'transaction-full-disk-stops-a-drop',
     'a follower with a full disk accepts the removal of a decision',
     ['all disks are full'],
     stores,
-    operations(
-      '[Op.dropDecision]: { ...transaction, needsSpace: false }',
-      '[Op.dropDecision]: { ...transaction, needsSpace: true }',
-    ),
+    entryParts('.needsSpace) return false;', '.needsSpace) return op === Op.dropDecision;'),
   ],
 ];
 
