@@ -63,6 +63,14 @@ test('a single dead endpoint fails after eight immediate attempts and is reporte
   expect(harness.network.dials).toHaveLength(8);
 });
 
+test('a single endpoint that limits the rate is redialled, and the failure gives that reason', () => {
+  const harness = new Harness({ stores: ['s1'] }, (cluster) => {
+    cluster.store('s1').refusal = { code: 'too-many-attempts', message: 'try again in 1 s' };
+  }).connect();
+  expect(harness.network.dials).toHaveLength(8);
+  expect(harness.started).toMatchObject({ code: 'unavailable', details: { reason: 'too-many-attempts' } });
+});
+
 test('an incompatible protocol version is reported without a retry', () => {
   const harness = new Harness({ stores: ['s1'] }, (cluster) => {
     cluster.store('s1').refusal = { code: 'wrong-protocol', message: 'this store speaks protocol 7 to 9' };

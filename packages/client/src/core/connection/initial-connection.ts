@@ -7,13 +7,14 @@ import type { Links } from './links.ts';
 const ADVICE = 'check that the cluster is running and that the endpoints are correct';
 const CREDENTIALS_ADVICE = 'give this client a token or a certificate that the cluster accepts';
 
+/** A store says this only of an invalid token, but a proxy may mean a passing overload. */
+const RATE_LIMITED = 'too-many-attempts';
+
 /** Refusals that a retry cannot fix. */
 const permanentRefusals: Readonly<Record<string, { readonly code: FailureCode; readonly advice: string }>> = {
   'wrong-cluster': { code: 'cluster-mismatch', advice: ADVICE },
   'wrong-protocol': { code: 'protocol', advice: ADVICE },
   unauthenticated: { code: 'refused', advice: CREDENTIALS_ADVICE },
-  // A store says this only of an invalid token. A proxy may mean a passing overload.
-  'too-many-attempts': { code: 'unavailable', advice: CREDENTIALS_ADVICE },
   forbidden: { code: 'refused', advice: CREDENTIALS_ADVICE },
 };
 
@@ -111,7 +112,8 @@ export class InitialConnection {
       return `${address}: ${link.lastEnd?.reason ?? `no response within ${this.#timeoutMs} ms`}`;
     });
     const reasons = [...new Set(all)];
-    const decisive = this.#permanentRefusal() ?? '';
+    const isLimited = this.#tried.some(({ link }) => link.lastEnd?.refusal === RATE_LIMITED);
+    const decisive = this.#permanentRefusal() ?? (isLimited ? RATE_LIMITED : '');
     const { code, advice } = permanentRefusals[decisive] ?? { code: 'unavailable', advice: ADVICE };
     return failure(code, `no store could be used (${reasons.join('; ')}): ${advice}`, 'not-applied', {
       reasons,
