@@ -67,6 +67,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
 
 /** A transaction that only reads and deletes needs none: its intents and decision are soon removed. */
 function needsSpace({ op, value }: Command): boolean {
+  if (!Object.hasOwn(operations, op)) return true;
   if (!operations[op].needsSpace) return false;
   if (!isTransactionOp(op)) return true;
   const parts = partsOf(decodeTransactionCommand(op, value));
@@ -79,12 +80,12 @@ function needsSpace({ op, value }: Command): boolean {
  */
 export function isAllowedOnFullDisk(entry: Uint8Array): boolean {
   try {
-    const parts = entryParts(entry);
-    if (parts.length === 0) return true;
+    if (entry.length === 0) return true;
     const head = readEntryHead(entry);
-    if (entryBodyOf(head) === EntryBody.clientBatch) return !commandsOf(entry, head).some(needsSpace);
+    if (isSupportedFormat(head.format) && entryBodyOf(head) === EntryBody.clientBatch)
+      return !commandsOf(entry, head).some(needsSpace);
     // Of the move steps, only pages are rejected: the final changes must proceed, because the shard is frozen by then.
-    return !parts.some(({ name }) => name === 'importChunk' || name === 'split');
+    return !entryParts(entry).some(({ name }) => name === 'importChunk' || name === 'split');
   } catch (error) {
     if (error instanceof DecodeError) return false;
     throw error;
