@@ -21,16 +21,19 @@ test('runs across regions pass under regional faults and placement policies', ()
   expect(results.some(({ moves }) => moves.done > 0)).toBe(true);
 });
 
-test('a placement policy that a repaired store forwards late does not block the final join', () => {
+test.each([
+  ['a repaired store forwards a placement policy late', 8_100_168, 50],
+  ['their client is far from the leaders', 8_500_034, 100],
+])('the final checks pass when %s', (_, seed, regionsPercent) => {
   const options = {
-    seed: 8_100_168,
+    seed,
     seconds: 6,
     movesMs: 400,
     workload: 'coordination',
     stores: 4,
     repairPercent: 50,
     learnersPercent: 100,
-    regionsPercent: 50,
+    regionsPercent,
     doublingsPercent: 100,
   } as const;
   expect(simulate(options).failure).toBeUndefined();

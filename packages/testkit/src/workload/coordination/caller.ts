@@ -17,6 +17,8 @@ import { type Task, wait } from './task.ts';
 
 /** Short timeouts produce unknown outcomes; long ones outlast an election and an abandoned intent. */
 const TIMEOUTS_MS = [150, 600, 2_500, 2_500, 6_000] as const;
+/** One failed call restarts a final check, so its timeouts must exceed a round trip between regions. */
+export const FINAL_TIMEOUTS_MS = [2_500] as const;
 
 export interface Found {
   readonly key: string;
@@ -46,8 +48,16 @@ export class Caller {
   readonly context: CallerContext;
   /** Called when a commit starts. */
   onCommit: () => void = () => {};
+  readonly #timeoutsMs: readonly number[];
 
-  constructor(name: string, client: SimClient, random: Prng, context: CallerContext) {
+  constructor(
+    name: string,
+    client: SimClient,
+    random: Prng,
+    context: CallerContext,
+    timeoutsMs: readonly number[] = TIMEOUTS_MS,
+  ) {
+    this.#timeoutsMs = timeoutsMs;
     this.name = name;
     this.client = client;
     this.core = client.core;
@@ -60,7 +70,7 @@ export class Caller {
   }
 
   timeoutMs(): number {
-    return this.pick(TIMEOUTS_MS);
+    return this.pick(this.#timeoutsMs);
   }
 
   /** Allocates the next position in the order of all invocations and responses. */

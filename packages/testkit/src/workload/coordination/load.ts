@@ -7,7 +7,7 @@ import { type Activity, type CoordinationCounts, emptyCounts } from './activity.
 import { Application, attempt } from './application.ts';
 import { Backups } from './backups.ts';
 import { Bank } from './bank.ts';
-import { Caller, type CallerContext } from './caller.ts';
+import { Caller, type CallerContext, FINAL_TIMEOUTS_MS } from './caller.ts';
 import { Fencing } from './fencing.ts';
 import { Lists } from './lists.ts';
 import { Shifts } from './shifts.ts';
@@ -106,7 +106,13 @@ export class CoordinationLoad {
     }
     for (const [at, activity] of activities.entries()) {
       const name = `${id}.${at + 1}`;
-      const caller = new Caller(name, client, this.#options.random.fork(name), this.#context);
+      const caller = new Caller(
+        name,
+        client,
+        this.#options.random.fork(name),
+        this.#context,
+        FINAL_TIMEOUTS_MS,
+      );
       // A call can fail at once, so time must pass between the steps.
       runTask(finish(activity, caller), (step) => timers.set(1, step));
     }
