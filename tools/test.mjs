@@ -29,6 +29,7 @@ const filters = process.argv.slice(2).filter((word) => word !== '--check' && wor
 
 if (suite === 'quick') {
   await step('types of packages', [tsc, '-b']);
+  await step('types of the libraries on Node.js 20', [tsc, '-p', 'tools/oldest-runtime']);
   await step('types of tests', [tsc, '-p', 'tsconfig.test.json']);
   await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
   await step('promises, switches and import cycles', [oxlint, '--type-aware']);

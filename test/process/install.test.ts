@@ -257,6 +257,25 @@ test('the test kit throws the classes of flotilla/client', async () => {
   await expectOutputEverywhere(full, 'true');
 });
 
+test('the test kit commits transactions across groups on every supported Node', async () => {
+  await compile(
+    full,
+    `import { testCluster } from 'flotilla/testkit';
+    async function main() {
+      using cluster = testCluster({ seed: 1 });
+      const db = cluster.client();
+      const keys = ['a', 'b', 'c', 'd'];
+      await cluster.run(async () => {
+        await db.atomic({ writes: keys.map((key) => ({ type: 'put', key, value: key })) });
+        await cluster.advance(2000);
+        console.log((await db.getMany(keys)).map((record) => record?.text()).join(''));
+      });
+    }
+    void main();`,
+  );
+  await expectOutputEverywhere(full, 'abcd');
+});
+
 test('import and require give the same classes', async () => {
   const script = `import('flotilla/client').then(({ Db }) => console.log(String(Db === require('flotilla/client').Db)))`;
   expect(await full.run('node', '--eval', script)).toBe('true');

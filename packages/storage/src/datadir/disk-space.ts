@@ -53,7 +53,7 @@ export class SampledDiskSpace implements DiskSpace {
     }
   }
 
-  #recordSample({ bavail, blocks, bsize, frsize }: StatsFs): void {
+  #recordSample({ bavail, blocks, bsize, frsize }: StatsFs & { readonly frsize?: number }): void {
     // Counts are in units of `frsize`, which older Node.js versions omit. On virtiofs, `bsize` is far larger.
     const blockBytes = frsize || bsize;
     const availableBytes = bavail * blockBytes;

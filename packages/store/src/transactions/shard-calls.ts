@@ -1,4 +1,4 @@
-import { DecodeError, Reader, type StoreId } from '@flotilla/base';
+import { DecodeError, groupBy, Reader, type StoreId } from '@flotilla/base';
 import { Lane } from '@flotilla/ports';
 import {
   decodeRecoveryReply,
@@ -67,7 +67,7 @@ export class ShardCalls {
     this.#queue = [];
     if (this.#context.isStopped()) return;
     const { groups } = this.#context.config();
-    for (const [gid, calls] of Map.groupBy(queue, ({ command }) => this.#ownerOf(command.shard))) {
+    for (const [gid, calls] of groupBy(queue, ({ command }) => this.#ownerOf(command.shard))) {
       const group = groups.find((record) => record.gid === gid);
       for (let at = 0; at < calls.length; at += BATCH_COMMANDS_MAX)
         this.#send(group, calls.slice(at, at + BATCH_COMMANDS_MAX));
