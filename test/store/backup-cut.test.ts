@@ -9,6 +9,7 @@ import {
   BackupStep,
   backupLimits,
   beginFrame,
+  entryFormats,
   FrameKind,
   RecordDigest,
   writeBackupRequest,
@@ -54,7 +55,7 @@ class Rig {
   readonly core: ClientCore;
   readonly db: Db;
 
-  constructor({ stores = 3, formatMax = 2, pieceBytes = 4_096 } = {}) {
+  constructor({ stores = 3, formatMax = entryFormats.max as number, pieceBytes = 4_096 } = {}) {
     const tuning = { logKeepBytes: 4_096 };
     this.cluster = new SimCluster(1, { stores, groups: 2, shards: SHARDS, tuning, pieceBytes });
     for (const store of this.cluster.stores) store.formatMax = formatMax;

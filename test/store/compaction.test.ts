@@ -1,6 +1,7 @@
 import { must } from '@flotilla/base';
 import type { CompactionFailure, StateCompactor, StateFileUsage } from '@flotilla/ports';
 import type { AdminReply, ChangeResult } from '@flotilla/wire';
+import { entryFormats } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { Bench } from './bench.ts';
 import { sendAdmin } from './membership.ts';
@@ -35,7 +36,7 @@ let bench: Bench;
 const file = (id: string): FakeFile => bench.store(id).compactor as FakeFile;
 const starts = (): number[] => bench.stores.map(({ id }) => file(id).starts);
 
-function start(formatMax = 2): void {
+function start(formatMax: number = entryFormats.max): void {
   bench = new Bench();
   for (const store of bench.stores) Object.assign(store, { compactor: new FakeFile(), formatMax });
   bench.serving();

@@ -2,7 +2,7 @@ import { must, utf8Decode } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { DataGroup, ShardState } from '@flotilla/kv';
 import { type RecoveryPlan, rebuildStore } from '@flotilla/store';
-import { clusterFormat, MoveStep, RestoreStep, Status } from '@flotilla/wire';
+import { clusterFormat, entryFormats, MoveStep, RestoreStep, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { openCut } from '../../packages/client/src/backup/cut.ts';
 import { RestoreSteps } from '../../packages/client/src/backup/restore-steps.ts';
@@ -131,26 +131,29 @@ describe('the plan', () => {
 });
 
 describe('a recovery', () => {
-  test.each([1, 2])('of a cluster of format %i keeps the records, and the cluster grows again', (format) => {
-    const { bench, keys } = cluster(3, format);
-    stopAll(bench);
-    for (const store of bench.stores) store.formatMax = 2;
-    recover(bench, 's2');
-    expect(present(bench, keys)).toEqual(keys);
-    expect(clusterFormat(bench.config)).toBe(format);
-    restartEmpty(bench, 's1', 's3');
-    if (format === 1) sendAdmin(bench, 'finalizeUpgrade', {});
-    for (const gid of [0, 1]) {
-      sendAdmin(bench, 'setReplicas', { gid, stores: FIRST });
-      expectMembers(bench, 's2 s1 s3', gid);
-    }
-    sendAdmin(bench, 'join', { groups: [{ gid: 2, stores: FIRST }] });
-    bench.until(() => shardOf(bench, 2) >= 0);
-    bench.settled();
-    bench.store('s2').crash();
-    expect(present(bench, keys)).toEqual(keys);
-    expectSound(bench);
-  });
+  test.each([1, 2, 3])(
+    'of a cluster of format %i keeps the records, and the cluster grows again',
+    (format) => {
+      const { bench, keys } = cluster(3, format);
+      stopAll(bench);
+      for (const store of bench.stores) store.formatMax = entryFormats.max;
+      recover(bench, 's2');
+      expect(present(bench, keys)).toEqual(keys);
+      expect(clusterFormat(bench.config)).toBe(format);
+      restartEmpty(bench, 's1', 's3');
+      if (format === 1) sendAdmin(bench, 'finalizeUpgrade', {});
+      for (const gid of [0, 1]) {
+        sendAdmin(bench, 'setReplicas', { gid, stores: FIRST });
+        expectMembers(bench, 's2 s1 s3', gid);
+      }
+      sendAdmin(bench, 'join', { groups: [{ gid: 2, stores: FIRST }] });
+      bench.until(() => shardOf(bench, 2) >= 0);
+      bench.settled();
+      bench.store('s2').crash();
+      expect(present(bench, keys)).toEqual(keys);
+      expectSound(bench);
+    },
+  );
 
   test('keeps the last acknowledged write, whose commit a follower has not seen', () => {
     const { bench } = cluster(3);

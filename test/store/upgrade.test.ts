@@ -3,6 +3,7 @@ import { DataGroup, upgradeEntry } from '@flotilla/kv';
 import {
   type AdminReply,
   EntryBody,
+  entryFormats,
   FrameKind,
   parseAdminResult,
   readClientWelcome,
@@ -11,9 +12,11 @@ import {
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { type BenchOptions, type BenchStore, RawClient } from './bench.ts';
+import { sendAdmin } from './membership.ts';
 import { MoveBench } from './moves-bench.ts';
 
 const ALL = ['s1', 's2', 's3'] as const;
+const NEWEST = entryFormats.max;
 
 function restart(bench: MoveBench, store: BenchStore, formatMax: number): void {
   store.crash();
@@ -22,14 +25,14 @@ function restart(bench: MoveBench, store: BenchStore, formatMax: number): void {
   bench.run(3_000);
 }
 
-/** A format 1 cluster with two groups, in which all stores but `outdated` have been upgraded. */
-function oldCluster(outdated: readonly string[] = [], options: BenchOptions = {}): MoveBench {
+/** A cluster of format `from` with two groups, in which all stores but `outdated` have been upgraded. */
+function oldCluster(from: number, outdated: readonly string[] = [], options: BenchOptions = {}): MoveBench {
   const bench = new MoveBench({ shardCount: 4, ...options });
-  for (const store of bench.stores) store.formatMax = 1;
+  for (const store of bench.stores) store.formatMax = from;
   bench.bootstrap();
   bench.join([1, ...ALL], [2, ...ALL]);
   bench.settled();
-  for (const store of bench.stores) if (!outdated.includes(store.id)) restart(bench, store, 2);
+  for (const store of bench.stores) if (!outdated.includes(store.id)) restart(bench, store, NEWEST);
   return bench;
 }
 
@@ -50,13 +53,13 @@ const otherGroup = (bench: MoveBench, shard: number): number =>
   bench.config.shards[shard]?.owner === 1 ? 2 : 1;
 
 function expectFinalized(bench: MoveBench): void {
-  bench.until(() => ALL.every((id) => [1, 2].every((gid) => formatOf(bench.store(id), gid) === 2)));
+  bench.until(() => ALL.every((id) => [1, 2].every((gid) => formatOf(bench.store(id), gid) === NEWEST)));
   expect(bench.admin('upgradeStatus', {})).toMatchObject({
     state: 'finalized',
-    format: 2,
+    format: NEWEST,
     pendingGroups: [],
   });
-  expect(new Set(storageFormats(bench))).toEqual(new Set([2]));
+  expect(new Set(storageFormats(bench))).toEqual(new Set([NEWEST]));
   expect(bench.fatal()).toEqual([]);
 }
 
@@ -72,61 +75,75 @@ describe('bootstrap', () => {
     expect([...firstKinds.values()]).toEqual([EntryBody.upgrade, EntryBody.upgrade]);
   });
 
-  test.each(ALL)('with an old binary on %s it starts at format 1', (id) => {
-    const bench = new MoveBench();
-    bench.store(id).formatMax = 1;
-    bench.serving();
-    expect([bench.config.format, ...storageFormats(bench)]).toEqual([1, 1, 1, 1]);
-  });
+  test.each(ALL.flatMap((id) => [1, 2].map((from) => [id, from] as const)))(
+    'with an old binary on %s it starts at format %i',
+    (id, from) => {
+      const bench = new MoveBench();
+      bench.store(id).formatMax = from;
+      bench.serving();
+      expect([bench.config.format, ...storageFormats(bench)]).toEqual([from, from, from, from]);
+    },
+  );
 });
 
-describe('before finalization', () => {
-  test('upgraded stores write only format 1, and can be rolled back', () => {
-    const bench = oldCluster();
-    const formats = new Set<number | undefined>();
+describe.each([1, 2])('before finalization of format %i', (from) => {
+  test('upgraded stores write no newer format, and can be rolled back', () => {
+    const bench = oldCluster(from);
+    const formats = new Set<number>();
     bench.onApplied = (_store, _replica, { kind, data }) => {
-      if (kind === EntryKind.normal && data.length > 0) formats.add(data[0]);
+      if (kind === EntryKind.normal && data.length > 0) formats.add(data[0] as number);
     };
     bench.put('k', 'v');
     bench.join([3, ...ALL]);
     bench.settled();
-    expect(bench.admin('upgradeStatus', {})).toMatchObject({ state: 'ready', format: 1, targetFormat: 2 });
+    expect(bench.admin('upgradeStatus', {})).toMatchObject({
+      state: 'ready',
+      format: from,
+      targetFormat: NEWEST,
+    });
     const { health, problems } = bench.admin('status', { after: '' });
     expect(health).toBe('healthy');
     expect(problems.filter(({ command }) => command === 'flotilla upgrade finalize')).toHaveLength(1);
-    expect([...formats, ...storageFormats(bench)]).toEqual([1, 1, 1, 1]);
-    for (const store of bench.stores) restart(bench, store, 1);
+    expect([Math.max(...formats), ...storageFormats(bench)]).toEqual([from, from, from, from]);
+    for (const store of bench.stores) restart(bench, store, from);
     expect(bench.get('k')).toBe('v');
   });
 
+  test('a change of format 2 is accepted only if the cluster has that format', () => {
+    const bench = oldCluster(from);
+    const change = (): unknown => sendAdmin(bench, 'policy', { replaceAfterMs: 5_000 });
+    if (from === 1) expect(change).toThrow('flotilla upgrade finalize');
+    else expect(change()).toMatchObject({ result: { changed: true } });
+  });
+
   test('outdated and unreachable stores are named, and rollback stays possible', () => {
-    const bench = oldCluster(['s2'], { count: 4 });
+    const bench = oldCluster(from, ['s2'], { count: 4 });
     bench.store('s4').crash();
     expect(attempt(bench)).toMatchObject({
       code: 'upgrade-blocked',
-      message: expect.stringMatching(/on s2 does not support format 2.*s4 cannot be reached/),
+      message: expect.stringMatching(/on s2 does not support format 3.*s4 cannot be reached/),
     });
     bench.run(100);
-    expect(storageFormats(bench)).toEqual([1, 1, 1, 1]);
-    restart(bench, bench.store('s2'), 2);
+    expect(storageFormats(bench)).toEqual([from, from, from, from]);
+    restart(bench, bench.store('s2'), NEWEST);
     bench.admin('forget', { requestId: 'f', store: 's4' });
     expect(bench.admin('finalizeUpgrade', {}).changed).toBe(true);
   });
 
   test('an open move is named, and rollback stays possible', () => {
-    const bench = oldCluster();
+    const bench = oldCluster(from);
     bench.fill(bench.keys(0, 200).map((key) => [key, 'x'.repeat(5_000)]));
     bench.policy({ moveBytesPerSecond: 1_000 });
     const moveId = bench.move(0, otherGroup(bench, 0));
     expect(attempt(bench)).toMatchObject({ message: expect.stringContaining(`shard 0 in move ${moveId}`) });
     bench.run(100);
-    expect(storageFormats(bench)).toEqual([1, 1, 1]);
+    expect(storageFormats(bench)).toEqual([from, from, from]);
   });
 });
 
-describe('finalization', () => {
+describe.each([1, 2])('finalization of format %i', (from) => {
   test('switches quiesced groups, is idempotent, and moves work afterwards', () => {
-    const bench = oldCluster();
+    const bench = oldCluster(from);
     bench.run(10_000);
     expect(bench.leader(1).node.host.replica(1)?.quiet.isQuiesced).toBe(true);
     expect(bench.admin('finalizeUpgrade', {}).changed).toBe(true);
@@ -139,32 +156,32 @@ describe('finalization', () => {
   });
 
   test('waits until every storage format is durable, and resumes after a crash', () => {
-    const bench = oldCluster();
+    const bench = oldCluster(from);
     const slow = bench.store('s3');
     slow.raiseMs = 60_000;
     attempt(bench);
     bench.run(100);
     expect(attempt(bench)).toMatchObject({ retry: 'backoff', message: expect.stringContaining('for s3 to') });
-    expect([bench.config.format, ...storageFormats(bench)]).toEqual([1, 2, 2, 1]);
+    expect([bench.config.format, ...storageFormats(bench)]).toEqual([from, NEWEST, NEWEST, from]);
     slow.raiseMs = 1;
-    for (const store of bench.stores) restart(bench, store, 2);
+    for (const store of bench.stores) restart(bench, store, NEWEST);
     bench.admin('finalizeUpgrade', {});
     expectFinalized(bench);
   });
 
   test('completes without the client if all stores crash when the format is committed', () => {
-    const bench = oldCluster();
+    const bench = oldCluster(from);
     attempt(bench);
     bench.run(100);
     bench.client().admin('finalizeUpgrade', {});
-    bench.until(() => bench.stores.some((store) => store.node.config.format === 2));
+    bench.until(() => bench.stores.some((store) => store.node.config.format === NEWEST));
     for (const store of bench.stores) store.crash();
     for (const store of bench.stores) store.start();
     expectFinalized(bench);
   });
 
   test('an old store cannot join once storage formats are raised; a new one raises its own before it registers', () => {
-    const bench = oldCluster([], { count: 4 });
+    const bench = oldCluster(from, [], { count: 4 });
     const late = bench.store('s4');
     const isRegistered = (): boolean => bench.config.stores.some(({ storeId }) => storeId === 's4');
     late.wipe();
@@ -172,18 +189,18 @@ describe('finalization', () => {
     bench.admin('forget', { requestId: 'f', store: 's4' });
     attempt(bench);
     bench.run(100);
-    restart(bench, late, 1);
-    expect([bench.config.format, isRegistered()]).toEqual([1, false]);
+    restart(bench, late, from);
+    expect([bench.config.format, isRegistered()]).toEqual([from, false]);
     expect(late.events.join()).toContain('wrong-format');
     bench.admin('finalizeUpgrade', {});
     late.raiseMs = 5_000;
-    restart(bench, late, 2);
+    restart(bench, late, NEWEST);
     bench.until(isRegistered);
-    expect(late.storageFormat).toBe(2);
+    expect(late.storageFormat).toBe(NEWEST);
   });
 
   test('a group receives no shard until it has switched', () => {
-    const bench = oldCluster();
+    const bench = oldCluster(from);
     const target = otherGroup(bench, 0);
     const { host } = bench.leader(target).node;
     const propose = host.propose.bind(host);
@@ -205,7 +222,7 @@ describe('finalization', () => {
     [1, 3],
     [2, 4],
   ])('a protocol %i client receives deltas, welcomes and config replies in layout %i', (protocol, layout) => {
-    const bench = oldCluster();
+    const bench = oldCluster(from);
     const follower = must(
       bench.stores.find((store) => store !== bench.leader(0)),
       'a follower',
@@ -230,8 +247,10 @@ describe('finalization', () => {
     const { config } = parseAdminResult('config', reply.value?.ok ? reply.value.result : undefined);
     expect([delta[0], welcome[0], config[0]]).toEqual([layout, layout, layout]);
     expect(readConfigDelta(delta).number).toBe(bench.config.number);
+    const { auto, moveBytesPerSecond, movesPerStore } = bench.config.policy;
+    const inFormat1 = { ...bench.config, format: 1, policy: { auto, moveBytesPerSecond, movesPerStore } };
     for (const bytes of [welcome, config])
-      expect(readConfig(bytes)).toEqual({ ...bench.config, format: protocol });
+      expect(readConfig(bytes)).toEqual(protocol === 1 ? inFormat1 : bench.config);
   });
 });
 
@@ -243,7 +262,7 @@ test('status asks for a newer binary when a replica meets a newer format, and th
   );
   const replica = must(store.node.host.replica(1), 'a replica');
   const { groups } = bench.config;
-  store.node.host.attempt(replica, () => replica.machine.apply(99, upgradeEntry(3), undefined));
+  store.node.host.attempt(replica, () => replica.machine.apply(99, upgradeEntry(NEWEST + 1), undefined));
   bench.run(60_000);
   const { problems } = bench.admin('status', { after: '' });
   expect(problems).toContainEqual(

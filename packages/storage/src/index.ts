@@ -8,7 +8,7 @@ export type { StoreIdentity } from './datadir/identity.ts';
 export { requireIdentity, STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
 export { openFilesLimit } from './datadir/process-limits.ts';
 export { readDataDirectory } from './datadir/read-directory.ts';
-export { rollBackDirectory } from './datadir/rollback.ts';
+export { rollBackDirectory, rollbackVersion } from './datadir/rollback.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './datadir/stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './datadir/stopped-directory.ts';
 export { syncDirectory } from './datadir/sync-directory.ts';

@@ -1,6 +1,6 @@
 import { Prng } from '@flotilla/base';
 import type { MoveTuning } from '@flotilla/store';
-import { limits } from '@flotilla/wire';
+import { entryFormats, limits } from '@flotilla/wire';
 import { regionLayout } from './regions/regional-schedule.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { DOUBLINGS_MAX } from './workload/doubler.ts';
@@ -19,8 +19,10 @@ export interface Shape {
   readonly moveTuning: Partial<MoveTuning>;
   /** Memtable checkpoint interval. If unset, every state commit goes to disk. */
   readonly checkpointMs?: number | undefined;
-  /** If set, the cluster starts at format 1, and an operator tries to finalize from this time under load on. */
+  /** If set, the cluster starts at an older format, and an operator tries to finalize from this time under load on. */
   readonly finalizeAtMs?: number | undefined;
+  /** The format that an upgrade starts from; 1 if unset. */
+  readonly upgradeFrom?: number | undefined;
   /** If set, an operator resizes groups, and self-repair replaces stores that are down for this long. */
   readonly replaceAfterMs?: number | undefined;
   /** If set, the cluster spans three regions, and this is the round trip between the nearest two. */
@@ -118,6 +120,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     finalizeAtMs: drawFinalizeAtMs(options),
+    upgradeFrom: drawUpgradeFrom(options),
     replaceAfterMs: drawReplaceAfterMs(options),
     thinkMs: thinkMs ?? pick(workload === 'plain' ? LOADS_THINK_MS : COORDINATION_THINK_MS),
     bursts,
@@ -142,6 +145,12 @@ function drawFinalizeAtMs(options: SimulationOptions): number | undefined {
   // Transactions and watches are refused until the upgrade is finalized, which faults often postpone for long.
   const latestMs = workload === 'plain' ? seconds * 500 : 1_000;
   return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * latestMs);
+}
+
+function drawUpgradeFrom(options: SimulationOptions): number | undefined {
+  if (drawFinalizeAtMs(options) === undefined) return undefined;
+  const { min, max } = entryFormats;
+  return min + new Prng(options.seed).fork('upgrade from').below(max - min);
 }
 
 /** The delays are shorter than many faults, so that stores return before, during and after their replacement. */

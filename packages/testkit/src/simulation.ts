@@ -257,7 +257,7 @@ class Simulation {
       cluster: this.#cluster,
       recorder: this.#recorder,
       random: this.#random.fork('coordination'),
-      upgrades: shape.finalizeAtMs !== undefined,
+      upgrades: shape.finalizeAtMs !== undefined && (shape.upgradeFrom ?? 1) === 1,
       skipsBackup: (random) => this.#doubler?.holdsOff(world.configs.newest, random) === true,
       shardCountMax: shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     });
@@ -265,9 +265,9 @@ class Simulation {
 
   run(): void {
     const { world } = this.#cluster;
-    const { finalizeAtMs, replaceAfterMs, learnersMax } = this.#schedule.shape;
+    const { finalizeAtMs, upgradeFrom = 1, replaceAfterMs, learnersMax } = this.#schedule.shape;
     if (finalizeAtMs !== undefined) {
-      for (const store of this.#cluster.stores) store.formatMax = entryFormats.min;
+      for (const store of this.#cluster.stores) store.formatMax = upgradeFrom;
     }
     if (this.#schedule.founding.length > 0) this.#injectBootstrapFaults();
     this.#cluster.bootstrap();

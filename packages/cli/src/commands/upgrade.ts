@@ -18,14 +18,15 @@ async function finalize({ output, database }: Context): Promise<void> {
 }
 
 async function rollBack({ output }: Context, directory: string): Promise<void> {
-  const { rollBackDirectory } = await import('@flotilla/server/inspect');
+  const { rollBackDirectory, rollbackVersion } = await import('@flotilla/server/inspect');
   const path = resolveDataPath(directory);
-  if (!output.json) output.note(`Converting the log in ${path}.`);
+  const oldestVersion = await rollbackVersion(path);
+  if (!output.json) output.note(`Preparing ${path} for version ${oldestVersion}.`);
   const converted = await rollBackDirectory(path);
-  if (output.json) await output.value({ directory: path, converted });
+  if (output.json) await output.value({ directory: path, converted, oldestVersion });
   else
     await output.line(
-      `${converted ? 'Converted' : 'Nothing to convert'}: the previous release can open ${path}.`,
+      `${converted ? 'Converted' : 'Nothing to convert'}: version ${oldestVersion} or later can open ${path}.`,
     );
 }
 

@@ -1,4 +1,5 @@
 import { NewerFormatError } from '@flotilla/base';
+import { entryFormats } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Row, rowKey } from '../format.ts';
 import { ControllerHarness } from '../testing/harness.ts';
@@ -77,7 +78,7 @@ test('the stored state records its format, and a newer one is not reported as co
   expect(harness.store.get(key)?.[0]).toBe(2);
   harness.ok(command);
   expect(harness.store.get(key)?.[0]).toBe(3);
-  harness.store.put(key, Uint8Array.of(4));
+  harness.store.put(key, Uint8Array.of(entryFormats.max + 2));
   expect(() => harness.reload()).toThrow(
     expect.objectContaining({ code: 'FLOTILLA_DECODE', cause: expect.any(NewerFormatError) }),
   );

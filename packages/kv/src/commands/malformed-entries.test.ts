@@ -2,6 +2,7 @@ import { CorruptionError, NewerFormatError, Prng, Writer, Xxh64 } from '@flotill
 import {
   beginEntry,
   type EntryBody,
+  entryFormats,
   MoveAnswer,
   type MoveEntry,
   MoveStep,
@@ -65,7 +66,7 @@ describe('an unexpected entry', () => {
   test('in an unknown format stops the replica before anything changes', () => {
     const rig = Rig.serving();
     const before = rig.dump();
-    for (const format of [0, 3, 255]) {
+    for (const format of [0, entryFormats.max + 1, 255]) {
       const entry = stampedBatch(rig);
       entry[0] = format;
       expect(() => rig.apply(entry)).toThrow(NewerFormatError);

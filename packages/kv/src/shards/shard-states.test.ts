@@ -1,5 +1,14 @@
 import { NewerFormatError, Writer } from '@flotilla/base';
-import { MoveAnswer, MoveStep, Op, ReadKind, type Result, Status, sessionLimits } from '@flotilla/wire';
+import {
+  entryFormats,
+  MoveAnswer,
+  MoveStep,
+  Op,
+  ReadKind,
+  type Result,
+  Status,
+  sessionLimits,
+} from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { GROUP_SHARD, GroupKind, KeySpace } from '../records/keys.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
@@ -205,7 +214,7 @@ describe('stored formats', () => {
     const keys = new KeySpace(PREFIX);
     for (const key of [keys.head(GROUP_SHARD, 0, GroupKind.group), new Shard(0, keys).key]) {
       const store = new MemoryStore();
-      store.put(key, new Uint8Array([3, 0, 0, 0, 0, 0, 0, 0, 0]));
+      store.put(key, new Uint8Array([entryFormats.max + 1, 0, 0, 0, 0, 0, 0, 0, 0]));
       expect(() => new Rig({ store })).toThrow(NewerFormatError);
       expect(() => new Rig({ store })).toThrow(/needs a newer version/);
     }

@@ -1,6 +1,6 @@
 /** Reports on the data directory of a stopped store. Each package decodes its own formats. */
 export type { StoppedLogs, StoppedState, StoppedStore, StoredLog } from '@flotilla/storage';
-export { openStoppedLogs, openStoppedState, rollBackDirectory } from '@flotilla/storage';
+export { openStoppedLogs, openStoppedState, rollBackDirectory, rollbackVersion } from '@flotilla/storage';
 export type { EntryReport } from './entry-report.ts';
 export { entryReports } from './entry-report.ts';
 export type { LogReport } from './log-report.ts';

@@ -27,7 +27,7 @@ import { LogWriter } from '../wal/log-writer.ts';
 import { allEntries, commit, entriesOf, flipBit, replicaOf, storedRun } from '../wal/test-harness.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { readDataDirectory } from './read-directory.ts';
-import { rollBackDirectory } from './rollback.ts';
+import { rollBackDirectory, rollbackVersion } from './rollback.ts';
 import { openStoppedLogs } from './stopped-directory.ts';
 
 const group = { gid: 3, incarnation: 9 };
@@ -218,9 +218,21 @@ test('a rollback refuses a folder without a store, a running store and a finaliz
   await fill();
   await withDirectory(async (directory) => {
     await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
-    await directory.raiseFormat(2);
+    await directory.raiseFormat(3);
   });
   await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'finalized' });
+  expect(logFolders()).toEqual(['wal']);
+});
+
+test('a rollback names the oldest version that opens the directory, and converts nothing at format 2', async () => {
+  await fill();
+  expect(await rollbackVersion(path)).toBe('0.1.0');
+  await withDirectory(async (directory) => {
+    await directory.raiseFormat(2);
+    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
+  });
+  expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([false, '0.2.0']);
+  expect(identityFile()).toMatchObject({ formatVersion: 2, activeFormat: 2 });
   expect(logFolders()).toEqual(['wal']);
 });
 

@@ -21,7 +21,7 @@ import { type DataDirectory, type DirectoryExpectations, openDataDirectory } fro
 import { DataLock } from './data-lock.ts';
 import { networkFileSystem, refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
 import { DataDirectoryError } from './errors.ts';
-import { writeIdentity } from './identity.ts';
+import { STORAGE_FORMAT_VERSION, writeIdentity } from './identity.ts';
 
 const identity = { clusterId: 'c-1', storeId: 's1' };
 const group = { gid: 1, incarnation: 1 };
@@ -231,7 +231,7 @@ test('a directory keeps format 1 until it is raised, and the format never decrea
 test('a newer storage format is refused and not touched', async () => {
   await established();
   await writeIdentity(path, {
-    identity: { ...identity, incarnation: 'aa01', formatVersion: 3 },
+    identity: { ...identity, incarnation: 'aa01', formatVersion: STORAGE_FORMAT_VERSION + 1 },
     state: 'established',
   });
   const error = await problem(open());

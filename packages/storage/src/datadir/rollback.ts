@@ -25,17 +25,26 @@ import {
 import { writeSentinel } from './sentinel.ts';
 import { syncDirectory } from './sync-directory.ts';
 
+/** The earlier version that introduced each storage format. A directory of any other format cannot be rolled back. */
+const EARLIER_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0' };
+
+/** The oldest version that opens the directory after {@link rollBackDirectory}. */
+export async function rollbackVersion(path: string): Promise<string> {
+  return (await planRollback(path)).version;
+}
+
 /**
- * Converts the log of a stopped store back to LMDB, so that a format 1 binary can open the directory. The
- * conversion takes effect when the identity file is replaced. Returns false if there was nothing to convert.
+ * Prepares a stopped store for the oldest version that supports its storage format. Only format 1 needs a change: its
+ * log is converted back to LMDB, which takes effect when the identity file is replaced. Returns false if there was
+ * nothing to convert.
  */
 export async function rollBackDirectory(path: string): Promise<boolean> {
   // Taking the lock creates files, so first make sure that this is a data directory.
-  await identityForRollback(path);
+  await planRollback(path);
   const lock = await DataLock.take(path);
   try {
-    const file = await identityForRollback(path);
-    if (file.hasLmdbLog === true) return false;
+    const { file } = await planRollback(path);
+    if (file.hasLmdbLog === true || file.identity.formatVersion > INITIAL_STORAGE_FORMAT) return false;
     const hasher = new Xxh64();
     const former = { ...file, hasLmdbLog: true };
     if (file.state === 'established') await convertSegmentedLog(path, former, hasher);
@@ -48,7 +57,7 @@ export async function rollBackDirectory(path: string): Promise<boolean> {
   }
 }
 
-async function identityForRollback(path: string): Promise<IdentityFile> {
+async function planRollback(path: string): Promise<{ file: IdentityFile; version: string }> {
   const file = existsSync(path) ? await readIdentity(path) : undefined;
   if (file === undefined) {
     throw new DataDirectoryError(
@@ -59,7 +68,8 @@ async function identityForRollback(path: string): Promise<IdentityFile> {
     );
   }
   const { formatVersion } = file.identity;
-  if (formatVersion === INITIAL_STORAGE_FORMAT) return file;
+  const version = EARLIER_VERSIONS[formatVersion];
+  if (version !== undefined) return { file, version };
   throw new DataDirectoryError(
     'finalized',
     `${path} has storage format ${formatVersion}, because its cluster was finalized or created in that format. ` +
