@@ -115,7 +115,9 @@ test('a pointer to the freed former version of a leaf does not serve old values'
     expect(() => stateStore.get(keyOf(2, 5))).toThrow('on the free list');
     expect(stateStore.get(keyOf(8, 0))).toEqual(one);
     stateStore.put(keyOf(2, 6), one);
-    expect((await checkpoint(stateStore))?.message).toContain('Move the data directory away');
+    expect((await checkpoint(stateStore))?.message).toMatch(
+      /Check the disk.*has a quorum.*move the directory away/,
+    );
   });
 });
 

@@ -130,6 +130,13 @@ describe('style', () => {
     expect(style('vitest.config.ts', 'export default {};')).toEqual([]);
   });
 
+  test('a DataView is found as a value and as a type, except in tests and in the file that wraps it', () => {
+    expect(style(path, 'readSync(fd, new DataView(buffer));')).toHaveLength(1);
+    expect(style(path, 'function read(view: DataView): void {}')).toHaveLength(1);
+    expect(style(testPath, 'new DataView(buffer);')).toEqual([]);
+    expect(style('packages/base/src/byte-view.ts', 'new DataView(buffer);')).toEqual([]);
+  });
+
   test('focused and skipped tests are reported', () => {
     expect(style(testPath, "test.only('a', f);")).toEqual(['a test that keeps all others from running']);
     expect(style(testPath, "describe.concurrent.skip('a', f);")).toEqual(['a test that never runs']);

@@ -165,6 +165,17 @@ const everywhere: readonly Ban[] = [
   },
 ];
 
+/** The one file that may create a `DataView`. It explains why. */
+const BYTE_VIEW = 'packages/base/src/byte-view.ts';
+
+const inProduct: readonly Ban[] = [
+  {
+    pattern: /^DataView$/,
+    rule: 'a DataView, which Node.js can reject once the code is optimized',
+    advice: 'Use `viewOf` and `ByteView` of @flotilla/base, and pass the Uint8Array to Node.js',
+  },
+];
+
 const inTests: readonly Ban[] = [
   {
     pattern: /^(?:test|it|describe|bench|suite)(?:\.\w+)*\.only$/,
@@ -181,5 +192,6 @@ const inTests: readonly Ban[] = [
 export function checkStyle(file: SourceFile): readonly Violation[] {
   const configuration = /(?:^|\/)[\w.-]+\.config\.ts$/.test(file.path);
   const bans = configuration ? everywhere.slice(1) : everywhere;
-  return [...findBans(file, bans), ...(isTest(file.path) ? findBans(file, inTests) : [])];
+  if (isTest(file.path)) return findBans(file, [...bans, ...inTests]);
+  return findBans(file, file.path === BYTE_VIEW ? bans : [...bans, ...inProduct]);
 }

@@ -1,4 +1,5 @@
 import { assert } from './assert.ts';
+import { viewOf } from './byte-view.ts';
 import { EMPTY_BYTES, utf8Decode, utf8EncodeInto } from './bytes.ts';
 import { DecodeError } from './errors.ts';
 import { putU32, putU53, u32At } from './integers.ts';
@@ -13,7 +14,7 @@ import { putU32, putU53, u32At } from './integers.ts';
 
 const TWO_32 = 0x1_0000_0000;
 /** Scratch space for float conversion, the only one that needs a `DataView`. */
-const floatView = new DataView(new ArrayBuffer(8));
+const floatView = viewOf(new Uint8Array(8));
 
 export class Writer {
   bytes: Uint8Array;

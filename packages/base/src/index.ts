@@ -1,6 +1,7 @@
 export { assert, InvariantError, isCount, must, unreachable } from './assert.ts';
 export { backoffMs } from './backoff.ts';
 export { BoundedQueue } from './bounded-queue.ts';
+export { type ByteView, viewOf } from './byte-view.ts';
 export {
   binaryText,
   compareBytes,
@@ -60,6 +61,7 @@ export {
 export { Prng } from './prng.ts';
 export type { ConfState, Entry, HardState, Message, RaftId, SnapshotMeta } from './raft-values.ts';
 export { APPEND_THREAD, APPLY_THREAD, EntryKind, MessageKind } from './raft-values.ts';
+export { REBUILD_ADVICE } from './rebuild-advice.ts';
 export { Scratch } from './scratch.ts';
 export { shell, shellWord } from './shell.ts';
 export { editDistance, nearest } from './spelling.ts';

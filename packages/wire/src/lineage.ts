@@ -83,6 +83,6 @@ export const LINEAGE_CONFLICT = 'lineage-conflict';
 
 /** The advice that logs, readiness and status give about a store that is refused for its lineage. */
 export const lineageRemedy: string =
-  'if it is a clone, stop it; otherwise restart it with an empty data directory, and its replicas are rebuilt from ' +
-  'the other stores. If a majority of any group is affected, keep all directories and follow ' +
-  'docs/operations/disk-copies.md';
+  'if it is a clone, stop it; if its current data directory exists, start it on that one. Otherwise confirm with ' +
+  'flotilla status that every group has a quorum on the other stores, and only then restart it with an empty data ' +
+  'directory. Without such a quorum, keep all directories and follow docs/operations/disk-copies.md';

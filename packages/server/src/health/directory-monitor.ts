@@ -7,16 +7,20 @@ const CHECK_INTERVAL_MS = 500;
 
 export interface DirectoryMonitorOptions {
   readonly storeId: StoreId;
-  readonly health: DirectoryHealth;
+  readonly health: Pick<DirectoryHealth, keyof DirectoryHealth>;
   readonly timers: Timers;
   readonly log: LogSink;
   readonly onFatal: (reason: string) => void;
 }
 
-/** Checks the data directory until the timers stop. Every commit checks its own file, but an idle store makes none. */
+/**
+ * Checks the data directory until the timers stop. Every commit checks its own file, but an idle store makes none.
+ * Only proof that data changed stops the store. An error in a check is reported, and the check is repeated.
+ */
 export class DirectoryMonitor {
   readonly #options: DirectoryMonitorOptions;
   #conditions: readonly StatusProblem[] = [];
+  #checkFailure: StatusProblem | undefined;
 
   constructor(options: DirectoryMonitorOptions) {
     this.#options = options;
@@ -24,7 +28,7 @@ export class DirectoryMonitor {
   }
 
   conditions(): readonly StatusProblem[] {
-    return this.#conditions;
+    return this.#checkFailure === undefined ? this.#conditions : [...this.#conditions, this.#checkFailure];
   }
 
   #schedule(): void {
@@ -32,19 +36,48 @@ export class DirectoryMonitor {
   }
 
   async #check(): Promise<void> {
-    const { health, log, onFatal } = this.#options;
+    const { health, onFatal } = this.#options;
     const fault = health.fileFault();
     if (fault !== undefined) {
       onFatal(fault);
       return;
     }
-    const conditions = await this.#warnings();
+    let checkError = health.checkError();
+    try {
+      this.#setConditions(await this.#warnings());
+    } catch (error) {
+      checkError ??= error as Error;
+    }
+    this.#setCheckError(checkError);
+    this.#schedule();
+  }
+
+  #setConditions(conditions: readonly StatusProblem[]): void {
     for (const { what, evidence } of conditions) {
       const isNew = !this.#conditions.some((known) => known.what === what);
-      if (isNew) log.log('warn', 'data-directory-warning', { what, evidence });
+      if (isNew) this.#options.log.log('warn', 'data-directory-warning', { what, evidence });
     }
     this.#conditions = conditions;
-    this.#schedule();
+  }
+
+  #setCheckError(error: Error | undefined): void {
+    const { storeId, log } = this.#options;
+    if (error?.message === this.#checkFailure?.evidence) return;
+    if (error === undefined) {
+      log.log('info', 'data-directory-check-recovered', {});
+      this.#checkFailure = undefined;
+      return;
+    }
+    log.log('warn', 'data-directory-check-failed', { error, stack: error.stack });
+    this.#checkFailure = {
+      severity: 'warning',
+      what: `store ${storeId} cannot check its data directory`,
+      evidence: error.message,
+      next:
+        'check its disk, permissions and resource limits; it keeps serving and repeats the check, and its log has the ' +
+        'stack under data-directory-check-failed',
+      command: '',
+    };
   }
 
   async #warnings(): Promise<StatusProblem[]> {

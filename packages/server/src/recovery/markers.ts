@@ -13,8 +13,9 @@ const JOURNAL = 'recovery';
 const FENCED = 'fenced';
 
 export const FENCED_REASON: string =
-  'this store is fenced, because its cluster was recovered without this data directory. Move the directory away and ' +
-  'start the store empty to join again; flotilla dump --from-disk still reads its records';
+  'this store is fenced, because its cluster was recovered without this data directory. Save any records that ' +
+  'you need with flotilla dump --from-disk. To join again, confirm with flotilla status that every group has a quorum ' +
+  'on the other stores, and only then move the directory away and start the store empty';
 
 export function readJournal(directory: string): SurvivorReport[] | undefined {
   const path = join(directory, JOURNAL);

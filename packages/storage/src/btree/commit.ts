@@ -1,7 +1,7 @@
-import { CorruptionError } from '@flotilla/base';
+import { CorruptionError, viewOf } from '@flotilla/base';
 import { MetaField, type MetaPage } from '../lmdb/meta-pages.ts';
 import { TreeCursor } from './cursor.ts';
-import { META_PAGES, PAGE_HEADER_BYTES, PAGES_MAX, PageField, PageKind, u64At, viewOf } from './page.ts';
+import { META_PAGES, PAGE_HEADER_BYTES, PAGES_MAX, PageField, PageKind, u64At } from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';
 import { decodeTree, LivePages, rootAt, TREE_RECORD_BYTES, type Tree } from './tree.ts';
 

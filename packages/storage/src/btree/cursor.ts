@@ -1,13 +1,5 @@
-import { EMPTY_BYTES, Scratch } from '@flotilla/base';
-import {
-  type OverflowReference,
-  PAGE_HEADER_BYTES,
-  Page,
-  PageField,
-  PageKind,
-  u64At,
-  viewOf,
-} from './page.ts';
+import { EMPTY_BYTES, Scratch, viewOf } from '@flotilla/base';
+import { type OverflowReference, PAGE_HEADER_BYTES, Page, PageField, PageKind, u64At } from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';
 import { SearchKey } from './search-key.ts';
 import type { Tree } from './tree.ts';

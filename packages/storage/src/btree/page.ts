@@ -1,3 +1,5 @@
+import { type ByteView, viewOf } from '@flotilla/base';
+
 /** The page layout of LMDB data version 2 on a 64-bit little-endian machine. */
 export const PAGE_HEADER_BYTES = 24;
 export const META_PAGES = 2;
@@ -27,12 +29,8 @@ export interface OverflowReference {
 }
 
 /** Inexact above 2^53, where no valid page number, count or transaction ID lies. */
-export function u64At(view: DataView, at: number): number {
+export function u64At(view: ByteView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
-}
-
-export function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** Scratch space of `hasValidLayout`: one flag for each even offset of the largest page. */
@@ -41,7 +39,7 @@ const nodeStarts = new Uint8Array(32_768);
 /** A reusable copy of one branch or leaf page. Node accessors require `hasValidLayout`. */
 export class Page {
   readonly bytes: Uint8Array;
-  readonly view: DataView;
+  readonly view: ByteView;
   /** One flag per node, for the reader to remember verified checksums. Cleared when the page is loaded. */
   readonly verified: Uint8Array;
   /** Views are made from the buffer, which avoids the overhead of `subarray`. */
@@ -114,7 +112,7 @@ export class Page {
   }
 
   /** Negative if the key at `index` sorts before the `length` bytes at `otherAt`. */
-  compare(index: number, other: DataView, otherAt: number, length: number): number {
+  compare(index: number, other: ByteView, otherAt: number, length: number): number {
     const { view } = this;
     const node = this.#nodeAt(index);
     const ownAt = node + NODE_HEADER_BYTES;

@@ -1,9 +1,10 @@
-import { type Page, viewOf } from './page.ts';
+import { type ByteView, viewOf } from '@flotilla/base';
+import type { Page } from './page.ts';
 
 /** A reusable copy of a key, which is compared with the keys of a page in place, four bytes at a time. */
 export class SearchKey {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
+  readonly #view: ByteView;
   #length = 0;
 
   constructor(pageBytes: number) {

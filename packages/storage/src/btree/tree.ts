@@ -1,3 +1,4 @@
+import type { ByteView } from '@flotilla/base';
 import { META_PAGES, u64At } from './page.ts';
 import { corruptPage } from './page-file.ts';
 
@@ -29,13 +30,13 @@ const DEPTH_MAX = 32;
 const ORDER_FLAGS = 0x7e;
 const INTEGER_KEYS = 0x08;
 
-export function rootAt(view: DataView, at: number): number {
+export function rootAt(view: ByteView, at: number): number {
   return u64At(view, at + TreeField.root);
 }
 
 /** Decodes the `MDB_db` record at `at`, which was read from page `source`. Throws `CorruptionError`. */
 export function decodeTree(
-  view: DataView,
+  view: ByteView,
   at: number,
   source: number,
   role: Tree['role'],

@@ -366,7 +366,9 @@ test.each([
     const page = at - (at % 4096);
     corrupt(bytes.subarray(page, page + 4096), at - page);
     writeFileSync(file, bytes);
-    await expect(open()).rejects.toThrow(/log cannot be opened: .*\. If the data is corrupt, move .* away/);
+    await expect(open()).rejects.toThrow(
+      /log cannot be opened: .*\. Check the disk.*has a quorum.*move the directory away/,
+    );
     expect(readFileSync(file).equals(bytes)).toBe(true);
   },
 );

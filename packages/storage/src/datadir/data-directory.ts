@@ -253,7 +253,8 @@ function checkIdentity(path: string, found: StoreIdentity, expected: DirectoryEx
     throw new DataDirectoryError(
       'other-cluster',
       `${path} belongs to cluster "${found.clusterId}", not to "${expected.clusterId}". Check the join ` +
-        'addresses and the directory; to use this store in the other cluster, give it an empty directory',
+        'addresses and the directory. To use this store in the other cluster, first drain it from its own and confirm ' +
+        'that the other stores have a quorum; then give it an empty directory',
       { directory: path, found: found.clusterId, expected: expected.clusterId },
     );
   }

@@ -25,12 +25,17 @@ export class DirectoryHealth {
     return (this.#log.fileFault() ?? this.#state().file.check())?.message;
   }
 
+  /** Why the latest `fileFault` could not check everything. This says nothing about the data. */
+  checkError(): Error | undefined {
+    return this.#log.checkError ?? this.#state().file.checkError;
+  }
+
   /** The memory map is nearly full, and the address space limit does not allow a larger one. */
   addressSpaceWarning(): string | undefined {
     return this.#state().growthFault(MAP_WARNING_FRACTION)?.message;
   }
 
-  /** The identity file would prevent a restart. The running store does not need it. */
+  /** The identity file would prevent a restart. The running store does not need it. Rejects if it cannot be read. */
   async identityWarning(): Promise<string | undefined> {
     const name = `identity.json in ${this.#path}`;
     try {
@@ -38,7 +43,8 @@ export class DirectoryHealth {
       if (file === undefined) return `${name} was deleted or moved`;
       return file.identity.incarnation === this.#incarnation ? undefined : `${name} was replaced`;
     } catch (cause) {
-      return `${name} ${cause instanceof DataDirectoryError ? 'is invalid' : `cannot be read: ${String(cause)}`}`;
+      if (cause instanceof DataDirectoryError && cause.problem !== 'unreadable') return `${name} is invalid`;
+      throw cause;
     }
   }
 }

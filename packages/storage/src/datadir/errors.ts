@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/base';
+import { FlotillaError, REBUILD_ADVICE } from '@flotilla/base';
 
 export type DataDirectoryProblem =
   | 'in-use'
@@ -47,8 +47,13 @@ export function changedWhileOpen(
   return new DataDirectoryError(
     'changed-while-open',
     `${environment}/${name} ${change} while the store was running. If the original files are intact, put them ` +
-      `back in ${directory} and restart the store. Otherwise start it with an empty data directory: groups that ` +
-      'still have a quorum rebuild its replicas',
+      `back in ${directory} and restart the store. ${REBUILD_ADVICE}`,
     { directory, environment },
   );
+}
+
+/** Whether a system call failed for lack of descriptors or kernel memory, which says nothing about the data. */
+export function isResourceShortage(error: unknown): boolean {
+  const code = (error as NodeJS.ErrnoException | undefined)?.code;
+  return code === 'EMFILE' || code === 'ENFILE' || code === 'ENOMEM';
 }

@@ -4,6 +4,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -87,7 +88,27 @@ describe.each([
     expect(directory.health.fileFault()).toBeUndefined();
     inject(backup);
     expect((await commit(directory))?.message).toContain(`${fileName} ${change}`);
-    expect(directory.health.fileFault()).toContain(change);
+    expect(directory.health.fileFault()).toMatch(new RegExp(`${change}.*put them back.*has a quorum.*empty`));
+  });
+
+  test('accepts commits while its path cannot be checked, and still detects a change', async () => {
+    const directory = await established();
+    onTestFinished(() => directory.close());
+    const { health } = directory;
+    expect(await commit(directory)).toBeUndefined();
+    renameSync(file(), `${file()}.real`);
+    symlinkSync(file(), file());
+    expect(await commit(directory)).toBeUndefined();
+    expect(health.fileFault()).toBeUndefined();
+    expect(health.checkError()).toMatchObject({ code: 'ELOOP' });
+
+    renameSync(`${file()}.real`, file());
+    expect([health.fileFault(), health.checkError()]).toEqual([undefined, undefined]);
+
+    renameSync(file(), `${file()}.real`);
+    symlinkSync(file(), file());
+    truncateSync(`${file()}.real`, 4096);
+    expect(health.fileFault()).toContain(`${fileName} was truncated`);
   });
 });
 
@@ -114,6 +135,9 @@ test('a missing or invalid identity file is a warning until it is restored', asy
   expect(await directory.health.identityWarning()).toMatch(/was deleted or moved/);
   writeFileSync(file, '{}');
   expect(await directory.health.identityWarning()).toMatch(/is invalid/);
+  rmSync(file);
+  symlinkSync(file, file);
+  await expect(directory.health.identityWarning()).rejects.toThrow('ELOOP');
   renameSync(`${file}.old`, file);
   expect(await directory.health.identityWarning()).toBeUndefined();
   await directory.close();

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { open, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isStoreId, type StoreId, Xxh64 } from '@flotilla/base';
+import { isStoreId, REBUILD_ADVICE, type StoreId, Xxh64 } from '@flotilla/base';
 import { DataDirectoryError } from './errors.ts';
 import { syncDirectory } from './sync-directory.ts';
 
@@ -101,8 +101,7 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
   if (typeof file === 'string') {
     throw new DataDirectoryError(
       'identity-damaged',
-      `the identity file ${path} is invalid: ${file}. The rest of the directory cannot be trusted. Move ` +
-        'the directory away: the store then starts empty and its replicas are rebuilt from the other stores',
+      `the identity file ${path} is invalid: ${file}. Undo any change to it, or put the original file back. ${REBUILD_ADVICE}`,
       { path, why: file },
     );
   }

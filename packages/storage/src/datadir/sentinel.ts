@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { assert, CorruptionError } from '@flotilla/base';
+import { assert, CorruptionError, REBUILD_ADVICE } from '@flotilla/base';
 import { checkDataFile } from '../btree/check-file.ts';
 import { commitCounter } from '../lmdb/commit-record.ts';
 import { LmdbEnvironment, type LmdbTable } from '../lmdb/environment.ts';
@@ -67,8 +67,8 @@ export function openOrExplain<Store>(path: string, name: string, open: () => Sto
 export function unreadable(path: string, name: string, cause: unknown): DataDirectoryError {
   return new DataDirectoryError(
     'unreadable',
-    `${join(path, name)} cannot be opened: ${String(cause)}. If the data is corrupt, move ${path} away: ` +
-      'the store then starts empty and its replicas are rebuilt from the other stores',
+    `${join(path, name)} cannot be opened: ${String(cause)}. Check the disk, the mounts, the permissions and the ` +
+      `resource limits, and start the store again. ${REBUILD_ADVICE}`,
     { directory: path, environment: name },
     { cause },
   );
@@ -94,8 +94,7 @@ export function checkSentinel(
   if (typeof sentinel === 'string') {
     throw new DataDirectoryError(
       'sentinel-damaged',
-      `${where}: the store identity record is invalid: ${sentinel}. Move ` +
-        `${path} away: the store then starts empty and its replicas are rebuilt from the other stores`,
+      `${where}: the store identity record is invalid: ${sentinel}. Check the disk and the mounts. ${REBUILD_ADVICE}`,
       { directory: path, environment: name },
     );
   }
@@ -107,8 +106,7 @@ export function checkIncarnation(path: string, name: string, found: string, iden
   throw new DataDirectoryError(
     'other-incarnation',
     `${join(path, name)} holds data of incarnation ${found}, but the identity file of ${path} ` +
-      `says ${identity.incarnation}. Parts of two data directories were mixed. Check the mounts, or move ` +
-      'the whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
+      `says ${identity.incarnation}. Parts of two data directories were mixed. Check the mounts. ${REBUILD_ADVICE}`,
     { directory: path, environment: name, found, expected: identity.incarnation },
   );
 }
@@ -117,8 +115,8 @@ export function noSentinel(where: string, identity: StoreIdentity): DataDirector
   return new DataDirectoryError(
     'sentinel-missing',
     `the directory belongs to store "${identity.storeId}", but ${where} is empty: its file was lost, zeroed or ` +
-      'replaced. Starting could lose votes and acknowledged writes. Move the ' +
-      'whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
+      'replaced. Starting could lose votes and acknowledged writes. Check the mounts, and put the original file back ' +
+      `if it exists. ${REBUILD_ADVICE}`,
     { environment: where, storeId: identity.storeId, incarnation: identity.incarnation },
   );
 }
@@ -126,8 +124,8 @@ export function noSentinel(where: string, identity: StoreIdentity): DataDirector
 export function noIdentity(path: string, where: string): DataDirectoryError {
   return new DataDirectoryError(
     'identity-missing',
-    `${where} holds data, but ${path} has no identity.json. Move the whole directory away: ` +
-      'the store then starts empty and its replicas are rebuilt from the other stores',
+    `${where} holds data, but ${path} has no identity.json. Check the mounts, and put the original file back ` +
+      `if it exists. ${REBUILD_ADVICE}`,
     { directory: path, environment: where },
   );
 }

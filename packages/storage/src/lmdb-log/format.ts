@@ -1,4 +1,5 @@
 import {
+  type ByteView,
   CorruptionError,
   DecodeError,
   type Entry,
@@ -7,6 +8,7 @@ import {
   groupNameText,
   type HardState,
   Reader,
+  viewOf,
   Writer,
 } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
@@ -50,7 +52,7 @@ export interface StoredReplica {
 
 export function groupKey(group: GroupName): Uint8Array {
   const key = new Uint8Array(GROUP_KEY_BYTES);
-  const view = new DataView(key.buffer);
+  const view = viewOf(key);
   view.setUint32(0, group.gid);
   putCountBigEndian(view, 4, group.incarnation);
   return key;
@@ -58,7 +60,7 @@ export function groupKey(group: GroupName): Uint8Array {
 
 /** LMDB copies keys at once, so one buffer serves all run keys. */
 const runKeyBuffer = new Uint8Array(RUN_KEY_BYTES);
-const runKeyView = new DataView(runKeyBuffer.buffer);
+const runKeyView = viewOf(runKeyBuffer);
 
 export function runKey(group: Uint8Array, epoch: number, first: number): Uint8Array {
   runKeyBuffer.set(group);
@@ -68,12 +70,12 @@ export function runKey(group: Uint8Array, epoch: number, first: number): Uint8Ar
 }
 
 export function groupOfKey(key: Uint8Array): GroupName {
-  const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
+  const view = viewOf(key);
   return { gid: view.getUint32(0), incarnation: countBigEndian(view, 4) };
 }
 
 export function positionOfRunKey(key: Uint8Array): { readonly epoch: number; readonly first: number } {
-  const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
+  const view = viewOf(key);
   return { epoch: view.getUint32(GROUP_KEY_BYTES), first: countBigEndian(view, GROUP_KEY_BYTES + 4) };
 }
 
@@ -112,7 +114,7 @@ export function encodeRun(
 
 /** The low half of the checksum, which the next run repeats. */
 export function sumOf(value: Uint8Array): number {
-  return new DataView(value.buffer, value.byteOffset, 4).getUint32(0, true);
+  return viewOf(value).getUint32(0, true);
 }
 
 /** The payloads of the entries are views of `bytes`. */
@@ -226,11 +228,11 @@ function guard<T>(where: string, details: Readonly<Record<string, unknown>>, dec
   }
 }
 
-function putCountBigEndian(view: DataView, at: number, value: number): void {
+function putCountBigEndian(view: ByteView, at: number, value: number): void {
   view.setUint32(at, Math.floor(value / 0x1_0000_0000));
   view.setUint32(at + 4, value % 0x1_0000_0000);
 }
 
-function countBigEndian(view: DataView, at: number): number {
+function countBigEndian(view: ByteView, at: number): number {
   return view.getUint32(at) * 0x1_0000_0000 + view.getUint32(at + 4);
 }

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, viewOf } from '@flotilla/base';
 import type { LmdbTable } from './environment.ts';
 
 /**
@@ -11,7 +11,7 @@ const COUNTER_BYTES = 8;
 
 export function putCommit(table: LmdbTable, counter: number, note: Uint8Array = EMPTY_BYTES): void {
   const bytes = new Uint8Array(COUNTER_BYTES + note.length);
-  new DataView(bytes.buffer).setFloat64(0, counter);
+  viewOf(bytes).setFloat64(0, counter);
   bytes.set(note, COUNTER_BYTES);
   table.put(COMMIT_KEY, bytes);
 }
@@ -19,7 +19,7 @@ export function putCommit(table: LmdbTable, counter: number, note: Uint8Array = 
 /** Undefined before the first transaction. */
 export function commitCounter(table: LmdbTable): number | undefined {
   const bytes = table.get(COMMIT_KEY);
-  return bytes && new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getFloat64(0);
+  return bytes && viewOf(bytes).getFloat64(0);
 }
 
 /** A copy of the note in a stored commit record; empty if there is none. */

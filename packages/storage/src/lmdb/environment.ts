@@ -36,6 +36,7 @@ export class LmdbEnvironment {
   /** A lower bound: LMDB grows the map by itself. */
   #mapBytes: number;
   #pages: PageFile | undefined;
+  #idleBytes = 0;
 
   /** `pageBytes` applies only to a new file, and defaults to the page size of the machine. */
   constructor(path: string, pageBytes?: number) {
@@ -186,8 +187,8 @@ export class LmdbEnvironment {
 
   /** Returns the bytes in free pages, which LMDB mostly reuses before it grows the file. */
   idleBytes(): number {
-    // Statistics are read through the map, which raises SIGBUS if the file was truncated.
-    if (this.file.check() !== undefined) return 0;
+    // Statistics are read through the map, which raises SIGBUS if the file was truncated or cannot be read.
+    if ((this.file.check() ?? this.file.checkError) !== undefined) return this.#idleBytes;
     const { root, free, pageSize } = this.#root.getStats() as {
       readonly root: PageCounts;
       readonly free: PageCounts;
@@ -198,7 +199,8 @@ export class LmdbEnvironment {
       (sum, tree) => sum + tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages,
       META_PAGES,
     );
-    return Math.max(0, this.usedBytes() - pages * pageSize);
+    this.#idleBytes = Math.max(0, this.usedBytes() - pages * pageSize);
+    return this.#idleBytes;
   }
 
   /** Makes later reads see all durable commits. */

@@ -1,8 +1,8 @@
 import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { u64At, viewOf } from '../btree/page.ts';
 import { rootAt } from '../btree/tree.ts';
 import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
+import { FileVerdict } from '../datadir/file-verdict.ts';
 import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from './meta-pages.ts';
 
 /**
@@ -13,11 +13,11 @@ export class FileGuard {
   #path: string;
   readonly #fd: number;
   readonly #opened: BigIntStats;
-  readonly #pageNumber = viewOf(new Uint8Array(8));
-  #size = 0n;
+  readonly #pageNumber = new Uint8Array(8);
+  readonly #verdict = new FileVerdict();
+  #size = 0;
   #transactionId = 0;
   #usedBytes = 0;
-  #fault: DataDirectoryError | undefined;
   #isClosed = false;
   #isSuspended = false;
 
@@ -31,6 +31,11 @@ export class FileGuard {
   /** As of the last `checkBetweenCommits`. */
   get usedBytes(): number {
     return this.#usedBytes;
+  }
+
+  /** Why the latest check was incomplete. */
+  get checkError(): Error | undefined {
+    return this.#verdict.checkError;
   }
 
   /** May be called at any time. A fault is permanent. */
@@ -60,22 +65,23 @@ export class FileGuard {
   }
 
   #check(recordsCommit: boolean): DataDirectoryError | undefined {
-    if (this.#fault !== undefined || this.#isClosed || this.#isSuspended) return this.#fault;
-    try {
-      const change = this.#fileChange() ?? this.#contentChange(recordsCommit);
-      if (change !== undefined) this.#fail(change);
-    } catch (cause) {
-      this.#fail(`became inaccessible (${(cause as NodeJS.ErrnoException).code})`);
-    }
-    return this.#fault;
+    if (this.#isClosed || this.#isSuspended) return this.#verdict.fault;
+    return this.#verdict.check([
+      () => this.#faultOf(this.#pathChange()),
+      () => this.#faultOf(this.#sizeChange() ?? this.#contentChange(recordsCommit)),
+    ]);
   }
 
-  #fileChange(): string | undefined {
+  #pathChange(): string | undefined {
     const found = statSync(this.#path, { bigint: true, throwIfNoEntry: false });
     if (found === undefined) return fstatSync(this.#fd).nlink === 0 ? 'was deleted' : 'was moved';
-    if (found.ino !== this.#opened.ino || found.dev !== this.#opened.dev) return 'was replaced';
-    if (found.size < this.#size) return `was truncated from ${this.#size} to ${found.size} bytes`;
-    this.#size = found.size;
+    return found.ino === this.#opened.ino && found.dev === this.#opened.dev ? undefined : 'was replaced';
+  }
+
+  #sizeChange(): string | undefined {
+    const { size } = fstatSync(this.#fd);
+    if (size < this.#size) return `was truncated from ${this.#size} to ${size} bytes`;
+    this.#size = size;
     return undefined;
   }
 
@@ -95,12 +101,13 @@ export class FileGuard {
     const root = rootAt(view, MetaField.main);
     if (root > lastPage) return false;
     const bytes = readSync(this.#fd, this.#pageNumber, { position: root * pageBytes });
-    return bytes === 0 || u64At(this.#pageNumber, 0) === 0;
+    return bytes === 0 || this.#pageNumber.every((byte) => byte === 0);
   }
 
-  #fail(change: string): void {
+  #faultOf(change: string | undefined): DataDirectoryError | undefined {
+    if (change === undefined) return undefined;
     const environment = basename(dirname(this.#path));
     const directory = dirname(dirname(this.#path));
-    this.#fault = changedWhileOpen(directory, environment, 'data.mdb', change);
+    return changedWhileOpen(directory, environment, 'data.mdb', change);
   }
 }

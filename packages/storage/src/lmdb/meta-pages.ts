@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { META_PAGES, u64At, viewOf } from '../btree/page.ts';
+import { type ByteView, viewOf } from '@flotilla/base';
+import { META_PAGES, u64At } from '../btree/page.ts';
 
 /** Offsets in an LMDB meta page. The page size occupies an unused field of the free list's descriptor. */
 export const MetaField = {
@@ -19,7 +20,7 @@ export const PAGE_BYTES_MIN = 4096;
 export interface MetaPage {
   readonly number: number;
   /** Valid until meta pages are read again. */
-  readonly view: DataView;
+  readonly view: ByteView;
   readonly pageBytes: number;
   readonly transaction: number;
   /** The highest page number that was ever allocated. */
@@ -31,7 +32,8 @@ export interface MetaPages {
   readonly previous: MetaPage;
 }
 
-const views = [viewOf(new Uint8Array(META_BYTES)), viewOf(new Uint8Array(META_BYTES))] as const;
+const buffers = [new Uint8Array(META_BYTES), new Uint8Array(META_BYTES)] as const;
+const views = [viewOf(buffers[0]), viewOf(buffers[1])] as const;
 
 /**
  * Returns the page size, or throws unless the file starts with two meta pages. Commits alternate between them, and LMDB
@@ -68,7 +70,7 @@ export function usedBytesOf({ lastPage, pageBytes }: MetaPage): number {
 
 function readMetaPage(fd: number, number: 0 | 1, position: number): MetaPage | undefined {
   const view = views[number];
-  const bytes = readSync(fd, view, 0, META_BYTES, position);
+  const bytes = readSync(fd, buffers[number], 0, META_BYTES, position);
   if (bytes < META_BYTES || view.getUint32(MetaField.magic, true) !== MAGIC) return undefined;
   return {
     number,

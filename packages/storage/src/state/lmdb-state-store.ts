@@ -1,4 +1,4 @@
-import { CorruptionError, compareBytes } from '@flotilla/base';
+import { CorruptionError, compareBytes, REBUILD_ADVICE } from '@flotilla/base';
 import type { Hasher, StateCompactor, StateSnapshot, Timers } from '@flotilla/ports';
 import type { CursorOptions } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
@@ -294,8 +294,7 @@ class LmdbStateFile implements StateFile {
     } catch (cause) {
       if (!(cause instanceof CorruptionError)) throw cause;
       throw new CorruptionError(
-        `${cause.message}. Writing to it could lose data. Move the data directory away and restart the store; ` +
-          'its replicas are then rebuilt from the other stores',
+        `${cause.message}. Writing to it could lose data. Check the disk, and run flotilla inspect on the directory. ${REBUILD_ADVICE}`,
         cause.details,
         { cause },
       );

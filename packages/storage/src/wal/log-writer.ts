@@ -1,9 +1,11 @@
-import { closeSync, constants, fdatasync, fdatasyncSync, openSync, write, writeSync } from 'node:fs';
+import { closeSync, fdatasync, fdatasyncSync, openSync, write, writeSync } from 'node:fs';
 import process from 'node:process';
 import { assert, must } from '@flotilla/base';
 import type { TimerId, Timers } from '@flotilla/ports';
+import { isResourceShortage } from '../datadir/errors.ts';
 import { logLimits } from '../limits.ts';
 import { BLOCK_BYTES, FrameEncoder, type FramePosition, type Placement } from './frame.ts';
+import { type OpenSegment, openSegment } from './open-segment.ts';
 import type { NewRecord } from './records.ts';
 import type { RecoveredLog } from './recovery.ts';
 import { type Segment, segmentPath } from './segment.ts';
@@ -27,6 +29,8 @@ export interface LogWriterOptions extends SegmentFilesOptions {
   readonly onRelease?: (segment: number) => void;
 }
 
+const RETRY_MS = 100;
+
 /** Elsewhere `O_DSYNC` may leave the data in the drive's cache. */
 const IS_WRITE_DURABLE = process.platform === 'linux';
 
@@ -43,10 +47,11 @@ export class LogWriter {
   readonly #encoder: FrameEncoder;
   readonly #files: SegmentFiles;
   readonly #guard: SegmentGuard;
-  #fd: number;
+  #file: OpenSegment;
   /** As of the last durable frame. */
   #position: FramePosition;
-  #next: Segment | undefined;
+  /** Opened in advance, so that switching to it cannot fail for lack of descriptors. */
+  #next: OpenSegment | undefined;
   #preparing: Promise<Error | undefined> | undefined;
   #queue: LogWork[] = [];
   #isRunning = false;
@@ -63,7 +68,6 @@ export class LogWriter {
     this.#files = new SegmentFiles(path, options);
     this.#guard = new SegmentGuard(path);
     this.segments = [...log.segments];
-    this.#next = log.next;
     const last = must(log.last, 'a last frame');
     this.#position = last;
     this.#isUnconfirmed = last.directoryBytes > 0;
@@ -73,7 +77,9 @@ export class LogWriter {
       withFile(segmentPath(path, number), fdatasyncSync);
     }
     withFile(path, fdatasyncSync, 'r');
-    this.#fd = this.#open(this.active, last.offset);
+    this.#file = openSegment(path, this.active, last.offset);
+    this.#next = log.next && openSegment(path, log.next, 0);
+    this.#guard.watch(this.#file, this.#file.head, last.offset);
     for (const number of log.released) this.#files.release(number);
     this.#confirmLater();
   }
@@ -95,8 +101,13 @@ export class LogWriter {
   fileFault(): Error | undefined {
     return this.#guard.check([
       ...this.segments.slice(0, -1),
-      ...(this.#next === undefined ? [] : [this.#next]),
+      ...(this.#next === undefined ? [] : [this.#next.segment]),
     ]);
+  }
+
+  /** Why the latest check of the files was incomplete. */
+  get checkError(): Error | undefined {
+    return this.#guard.checkError;
   }
 
   submit(work: LogWork): void {
@@ -120,7 +131,8 @@ export class LogWriter {
     await this.#preparing;
     await this.#files.close();
     this.#guard.close();
-    closeSync(this.#fd);
+    closeSync(this.#file.fd);
+    if (this.#next !== undefined) closeSync(this.#next.fd);
   }
 
   #drain(): Promise<void> {
@@ -139,12 +151,6 @@ export class LogWriter {
     return this.#isUnconfirmed || (this.#next !== undefined && this.#isOverfull());
   }
 
-  #open(segment: Segment, lastOffset: number): number {
-    const fd = openSync(segmentPath(this.#path, segment.number), constants.O_RDWR | constants.O_DSYNC);
-    this.#guard.watch(segment, fd, lastOffset);
-    return fd;
-  }
-
   #pump(): void {
     if (this.#isRunning) return;
     const isClosing = this.#drained !== undefined;
@@ -159,20 +165,20 @@ export class LogWriter {
     const { end, capacity } = this.active;
     if (this.#next === undefined && end > capacity + this.#options.segmentBytes) {
       // Recovery reads a segment at once, so it must not grow without limit.
-      void this.#prepare().then((problem) => (problem === undefined ? this.#run() : this.#fail([], problem)));
+      void this.#prepare().then((problem) => {
+        if (problem === undefined) this.#run();
+        // Not a store timer, because those have stopped during a shutdown.
+        else if (isResourceShortage(problem.cause) && this.isWritable)
+          setTimeout(() => this.#run(), RETRY_MS);
+        else this.#fail([], problem);
+      });
       return;
     }
     const works = this.#take();
     const records =
       works.length === 1 ? (works[0] as LogWork).records : works.flatMap((work) => work.records);
     const { frame, placed } = this.#encoder.encode(records);
-    try {
-      if (this.#position.hasNext && end + frame.length > capacity) this.#switchSegment();
-    } catch (cause) {
-      // This must also arrive during a shutdown, when the timers have stopped.
-      setImmediate(() => this.#fail(works, this.fileFault() ?? this.#commitError(cause)));
-      return;
-    }
+    if (this.#position.hasNext && end + frame.length > capacity) this.#switchSegment();
     const before = this.#position;
     const position = {
       sequence: before.sequence + 1,
@@ -182,8 +188,9 @@ export class LogWriter {
     };
     const { salt, end: offset } = this.active;
     this.#encoder.seal(frame, salt, offset, position);
-    writeDurably(this.#fd, frame, offset, (cause) => {
-      const fault = this.#guard.checkWrite(frame, offset);
+    writeDurably(this.#file.fd, frame, offset, (cause) => {
+      const fault = this.#guard.check([]);
+      this.#guard.watch(this.#file, frame, offset);
       if (fault !== undefined) this.#fail(works, fault);
       else if (cause === null) {
         this.#isUnconfirmed = records.length > 0;
@@ -211,10 +218,10 @@ export class LogWriter {
 
   #switchSegment(): void {
     const next = must(this.#next, 'a next segment');
-    const fd = this.#open(next, 0);
-    closeSync(this.#fd);
-    this.#fd = fd;
-    this.segments.push(next);
+    closeSync(this.#file.fd);
+    this.#file = next;
+    this.#guard.watch(next, next.head, 0);
+    this.segments.push(next.segment);
     this.#next = undefined;
   }
 
@@ -247,14 +254,12 @@ export class LogWriter {
     const isUrgent = (): boolean => active.end >= active.capacity || !this.isWritable;
     this.#preparing ??= this.#files
       .prepare(active.number + 1, isUrgent)
-      .then(
-        (segment) => {
-          this.#next = segment;
-          this.#confirmLater();
-          return undefined;
-        },
-        (cause: unknown) => this.#commitError(cause),
-      )
+      .then((segment) => {
+        this.#next = openSegment(this.#path, segment, 0);
+        this.#confirmLater();
+        return undefined;
+      })
+      .catch((cause: unknown) => this.#commitError(cause))
       .finally(() => {
         this.#preparing = undefined;
       });

@@ -11,7 +11,7 @@ export class RunReader {
   readonly #path: string;
   readonly #hasher: Hasher;
   readonly #arena = new Arena();
-  #open: { readonly segment: number; readonly fd: number } | undefined;
+  #open: { readonly segment: number | undefined; readonly fd: number } | undefined;
 
   constructor(path: string, hasher: Hasher) {
     this.#path = path;
@@ -36,6 +36,19 @@ export class RunReader {
       throw error;
     }
     return (this.#hasher.hash(bytes) | 0) === run.sum ? bytes : undefined;
+  }
+
+  /**
+   * Closes the open file but keeps a descriptor, which the next read exchanges for its file. Reads therefore succeed
+   * while the process is at its descriptor limit.
+   */
+  reserveDescriptor(): void {
+    this.close();
+    try {
+      this.#open = { segment: undefined, fd: openSync(this.#path, 'r') };
+    } catch {
+      // The next read opens its file without a reserve, and the guard reports a missing directory.
+    }
   }
 
   /** A later read opens its file again. */

@@ -2,7 +2,9 @@ import { fstatSync, readSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { equalBytes } from '@flotilla/base';
 import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
+import { FileVerdict } from '../datadir/file-verdict.ts';
 import { FRAME_HEADER_BYTES } from './frame.ts';
+import type { OpenSegment } from './open-segment.ts';
 import { type Segment, segmentName, segmentPath } from './segment.ts';
 
 /**
@@ -15,67 +17,61 @@ export class SegmentGuard {
   readonly #expected = new Uint8Array(FRAME_HEADER_BYTES);
   readonly #found = new Uint8Array(FRAME_HEADER_BYTES);
   #expectedAt = 0;
-  #active:
-    | { readonly segment: Segment; readonly path: string; readonly fd: number; stats: Stats }
-    | undefined;
-  #fault: DataDirectoryError | undefined;
+  readonly #verdict = new FileVerdict();
+  #active: OpenSegment | undefined;
 
   constructor(path: string) {
     this.#path = resolve(path);
   }
 
-  /** `fd` is the open file of the active segment, and `offset` that of its last frame, or 0. */
-  watch(segment: Segment, fd: number, offset: number): void {
-    this.#active = { segment, fd, path: segmentPath(this.#path, segment.number), stats: fstatSync(fd) };
-    readSync(fd, this.#expected, 0, FRAME_HEADER_BYTES, offset);
-    this.#expectedAt = offset;
+  /** Why the latest check was incomplete. */
+  get checkError(): Error | undefined {
+    return this.#verdict.checkError;
   }
 
-  /** Checks the active file after a write, and expects the new frame from then on. */
-  checkWrite(frame: Uint8Array, offset: number): DataDirectoryError | undefined {
-    this.check([]);
-    this.#expected.set(frame.subarray(0, FRAME_HEADER_BYTES));
+  /** Expects `bytes` at `offset` of the active segment: its last frame, or its header. */
+  watch(active: OpenSegment, bytes: Uint8Array, offset: number): void {
+    this.#active = active;
+    this.#expected.set(bytes.subarray(0, FRAME_HEADER_BYTES));
     this.#expectedAt = offset;
-    return this.#fault;
   }
 
   /** Checks the active file, and that the files of the other segments exist in full. */
   check(others: readonly Segment[]): DataDirectoryError | undefined {
     const active = this.#active;
-    if (active === undefined) return this.#fault;
-    this.#check(active.segment, () => {
-      const found = statSync(active.path, { throwIfNoEntry: false });
-      if (found === undefined) return fstatSync(active.fd).nlink === 0 ? 'was deleted' : 'was moved';
-      if (found.ino !== active.stats.ino || found.dev !== active.stats.dev) return 'was replaced';
-      readSync(active.fd, this.#found, 0, FRAME_HEADER_BYTES, this.#expectedAt);
-      const isIntact = equalBytes(this.#found, this.#expected);
-      return truncation(active.segment, found) ?? (isIntact ? undefined : 'was overwritten');
-    });
-    for (const segment of others) {
-      this.#check(segment, () => {
-        const found = statSync(segmentPath(this.#path, segment.number), { throwIfNoEntry: false });
-        return found === undefined ? 'was deleted or moved' : truncation(segment, found);
-      });
-    }
-    return this.#fault;
+    if (active === undefined) return this.#verdict.fault;
+    return this.#verdict.check([
+      () => this.#faultOf(active.segment, pathChange(active)),
+      () => this.#faultOf(active.segment, this.#contentChange(active)),
+      ...others.map((segment) => () => this.#faultOf(segment, this.#closedChange(segment))),
+    ]);
   }
 
   close(): void {
     this.#active = undefined;
   }
 
-  #check(segment: Segment, findChange: () => string | undefined): void {
-    if (this.#fault !== undefined) return;
-    let change: string | undefined;
-    try {
-      change = findChange();
-    } catch (cause) {
-      change = `became inaccessible (${(cause as NodeJS.ErrnoException).code})`;
-    }
-    if (change === undefined) return;
-    const name = segmentName(segment.number);
-    this.#fault = changedWhileOpen(dirname(this.#path), basename(this.#path), name, change);
+  #contentChange({ fd }: OpenSegment): string | undefined {
+    const bytes = readSync(fd, this.#found, 0, FRAME_HEADER_BYTES, this.#expectedAt);
+    if (bytes < FRAME_HEADER_BYTES) return 'was truncated';
+    return equalBytes(this.#found, this.#expected) ? undefined : 'was overwritten';
   }
+
+  #closedChange(segment: Segment): string | undefined {
+    const found = statSync(segmentPath(this.#path, segment.number), { throwIfNoEntry: false });
+    return found === undefined ? 'was deleted or moved' : truncation(segment, found);
+  }
+
+  #faultOf({ number }: Segment, change: string | undefined): DataDirectoryError | undefined {
+    if (change === undefined) return undefined;
+    return changedWhileOpen(dirname(this.#path), basename(this.#path), segmentName(number), change);
+  }
+}
+
+function pathChange({ segment, path, fd, stats }: OpenSegment): string | undefined {
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found === undefined) return fstatSync(fd).nlink === 0 ? 'was deleted' : 'was moved';
+  return found.ino === stats.ino && found.dev === stats.dev ? truncation(segment, found) : 'was replaced';
 }
 
 function truncation({ capacity, end }: Segment, { size }: Stats): string | undefined {

@@ -66,8 +66,9 @@ export class SegmentedLogStore implements LogStore {
       mayGrow,
       segmentBytes,
       incarnation: must(recovered.segments[0], 'a segment').incarnation,
-      onRelease: () => this.#reader.close(),
+      onRelease: () => this.#reader.reserveDescriptor(),
     });
+    this.#reader.reserveDescriptor();
     this.#reclaimer = new Reclaimer({
       segments: this.#writer.segments,
       groups: this.#groups,
@@ -189,6 +190,11 @@ export class SegmentedLogStore implements LogStore {
   /** Set if another process changed the files of the log. */
   fileFault(): Error | undefined {
     return this.#writer.fileFault();
+  }
+
+  /** Why the latest check of the files was incomplete. */
+  get checkError(): Error | undefined {
+    return this.#writer.checkError;
   }
 
   /** Writes what was committed and then closes the files. */

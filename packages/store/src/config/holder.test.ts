@@ -51,5 +51,7 @@ test('a corrupt stored config stops the start with advice', () => {
   store.get = () => {
     throw new CorruptionError('injected corruption');
   };
-  expect(() => new ConfigHolder(store, () => {}).load()).toThrow('Move the data directory away');
+  expect(() => new ConfigHolder(store, () => {}).load()).toThrow(
+    /Check the disk.*has a quorum.*move the directory away/,
+  );
 });

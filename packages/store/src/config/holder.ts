@@ -1,4 +1,4 @@
-import { CorruptionError, Writer } from '@flotilla/base';
+import { CorruptionError, REBUILD_ADVICE, Writer } from '@flotilla/base';
 import { EMPTY_CONFIG } from '@flotilla/controller';
 import type { StateStore } from '@flotilla/ports';
 import {
@@ -72,8 +72,7 @@ export class ConfigHolder {
     } catch (cause) {
       if (!(cause instanceof CorruptionError)) throw cause;
       throw new CorruptionError(
-        'the stored cluster config is corrupt. Move the data directory away and restart the store; its replicas ' +
-          'are then rebuilt from the other stores',
+        `the stored cluster config is corrupt. Check the disk, and run flotilla inspect on the directory. ${REBUILD_ADVICE}`,
         cause.details,
         { cause },
       );

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, MessageKind, Reader, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
+import { EMPTY_BYTES, MessageKind, Reader, utf8Encode, viewOf, Writer, Xxh64 } from '@flotilla/base';
 import { writeBackupPage } from '../backup-items.ts';
 import {
   BackupStep,
@@ -162,7 +162,7 @@ function resealed(bytes: Uint8Array): Uint8Array {
   if (bytes.length < 8) return bytes;
   const sealed = bytes.slice();
   hasher.hash(sealed.subarray(0, -8));
-  const view = new DataView(sealed.buffer);
+  const view = viewOf(sealed);
   view.setUint32(sealed.length - 8, hasher.low, true);
   view.setUint32(sealed.length - 4, hasher.high, true);
   return sealed;

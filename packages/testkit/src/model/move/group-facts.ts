@@ -1,4 +1,4 @@
-import { compareBytes, hexEncode, Reader, utf8Decode, Writer, Xxh64 } from '@flotilla/base';
+import { compareBytes, hexEncode, Reader, utf8Decode, viewOf, Writer, Xxh64 } from '@flotilla/base';
 import { type DataGroup, GROUP_SHARD, readShardNames, ShardState, type ShardStatus } from '@flotilla/kv';
 import type { CellStore } from './cell-store.ts';
 
@@ -52,7 +52,7 @@ export interface GroupFacts {
 }
 
 function orderedAt(key: Uint8Array, at: number): number {
-  const from = new DataView(key.buffer, key.byteOffset, key.byteLength);
+  const from = viewOf(key);
   return from.getUint32(at) * 0x1_0000_0000 + from.getUint32(at + 4);
 }
 

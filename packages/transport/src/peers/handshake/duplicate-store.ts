@@ -12,8 +12,9 @@ export function duplicateStoreReason(
 ): string | undefined {
   if (code === 'second-run') {
     return (
-      `another process runs as store ${storeId} on a copy of this data: stop it, or start this one with an ` +
-      'empty data directory and an id of its own'
+      `another process runs as store ${storeId} on a copy of this data: stop it, or keep this one stopped. To add this ` +
+      'one as a new store, confirm that the other stores have a quorum, and then give it an id of its own and an ' +
+      'empty data directory'
     );
   }
   // An uninitialized duplicate would replace the original when that restarts. A store with data may be the

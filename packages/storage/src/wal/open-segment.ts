@@ -1,0 +1,28 @@
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { resolve } from 'node:path';
+import { FRAME_HEADER_BYTES } from './frame.ts';
+import { type Segment, segmentPath } from './segment.ts';
+
+/** A segment whose file is open for synchronous writes. */
+export interface OpenSegment {
+  readonly segment: Segment;
+  readonly path: string;
+  readonly fd: number;
+  readonly stats: Stats;
+  /** The first bytes at the offset that `openSegment` was given. */
+  readonly head: Uint8Array;
+}
+
+/** `offset` is that of the segment's last frame, or 0 if it has none. */
+export function openSegment(directory: string, segment: Segment, offset: number): OpenSegment {
+  const path = resolve(segmentPath(directory, segment.number));
+  const fd = openSync(path, constants.O_RDWR | constants.O_DSYNC);
+  try {
+    const head = new Uint8Array(FRAME_HEADER_BYTES);
+    readSync(fd, head, 0, head.length, offset);
+    return { segment, path, fd, stats: fstatSync(fd), head };
+  } catch (error) {
+    closeSync(fd);
+    throw error;
+  }
+}
