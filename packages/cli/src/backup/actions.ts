@@ -26,12 +26,19 @@ function kindOf({ base }: Pick<BackupInfo, 'base'>): string {
 const create: Action = async (context, location, options) => {
   const { output, globals } = context;
   const signKey = readKeyFile('--sign-key', options.signKey);
-  const store = await openBackupStore(location);
+  const stop = new AbortController();
+  const { signal } = stop;
+  const store = await openBackupStore(location, {
+    output,
+    signal,
+    addressing: options.s3Addressing as string | undefined,
+  });
   const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : CREATE_TIMEOUT_MS);
   const startedAt = performance.now();
   const incremental = options.incremental === true;
-  const backup = await untilSignal((signal) =>
-    createBackup({ database, store, output, signal, signKey }, incremental),
+  const backup = await untilSignal(
+    () => createBackup({ database, store, output, signal, signKey }, incremental),
+    stop,
   );
   const elapsedMs = performance.now() - startedAt;
   const size = `${plural(backup.records, 'record')}, ${formatBytes(backup.fileBytes)} written`;
@@ -59,8 +66,11 @@ function rowOf(backup: Listed): string[] {
   return [id, state, kindOf(backup), formatCount(records), size, String(shardCount), clusterId];
 }
 
-const list: Action = async ({ output }, location) => {
-  const store = await openBackupStore(location);
+const list: Action = async ({ output }, location, options) => {
+  const store = await openBackupStore(location, {
+    output,
+    addressing: options.s3Addressing as string | undefined,
+  });
   const backups = await listBackups(store);
   if (output.json) {
     for (const backup of backups) await output.value(backup);
@@ -87,7 +97,10 @@ const prune: Action = async ({ output }, location, options) => {
   if (keep < 1)
     throw new CommandFailure('backup prune needs --keep with a number of 1 or more, like --keep 7');
   const plan = options.plan === true;
-  const store = await openBackupStore(location);
+  const store = await openBackupStore(location, {
+    output,
+    addressing: options.s3Addressing as string | undefined,
+  });
   const backups = await listBackups(store);
   const removed = planPrune(backups, keep, Date.now()).map(({ id }) => id);
   const verb = plan ? 'would remove' : 'removed';

@@ -1,4 +1,15 @@
 import type { BackupStore } from '@flotilla/client';
+import type { Output } from '../output.ts';
+
+/** These apply only to S3. */
+export interface StoreOptions {
+  /** Receives the progress of long retries. */
+  readonly output?: Output;
+  /** Ends downloads and retries. */
+  readonly signal?: AbortSignal | undefined;
+  /** The value of `--s3-addressing`. */
+  readonly addressing?: string | undefined;
+}
 
 export interface StoredFile {
   /** As passed to `read`: `DIRECTORY/FILE`. */

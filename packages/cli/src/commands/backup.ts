@@ -22,6 +22,11 @@ function actionOf(text: string, options: Options): Action {
   return text as Action;
 }
 
+export const addressingOption = [
+  '--s3-addressing <style>',
+  'path or virtual: whether the bucket goes in the path or the host name (FLOTILLA_S3_ADDRESSING; default: path if AWS_ENDPOINT_URL is set)',
+] as const;
+
 export const backupCommand: CommandSpec = {
   usage: 'backup <action> <dest>',
   summary: 'create, list, verify or prune the backups in a directory or s3://BUCKET/PREFIX',
@@ -36,7 +41,8 @@ export const backupCommand: CommandSpec = {
       .option('--id <id>', 'verify: the backup to check (default: the latest)')
       .option('--verify-key <file>', 'verify: require a signature by this public key')
       .option('--keep <count>', 'prune: keep this many backups of each cluster, and those they depend on')
-      .option('--plan', 'prune: dry run; show which backups would be removed');
+      .option('--plan', 'prune: dry run; show which backups would be removed')
+      .option(...addressingOption);
   },
   async run(context, [text = '', location = ''], options) {
     const action = actionOf(text, options);

@@ -3,6 +3,7 @@ import { CommandFailure } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { openSource } from '../restore/open-source.ts';
 import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
+import { addressingOption } from './backup.ts';
 
 function floorOf(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
@@ -19,7 +20,8 @@ export const restoreCommand: CommandSpec = {
       .option('--id <id>', 'the backup to restore (default: the latest)')
       .option('--verify-key <file>', 'require a signature by this public key')
       .option('--skip-auth', "omit the backup's users and roles, and do not enable access control")
-      .option('--revision-floor <n>', 'new versions exceed this number (default: the time in microseconds)');
+      .option('--revision-floor <n>', 'new versions exceed this number (default: the time in microseconds)')
+      .option(...addressingOption);
   },
   async run(context, args, options) {
     const { output, globals } = context;

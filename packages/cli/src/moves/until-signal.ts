@@ -4,8 +4,10 @@ import { CommandFailure, ExitCode } from '../failure.ts';
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** Runs interruptible work. The first signal aborts it; a later one terminates the process. */
-export async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const stop = new AbortController();
+export async function untilSignal<T>(
+  work: (signal: AbortSignal) => Promise<T>,
+  stop: AbortController = new AbortController(),
+): Promise<T> {
   const onSignal = (): void => stop.abort();
   const release = (): void => {
     for (const signal of signals) process.off(signal, onSignal);

@@ -16,7 +16,11 @@ export async function openSource(
   const { isBackupId, openBackup } = await import('@flotilla/client');
   const { latestBackupId } = await import('../backup/catalog.ts');
   const verifyKey = readKeyFile('--verify-key', options.verifyKey);
-  const store = await openBackupStore(dest);
+  const store = await openBackupStore(dest, {
+    output,
+    signal,
+    addressing: options.s3Addressing as string | undefined,
+  });
   const id = (options.id as string | undefined) ?? (await latestBackupId(store));
   if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
   const progress = new LoggedProgress(output, 'verifying');

@@ -1,62 +1,79 @@
 import { Readable } from 'node:stream';
 import {
+  AbortMultipartUploadCommand,
   DeleteObjectCommand,
-  GetObjectCommand,
   type ListObjectsV2CommandOutput,
   paginateListObjectsV2,
-  S3Client,
-  S3ServiceException,
+  type S3Client,
 } from '@aws-sdk/client-s3';
 import { Upload } from '@aws-sdk/lib-storage';
 import { FlotillaError } from '@flotilla/base';
-import { BackupError } from '@flotilla/client';
+import { AbortedError, BackupError } from '@flotilla/client';
 import PQueue from 'p-queue';
-import type { Destination, StoredFile } from './destination.ts';
+import type { Destination, StoredFile, StoreOptions } from '../destination.ts';
+import { newS3Client } from './client.ts';
+import { Downloads, RangeMismatch } from './downloads.ts';
+import { Retries } from './retries.ts';
 
 /** S3 allows 10,000 parts, which limits the file of one shard to 78 GiB. */
 const PART_BYTES = 8 * 1024 * 1024;
-/**
- * Files are read in ranges, so that no connection idles while a restore waits for the cluster. A restore holds one
- * range of each backup in the chain for each shard that it loads.
- */
-const RANGE_BYTES = 1024 * 1024;
 const DELETES_AT_ONCE = 16;
 
-function newClient(): S3Client {
-  const { AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_S3, AWS_REGION, AWS_PROFILE } = process.env;
-  const hasEndpoint = Boolean(AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL);
-  return new S3Client({
-    // Other S3 servers seldom have a host name for each bucket, or regions.
-    forcePathStyle: hasEndpoint,
-    ...(hasEndpoint && !AWS_REGION && !AWS_PROFILE ? { region: 'us-east-1' } : {}),
-    followRegionRedirects: true,
-    // Not every server supports these checksums, and the manifest has its own.
-    requestChecksumCalculation: 'WHEN_REQUIRED',
-    responseChecksumValidation: 'WHEN_REQUIRED',
-    maxAttempts: 5,
-    requestHandler: { connectionTimeout: 10_000, socketTimeout: 60_000 },
-  });
+function isAbsent(error: unknown): error is Error {
+  return error instanceof Error && error.name === 'NoSuchKey';
 }
 
-/** Keeps backups under a prefix of an S3 bucket. The AWS SDK finds the credentials, region and endpoint. */
+function reasonOf(error: unknown): string {
+  const { message, code, name } = error as NodeJS.ErrnoException;
+  if (message === 'aborted') return 'the connection closed during the response';
+  return (message || code || name).replace(/\.$/, '');
+}
+
+/** Keeps backups under a prefix of an S3 bucket. */
 export class S3Store implements Destination {
   readonly location: string;
-  readonly #client = newClient();
+  readonly #client: S3Client;
+  readonly #downloads: Downloads;
+  readonly #signal: AbortSignal | undefined;
   readonly #bucket: string;
   readonly #prefix: string;
 
   /** The prefix is empty or ends with a slash. */
-  constructor(bucket: string, prefix: string) {
+  constructor(bucket: string, prefix: string, { output, signal, addressing }: StoreOptions) {
     this.location = `s3://${bucket}/${prefix}`;
     this.#bucket = bucket;
     this.#prefix = prefix;
+    this.#signal = signal;
+    const onRetry = (error: Error, attempts: number): void => {
+      const message = `retrying a request to ${this.location} after ${attempts} attempts: ${reasonOf(error)}`;
+      if (output?.showsProgress) output.draw('\r\x1b[K');
+      output?.note(
+        output.json ? JSON.stringify({ event: 'retrying', attempts, message }) : `warning: ${message}`,
+      );
+    };
+    this.#client = newS3Client(new Retries({ signal, onRetry }), addressing);
+    this.#downloads = new Downloads(this.#client, signal);
   }
 
   async write(name: string, data: AsyncIterable<Uint8Array>): Promise<void> {
     const params = { ...this.#object(name), Body: Readable.from(data, { objectMode: false }) };
+    const client = this.#client;
+    // The library's own abort would replace the cause with its failure.
+    const upload = new Upload({
+      client,
+      params,
+      partSize: PART_BYTES,
+      queueSize: 1,
+      leavePartsOnError: true,
+    });
     try {
-      await new Upload({ client: this.#client, params, partSize: PART_BYTES, queueSize: 1 }).done();
+      await upload.done();
     } catch (cause) {
+      if (upload.uploadId !== undefined) {
+        const abort = new AbortMultipartUploadCommand({ ...this.#object(name), UploadId: upload.uploadId });
+        // If this fails too, the parts remain as after a kill.
+        await client.send(abort).catch(() => {});
+      }
       throw this.#failure('write', name, cause);
     } finally {
       params.Body.destroy();
@@ -64,11 +81,10 @@ export class S3Store implements Destination {
   }
 
   async *read(name: string): AsyncGenerator<Uint8Array> {
-    for (let at = 0; ; ) {
-      const { bytes, total } = await this.#readRange(name, at);
-      yield bytes;
-      at += bytes.length;
-      if (at >= total || bytes.length === 0) return;
+    try {
+      yield* this.#downloads.read(this.#object(name));
+    } catch (cause) {
+      throw isAbsent(cause) ? Object.assign(cause, { code: 'ENOENT' }) : this.#failure('read', name, cause);
     }
   }
 
@@ -93,7 +109,8 @@ export class S3Store implements Destination {
     try {
       await this.#client.send(new DeleteObjectCommand(this.#object(name)));
     } catch (cause) {
-      throw this.#failure('delete', name, cause);
+      // Unlike S3, Google Cloud Storage reports an absent key.
+      if (!isAbsent(cause)) throw this.#failure('delete', name, cause);
     }
   }
 
@@ -113,22 +130,6 @@ export class S3Store implements Destination {
     await this.delete(`${directory}/`);
   }
 
-  async #readRange(name: string, at: number): Promise<{ bytes: Uint8Array; total: number }> {
-    try {
-      const request = { ...this.#object(name), Range: `bytes=${at}-${at + RANGE_BYTES - 1}` };
-      const { Body, ContentRange } = await this.#client.send(new GetObjectCommand(request));
-      const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array();
-      return { bytes, total: Number(ContentRange?.split('/')[1] ?? bytes.length) };
-    } catch (cause) {
-      if (cause instanceof S3ServiceException) {
-        // An empty object has no range.
-        if (cause.$metadata.httpStatusCode === 416) return { bytes: new Uint8Array(), total: at };
-        if (cause.name === 'NoSuchKey') throw Object.assign(cause, { code: 'ENOENT' });
-      }
-      throw this.#failure('read', name, cause);
-    }
-  }
-
   async *#list(directory: string): AsyncGenerator<ListObjectsV2CommandOutput> {
     const request = { Bucket: this.#bucket, Prefix: this.#prefix + directory, Delimiter: '/' };
     try {
@@ -145,11 +146,18 @@ export class S3Store implements Destination {
   #failure(action: string, name: string, cause: unknown): FlotillaError {
     // An upload also fails with the errors of its data.
     if (cause instanceof FlotillaError) return cause;
-    const { message, name: type } = cause as Error;
+    if (this.#signal?.aborted) {
+      const message = `stopped by a signal while waiting to ${action} ${this.location}${name}`;
+      return new AbortedError(message, { outcome: 'not-applied' });
+    }
+    const { attempts = 1 } = (cause as { $metadata?: { attempts?: number } }).$metadata ?? {};
+    const advice =
+      cause instanceof RangeMismatch
+        ? 'Make sure that nothing else writes to the backup, and try again'
+        : 'Check the bucket, the credentials, AWS_REGION and AWS_ENDPOINT_URL';
     return new BackupError(
       'storage',
-      `cannot ${action} ${this.location}${name}: ${(message || type).replace(/\.$/, '')}. ` +
-        'Check the bucket, the credentials, AWS_REGION and AWS_ENDPOINT_URL',
+      `cannot ${action} ${this.location}${name}: ${reasonOf(cause)}${attempts > 1 ? ` (${attempts} attempts)` : ''}. ${advice}`,
       { cause },
     );
   }

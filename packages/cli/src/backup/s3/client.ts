@@ -1,0 +1,34 @@
+import { S3Client } from '@aws-sdk/client-s3';
+import { CommandFailure } from '../../failure.ts';
+import type { Retries } from './retries.ts';
+
+const ADDRESSING = 'FLOTILLA_S3_ADDRESSING';
+
+function isPathStyle(flag: string | undefined): boolean | undefined {
+  const style = flag ?? (process.env[ADDRESSING] || undefined);
+  if (style === undefined) return undefined;
+  if (style === 'path' || style === 'virtual') return style === 'path';
+  const place = flag === undefined ? ADDRESSING : '--s3-addressing';
+  throw new CommandFailure(`${place}: "${style}" is not an addressing style: use path or virtual`);
+}
+
+/** The AWS SDK finds the credentials, region and endpoint. `addressing` is the value of `--s3-addressing`. */
+export function newS3Client(retries: Retries, addressing: string | undefined): S3Client {
+  const { AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_S3, AWS_REGION, AWS_PROFILE } = process.env;
+  const hasEndpoint = Boolean(AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL);
+  // Object Lock requires a checksum, but not every other server accepts one. A profile can also name the endpoint.
+  const checksums = async (): Promise<'WHEN_SUPPORTED' | 'WHEN_REQUIRED'> =>
+    (await client.config.serviceConfiguredEndpoint?.()) ? 'WHEN_REQUIRED' : 'WHEN_SUPPORTED';
+  const client: S3Client = new S3Client({
+    // Other S3 servers seldom have a host name for each bucket, or regions.
+    forcePathStyle: isPathStyle(addressing) ?? hasEndpoint,
+    ...(hasEndpoint && !AWS_REGION && !AWS_PROFILE ? { region: 'us-east-1' } : {}),
+    followRegionRedirects: true,
+    ...(process.env.AWS_REQUEST_CHECKSUM_CALCULATION ? {} : { requestChecksumCalculation: checksums }),
+    // The manifest has the checksums of the files.
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    retryStrategy: retries,
+    requestHandler: { connectionTimeout: 10_000, socketTimeout: 60_000 },
+  });
+  return client;
+}
