@@ -29,7 +29,7 @@ export class AddressBookFile {
   readonly entries: readonly AddressEntry[];
   /** The version of this store's address, higher than in any earlier run. */
   readonly ownVersion: number;
-  /** Why the file could not be decoded; undefined if it was valid or absent. */
+  /** Why the file could not be read or decoded; undefined if it was valid or absent. */
   readonly damage: string | undefined;
   /**
    * The error from the initial write. A store must start even on a full disk, so that data can be deleted.
@@ -117,7 +117,9 @@ function readBook(path: string): { entries: readonly AddressEntry[]; damage: str
   try {
     bytes = readFileSync(path);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { entries: [], damage: undefined };
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT') return { entries: [], damage: undefined };
+    if (code === 'EIO') return { entries: [], damage: message };
     throw error;
   }
   try {

@@ -50,13 +50,24 @@ export class LineageFile implements LineageStorage {
   }
 }
 
-/** A corrupt file counts as absent. That is safe for this store: peers that hold a record of it refuse it. */
+/** A corrupt or unreadable file counts as absent. That is safe for this store: peers that hold a record of it refuse it. */
 function readStored(path: string, log: LogSink): Lineage | undefined {
   try {
-    return decodeChecksummed(readFileSync(path), FORMAT, readLineage);
+    return decodeChecksummed(readTwice(path), FORMAT, readLineage);
   } catch (error) {
-    if (error instanceof DecodeError) log.log('error', 'lineage-corrupt', { path, why: error.message });
-    else if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (error instanceof DecodeError || code === 'EIO')
+      log.log('error', 'lineage-corrupt', { path, why: message });
+    else if (code !== 'ENOENT') throw error;
     return undefined;
+  }
+}
+
+/** The loss of this file means a rebuild, so one failed read is not enough. */
+function readTwice(path: string): Uint8Array {
+  try {
+    return readFileSync(path);
+  } catch {
+    return readFileSync(path);
   }
 }

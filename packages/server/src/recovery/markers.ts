@@ -19,7 +19,15 @@ export const FENCED_REASON: string =
 
 export function readJournal(directory: string): SurvivorReport[] | undefined {
   const path = join(directory, JOURNAL);
-  return existsSync(path) ? decodeReports(readFileSync(path, 'utf8'), path) : undefined;
+  if (!existsSync(path)) return undefined;
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch (cause) {
+    const message = `${path} cannot be read: ${String(cause)}. Replace it with the same file of another survivor`;
+    throw new DataDirectoryError('unreadable', message, { path }, { cause });
+  }
+  return decodeReports(text, path);
 }
 
 export async function writeJournal(directory: string, reports: readonly SurvivorReport[]): Promise<void> {

@@ -10,9 +10,10 @@ import { recoverLmdbLogs } from '../lmdb-log/recovery.ts';
 import { logTablesOf } from '../lmdb-log/write-logs.ts';
 import type { StoredLog } from '../stored-log.ts';
 import type { LogWriterOptions } from '../wal/log-writer.ts';
-import { type RecoveredLog, recoverLog, segmentsIn } from '../wal/recovery.ts';
+import { type RecoveredLog, recoverLog } from '../wal/recovery.ts';
 import { segmentNumbers } from '../wal/segment.ts';
 import { SegmentFiles } from '../wal/segment-files.ts';
+import { segmentsIn } from '../wal/segment-source.ts';
 import { storedLogs } from '../wal/stored-logs.ts';
 import { writeSegmentedLogs } from '../wal/write-logs.ts';
 import { SampledDiskSpace } from './disk-space.ts';
@@ -75,6 +76,9 @@ export async function openLog(
   if (file.hasLmdbLog === true) await writeIdentity(path, { identity, state });
   const log = readOwnLog(path, identity, options.hasher);
   if (log.tornBlocks.length > 0) options.log?.log('warn', 'log-tail-discarded', { ...log.tornBlocks[0] });
+  const { unreadableBlocks: blocks } = log;
+  if (blocks.length > 0)
+    options.log?.log('warn', 'log-blocks-unreadable', { ...blocks[0], count: blocks.length });
   await removeLmdbLog(path);
   return log;
 }

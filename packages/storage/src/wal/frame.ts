@@ -126,9 +126,10 @@ export class FrameScanner {
   readonly #hasher: Hasher;
   readonly #file: Uint8Array;
   readonly #segment: number;
-  readonly #salt: Uint8Array;
+  readonly #salt: Uint8Array | undefined;
 
-  constructor(hasher: Hasher, file: Uint8Array, segment: number, salt: Uint8Array) {
+  /** Without a salt, it also finds the former frames of a recycled file. */
+  constructor(hasher: Hasher, file: Uint8Array, segment: number, salt: Uint8Array | undefined) {
     this.#hasher = hasher;
     this.#file = file;
     this.#segment = segment;
@@ -170,7 +171,7 @@ export class FrameScanner {
     const end = at + FRAME_HEADER_BYTES;
     if (end > file.length) return undefined;
     // The salt is random, so neither the former contents of a recycled file nor a stored value can match it.
-    for (let byte = 0; byte < SALT_BYTES; byte++) {
+    for (let byte = 0; this.#salt !== undefined && byte < SALT_BYTES; byte++) {
       if (file[at + SALT_AT + byte] !== this.#salt[byte]) return undefined;
     }
     if (this.#hasher.hash(file.subarray(at + SALT_AT, end)) >>> 0 !== u32At(file, at)) return undefined;

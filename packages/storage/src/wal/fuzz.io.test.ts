@@ -7,7 +7,8 @@ import { temporaryDirectory } from '../lmdb/test-harness.ts';
 import { BLOCK_BYTES, FRAME_HEADER_BYTES, unlessInvalid } from './frame.ts';
 import type { LogGroup } from './log-group.ts';
 import { readPayload } from './records.ts';
-import { type RecoveredLog, recoverLog, segmentsIn } from './recovery.ts';
+import { type RecoveredLog, recoverLog } from './recovery.ts';
+import { segmentsIn } from './segment-source.ts';
 import { commit, entriesOf, openLog, replicaOf } from './test-harness.ts';
 
 type Files = Map<number, Uint8Array>;
@@ -49,14 +50,17 @@ async function written(using: Hasher): Promise<Files> {
   }
   await store.close();
   const source = segmentsIn(path);
-  const files = new Map(source.numbers.map((number) => [number, source.read(number)]));
+  const files = new Map(source.numbers.map((number) => [number, source.read(number).bytes]));
   directory.remove();
   return files;
 }
 
 function recover(files: Files, using: Hasher): RecoveredLog {
   return recoverLog(
-    { numbers: [...files.keys()], read: (number) => must(files.get(number), 'a file') },
+    {
+      numbers: [...files.keys()],
+      read: (number) => ({ bytes: must(files.get(number), 'a file'), unreadable: [] }),
+    },
     using,
   );
 }

@@ -69,17 +69,25 @@ export class LogWriter {
     this.#guard = new SegmentGuard(path);
     this.segments = [...log.segments];
     const last = must(log.last, 'a last frame');
-    this.#position = last;
+    this.#position = { ...last, hasNext: last.hasNext && log.next !== undefined };
     this.#isUnconfirmed = last.directoryBytes > 0;
     // What a killed process left in the page cache must be durable before anything builds on it.
     for (const { segment, offset } of log.tornBlocks) withFile(segmentPath(path, segment), erasing(offset));
-    for (const { number } of [this.active, ...(log.next === undefined ? [] : [log.next])]) {
+    for (const { number, end } of [this.active, ...(log.next === undefined ? [] : [log.next])]) {
+      // A write makes an unused block readable again. It would prevent a start once the log ended just before it.
+      for (const { segment, offset } of log.unreadableBlocks) {
+        if (segment === number && offset >= end) withFile(segmentPath(path, number), erasing(offset));
+      }
       withFile(segmentPath(path, number), fdatasyncSync);
     }
     withFile(path, fdatasyncSync, 'r');
-    this.#file = openSegment(path, this.active, last.offset);
+    const isLastUnreadable = log.unreadableBlocks.some(
+      ({ segment, offset }) => segment === this.active.number && offset === last.offset,
+    );
+    const watched = isLastUnreadable ? 0 : last.offset;
+    this.#file = openSegment(path, this.active, watched);
     this.#next = log.next && openSegment(path, log.next, 0);
-    this.#guard.watch(this.#file, this.#file.head, last.offset);
+    this.#guard.watch(this.#file, this.#file.head, watched);
     for (const number of log.released) this.#files.release(number);
     this.#confirmLater();
   }

@@ -1,9 +1,13 @@
-import { readFileSync } from 'node:fs';
-import { plainBytes } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { BLOCK_BYTES, type Frame, type FrameHeader, FrameScanner } from './frame.ts';
 import { Replay, type ReplayedGroup } from './replay.ts';
-import { decodeSegmentHeader, type Segment, segmentName, segmentNumbers, segmentPath } from './segment.ts';
+import { decodeSegmentHeader, type Segment, segmentName } from './segment.ts';
+import type { SegmentSource } from './segment-source.ts';
+
+export interface Block {
+  readonly segment: number;
+  readonly offset: number;
+}
 
 /** What the files of a log contain. */
 export interface RecoveredLog {
@@ -12,34 +16,22 @@ export interface RecoveredLog {
   readonly problems: readonly string[];
   /** From the oldest that is needed to the one with the last frame. */
   readonly segments: readonly Segment[];
-  /** A prepared segment without frames. */
+  /** A prepared segment without frames. Undefined also if its header is unreadable, so that it is replaced. */
   readonly next: Segment | undefined;
   /** Numbers of files that are no longer needed. */
   readonly released: readonly number[];
   /** Undefined only if there are problems. */
   readonly last: FrameHeader | undefined;
   /** Blocks with a header of an incomplete last frame, which does not count. */
-  readonly tornBlocks: readonly { readonly segment: number; readonly offset: number }[];
-}
-
-/** The files of a log. */
-export interface SegmentSource {
-  /** Ascending. */
-  readonly numbers: readonly number[];
-  read(number: number): Uint8Array;
-}
-
-export function segmentsIn(path: string): SegmentSource {
-  return {
-    numbers: segmentNumbers(path),
-    read: (number) => plainBytes(readFileSync(segmentPath(path, number))),
-  };
+  readonly tornBlocks: readonly Block[];
+  /** Blocks that the disk cannot read. They count as corrupt. */
+  readonly unreadableBlocks: readonly Block[];
 }
 
 /**
  * Reads the whole log and verifies every checksum (rules L5 and L8), without changing anything. A frame is
  * written only after its predecessor is durable, so only the last one can be torn. Any other mismatch is
- * corruption, and never shortens a log.
+ * corruption, and never shortens a log. Neither does an unreadable block, which may hold an intact frame.
  */
 export function recoverLog(source: SegmentSource, hasher: Hasher): RecoveredLog {
   return new Recovery(source, hasher).run();
@@ -48,8 +40,8 @@ export function recoverLog(source: SegmentSource, hasher: Hasher): RecoveredLog 
 interface ScannedSegment {
   readonly segment: Segment;
   readonly frames: Frame[];
-  /** The blocks of the last frame that hold a header. */
-  readonly lastBlocks: readonly number[];
+  /** If the last frame may be torn, its blocks that hold a header. */
+  readonly tornBlocks: readonly number[] | undefined;
 }
 
 class Recovery {
@@ -58,6 +50,12 @@ class Recovery {
   readonly #problems: string[] = [];
   /** The newest segments, which are scanned first. Undefined for an unreadable one. */
   readonly #scanned = new Map<number, ScannedSegment | undefined>();
+  /** The offsets of unreadable blocks, by segment. */
+  readonly #unreadable = new Map<number, readonly number[]>();
+  /** For each segment whose header is unreadable, the highest sequence number of a frame with any salt. */
+  readonly #headerless = new Map<number, number>();
+  /** The newest frame that was found, even if it is torn. */
+  #newest: { readonly segment: Segment; readonly frame: FrameHeader } | undefined;
   readonly #replay = new Replay();
   #tornBlocks: RecoveredLog['tornBlocks'] = [];
   #tornSequence: number | undefined;
@@ -74,6 +72,7 @@ class Recovery {
     const last = tail?.frames.at(-1);
     const active = tail?.segment.number ?? 0;
     const oldest = Math.min(last?.oldestSegment ?? 0, active);
+    this.#checkUnreadableTail();
     if (last === undefined && this.#problems.length === 0)
       this.#problems.push('no segment has a valid frame');
     const segments: Segment[] = [];
@@ -82,6 +81,7 @@ class Recovery {
       if (number !== expected) this.#problem(expected, 'is missing');
       expected = number + 1;
       const scanned = this.#scanned.has(number) ? this.#scanned.get(number) : this.#scan(number);
+      if (this.#headerless.has(number)) this.#problem(number, 'has no valid header');
       if (scanned === undefined) continue;
       this.#replaySegment(scanned);
       segments.push(scanned.segment);
@@ -95,7 +95,19 @@ class Recovery {
     const byNumber = new Map(segments.map((segment) => [segment.number, segment]));
     for (const { log } of groups) for (const run of log.runs) byNumber.get(run.segment)?.runs.push(run);
     const released = numbers.filter((number) => number < oldest);
-    return { groups, problems: this.#problems, segments, next, released, last, tornBlocks: this.#tornBlocks };
+    const unreadableBlocks = [...this.#unreadable].flatMap(([segment, offsets]) =>
+      offsets.map((offset) => ({ segment, offset })),
+    );
+    return {
+      groups,
+      problems: this.#problems,
+      segments,
+      next,
+      released,
+      last,
+      tornBlocks: this.#tornBlocks,
+      unreadableBlocks,
+    };
   }
 
   /** Finds the segment with the last frame that counts, which names the oldest segment. */
@@ -104,11 +116,11 @@ class Recovery {
       const scanned = this.#scan(number);
       this.#scanned.set(number, scanned);
       if (scanned === undefined) continue;
-      const torn = scanned.frames.at(-1);
-      if (torn?.isComplete === false && this.#tornBlocks.length === 0) {
-        scanned.frames.pop();
-        this.#tornBlocks = scanned.lastBlocks.map((offset) => ({ segment: number, offset }));
-        this.#tornSequence = torn.sequence;
+      const frame = scanned.frames.at(-1);
+      if (frame !== undefined) this.#newest ??= { segment: scanned.segment, frame };
+      if (scanned.tornBlocks !== undefined && this.#tornBlocks.length === 0) {
+        this.#tornBlocks = scanned.tornBlocks.map((offset) => ({ segment: number, offset }));
+        this.#tornSequence = scanned.frames.pop()?.sequence;
       }
       const last = scanned.frames.at(-1);
       if (last === undefined) continue;
@@ -120,8 +132,34 @@ class Recovery {
     return undefined;
   }
 
+  /** Unreadable blocks must not hide a successor of the newest frame. It would begin in one of two places. */
+  #checkUnreadableTail(): void {
+    const { segment, frame } = this.#newest ?? {};
+    for (const [number, sequence] of this.#headerless) {
+      const isUnused = frame !== undefined && number - 1 === segment?.number && sequence < frame.sequence;
+      if (!isUnused) this.#problem(number, 'has no valid header');
+    }
+    if (segment === undefined || frame === undefined) return;
+    const end = frame.offset + frame.bytes;
+    if (this.#unreadable.get(segment.number)?.includes(end))
+      this.#problem(segment.number, `may have a commit in the unreadable block at offset ${end}`);
+    // A frame goes to the next segment only if it does not fit this one. Its last block has a header too, and the
+    // offset of that block equals the size of the frame.
+    const next = this.#unreadable.get(segment.number + 1) ?? [];
+    if (frame.hasNext && next.includes(BLOCK_BYTES) && next.some((last) => end + last > segment.capacity))
+      this.#problem(segment.number + 1, `may have a commit in the unreadable block at offset ${BLOCK_BYTES}`);
+  }
+
   #scan(number: number): ScannedSegment | undefined {
-    const file = this.#source.read(number);
+    const { bytes: file, unreadable } = this.#source.read(number);
+    this.#unreadable.set(number, unreadable);
+    if (unreadable[0] === 0) {
+      let highest = 0;
+      for (const { sequence } of new FrameScanner(this.#hasher, file, number, undefined).frames())
+        highest = Math.max(highest, sequence);
+      this.#headerless.set(number, highest);
+      return undefined;
+    }
     const header = decodeSegmentHeader(this.#hasher, file);
     const bytesMin = header?.capacity ?? BLOCK_BYTES;
     if (file.length < bytesMin) {
@@ -131,8 +169,11 @@ class Recovery {
     const scanner = new FrameScanner(this.#hasher, file, number, header.salt);
     const frames = [...scanner.frames()];
     const last = frames.at(-1);
-    const lastBlocks = last?.isComplete === false ? scanner.blocksWithHeaders(last.offset) : [];
-    return { segment: { ...header, end: BLOCK_BYTES, runs: [] }, frames, lastBlocks };
+    const tornBlocks =
+      last !== undefined && mayBeTorn(last, file.length, unreadable)
+        ? scanner.blocksWithHeaders(last.offset)
+        : undefined;
+    return { segment: { ...header, end: BLOCK_BYTES, runs: [] }, frames, tornBlocks };
   }
 
   #replaySegment({ segment, frames }: ScannedSegment): void {
@@ -150,6 +191,18 @@ class Recovery {
   }
 
   #problem(segment: number, what: string): void {
-    this.#problems.push(`${segmentName(segment)} ${what}`);
+    const [first] = this.#unreadable.get(segment) ?? [];
+    const cause = first === undefined ? '' : ` (I/O error at offset ${first})`;
+    this.#problems.push(`${segmentName(segment)} ${what}${cause}`);
   }
+}
+
+/** A frame with an unreadable block may have been written in full and acknowledged, so it counts as corrupt. */
+function mayBeTorn(
+  { isComplete, offset, bytes }: Frame,
+  fileBytes: number,
+  unreadable: readonly number[],
+): boolean {
+  if (offset + bytes > fileBytes) return true;
+  return !isComplete && !unreadable.some((block) => block >= offset && block < offset + bytes);
 }

@@ -2,9 +2,10 @@ import { Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import type { StoredLog, StoredRun } from '../stored-log.ts';
 import type { LogGroup } from './log-group.ts';
-import { type RecoveredLog, recoverLog, segmentsIn } from './recovery.ts';
+import { type RecoveredLog, recoverLog } from './recovery.ts';
 import { runProblem } from './replay.ts';
 import { RunReader } from './run-reader.ts';
+import { segmentsIn } from './segment-source.ts';
 
 /** Reads a `wal` directory without the lock. While its store runs, the result may show false corruption. */
 export function readStoredLogs(path: string): StoredLog[] {

@@ -5,9 +5,10 @@ import { logLimits } from '../limits.ts';
 import { realTimers } from '../lmdb/test-harness.ts';
 import { unknownReplica } from '../replica-codec.ts';
 import type { Run } from './records.ts';
-import { type RecoveredLog, recoverLog, segmentsIn } from './recovery.ts';
+import { type RecoveredLog, recoverLog } from './recovery.ts';
 import { segmentPath } from './segment.ts';
 import { SegmentFiles } from './segment-files.ts';
+import { segmentsIn } from './segment-source.ts';
 import { type SegmentedLogOptions, SegmentedLogStore } from './segmented-log-store.ts';
 
 /** Helpers of the tests that use a real log. Not exported by the package. */

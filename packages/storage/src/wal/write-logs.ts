@@ -4,8 +4,9 @@ import type { StoredLog } from '../stored-log.ts';
 import { appendRecords } from './log-group.ts';
 import { LogWriter, type LogWriterOptions } from './log-writer.ts';
 import { type NewRecord, RecordKind } from './records.ts';
-import { recoverLog, segmentsIn } from './recovery.ts';
+import { recoverLog } from './recovery.ts';
 import { SegmentFiles } from './segment-files.ts';
+import { segmentsIn } from './segment-source.ts';
 
 /** Replaces `path` with a log that has these contents and this commit count. It is durable, but not atomic. */
 export async function writeSegmentedLogs(

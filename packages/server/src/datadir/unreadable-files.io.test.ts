@@ -1,0 +1,53 @@
+import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { DataDirectory } from '@flotilla/storage';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { AddressBookFile } from '../address-book-file.ts';
+import { readJournal } from '../recovery/markers.ts';
+import { LineageFile } from './lineage-file.ts';
+
+let path: string;
+beforeEach(() => {
+  path = mkdtempSync(join(tmpdir(), 'flotilla-unreadable-'));
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+  rmSync(path, { recursive: true });
+});
+
+function failReads(count: number): void {
+  const read = vi.spyOn(fs, 'readFileSync');
+  for (let failed = 0; failed < count; failed++) {
+    read.mockImplementationOnce(() => {
+      throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
+    });
+  }
+  syncBuiltinESMExports();
+}
+
+test('an unreadable address book is reset', () => {
+  failReads(1);
+  const book = new AddressBookFile(path, { storeId: 's1', incarnation: 'i', address: 'h:7401' }, 5_000);
+  expect(book).toMatchObject({ damage: expect.stringContaining('EIO'), ownVersion: 5 });
+});
+
+test.each([
+  [1, []],
+  [2, ['lineage-corrupt']],
+])('a lineage file counts as corrupt only after two failed reads (%i)', (count, expected) => {
+  const events: string[] = [];
+  failReads(count);
+  const file = new LineageFile({ path } as DataDirectory, {
+    log: (_level, event) => void events.push(event),
+  });
+  expect([file.stored, events]).toEqual([undefined, expected]);
+});
+
+test('an unreadable journal of a recovery is reported with its path', () => {
+  writeFileSync(join(path, 'recovery'), '');
+  failReads(1);
+  expect(() => readJournal(path)).toThrow(`${join(path, 'recovery')} cannot be read`);
+});
