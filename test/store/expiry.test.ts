@@ -26,14 +26,14 @@ function countGroupPolls(bench: MoveBench): number {
   return [dueAt, shards, time].reduce((sum, { mock }) => sum + mock.calls.length, 0);
 }
 
-test('a quiesced group is not polled until a record expires, and deletes it within a second', () => {
+test('a quiesced group is not polled until a record expires, and deletes it within a tick', () => {
   const bench = oneShard();
   bench.put('a', 'short', 80_000);
   bench.run(10_000);
   expect(countGroupPolls(bench)).toBe(0);
   bench.run(9_500);
   expect([isQuiesced(bench), bench.shardOf(1, 0)?.recordCount]).toEqual([true, 1]);
-  bench.run(1_700);
+  bench.run(560);
   expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
 });
 
@@ -61,7 +61,7 @@ test('a new leader deletes expired records after its group has quiesced', () => 
   expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
 });
 
-test('expired records do not accumulate when one entry per second cannot delete them all', () => {
+test('expired records do not accumulate when one entry cannot delete them all', () => {
   const bench = oneShard();
   let open = 0;
   for (const key of bench.keys(0, 4_500)) {

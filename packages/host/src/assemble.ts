@@ -169,7 +169,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
 
   // Replication
   const outbox = new Outbox(links, rounds, tuning.frameBytes, now, rare);
-  const outbound = new OutboundMessages(outbox, sender, reader, pacer, rare);
+  const outbound = new OutboundMessages(outbox, sender, reader, pacer, rare, options.logTime);
   const waker = new GroupWaker({ scheduler, registry, quiescence, outbound });
   const proposer = new Proposer({ scheduler, registry, applier, space, waker, tuning, rare });
 

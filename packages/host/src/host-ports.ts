@@ -37,6 +37,8 @@ export interface HostOptions {
   readonly spares: (group: GroupName, data: Uint8Array) => boolean;
   /** The process must exit immediately, because it can no longer guarantee durability. */
   readonly onFatal: (reason: string, exitCode: number) => void;
+  /** The current log time. A leader reports it with each read index; see `ReadBatch.setLeaderTime`. */
+  readonly logTime?: () => number;
   /** Called at the end of each turn, when replies should be sent. */
   readonly onTurnEnd?: () => void;
   /** Receives the peer frames that the host does not handle. */

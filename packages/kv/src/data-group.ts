@@ -154,6 +154,7 @@ export class DataGroup {
       sessions: this.#sessions,
       table: this.transactions,
       counts: options.transactionCounts,
+      format: () => this.#format,
     });
     const restores = new RestoreApplier({
       store,
@@ -351,6 +352,7 @@ export class DataGroup {
         this.#changes,
         shard,
         now,
+        this.#format,
         share.items,
         left,
       );
@@ -519,7 +521,7 @@ export class DataGroup {
   #countDue(shard: Shard, now: number, itemsMax: number): number {
     const upkeep = upkeepDueAt(shard) <= now ? 1 : 0;
     if (shard.nextDue > now) return upkeep;
-    const items = countExpired(this.#store, shard, now, itemsMax);
+    const items = countExpired(this.#store, shard, now, this.#format, itemsMax);
     // `nextDue` was stale: the record has since been deleted or lost its expiry.
     if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
     return Math.max(items, upkeep);

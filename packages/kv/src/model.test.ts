@@ -1,4 +1,4 @@
-import { compareBytes, Prng, Reader, utf8Decode } from '@flotilla/base';
+import { compareBytes, Prng, Reader, utf8Decode, Writer } from '@flotilla/base';
 import {
   type Command,
   commandFault,
@@ -6,13 +6,14 @@ import {
   ReadKind,
   type Result,
   readEntryHead,
+  readResult,
   readTimeBody,
   Status,
   sessionLimits,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { ReferenceShard } from './testing/reference.ts';
-import { bytes, command, EPOCH, Rig, sessionOf } from './testing/rig.ts';
+import { bytes, command, EPOCH, Rig, read, sessionOf } from './testing/rig.ts';
 import { type SentBatch, Workload } from './testing/workload.ts';
 
 const SHARDS = [0, 2];
@@ -71,7 +72,19 @@ class Comparison {
         })),
         more: false,
       });
+      this.#compareAhead(number, shard);
     }
+  }
+
+  /** A read by a clock that is ahead of log time awaits the latest expiry among the records that it omits. */
+  #compareAhead(number: number, shard: ReferenceShard): void {
+    const { group } = this.rig;
+    const expiry = { cutoff: group.lastStamp + 1_000, awaited: 0 };
+    const out = new Writer();
+    group.read(read({ kind: ReadKind.scan, shard: number }), out, { clock: () => 0, isStale: false, expiry });
+    const records = shard.visible(expiry.cutoff).map(([key]) => ({ key: bytes(key) }));
+    expect(readResult(new Reader(out.finish()))).toMatchObject({ records });
+    expect(expiry.awaited).toBe(shard.lastExpiry(group.lastStamp, expiry.cutoff));
   }
 }
 

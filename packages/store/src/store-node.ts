@@ -189,6 +189,7 @@ export class StoreNode {
       spares: ({ gid }, data) => gid === 0 || isAllowedOnFullDisk(data),
       ...(options.tuning === undefined ? {} : { tuning: options.tuning }),
       onFatal: options.onFatal,
+      logTime: () => this.#components.logClock.nowMs(),
       onTurnEnd: () => this.#onTurnEnd(),
       onFrame: (storeId, _lane, kind, body) => this.#peerRouter.onFrame(storeId, kind, body),
       onPeer: (storeId, isUp) => this.#peerRouter.onPeer(storeId, isUp),
@@ -262,6 +263,7 @@ export class StoreNode {
     if (replica?.broken === undefined && replica?.machine instanceof ControllerGroup) {
       this.#holder.offer(replica.machine.config);
     }
+    this.#components.waitingReads.endTurn();
     this.#components.service.flush();
   }
 

@@ -3,6 +3,7 @@ import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
 import { doublings } from './doublings.ts';
 import { durability } from './durability.ts';
+import { expiry } from './expiry.ts';
 import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
 import { locks } from './locks.ts';
@@ -32,6 +33,7 @@ export const sabotages: readonly Sabotage[] = [
   ...lineage,
   ...budgets,
   ...transactions,
+  ...expiry,
   ...watches,
   ...backups,
   ...locks,

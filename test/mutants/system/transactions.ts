@@ -124,7 +124,7 @@ const locks: readonly Row[] = [
     'a plain get waits for exclusive locks',
     ['serializability'],
     append,
-    reads('locks?.blocks(keySpan(read.key), records.isExpired, now) === true', 'false'),
+    reads('locks?.blocks(keySpan(read.key), isHeld, now) === true', 'false'),
   ],
   [
     'transaction-locks-ignored-by-scans',
@@ -182,22 +182,28 @@ const locks: readonly Row[] = [
     'no reader sees a record expire while a prepared transaction depends on it',
     ['fencing'],
     fencing,
-    reads('keySpan(read.key), records.isExpired, now', 'keySpan(read.key), false, now'),
-    changeOf('kv/transactions/shard-transactions.ts')('this.intents.size > 0 &&', 'false &&'),
+    reads('keySpan(read.key), isHeld, now', 'keySpan(read.key), false, now'),
+    changeOf('kv/transactions/shard-transactions.ts')(
+      'if (this.intents.size === 0) return [];',
+      'return [];',
+    ),
   ],
   [
     'transaction-locked-record-is-removed',
     'a time entry skips expired records that are locked',
     ['a postponed expiry'],
     stateMachine,
-    expiry('if (shard.transactions?.holdsExpiry(name) === true) return true;', ''),
+    expiry(
+      'if (shard.transactions?.holdsExpiry(name, heldExpiry(expiresAt, format)) === true) return true;',
+      '',
+    ),
   ],
   [
     'transaction-locked-record-reads-as-expired',
     'a read of an expired record waits for any lock',
     ['nobody sees a locked record expire'],
     stateMachine,
-    reads('keySpan(read.key), records.isExpired, now', 'keySpan(read.key), false, now'),
+    reads('keySpan(read.key), isHeld, now', 'keySpan(read.key), false, now'),
   ],
   [
     'transaction-postponed-expiry-forgotten',
@@ -221,14 +227,14 @@ const locks: readonly Row[] = [
     'a check of an expired record waits for any lock',
     ['nobody sees a locked record expire'],
     stateMachine,
-    validator('shard.transactions?.holdsExpiry(check.key) === true', 'false'),
+    validator('this.#isHeld(shard, check.key, records.storedExpiresAt)', 'false'),
   ],
   [
     'transaction-range-sees-a-locked-record-expire',
     'a check of a range waits for any lock on an expired record in it',
     ['nobody sees a locked record expire'],
     stateMachine,
-    validator('shard.transactions?.holdsExpiry(key.subarray(head.length)) === true', 'false'),
+    validator('this.#isHeld(shard, key.subarray(head.length), expiresAt)', 'false'),
   ],
   [
     'transaction-ttl-starts-at-the-prepare',
@@ -429,7 +435,7 @@ const limits: readonly Row[] = [
     'a prepare examines a bounded number of records',
     ['the ranges that it checks'],
     stateMachine,
-    validator('this.#count > transactionLimits.examinedRecords ||', ''),
+    validator('count > transactionLimits.examinedRecords ||', ''),
   ],
   [
     'transaction-limit-of-intents-ignored',

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Db, DeadlineError } from '@flotilla/client';
 import { Gateway, type GatewayOptions } from '@flotilla/gateway';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -213,6 +214,15 @@ test('a failed WATCH or an unsupported command aborts the transaction', async ()
   ])
     expect((await client.send(...head, 'SET aborted 1', 'EXEC'))[3]).toMatch(/^-EXECABORT/);
   expect(await db.exists('aborted')).toBe(false);
+});
+
+test('SET NX succeeds as soon as the TTL has passed', async () => {
+  using client = await open();
+  for (let round = 0; round < 5; round++) {
+    expect(await client.call('SET turn 1 NX PX 20')).toBe('+OK');
+    await sleep(22);
+  }
+  expect(await client.send('EXISTS turn', 'TTL turn')).toEqual([':0', ':-2']);
 });
 
 test('keys expire, and distant times are accepted', async () => {

@@ -145,6 +145,9 @@ export class InboundMessages {
       case MessageKind.preVoteResp:
         if (!message.reject && this.#failover.yields(replica)) return;
         break;
+      case MessageKind.readIndexResp:
+        replica.reads.setLeaderTime(message.context, message.rejectHint);
+        break;
       case MessageKind.timeoutNow:
         // Valid only in the term in which it was sent. Later it would break a promise to another leader.
         if (message.term !== replica.raft.term) return;

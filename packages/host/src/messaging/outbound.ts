@@ -19,6 +19,7 @@ export class OutboundMessages {
   readonly #reader: LeaseReader;
   readonly #pacer: AppendPacer;
   readonly #rare: Failpoints;
+  readonly #logTime: () => number;
 
   constructor(
     outbox: Outbox,
@@ -26,12 +27,14 @@ export class OutboundMessages {
     reader: LeaseReader,
     pacer: AppendPacer,
     rare: Failpoints = noFailpoints,
+    logTime: () => number = () => 0,
   ) {
     this.#outbox = outbox;
     this.#sender = sender;
     this.#reader = reader;
     this.#pacer = pacer;
     this.#rare = rare;
+    this.#logTime = logTime;
   }
 
   send(replica: Replica, message: Message): void {
@@ -62,6 +65,10 @@ export class OutboundMessages {
         break;
       case MessageKind.snap:
         this.#sender.start(replica, message, store);
+        return;
+      case MessageKind.readIndexResp:
+        // Raft does not use the hint of this message.
+        this.#outbox.add(store, replica.group, { ...message, rejectHint: this.#logTime() });
         return;
       case MessageKind.timeoutNow:
         replica.lease.forfeit();

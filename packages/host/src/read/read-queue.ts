@@ -98,10 +98,18 @@ export class ReadQueue {
     return context;
   }
 
-  confirm(context: Uint8Array, index: number): void {
+  #unconfirmed(context: Uint8Array): Round | undefined {
     const key = keyOf(context);
-    const round = this.#rounds.find((each) => each.key === key);
-    if (round === undefined || round.index !== undefined) return;
+    return this.#rounds.find((round) => round.key === key && round.index === undefined);
+  }
+
+  setLeaderTime(context: Uint8Array, time: number): void {
+    for (const batch of this.#unconfirmed(context)?.batches ?? []) batch.setLeaderTime?.(time);
+  }
+
+  confirm(context: Uint8Array, index: number): void {
+    const round = this.#unconfirmed(context);
+    if (round === undefined) return;
     round.index = index;
     round.isLate = false;
   }

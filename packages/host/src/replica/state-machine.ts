@@ -62,6 +62,8 @@ export interface Proposal {
 
 /** Reads that are evaluated together on one replica. */
 export interface ReadBatch {
+  /** Called on a follower with the leader's log time when it sent the read index; 0 if it did not report one. */
+  setLeaderTime?(time: number): void;
   /** Evaluates on the applied state; may be called again if the lease was lost meanwhile. */
   evaluate(): void;
   /** Sends the result of the last evaluation. */

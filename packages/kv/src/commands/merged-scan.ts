@@ -6,7 +6,9 @@ import { kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, recordExpiresAt, recordValueBytes } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import {
+  cutoffOf,
   EXPIRED_MAX,
+  noteExpired,
   PAGE_RECORD_BYTES,
   pageLimits,
   type ReadContext,
@@ -176,10 +178,12 @@ export class MergedScan {
     this.#readBytes += key.length + record.length;
     this.#isStopped = this.#readBytes > READ_BYTES_MAX;
     if (this.#isStopped) return false;
-    if (isExpired(recordExpiresAt(record), this.#now)) {
+    const expiresAt = recordExpiresAt(record);
+    if (isExpired(expiresAt, cutoffOf(this.#context, this.#now))) {
       const locks = this.#context?.isStale === true ? undefined : source.shard.transactions;
       this.#isStopped =
-        ++this.#expired > EXPIRED_MAX || locks?.holdsExpiry(key.subarray(this.#nameAt)) === true;
+        ++this.#expired > EXPIRED_MAX || locks?.holdsExpiry(key.subarray(this.#nameAt), expiresAt) === true;
+      if (!this.#isStopped) noteExpired(this.#context, expiresAt, this.#now);
       return !this.#isStopped;
     }
     const at = buffer.length;

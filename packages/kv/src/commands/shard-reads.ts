@@ -42,6 +42,30 @@ export interface ReadContext {
   readonly clock: () => number;
   /** A stale read ignores the locks of transactions. */
   readonly isStale: boolean;
+  /** Without it, records expire by log time alone. */
+  readonly expiry?: ReadExpiry;
+}
+
+/**
+ * Lets reads omit records that have expired on the leader's clock, but not yet by log time. The caller must discard
+ * their results until log time has reached `awaited`: a leader with a slower clock would serve those records again.
+ */
+export interface ReadExpiry {
+  /** The leader's time, taken after the reads began. */
+  readonly cutoff: number;
+  /** The latest expiry time among those records; 0 if the reads met none. */
+  awaited: number;
+}
+
+/** The time by which records have expired for a read of a shard with log time `now`. */
+export function cutoffOf(context: ReadContext | undefined, now: number): number {
+  return Math.max(now, context?.expiry?.cutoff ?? 0);
+}
+
+/** Notes that a read omits an expired record of a shard with log time `now`. */
+export function noteExpired(context: ReadContext | undefined, expiresAt: number, now: number): void {
+  const expiry = context?.expiry;
+  if (expiry !== undefined && expiresAt > now) expiry.awaited = Math.max(expiry.awaited, expiresAt);
 }
 
 /** Executes a read on a serving shard at shard time `now`. */
@@ -59,9 +83,9 @@ export function executeRead(
     transactions === undefined || transactions.isUncontended || context?.isStale === true
       ? undefined
       : transactions;
-  if (read.kind === ReadKind.get) executeGet(records, shard, read, now, locks, out);
+  if (read.kind === ReadKind.get) executeGet(records, shard, read, now, context, locks, out);
   else if (read.kind >= ReadKind.scan && read.kind <= ReadKind.scanWithTtl)
-    executeScan(store, shard, read, now, context?.clock() ?? 0, locks, out);
+    executeScan(store, shard, read, now, context, locks, out);
   else writeRefused(out, `a read of kind ${read.kind}`);
 }
 
@@ -70,6 +94,7 @@ function executeGet(
   shard: Shard,
   read: Read,
   now: number,
+  context: ReadContext | undefined,
   locks: ShardTransactions | undefined,
   out: Writer,
 ): void {
@@ -77,10 +102,16 @@ function executeGet(
     writeRefused(out, `a key of ${read.key.length} bytes (1 to ${limits.keyBytes} are allowed)`);
     return;
   }
-  records.find(shard, read.key, now);
-  if (locks?.blocks(keySpan(read.key), records.isExpired, now) === true) writeLocked(out);
-  else if (records.version === 0) writeStatus(out, Status.absent);
-  else writeRecord(out, records.version, records.createVersion, records.value());
+  records.find(shard, read.key, cutoffOf(context, now));
+  const isHeld = records.isExpired && locks?.holdsExpiry(read.key, records.storedExpiresAt) === true;
+  if (locks?.blocks(keySpan(read.key), isHeld, now) === true) {
+    writeLocked(out);
+  } else if (records.version === 0) {
+    noteExpired(context, records.storedExpiresAt, now);
+    writeStatus(out, Status.absent);
+  } else {
+    writeRecord(out, records.version, records.createVersion, records.value());
+  }
 }
 
 /**
@@ -93,7 +124,7 @@ function executeScan(
   shard: Shard,
   read: Read,
   now: number,
-  clockMs: number,
+  context: ReadContext | undefined,
   locks: ShardTransactions | undefined,
   out: Writer,
 ): void {
@@ -101,6 +132,8 @@ function executeScan(
   const from = keyUnder(head, read.key);
   const to = read.hasEnd ? keyUnder(head, read.to) : kindPrefixEnd(head);
   const { countMax, bytesMax } = pageLimits(read);
+  const clockMs = context?.clock() ?? 0;
+  const cutoff = cutoffOf(context, now);
   const begin = out.length;
   const countAt = beginPage(out, read.kind !== ReadKind.scan);
   let expiredLeft = EXPIRED_MAX;
@@ -119,9 +152,10 @@ function executeScan(
       (key, record) => {
         const expiresAt = recordExpiresAt(record);
         if (locks !== undefined) reached = key.slice(head.length);
-        if (isExpired(expiresAt, now)) {
-          isLocked = locks?.holdsExpiry(key.subarray(head.length)) === true;
+        if (isExpired(expiresAt, cutoff)) {
+          isLocked = locks?.holdsExpiry(key.subarray(head.length), expiresAt) === true;
           if (isLocked) return false;
+          noteExpired(context, expiresAt, now);
           if (expiredLeft-- > 0 && expiredBytes < EXPIRED_BYTES_MAX) {
             expiredBytes += record.length;
             return true;

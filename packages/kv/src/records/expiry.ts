@@ -5,6 +5,7 @@ import type { ChangeIndex } from '../moves/change-index.ts';
 import { rowDueAt, storedRowRevision, subtractStoredRow } from '../sessions/session-row.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import type { Shard } from '../shards/shard.ts';
+import { heldExpiry } from '../transactions/shard-transactions.ts';
 import { getOrdered, setOrdered } from './fields.ts';
 import { EXPIRY_NAME_AT, expiryKey, keyUnder, kindPrefixEnd } from './keys.ts';
 import type { RecordTable } from './record-table.ts';
@@ -31,6 +32,7 @@ function collectExpired(
   store: StateStore,
   shard: Shard,
   now: number,
+  format: number,
   itemsMax: number,
   record: ((name: Uint8Array) => void) | undefined,
   row: ((session: Uint8Array, stored: Uint8Array) => void) | undefined,
@@ -38,10 +40,11 @@ function collectExpired(
   let count = 0;
   const { expiryHead, rowHead } = shard;
   store.scan(expiriesFrom(shard, shard.nextDue), kindPrefixEnd(expiryHead), (key) => {
-    if (count === itemsMax || getOrdered(key, expiryHead.length) > now) return false;
+    const expiresAt = getOrdered(key, expiryHead.length);
+    if (count === itemsMax || expiresAt > now) return false;
     const name = key.subarray(expiryHead.length + EXPIRY_NAME_AT);
     // It stays in the expiry index, so `nextDue` does not pass it.
-    if (shard.transactions?.holdsExpiry(name) === true) return true;
+    if (shard.transactions?.holdsExpiry(name, heldExpiry(expiresAt, format)) === true) return true;
     record?.(name.slice());
     count++;
     return true;
@@ -57,8 +60,14 @@ function collectExpired(
   return count;
 }
 
-export function countExpired(store: StateStore, shard: Shard, now: number, itemsMax: number): number {
-  return collectExpired(store, shard, now, itemsMax, undefined, undefined);
+export function countExpired(
+  store: StateStore,
+  shard: Shard,
+  now: number,
+  format: number,
+  itemsMax: number,
+): number {
+  return collectExpired(store, shard, now, format, itemsMax, undefined, undefined);
 }
 
 /**
@@ -72,6 +81,7 @@ export function removeExpired(
   changes: ChangeIndex,
   shard: Shard,
   now: number,
+  format: number,
   itemsMax: number,
   bytesMax: number,
 ): number {
@@ -84,6 +94,7 @@ export function removeExpired(
     store,
     shard,
     now,
+    format,
     itemsMax,
     (name) => names.push(name),
     (session, stored) => {

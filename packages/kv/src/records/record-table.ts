@@ -235,9 +235,14 @@ export class RecordTable {
     return this.#stored !== undefined && this.version === 0;
   }
 
+  /** Expiry time of the record that is stored, expired or not; 0 if there is none. */
+  get storedExpiresAt(): number {
+    return this.#stored === undefined ? 0 : this.#storedExpiresAt;
+  }
+
   /** The expiry that a transaction gives the found record. A kept one may have passed while the key was locked. */
   expiryOf(ttl: number | 'keep'): number {
-    if (ttl === 'keep') return this.#stored === undefined ? 0 : this.#storedExpiresAt;
+    if (ttl === 'keep') return this.storedExpiresAt;
     return ttl === 0 ? 0 : Math.min(this.#now + ttl, Number.MAX_SAFE_INTEGER);
   }
 

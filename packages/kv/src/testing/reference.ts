@@ -114,6 +114,12 @@ export class ReferenceShard {
     return { status: Status.rangeDeleted, version: this.revision, count, next: ascii(inside[max] ?? '') };
   }
 
+  /** The latest expiry time after `from` and up to `to`, or 0. */
+  lastExpiry(from: number, to: number): number {
+    const times = this.visible(from).map(([, { expiresAt }]) => expiresAt);
+    return Math.max(0, ...times.filter((time) => time <= to));
+  }
+
   /** Removes expired items in the same order as the implementation. */
   removeDue(now: number, itemsMax: number): void {
     const due = [...this.records]

@@ -57,18 +57,18 @@ export class ReservationGate {
     }
     if (command.op !== Op.prepare && command.op !== Op.commit) return true;
     const contended = partsOf(command).flatMap((part) => {
-      const reservations = this.#shards.get(part.shard)?.transactions?.reservations;
-      return reservations !== undefined && (reservations.hasReads || reservations.hasWaiters)
-        ? [{ part, reservations }]
+      const table = this.#shards.get(part.shard)?.transactions;
+      return table !== undefined && (table.reservations.hasReads || table.reservations.hasWaiters)
+        ? [{ part, table }]
         : [];
     });
-    for (const { part, reservations } of contended) {
+    for (const { part, table } of contended) {
       const writes = writeSpans(part);
-      if (reservations.delaysWrites(writes, command.priority, now())) return false;
-      if (command.op === Op.prepare && reservations.delaysLocks(checkSpans(part), writes, now()))
+      if (table.reservations.delaysWrites(writes, command.priority, now())) return false;
+      if (command.op === Op.prepare && table.delaysPrepare(checkSpans(part), writes, command.priority, now()))
         return false;
     }
-    for (const { reservations } of contended) reservations.release(command.priority);
+    for (const { table } of contended) table.reservations.release(command.priority);
     return true;
   }
 }

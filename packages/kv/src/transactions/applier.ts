@@ -23,6 +23,7 @@ import type { RecordTable } from '../records/record-table.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
+import type { Intent } from './shard-transactions.ts';
 import { checkSpans, writeSpans } from './spans.ts';
 import type { TransactionTable } from './transaction-table.ts';
 import { Validator } from './validator.ts';
@@ -58,6 +59,8 @@ export interface TransactionApplierOptions {
   readonly sessions: SessionTable;
   readonly table: TransactionTable;
   readonly counts: TransactionCounts | undefined;
+  /** The group's current format. */
+  readonly format: () => number;
 }
 
 /**
@@ -70,19 +73,21 @@ export class TransactionApplier {
   readonly #sessions: SessionTable;
   readonly #table: TransactionTable;
   readonly #validator: Validator;
+  readonly #format: () => number;
   readonly #sharedCounts: TransactionCounts | undefined;
   /** Set while a caller awaits the answer. */
   #counts: TransactionCounts | undefined;
   #stamp = 0;
   #work = 0;
 
-  constructor({ store, shards, records, sessions, table, counts }: TransactionApplierOptions) {
+  constructor({ store, shards, records, sessions, table, counts, format }: TransactionApplierOptions) {
     this.#shards = shards;
     this.#records = records;
     this.#sessions = sessions;
     this.#table = table;
     this.#validator = new Validator(store, records);
     this.#sharedCounts = counts;
+    this.#format = format;
   }
 
   /** `body` is the encoded command. Returns the stored bytes that were read and written. */
@@ -96,7 +101,7 @@ export class TransactionApplier {
     this.#stamp = stamp;
     this.#work = body.length;
     this.#counts = out && this.#sharedCounts;
-    this.#validator.begin();
+    this.#validator.begin(this.#format());
     const answer = this.#answer(shard, command, body);
     if (out !== undefined) writeAnswer(out, answer);
     return this.#work + this.#validator.bytes;
@@ -216,24 +221,32 @@ export class TransactionApplier {
       const shard = this.#shards.get(part.shard) as Shard;
       const verdict = this.#validator.validate(shard, part, this.#now(shard));
       if (verdict === 'valid') continue;
-      if (verdict === 'locked') return LOCKED;
+      if (verdict === 'crowded') return FULL;
+      if (verdict === 'locked') {
+        this.#woundYounger(this.#validator.holders, priority);
+        return LOCKED;
+      }
       if (this.#counts !== undefined) this.#counts.conflicted++;
       return verdict;
     }
     return undefined;
   }
 
-  /** Waiting only for older transactions, and aborting the others, rules out deadlocks. */
   #meetsLocks(part: Part, priority: number): boolean {
     const table = this.#shards.get(part.shard)?.transactions;
     if (table === undefined || table.intents.size === 0) return false;
     const holders = table.holders(checkSpans(part), writeSpans(part));
+    this.#woundYounger(holders, priority);
+    return holders.length > 0;
+  }
+
+  /** Waiting only for older transactions, and aborting the others, rules out deadlocks. */
+  #woundYounger(holders: readonly Intent[], priority: number): void {
     for (const holder of holders) {
       if (holder.priority < priority || holder.isWounded) continue;
       holder.isWounded = true;
       this.#table.hasUrgentWork = true;
     }
-    return holders.length > 0;
   }
 
   #install(shard: Shard, { writes }: Part): void {

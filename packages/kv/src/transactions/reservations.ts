@@ -13,6 +13,7 @@ interface Reservation {
 }
 
 interface Waiter extends Reservation {
+  readonly span: Span;
   readonly isWrite: boolean;
   readonly sinceMs: number;
 }
@@ -56,7 +57,7 @@ export class Reservations {
     const sinceMs = this.#waiters.get(name)?.sinceMs ?? nowMs;
     this.#waiters.delete(name);
     if (!isBlocked || this.#waiters.size >= COUNT_MAX) return;
-    this.#waiters.set(name, { keys: new SpanSet([span]), untilMs: nowMs + LIFE_MS, isWrite, sinceMs });
+    this.#waiters.set(name, { span, keys: new SpanSet([span]), untilMs: nowMs + LIFE_MS, isWrite, sinceMs });
   }
 
   /** Whether an older transaction has reserved one of the keys. A plain write has infinite `priority`. */
@@ -68,15 +69,13 @@ export class Reservations {
     return false;
   }
 
-  /** Whether the locks would block a starved plain operation once more. */
-  delaysLocks(checks: readonly Span[], writes: readonly Span[], nowMs: number): boolean {
+  /** Returns the starved plain operations that these locks would block. */
+  starvedBy(checks: readonly Span[], writes: readonly Span[], nowMs: number): readonly Waiter[] {
     this.#expire(nowMs);
-    for (const { keys, isWrite, sinceMs } of this.#waiters.values()) {
+    return [...this.#waiters.values()].filter(({ keys, isWrite, sinceMs }) => {
       const overlaps = (span: Span): boolean => keys.overlaps(span);
-      if (nowMs - sinceMs >= STARVED_MS && (writes.some(overlaps) || (isWrite && checks.some(overlaps))))
-        return true;
-    }
-    return false;
+      return nowMs - sinceMs >= STARVED_MS && (writes.some(overlaps) || (isWrite && checks.some(overlaps)));
+    });
   }
 
   #expire(nowMs: number): void {

@@ -25,6 +25,11 @@ export interface Decision {
   readonly participants: readonly number[];
 }
 
+/** The expiry time by which apply decides which intents hold an expired record. Before format 3, all that lock it do. */
+export function heldExpiry(expiresAt: number, format: number): number {
+  return format >= 3 ? expiresAt : Number.POSITIVE_INFINITY;
+}
+
 function conflicts({ exclusive, shared }: Intent, span: Span, isWrite: boolean): boolean {
   return exclusive.overlaps(span) || (isWrite && shared.overlaps(span));
 }
@@ -48,11 +53,32 @@ export class ShardTransactions {
   }
 
   /**
-   * Whether the expiry of a record is postponed. Otherwise a reader could see a lease as expired, and a transaction
-   * that checked the lease could commit afterwards.
+   * Returns the intents that postpone the expiry of a record. Otherwise a reader could see a lease as expired, and a
+   * transaction that checked the lease could commit afterwards. An intent that was prepared after the expiry and only
+   * checks the key has found it absent, and does not count.
    */
-  holdsExpiry(key: Uint8Array): boolean {
-    return this.intents.size > 0 && this.isLocked(keySpan(key), true);
+  expiryHolders(key: Uint8Array, expiresAt: number): Intent[] {
+    if (this.intents.size === 0) return [];
+    const span = keySpan(key);
+    return [...this.intents.values()].filter((intent) =>
+      conflicts(intent, span, intent.preparedAt < expiresAt),
+    );
+  }
+
+  holdsExpiry(key: Uint8Array, expiresAt: number): boolean {
+    return this.expiryHolders(key, expiresAt).length > 0;
+  }
+
+  /** Whether the locks of a prepare would block a starved plain operation once more. */
+  delaysPrepare(checks: readonly Span[], writes: readonly Span[], priority: number, nowMs: number): boolean {
+    // An intent that is not older may be waiting for this transaction in another shard, which would be a deadlock.
+    const waitsForOlder = (span: Span, isWrite: boolean): boolean =>
+      ![...this.intents.values()].some(
+        (intent) => intent.priority >= priority && conflicts(intent, span, isWrite),
+      );
+    return this.reservations
+      .starvedBy(checks, writes, nowMs)
+      .some(({ span, isWrite }) => waitsForOlder(span, isWrite));
   }
 
   /** Like `isLocked`, for a plain operation, which is protected if it has to wait for long. */

@@ -11,26 +11,44 @@ import { failedTransaction, type Outcome } from '../commands/outcome.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, type RecordTable, recordExpiresAt, recordVersion } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
+import { heldExpiry, type Intent } from './shard-transactions.ts';
 
 type RangeCheck = Extract<TransactionCheck, { kind: typeof CheckKind.range }>;
 
-/** `locked`: the part met an expired record whose expiry a lock postpones. */
-export type Verdict = 'valid' | 'locked' | Outcome;
+/**
+ * `locked`: the part met an expired record whose expiry a lock postpones. `crowded`: it exceeded a limit only because of
+ * expired records, which time entries are about to remove.
+ */
+export type Verdict = 'valid' | 'locked' | 'crowded' | Outcome;
+
+function exceedsLimit(count: number, bytes: number): boolean {
+  return count > transactionLimits.examinedRecords || bytes > transactionLimits.examinedBytes;
+}
 
 /** Evaluates the checks of one command against the current records, within the limits. It changes nothing. */
 export class Validator {
   /** Stored bytes that the current command has examined. */
   bytes = 0;
+  /** The intents behind the last verdict `locked`. */
+  holders: readonly Intent[] = [];
   readonly #store: StateStore;
   readonly #records: RecordTable;
+  #format = 0;
   #count = 0;
+  /** The share of `#count` and `bytes` that the removal of expired records would save. */
+  #expiredCount = 0;
+  #expiredBytes = 0;
 
   constructor(store: StateStore, records: RecordTable) {
     this.#store = store;
     this.#records = records;
   }
 
-  begin(): void {
+  /** `format` is the group's. */
+  begin(format: number): void {
+    this.#format = format;
+    this.#expiredCount = 0;
+    this.#expiredBytes = 0;
     this.bytes = 0;
     this.#count = 0;
   }
@@ -42,29 +60,47 @@ export class Validator {
           ? this.#rangeHolds(shard, check, now)
           : this.#keyHolds(shard, check, now);
       if (holds === 'locked') return holds;
-      if (this.#isOverLimit) return failedTransaction(TransactionFailure.tooLarge, shard.number);
+      if (this.#isOverLimit) return this.#overLimit(shard);
       const version = check.kind === CheckKind.range ? 0 : this.#records.version;
       if (!holds) return failedTransaction(TransactionFailure.check, shard.number, index, version);
     }
     // Installing a write reads the record that it replaces, and cannot be refused.
     for (const { key } of part.writes) {
       this.#records.find(shard, key, now);
-      this.bytes += this.#records.storedBytes;
-      if (this.#isOverLimit) return failedTransaction(TransactionFailure.tooLarge, shard.number);
+      this.#countFound();
+      if (this.#isOverLimit) return this.#overLimit(shard);
     }
     return 'valid';
   }
 
   get #isOverLimit(): boolean {
-    return this.#count > transactionLimits.examinedRecords || this.bytes > transactionLimits.examinedBytes;
+    return exceedsLimit(this.#count, this.bytes);
+  }
+
+  #overLimit(shard: Shard): Verdict {
+    const mayFit = !exceedsLimit(this.#count - this.#expiredCount, this.bytes - this.#expiredBytes);
+    return mayFit && this.#format >= 3
+      ? 'crowded'
+      : failedTransaction(TransactionFailure.tooLarge, shard.number);
+  }
+
+  #countFound(): void {
+    const { storedBytes, isExpired } = this.#records;
+    this.bytes += storedBytes;
+    if (isExpired) this.#expiredBytes += storedBytes;
+  }
+
+  #isHeld({ transactions }: Shard, key: Uint8Array, expiresAt: number): boolean {
+    this.holders = transactions?.expiryHolders(key, heldExpiry(expiresAt, this.#format)) ?? [];
+    return this.holders.length > 0;
   }
 
   #keyHolds(shard: Shard, check: Exclude<TransactionCheck, RangeCheck>, now: number): boolean | 'locked' {
     const records = this.#records;
     records.find(shard, check.key, now);
     this.#count++;
-    this.bytes += records.storedBytes;
-    if (records.isExpired && shard.transactions?.holdsExpiry(check.key) === true) return 'locked';
+    this.#countFound();
+    if (records.isExpired && this.#isHeld(shard, check.key, records.storedExpiresAt)) return 'locked';
     if (check.kind === CheckKind.value)
       return records.version !== 0 && equalBytes(records.value(), check.value);
     return check.version === (check.kind === CheckKind.version ? records.version : records.createVersion);
@@ -82,8 +118,11 @@ export class Validator {
     this.#store.scan(from, to, (key, record) => {
       this.#count++;
       this.bytes += record.length;
-      if (isExpired(recordExpiresAt(record), now)) {
-        isLocked = shard.transactions?.holdsExpiry(key.subarray(head.length)) === true;
+      const expiresAt = recordExpiresAt(record);
+      if (isExpired(expiresAt, now)) {
+        this.#expiredCount++;
+        this.#expiredBytes += record.length;
+        isLocked = this.#isHeld(shard, key.subarray(head.length), expiresAt);
       } else {
         count++;
         isNewer = recordVersion(record) > check.version;

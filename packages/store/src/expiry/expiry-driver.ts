@@ -1,24 +1,18 @@
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import { type Failpoints, noFailpoints } from '@flotilla/ports';
 import { stampEntry } from '@flotilla/wire';
 import { BackgroundProposal } from '../config/controller-proposal.ts';
 
-const PERIOD_MS = 1_000;
-
 export interface ExpiryDriverOptions {
   readonly host: Host;
-  readonly now: () => number;
   /** The current log time, which is not behind that of any local group. */
   readonly nowStamp: () => number;
   readonly stampFor: (replica: Replica) => number;
-  readonly rare?: Failpoints | undefined;
 }
 
 /**
  * Removes expired data through log entries, so that all replicas remove the same data. A leader proposes one
- * such entry per group per second, and none while nothing is due. If one entry is not enough, the next
- * follows immediately, so that expired data cannot accumulate.
+ * such entry per group per tick, and none while nothing is due.
  */
 export class ExpiryDriver {
   readonly #options: ExpiryDriverOptions;
@@ -26,9 +20,6 @@ export class ExpiryDriver {
   /** By gid, the log time of the next expiry in each led group. The group may quiesce until then. */
   readonly #dueAt = new Map<number, number>();
   readonly #inFlight = new Set<number>();
-  /** Groups in which something was still due after the last entry. */
-  #behind: number[] = [];
-  #lastAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: ExpiryDriverOptions) {
     this.#options = options;
@@ -36,22 +27,13 @@ export class ExpiryDriver {
   }
 
   tick(): void {
-    const now = this.#options.now();
-    const { rare = noFailpoints } = this.#options;
-    const isRound = now - this.#lastAt >= PERIOD_MS || rare.take('upkeep-early');
-    if (isRound) this.#lastAt = now;
-    else if (this.#behind.length === 0) return;
-    const behind = this.#behind;
-    this.#behind = [];
-    for (const gid of isRound ? this.#dueGroups() : behind) this.#expire(gid);
-  }
-
-  #dueGroups(): readonly number[] {
     for (const replica of this.#watch()) this.#updateDueTime(replica);
     const stamp = this.#options.nowStamp();
-    const due: number[] = [];
-    for (const [gid, dueAt] of this.#dueAt) if (dueAt <= stamp) due.push(gid);
-    return due;
+    for (const [gid, dueAt] of this.#dueAt) if (dueAt <= stamp) this.expire(gid);
+  }
+
+  hasEntryInFlight(gid: number): boolean {
+    return this.#inFlight.has(gid);
   }
 
   #updateDueTime(replica: Replica): void {
@@ -60,7 +42,8 @@ export class ExpiryDriver {
     else this.#dueAt.set(replica.group.gid, dueAt);
   }
 
-  #expire(gid: number): void {
+  /** Proposes an entry if this store leads the group, something is due and no such entry is in flight. */
+  expire(gid: number): void {
     const { host, stampFor } = this.#options;
     const replica = host.replica(gid);
     const machine = replica && ledMachine(replica);
@@ -78,7 +61,6 @@ export class ExpiryDriver {
     const prepare = (data: Uint8Array): void => stampEntry(data, stampFor(replica));
     const settled = (): void => {
       this.#inFlight.delete(gid);
-      if (this.#isDue(machine)) this.#behind.push(gid);
     };
     host.propose(replica, new BackgroundProposal(entry, prepare, settled));
   }

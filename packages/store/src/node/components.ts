@@ -14,6 +14,8 @@ import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { SplitDriver } from '../doubling/split-driver.ts';
+import { ExpiryDriver } from '../expiry/expiry-driver.ts';
+import { WaitingReads } from '../expiry/waiting-reads.ts';
 import { Health } from '../health.ts';
 import { LoadRecorder } from '../history/load-recorder.ts';
 import { SpikeDetector } from '../history/spikes.ts';
@@ -53,6 +55,8 @@ export class StoreComponents {
   readonly moves: Moves;
   readonly splits: SplitDriver;
   readonly authorizer: Authorizer;
+  readonly expiry: ExpiryDriver;
+  readonly waitingReads: WaitingReads;
   readonly service: RpcService;
   readonly relay: ClientRelay;
   readonly transactions: TransactionRecovery;
@@ -96,8 +100,11 @@ export class StoreComponents {
       latestConfig: (done) => this.admin.auth.latestConfig(() => done(undefined), done),
       onChange: () => this.service.polls.recheck(),
     });
+    this.expiry = new ExpiryDriver({ ...context, nowStamp: () => this.logClock.nowMs() });
+    this.waitingReads = new WaitingReads({ ...context, expiry: this.expiry });
     this.service = new RpcService({
       ...context,
+      waitingReads: this.waitingReads,
       stamps: this.logClock,
       throttle: this.moves.throttle,
       wallMs: () => ports.clock.wallMs(),

@@ -2,7 +2,6 @@ import type { ClusterConfig } from '@flotilla/wire';
 import { ImageLimiter } from '../backup/image-limiter.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
-import { ExpiryDriver } from '../expiry/expiry-driver.ts';
 import { AutoRebalance } from '../placement/auto-rebalance.ts';
 import { LearnerDriver } from '../placement/learner-driver.ts';
 import { MemberDriver } from '../placement/member-driver.ts';
@@ -41,7 +40,8 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.repair,
     components.compaction,
     ...(context.ports.stateCompactor === undefined ? [] : [admin.compactions]),
-    new ExpiryDriver({ ...context, nowStamp: () => logClock.nowMs() }),
+    components.expiry,
+    components.waitingReads,
     components.relay,
     components.transactions,
     components.service.polls,

@@ -57,7 +57,7 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
     replied: () => {},
     vouch: () => vouched++,
   };
-  const owner = { now: () => machine.nowMs, readAnswered: () => {} };
+  const owner = { now: () => machine.nowMs, logTime: () => 0, readAnswered: () => {} };
   const work = new ClientReadBatch(
     owner as unknown as BatchOwner,
     { machine } as unknown as Replica,

@@ -43,6 +43,11 @@ export class ClientReadBatch implements ReadBatch {
   readonly #arrivedAt: number;
   readonly #deadline: number;
   #out: Writer | undefined;
+  #leaderTime: number | undefined;
+  /** Never increases, so that records that expire while the batch waits cannot delay it further. */
+  #cutoff: number;
+  /** The log time that the last evaluation anticipated; 0 if its results are valid now. */
+  #awaited = 0;
 
   constructor(
     owner: BatchOwner,
@@ -65,6 +70,11 @@ export class ClientReadBatch implements ReadBatch {
     this.#bytesMax = request.bytesMax;
     this.#arrivedAt = nowMs;
     this.#deadline = nowMs + request.head.timeLeftMs;
+    this.#cutoff = request.head.level === ReadLevel.stale ? 0 : Number.POSITIVE_INFINITY;
+  }
+
+  setLeaderTime(time: number): void {
+    this.#leaderTime = time;
   }
 
   evaluate(): void {
@@ -75,6 +85,8 @@ export class ClientReadBatch implements ReadBatch {
   #evaluate(bytesMax: number): void {
     const out = new Writer(256);
     this.#out = out;
+    this.#awaited = 0;
+    this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
     const { machine } = this.#replica;
     try {
       if (!(machine instanceof DataGroup))
@@ -84,7 +96,8 @@ export class ClientReadBatch implements ReadBatch {
       const read = emptyRead();
       const stopAt = this.#owner.now() + SLICE_MS;
       const timedFrom = machine.expiredBytesRead + EXPIRED_BYTES_UNTIMED;
-      const context = { clock: this.#owner.logTime, isStale: this.#head.level === ReadLevel.stale };
+      const expiry = { cutoff: this.#cutoff, awaited: 0 };
+      const context = { clock: this.#owner.logTime, isStale: this.#head.level === ReadLevel.stale, expiry };
       let isLate = false;
       for (let at = 0; at < this.#head.count; at++) {
         readRead(from, read);
@@ -101,6 +114,7 @@ export class ClientReadBatch implements ReadBatch {
       from.expectEnd();
       if (this.#head.count > 0) this.#connection.vouch();
       endResults(out, lengthAt);
+      this.#awaited = expiry.awaited;
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       out.reset();
@@ -109,6 +123,12 @@ export class ClientReadBatch implements ReadBatch {
   }
 
   deliver(): void {
+    if (this.#awaited > 0) {
+      this.#out = undefined;
+      this.#leaderTime = undefined;
+      this.#owner.awaitLogTime(this.#replica, this, this.#awaited);
+      return;
+    }
     // All batches of a turn are evaluated before any is delivered, so together they may exceed the limit.
     if (this.#connection.isCrowded()) this.#evaluate(0);
     const { replies } = this.#connection;

@@ -1,6 +1,6 @@
 import { DecodeError, Reader, type Writer } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
-import type { Host, Refusal, Replica } from '@flotilla/host';
+import type { Host, ReadBatch, Refusal, Replica } from '@flotilla/host';
 import { DataGroup, prepareBatch } from '@flotilla/kv';
 import type { Failpoint, Hasher, PeerLinks, Socket, SocketHandler } from '@flotilla/ports';
 import {
@@ -23,6 +23,7 @@ import { checkWrites } from '../auth/check-writes.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import { KeySampler } from '../doubling/key-sampler.ts';
+import type { WaitingReads } from '../expiry/waiting-reads.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import { PollService } from '../watch/poll-service.ts';
@@ -42,6 +43,7 @@ export interface ServiceOptions
   readonly hasher: Hasher;
   readonly stamps: LogClock;
   readonly throttle: WriteThrottle;
+  readonly waitingReads: WaitingReads;
   readonly now: () => number;
   /** The count before any doubling. */
   readonly shardCount: () => number;
@@ -167,6 +169,10 @@ export class RpcService implements BatchOwner {
 
   readAnswered(arrivedAtMs: number): void {
     this.stats.readAnswered(arrivedAtMs, this.#options.now);
+  }
+
+  awaitLogTime(replica: Replica, batch: ReadBatch, time: number): void {
+    this.#options.waitingReads.add(replica, batch, time);
   }
 
   #onFrame(connection: ClientConnection, kind: number, body: Uint8Array): void {

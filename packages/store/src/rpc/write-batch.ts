@@ -1,5 +1,5 @@
 import type { Writer } from '@flotilla/base';
-import type { Proposal, Refusal, Replica } from '@flotilla/host';
+import type { Proposal, ReadBatch, Refusal, Replica } from '@flotilla/host';
 import {
   BatchStatus,
   beginResults,
@@ -22,6 +22,8 @@ export interface BatchOwner {
   /** Releases the keys reserved for a finished batch's range deletes. */
   rangesEnded(keys: number): void;
   readAnswered(arrivedAtMs: number): void;
+  /** Repeats the reads once the group's log time has reached `time`. */
+  awaitLogTime(replica: Replica, batch: ReadBatch, time: number): void;
 }
 
 /** A proposal of a client's write batch. The entry is the client's bytes, without a copy. */
