@@ -201,7 +201,8 @@ test.each<[string, (bench: MoveBench) => void]>([
 ])('a record that was read as expired does not return after %s with slower clocks', (fault, cause) => {
   const cluster = new Cluster();
   const { bench } = cluster;
-  cluster.expire();
+  // Longer than the fault, during which log time continues from the write.
+  cluster.expire(4_020);
   expect(bench.get(KEY)).toBeUndefined();
   for (const store of bench.stores) store.wallOffsetMs = -60_000;
   if (fault === 'a move') bench.join([2, 's1', 's2', 's3']);

@@ -20,7 +20,7 @@ export const expiry: readonly Sabotage[] = sabotagesOf([
   [
     'expiry-reported-before-its-commit',
     'a read reports an expiry only after log time has passed it',
-    ['does not return after', 'cannot commit'],
+    ['does not see an expired record', 'does not return after', 'cannot commit'],
     reads,
     readBatch('if (this.#awaited > 0) {', 'if (false) {'),
   ],
