@@ -49,6 +49,7 @@ export interface PeerStatus {
   readonly silentMs: number;
   /** Time since the last ping reply, which proves both directions; undefined while the lane is down. */
   readonly unansweredMs: number | undefined;
+  /** The part of the peer's clock offset that network delay cannot explain. */
   readonly clockOffsetMs: number | undefined;
   readonly queuedBytes: number;
   /** The last connection error of the consensus lane; empty while it is up. */
@@ -95,6 +96,8 @@ export interface PeerLinks {
   knownStores(): readonly StoreId[];
   /** The peer's wall clock offset in ms, measured by pings; undefined before the first. */
   clockOffsetMs(storeId: StoreId): number | undefined;
+  /** The largest possible error of that offset, in either direction. Without this method, offsets count as exact. */
+  clockErrorMs?(storeId: StoreId): number | undefined;
   /** Every store that is known, wanted or connected, by id. */
   peers(): readonly PeerStatus[];
 }

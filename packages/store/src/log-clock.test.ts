@@ -4,9 +4,15 @@ import type { PeerLinks } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { LogClock } from './log-clock.ts';
 
-function setup(offsets: Readonly<Record<string, number | undefined>>) {
+function setup(
+  offsets: Readonly<Record<string, number | undefined>>,
+  errors: Readonly<Record<string, number>> = {},
+) {
   const time = new VirtualTime(1_000_000);
-  const links = { clockOffsetMs: (storeId: string) => offsets[storeId] } as unknown as PeerLinks;
+  const links = {
+    clockOffsetMs: (storeId: string) => offsets[storeId],
+    clockErrorMs: (storeId: string) => errors[storeId],
+  } as unknown as PeerLinks;
   const logClock = new LogClock(time, links);
   logClock.observe(Object.keys(offsets));
   return { time, stamps: logClock };
@@ -22,13 +28,48 @@ test('a clock within two seconds of the median is used unchanged', () => {
   }
 });
 
-test('a fast clock is capped at the median plus two seconds; a slow clock is not adjusted', () => {
+test('a fast clock is capped at the median plus two seconds; a slow clock is replaced by the median', () => {
   const ahead = setup({ s2: -60_000, s3: -60_000 });
   expect(ahead.stamps.nowMs()).toBe(1_000_000 - 58_000);
   expect(ahead.stamps.isTrusted).toBe(false);
   const behind = setup({ s2: 60_000, s3: 60_000 });
-  expect(behind.stamps.nowMs()).toBe(1_000_000);
+  expect(behind.stamps.nowMs()).toBe(1_060_000);
   expect(behind.stamps.aheadMs).toBe(-60_000);
+});
+
+test('only the offset beyond the error bound counts as skew', () => {
+  const errors = { s2: 6_000, s3: 6_000 };
+  expect(setup({ s2: -6_000, s3: -6_000 }, errors).stamps.aheadMs).toBe(0);
+  expect(setup({ s2: -8_000, s3: -8_000 }, errors).stamps.isTrusted).toBe(true);
+  expect(setup({ s2: -8_001, s3: -8_001 }, errors).stamps.isTrusted).toBe(false);
+  expect(setup({ s2: 8_001, s3: 8_001 }, errors).stamps.aheadMs).toBe(-2_001);
+  const peers = setup({ s2: 8_000, s3: -8_001, s4: 0, s5: 0 }, errors);
+  expect([...peers.stamps.storesOff]).toEqual(['s3']);
+});
+
+test('imprecise samples do not restore trust in a fast clock, and precise ones do', () => {
+  const [offsets, errors] = [
+    { s2: -5_000, s3: -5_000 },
+    { s2: 0, s3: 0 },
+  ];
+  const { stamps: logClock } = setup(offsets, errors);
+  Object.assign(errors, { s2: 6_000, s3: 6_000 });
+  logClock.observe(['s2', 's3']);
+  expect([logClock.isTrusted, logClock.nowMs()]).toEqual([false, 997_000]);
+  Object.assign(offsets, { s2: 0, s3: 0 });
+  Object.assign(errors, { s2: 100, s3: 100 });
+  logClock.observe(['s2', 's3']);
+  expect(logClock.aheadMs).toBe(0);
+});
+
+test('a clock that jumps forward while the store is cut off is capped when the store returns', () => {
+  const offsets = { s2: 0, s3: 0 };
+  const { time, stamps: logClock } = setup(offsets);
+  time.jumpWall(60_000);
+  logClock.observe([]);
+  Object.assign(offsets, { s2: -60_000, s3: -60_000 });
+  logClock.observe(['s2', 's3']);
+  expect(logClock.nowMs()).toBe(1_002_000);
 });
 
 test('one faulty peer clock has no effect, and a store without samples trusts its own', () => {

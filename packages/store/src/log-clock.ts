@@ -9,9 +9,18 @@ export const AHEAD_RATE = 0.9;
 /** A store that has no peer clock sample this long after starting trusts its own clock. */
 const COMPARE_MS_MAX = 1_000;
 
+/** The range that contains a clock's offset from this store's clock, ms. */
+interface Bounds {
+  readonly min: number;
+  readonly max: number;
+}
+
 /**
  * Log time: the leader's wall clock, capped at the median of all stores' clocks plus two seconds, and never
  * decreasing. A single faulty clock therefore cannot advance the cluster's time.
+ *
+ * Log time must not fall behind while the clock is distrusted, or it would jump forward afterwards and end TTLs
+ * early. A slow clock is therefore replaced by the median, and the cap does not follow a median that steps back.
  *
  * If all clocks were ahead and are then corrected, log time continues from its current value, slightly slower
  * than the clocks. Otherwise it would stand still until they caught up, and every session opened in that
@@ -27,6 +36,9 @@ export class LogClock {
   #compareUntilMs: number | undefined;
   /** The median wall time at local monotonic time 0. */
   #medianMs = Number.POSITIVE_INFINITY;
+  /** How far log time may be ahead of the median. */
+  #capMs = AHEAD_MAX_MS;
+  #hadSamples = false;
   #skewedStores: ReadonlySet<StoreId> = new Set();
   /** Log time that was ahead of the clock, and when that was seen. */
   #seen = { stamp: 0, atMs: 0 };
@@ -39,22 +51,34 @@ export class LogClock {
 
   /** Samples the clock offsets of the connected stores. Called per tick, not per entry. */
   observe(storeIds: readonly StoreId[]): void {
-    const offsets = new Map<StoreId, number>();
+    const offsets = new Map<StoreId, Bounds>();
     for (const storeId of storeIds) {
       const offset = this.#links.clockOffsetMs(storeId);
-      if (offset !== undefined) offsets.set(storeId, offset);
+      if (offset === undefined) continue;
+      const errorMs = this.#links.clockErrorMs?.(storeId) ?? 0;
+      offsets.set(storeId, { min: offset - errorMs, max: offset + errorMs });
     }
     this.#compareUntilMs ??= this.#clock.monoMs() + COMPARE_MS_MAX;
     if (offsets.size > 0) this.#compareUntilMs = Number.NEGATIVE_INFINITY;
-    const sorted = [0, ...offsets.values()].sort((left, right) => left - right);
-    const median = sorted[(sorted.length - 1) >> 1] as number;
-    this.#aheadMs = -median;
-    this.#medianMs = this.#clock.wallMs() + median - this.#clock.monoMs();
-    const off = [...offsets].filter(([, offset]) => Math.abs(offset - median) > AHEAD_MAX_MS);
+    const all = [{ min: 0, max: 0 }, ...offsets.values()];
+    const median = { min: medianOf(all.map(({ min }) => min)), max: medianOf(all.map(({ max }) => max)) };
+    // Imprecise samples neither prove a skew nor disprove one that was found earlier.
+    const former = clamp(-this.#aheadMs, median);
+    const offsetMs = Math.abs(former) > AHEAD_MAX_MS ? former : clamp(0, median);
+    const medianMs = this.#clock.wallMs() + offsetMs - this.#clock.monoMs();
+    const stepBackMs = this.#hadSamples ? this.#medianMs - medianMs : 0;
+    this.#hadSamples = offsets.size > 0;
+    this.#aheadMs = 0 - offsetMs;
+    this.#medianMs = medianMs;
+    if (this.isTrusted) this.#capMs = AHEAD_MAX_MS;
+    else if (stepBackMs > AHEAD_MAX_MS) this.#capMs += stepBackMs;
+    const off = [...offsets].filter(
+      ([, { min, max }]) => Math.max(min - median.max, median.min - max) > AHEAD_MAX_MS,
+    );
     this.#skewedStores = new Set(off.map(([storeId]) => storeId));
   }
 
-  /** How far this store's clock is ahead of the median (negative: behind), ms. */
+  /** How far this store's clock is ahead of the median (negative: behind), less what delay can explain, ms. */
   get aheadMs(): number {
     return this.#aheadMs;
   }
@@ -87,7 +111,10 @@ export class LogClock {
   nowMs(): number {
     const monoMs = this.#clock.monoMs();
     // The cap uses the monotonic clock, because the wall clock may have jumped since the last observation.
-    const byClock = Math.min(this.#clock.wallMs(), this.#medianMs + monoMs + AHEAD_MAX_MS);
+    const medianMs = this.#medianMs + monoMs;
+    const wallMs = this.#clock.wallMs();
+    const isSlow = this.#hadSamples && wallMs < medianMs - AHEAD_MAX_MS;
+    const byClock = isSlow ? medianMs : Math.min(wallMs, medianMs + this.#capMs);
     const byLog = this.#seen.stamp + AHEAD_RATE * (monoMs - this.#seen.atMs);
     return Math.max(0, Math.floor(Math.max(byClock, byLog)));
   }
@@ -99,4 +126,12 @@ export class LogClock {
     this.#last.set(replica, stamp);
     return stamp;
   }
+}
+
+function medianOf(values: number[]): number {
+  return values.sort((left, right) => left - right)[(values.length - 1) >> 1] as number;
+}
+
+function clamp(value: number, { min, max }: Bounds): number {
+  return Math.min(Math.max(value, min), max);
 }

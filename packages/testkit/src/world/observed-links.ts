@@ -146,6 +146,10 @@ export class ObservedLinks implements PeerLinks {
     return this.#options.inner.clockOffsetMs(storeId);
   }
 
+  clockErrorMs(storeId: StoreId): number | undefined {
+    return this.#options.inner.clockErrorMs?.(storeId);
+  }
+
   peers(): readonly PeerStatus[] {
     return this.#options.inner.peers();
   }

@@ -309,13 +309,19 @@ export class PeerMesh implements PeerLinks {
     return this.#peers.get(storeId)?.clock.offsetMs(this.#clock.monoMs(), this.#clock.wallMs());
   }
 
+  clockErrorMs(storeId: StoreId): number | undefined {
+    return this.#peers.get(storeId)?.clock.errorMs;
+  }
+
   peers(): readonly PeerStatus[] {
     const ids = new Set([...this.knownStores(), ...this.#directory.wanted]);
     return [...ids].sort().map((storeId) => ({
       storeId,
       address: this.addressOf(storeId),
       wanted: this.#directory.wanted.has(storeId),
-      clockOffsetMs: this.clockOffsetMs(storeId),
+      clockOffsetMs: this.#peers
+        .get(storeId)
+        ?.clock.provenOffsetMs(this.#clock.monoMs(), this.#clock.wallMs()),
       ...laneStatus(this.#peers.get(storeId), this.#clock.monoMs()),
     }));
   }

@@ -64,6 +64,11 @@ export class ClockEstimate {
     return this.#best?.rttMs;
   }
 
+  /** The whole round trip may have been spent in one direction. */
+  get errorMs(): number | undefined {
+    return this.#best === undefined ? undefined : this.#best.rttMs / 2;
+  }
+
   observe(pong: Pong, nowMonoMs: number): void {
     const rttMs = nowMonoMs - pong.sentMonoMs;
     // Ignore a pong with implausible or non-finite timestamps.
@@ -79,5 +84,13 @@ export class ClockEstimate {
   /** Positive if the peer's clock is ahead. */
   offsetMs(nowMonoMs: number, nowWallMs: number): number | undefined {
     return this.#best === undefined ? undefined : this.#best.skewMs + nowMonoMs - nowWallMs;
+  }
+
+  /** The offset closest to zero that is within the error bound. */
+  provenOffsetMs(nowMonoMs: number, nowWallMs: number): number | undefined {
+    const offsetMs = this.offsetMs(nowMonoMs, nowWallMs);
+    if (offsetMs === undefined) return undefined;
+    const errorMs = this.errorMs ?? 0;
+    return Math.min(Math.max(0, offsetMs - errorMs), offsetMs + errorMs);
   }
 }

@@ -340,4 +340,17 @@ describe('clocks', () => {
     expect(Math.abs((s1.fabric.clockOffsetMs('s2') as number) + 700)).toBeLessThan(32);
     expect(s1.fabric.peers()[0]?.rttMs).toBeGreaterThan(1);
   });
+
+  test('delay in one direction stays within the error bound, and the status omits it', () => {
+    const lab = new MeshLab();
+    const s1 = lab.store('s1');
+    lab.store('s2');
+    s1.fabric.learn('s2', 's2:7401', 1);
+    s1.fabric.want(['s2']);
+    lab.hub.policy = { route: (from) => (from === 's2' ? 400 : 1) };
+    lab.time.advance(10_000);
+    expect(s1.fabric.clockOffsetMs('s2')).toBeCloseTo(-199.5);
+    expect(s1.fabric.clockErrorMs('s2')).toBeCloseTo(200.5);
+    expect(s1.fabric.peers()[0]?.clockOffsetMs).toBe(0);
+  });
 });
