@@ -365,6 +365,31 @@ describe('a cut', () => {
     );
   });
 
+  it.each([0, 30, 60, 90, 120, 180])(
+    'does not block a doubling that starts %i ms later',
+    async (offsetMs) => {
+      const rig = new Rig({ stores: 1 });
+      const { world } = rig.cluster;
+      const near = new Db(rig.cluster.addClient('near').core);
+      await rig.run(async () => {
+        // The empty shards split at once, and this one within seconds.
+        const values = Object.fromEntries(
+          Array.from({ length: 40 }, (_, at) => [`{t}${at}`, 'x'.repeat(1_000)]),
+        );
+        await rig.db.putMany(Object.entries(values));
+        await near.admin.policy({ moveBytesPerSecond: 16_384 });
+        world.links.slow('far', 'app', 's1', 50);
+        const startMs = rig.nowMs;
+        const copied = openCut(rig.core).then((cut) => contentsOf(cut).finally(() => cut.close()));
+        await rig.sleep(offsetMs);
+        const doubled = await near.admin.doubleShards({ from: SHARDS }).catch(({ reason }) => reason);
+        expect(await copied).toEqual(values);
+        while (doubled !== 'backup-running' && rig.cluster.newestConfig()?.depth !== 1) await rig.sleep(100);
+        expect(rig.nowMs - startMs).toBeLessThan(10_000);
+      });
+    },
+  );
+
   it('excludes a restore, and is excluded by one', async () => {
     const rig = new Rig();
     await rig.run(async () => {

@@ -42,7 +42,7 @@ type InGroup<T> = T & { readonly gid: number };
  *    their marks at the time of that acknowledgement.
  *
  * The marks of a failed round stay until the next one replaces them. Marked shards cannot move, so moves cannot make
- * every round fail.
+ * every round fail. A client that waits for a doubling removes its marks.
  */
 export class CutRounds {
   /** The number of the latest round that set marks. */
@@ -70,7 +70,7 @@ export class CutRounds {
   start(): void {
     const { shards, extensions } = this.#core.routes.config as ClusterConfig;
     if (extensions?.doubling !== undefined) {
-      this.#again(DOUBLING);
+      this.#awaitDoubling();
       return;
     }
     const gids = new Set(shards.flatMap(({ owner, intent }) => [owner, intent?.target ?? 0]));
@@ -79,7 +79,8 @@ export class CutRounds {
     const isEnough = (found: readonly ShardPosition[]): boolean => this.#missing(found).length === 0;
     const survey = { step: BackupStep.confirm, attempt: 0 };
     this.#ask(gids, survey, readShardPositions, isEnough, (positions, problem) => {
-      if (isEnough(positions)) this.#onSurvey(positions);
+      if (this.#hasSplit(positions)) this.#awaitDoubling();
+      else if (isEnough(positions)) this.#onSurvey(positions);
       else this.#again(problem ?? this.#notServed(positions));
     });
   }
@@ -140,10 +141,27 @@ export class CutRounds {
       shards[mark.shard] = { ...mark, time: position.time };
     }
     const found = shards.filter(() => true);
-    // The client's config may not show the doubling yet.
-    if (marks.some(({ shard }) => shard >= this.#core.routes.shardCount)) this.#again(DOUBLING);
+    if (this.#hasSplit(marks)) this.#awaitDoubling();
     else if (this.#missing(found).length === 0) this.#end({ value: shards });
     else this.#again(problem ?? this.#notServed(found));
+  }
+
+  /** The client's config may not show the doubling yet. */
+  #hasSplit(found: readonly { readonly shard: number }[]): boolean {
+    return found.some(({ shard }) => shard >= this.#core.routes.shardCount);
+  }
+
+  /** A marked shard cannot split, so the marks go first. A group that does not answer is asked again after the pause. */
+  #awaitDoubling(): void {
+    const request = { step: BackupStep.unmark, attempt: this.attempt, shard: undefined };
+    let left = this.markedGroups.size;
+    if (left === 0) this.#again(DOUBLING);
+    for (const gid of this.markedGroups) {
+      this.#calls.start({ gid, request, timeoutMs: STEP_MS, decode: () => undefined }, (answer) => {
+        if (answer.failure === undefined) this.markedGroups.delete(gid);
+        if (--left === 0) this.#again(DOUBLING);
+      });
+    }
   }
 
   /** Sends a step to all groups, and collects their shards. `problem` describes a group that did not answer. */
