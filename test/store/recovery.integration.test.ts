@@ -113,7 +113,7 @@ describe('the plan', () => {
     bench.join([1, ...FIRST]);
     bench.settled();
     const begin = { step: RestoreStep.begin, ifRevision: 0, revisionFloor: 1, timeFloor: 0 };
-    new RestoreSteps(bench.core, 'b1', undefined).send(2, begin).catch(() => {});
+    new RestoreSteps(bench.core, 'b1', 0, undefined).send(2, begin).catch(() => {});
     bench.until(() => machineOf(bench.store('s1'), 1)?.restoring(2) === 'b1');
     const conditions = plan(bench, 's1').shards.map(({ condition }) => condition);
     expect(conditions).toEqual(['stale', 'stale', 'restoring', 'stale']);

@@ -415,3 +415,73 @@ describe('a restore', () => {
       expect(await ended).toMatchObject({ code: 'FLOTILLA_CURSOR_EXPIRED' });
     }));
 });
+
+describe('a restore and a doubling', () => {
+  const small = backupOf({ values: { a: '1', b: '2', c: '3', d: '4', e: '5', f: '6' } });
+
+  /** Runs `work` after the restore has found the cluster empty, and before it closes a shard. */
+  function after(source: RestoreSource, work: () => Promise<unknown>): RestoreSource {
+    let done: Promise<unknown> | undefined;
+    return {
+      ...source,
+      async *systemItems(shard) {
+        done ??= work();
+        await done;
+        yield* source.systemItems(shard);
+      },
+    };
+  }
+
+  async function expectDoubled(db: Db, cluster: TestCluster): Promise<void> {
+    await cluster.advance(3_000);
+    expect((await db.admin.config()).shards.length).toBe(2 * SHARDS);
+  }
+
+  it.each([0, 20, 40, 60, 1_000])('leave no shard closed if the doubling is %i ms ahead', (aheadMs) =>
+    inCluster({}, async (db, cluster) => {
+      const from = after(small, async () => {
+        await db.admin.doubleShards({ from: SHARDS });
+        await cluster.advance(aheadMs);
+      });
+      const reason = await db.admin.restore({ from }).then(
+        () => undefined,
+        (error) => error.reason ?? error,
+      );
+      expect([undefined, 'doubling-open']).toContain(reason);
+      await expectDoubled(db, cluster);
+      expect(Object.keys(await contentsOf(db))).toHaveLength(reason === undefined ? 6 : 0);
+    }),
+  );
+
+  it.each([
+    { when: 'while it loads', abortMs: 0, hasSplit: false },
+    { when: 'after it has opened some shards', abortMs: 300, hasSplit: true },
+  ])('both finish if the restore is interrupted $when and repeated', ({ abortMs, hasSplit }) =>
+    inCluster({ stores: 5 }, async (db, cluster) => {
+      const far = cluster.client({ name: 'far' });
+      await far.get('a');
+      for (const store of cluster.stores) cluster.slow('far', store, 100);
+      // The doubling's check waits for the silent store, and misses the restore that begins meanwhile.
+      cluster.pause('s5');
+      let doubling: Promise<unknown> | undefined;
+      const from = after(small, async () => {
+        doubling = db.admin.doubleShards({ from: SHARDS, force: true });
+      });
+      const stop = new AbortController();
+      const onProgress = ({ records }: RestoreProgress): void => {
+        if (records === 6) void cluster.advance(abortMs).then(() => stop.abort());
+      };
+      await expect(far.admin.restore({ from, signal: stop.signal, onProgress })).rejects.toThrow(
+        'unfinished',
+      );
+      await doubling;
+      cluster.recover();
+      await cluster.advance(3_000);
+      const { shards, extensions } = await db.admin.config();
+      expect([shards.length, extensions?.doubling?.pending.length]).toEqual([SHARDS, hasSplit ? 1 : 2]);
+      expect(await db.admin.restore({ from: small })).toMatchObject({ resumed: true });
+      await expectDoubled(db, cluster);
+      expect(Object.keys(await contentsOf(db))).toHaveLength(6);
+    }),
+  );
+});

@@ -74,18 +74,20 @@ export async function restoreCluster(
     throw new InvalidArgumentError(`a backup ID must have 1 to ${restoreLimits.backupIdBytes} bytes`);
   const floors = floorsOf(source, options.revisionFloor, core.ports.clock.wallMs());
   checkSignal(options.signal);
-  const steps = new RestoreSteps(core, id, timeoutOf(options));
-  const unwatch = watchSignal(options.signal, steps);
+  const timeoutMs = timeoutOf(options);
+  const { timeout, signal } = options;
+  const call = {
+    ...(timeout === undefined ? {} : { timeout }),
+    ...(signal === undefined ? {} : { signal }),
+  };
+  const config = readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
+  checkCluster(core.clusterId, config, source);
+  checkSignal(signal);
+  const steps = new RestoreSteps(core, id, config.depth ?? 0, timeoutMs);
+  const unwatch = watchSignal(signal, steps);
   try {
-    const { timeout, signal } = options;
-    const call = {
-      ...(timeout === undefined ? {} : { timeout }),
-      ...(signal === undefined ? {} : { signal }),
-    };
-    const config = readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
-    checkCluster(core.clusterId, config, source);
     const target = new RestoreTarget(steps, source);
-    await target.inspect();
+    await target.inspect(config.extensions?.doubling !== undefined);
     const { states } = target;
     const changed = !states.every(isFinished);
     const result = {

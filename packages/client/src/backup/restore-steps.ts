@@ -2,6 +2,7 @@ import {
   decodeRestoreState,
   encodeRestoreCommand,
   Op,
+  RestorePhase,
   type RestoreRequest,
   type RestoreState,
   Status,
@@ -14,7 +15,18 @@ import { errorOf } from '../errors.ts';
 export interface ShardState extends RestoreState {
   readonly shard: number;
   readonly revision: number;
+  /** The shard has split, so the step had no effect. A shard cannot split while it is closed. */
+  readonly hasSplit?: true;
 }
+
+const SPLIT = {
+  phase: RestorePhase.none,
+  backupId: '',
+  records: 0,
+  isWritten: false,
+  revision: 0,
+  hasSplit: true,
+} as const;
 
 class Step extends WriteOperation {
   onSettled!: () => void;
@@ -28,14 +40,17 @@ class Step extends WriteOperation {
 export class RestoreSteps {
   readonly #core: ClientCore;
   readonly #backupId: string;
+  readonly #depth: number;
   readonly #timeoutMs: number | undefined;
   readonly #open = new Set<Step>();
   /** The first failure, which ends all other work. */
   #stop: { readonly error: unknown } | undefined;
 
-  constructor(core: ClientCore, backupId: string, timeoutMs: number | undefined) {
+  /** `depth` is that of the config whose shard count matches the backup. */
+  constructor(core: ClientCore, backupId: string, depth: number, timeoutMs: number | undefined) {
     this.#core = core;
     this.#backupId = backupId;
+    this.#depth = depth;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -45,7 +60,7 @@ export class RestoreSteps {
     const step = new Step();
     step.op = Op.restore;
     step.shard = shard;
-    step.depth = this.#core.routes.depth;
+    step.depth = this.#depth;
     step.value = encodeRestoreCommand({ ...request, backupId: this.#backupId }, bytes);
     step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
     this.#open.add(step);
@@ -57,6 +72,7 @@ export class RestoreSteps {
     const { result } = step;
     if (result?.status === Status.ok)
       return { ...decodeRestoreState(result.value), shard, revision: result.version };
+    if (result?.status === Status.split) return { ...SPLIT, shard };
     this.throwIfStopped();
     throw errorOf(step.failure ?? unexpectedStatus('restore', result?.status ?? 0));
   }

@@ -18,13 +18,14 @@ export function refusal(reason: string, message: string): RefusedError {
   return new RefusedError(message, { details: { reason } });
 }
 
+function newClusterAdvice({ shardCount }: RestoreSource): string {
+  return `start a new cluster with --shards ${shardCount}, and restore into that`;
+}
+
 export function checkCluster(clusterId: string, config: ClusterConfig, source: RestoreSource): void {
-  const newCluster = `start a new cluster with --shards ${source.shardCount}, and restore into that`;
+  const newCluster = newClusterAdvice(source);
   if (clusterId === source.clusterId) {
     throw refusal('same-cluster', `backup ${source.backupId} was taken from this cluster: ${newCluster}`);
-  }
-  if (config.extensions?.doubling !== undefined) {
-    throw refusal('doubling-open', `this cluster is doubling its shard count: ${newCluster}`);
   }
   if (config.shards.length !== source.shardCount) {
     const counts = `the backup has a shard count of ${source.shardCount}, this cluster of ${config.shards.length}`;
@@ -70,14 +71,23 @@ export class RestoreTarget {
     this.#source = source;
   }
 
-  /** Reads the state of every shard. Rejects unless the cluster is empty or holds a restore of this backup. */
-  async inspect(): Promise<void> {
+  /**
+   * Reads the state of every shard. Rejects unless the cluster is empty or holds a restore of this backup. A doubling waits
+   * for closed shards, so it excludes only a new restore.
+   */
+  async inspect(isDoubling: boolean): Promise<void> {
     const { backupId, shards } = this.#source;
     await this.#steps.each(shards, SMALL_STEPS_MAX, async ({ shard }) => {
       this.states[shard] = await this.#steps.send(shard, { step: RestoreStep.inspect });
     });
     // Shard 0 comes first, and is the last to finish.
     for (const state of this.states) checkBackup(state, backupId);
+    const first = this.states[0]?.phase;
+    if (isDoubling && first !== RestorePhase.loading && first !== RestorePhase.sealed) throw this.#doubling();
+    // All shards were closed before any was sealed, so those that have split since had finished.
+    for (const state of first === RestorePhase.sealed ? this.states : []) {
+      if (state.hasSplit) this.states[state.shard] = { ...state, phase: RestorePhase.finished, backupId };
+    }
     if (this.states.every(isFinished) && this.states.some(({ isWritten }) => isWritten)) {
       throw refusal(
         'already-restored',
@@ -96,30 +106,43 @@ export class RestoreTarget {
   }
 
   async #begin(seen: ShardState, floors: Floors): Promise<void> {
+    if (isFinished(seen)) return;
     let state = seen;
     // A write that leaves the shard empty also changes its revision.
     do {
       const request = { step: RestoreStep.begin, ifRevision: state.revision, ...floors };
       state = await this.#steps.send(state.shard, request);
-    } while (state.phase === RestorePhase.none && !state.isWritten);
+    } while (state.phase === RestorePhase.none && !state.isWritten && !state.hasSplit);
     checkBackup(state, this.#source.backupId);
     this.states[state.shard] = state;
   }
 
-  /** A client may write while the shards are being closed. They then reopen, so that its keys can be examined. */
+  /**
+   * A client may write, or a shard may split, while the shards are being closed. They then reopen, so that the keys can be
+   * examined or the doubling can finish.
+   */
   async #checkEmpty(): Promise<void> {
     const occupied = this.states.filter(isOccupied);
-    if (occupied.length === 0) return;
+    const isDoubling = this.states.some((state) => state.hasSplit && !isFinished(state));
+    if (occupied.length === 0 && !isDoubling) return;
     for (const states of [this.states.slice(1), this.states.slice(0, 1)]) {
       const closed = states.filter(({ phase }) => phase === RestorePhase.loading);
       await this.#steps.each(closed, SMALL_STEPS_MAX, ({ shard, revision }) =>
         this.#steps.send(shard, { step: RestoreStep.cancel, ifRevision: revision }),
       );
     }
+    if (isDoubling) throw this.#doubling();
     const shards = formatList(occupied.map(({ shard }) => shard));
     throw refusal(
       'not-empty',
       `the cluster is not empty (data in ${occupied.length === 1 ? 'shard' : 'shards'} ${shards}), and a restore never overwrites data: check the endpoints, and restore into a new cluster that no client writes to`,
+    );
+  }
+
+  #doubling(): RefusedError {
+    return refusal(
+      'doubling-open',
+      `this cluster is doubling its shard count: ${newClusterAdvice(this.#source)}`,
     );
   }
 }

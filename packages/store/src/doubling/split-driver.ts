@@ -24,7 +24,7 @@ const STALL_MS = 5_000;
 const remedies = {
   'disk space': 'add disk space on the stores of the group, or delete data',
   'a backup': 'let the backup finish; an abandoned one expires after a minute',
-  'a restore': 'a cluster cannot be restored while it doubles: restore into a new one',
+  'a restore': 'let the restore finish; if it was interrupted, run it again',
   'unfinished transactions': 'restore the quorum of every group',
 } as const;
 type Obstacle = keyof typeof remedies;
