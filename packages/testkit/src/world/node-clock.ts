@@ -138,7 +138,9 @@ export class NodeTimers implements Timers {
 
   #trueMs(delayMs: number): number {
     const { rate } = this.#clock;
-    return rate === 1 || delayMs <= 0 ? delayMs : delayMs / rate + ROUNDING_MS;
+    if (delayMs <= 0) return delayMs;
+    // Adding a shorter delay to the time may leave it unchanged, and a caller that waits for the rest would never end.
+    return rate === 1 ? Math.max(delayMs, ROUNDING_MS) : delayMs / rate + ROUNDING_MS;
   }
 
   clear(id: TimerId): void {
