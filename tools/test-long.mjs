@@ -36,7 +36,7 @@ const suites = {
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.
   'control-plane': [vitest('test/process/control-plane')],
-  // A rolling upgrade from the previous release, which is installed from git history.
+  // A rolling upgrade from each release, which is installed from git history.
   upgrade: [bootstrap('test/compat/upgrade/main.ts'), { FLOTILLA_SEED: seed }],
   // Power cuts on real data files.
   'crash-images': [bootstrap('test/crash-images/main.ts', '--images', '5000', '--seed', seed)],

@@ -104,6 +104,19 @@ test('every version is exact', () => {
   );
 });
 
+test('packages, images and installation commands name the version of the root package', () => {
+  const mention = /(?<=^ {2}"version": "|newTag: |flotilla:|flotilla-(?:client-)?)\d+\.\d+\.\d+/gm;
+  const { version } = JSON.parse(read('package.json'));
+  const others = files
+    .filter((path) => /(?:^|\/)package\.json$|^deploy\/|^README\.md$|^docs\/.*\.md$/.test(path))
+    .filter((path) =>
+      read(path)
+        .match(mention)
+        ?.some((each) => each !== version),
+    );
+  expect(others).toEqual([]);
+});
+
 test('the lockfile installs from any registry', () => {
   expectNone(checkLockfile('pnpm-lock.yaml', read('pnpm-lock.yaml')));
 });

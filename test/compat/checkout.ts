@@ -50,9 +50,23 @@ export class Checkout {
   }
 
   /** Starts a single-store cluster, and resolves when it is ready. */
-  async startSingleStore(data: string, shards: number): Promise<{ store: Running; address: string }> {
-    const flags = ['--id=s1', '--bootstrap=s1', '--listen=127.0.0.1:0', `--shards=${shards}`];
-    const store = this.spawn(['store', '--json', `--data=${data}`, ...flags]);
+  startSingleStore(data: string, shards: number): Promise<{ store: Running; address: string }> {
+    return this.startStore('s1', data, '--bootstrap=s1', `--shards=${shards}`);
+  }
+
+  async startStore(
+    id: string,
+    data: string,
+    ...flags: string[]
+  ): Promise<{ store: Running; address: string }> {
+    const store = this.spawn([
+      'store',
+      '--json',
+      `--id=${id}`,
+      `--data=${data}`,
+      '--listen=127.0.0.1:0',
+      ...flags,
+    ]);
     return { store, address: String((await store.event('ready')).address) };
   }
 

@@ -1,15 +1,14 @@
 import { connect, type Db } from '@flotilla/client';
-import { startStore } from '@flotilla/server';
-import { loadConfig } from '@flotilla/server/config';
 import { beginRecovery, finishRecovery, prepareRecovery } from '@flotilla/server/recovery';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { contentsOf } from '../process/harness/directory-contents.ts';
 import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
 import { settled } from '../process/harness/shards.ts';
-import { until } from '../process/harness/waits.ts';
 import { workingTree } from './checkout.ts';
-import { describeRecords, type Expected, unpackFixture } from './fixture/fixture.ts';
+import { describeRecords, type Expected } from './fixture/fixture.ts';
 import { sendIncrement } from './fixture/increment.ts';
+import { Stores, setClock } from './fixture/stores.ts';
+import { readExpected, unpackFiles } from './recorded-files.ts';
 import { recordedReleases } from './releases.ts';
 
 const MINUTE_MS = 60_000;
@@ -17,35 +16,13 @@ const MINUTE_MS = 60_000;
 let data: string;
 let expected: Expected;
 
-/** Sessions and TTLs expire by the wall clock, so it runs relative to the recording, whatever today's date is. */
-function setClock(sinceKillMs: number): void {
-  const offsetMs = expected.killedAtMs + sinceKillMs - performance.now();
-  vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(offsetMs + performance.now()));
-}
-
-/** Runs a store on the directory for the duration of `work`. The store must log no error. */
+/** Runs a store on the directory for the duration of `work`. */
 async function withStore(work: (db: Db, address: string) => Promise<void>): Promise<void> {
-  const flags = { id: 's1', data, listen: '127.0.0.1:0' };
-  const errors: unknown[] = [];
-  const store = await startStore(loadConfig({ flags, environment: {}, file: undefined }).config, {
-    log: {
-      log: (level, event, fields) => {
-        if (level === 'error') errors.push({ event, ...fields });
-      },
-    },
-    onFatal: (reason) => errors.push(reason),
-  });
-  try {
-    const { node, address } = store;
-    expect(node.clusterId).toBe(expected.clusterId);
-    await until('the new address', () => node.config.stores.find((each) => each.address === address));
-    await until('readiness', () => node.readiness().ready || undefined);
-    await using db = await connect(address);
-    await work(db, address);
-  } finally {
-    await store.stopNow();
-    expect.soft(errors).toEqual([]);
-  }
+  await using stores = new Stores();
+  const { node, address } = await stores.start({ id: 's1', data });
+  expect(node.clusterId).toBe(expected.clusterId);
+  await using db = await connect(address);
+  await work(db, address);
 }
 
 async function expectIntact(db: Db): Promise<void> {
@@ -65,13 +42,13 @@ async function completeMove(db: Db): Promise<void> {
 
 async function expectExpiryOnTime(): Promise<void> {
   const { ttlMs, keys } = expected.expiring;
-  setClock(ttlMs - 10 * MINUTE_MS);
+  setClock(expected.killedAtMs + ttlMs - 10 * MINUTE_MS);
   await withStore(async (db) => {
     // A write advances the log time of its group.
     await Promise.all(keys.map((key) => db.delete(`${key}/absent`)));
     expect(await describeRecords(db)).toEqual(expected.records);
   });
-  setClock(ttlMs);
+  setClock(expected.killedAtMs + ttlMs);
   const remaining = Object.entries(expected.records).filter(([key]) => !keys.includes(key));
   await withStore(async (db) => {
     await expect.poll(() => describeRecords(db), { timeout: 15_000 }).toEqual(Object.fromEntries(remaining));
@@ -81,8 +58,9 @@ async function expectExpiryOnTime(): Promise<void> {
 describe.each(recordedReleases())('a data directory that %s left after SIGKILL', (release) => {
   beforeEach(() => {
     data = temporaryDirectory();
-    expected = unpackFixture(release, data);
-    setClock(MINUTE_MS);
+    unpackFiles(release, 'data', data);
+    expected = readExpected(release, 'data');
+    setClock(expected.killedAtMs + MINUTE_MS);
   });
 
   afterEach(() => {

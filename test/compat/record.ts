@@ -1,30 +1,45 @@
-// Records the public surface and a data directory of a release under test/compat/releases.
+// Records the public surface and the data of a release under test/compat/releases.
 import { mkdirSync } from 'node:fs';
 import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
+import type { Checkout } from './checkout.ts';
 import { generateFixture } from './fixture/generate.ts';
-import { installRelease, recordingOf } from './releases.ts';
+import { generateUnfinished } from './fixture/generate-unfinished.ts';
+import { UNFINISHED_SINCE } from './fixture/unfinished.ts';
+import { compareVersions, installRelease, recordingOf } from './releases.ts';
+import { DECLARATIONS_SINCE, recordDeclarations } from './signatures/declarations.ts';
 import { collectors } from './surface/collectors.ts';
 import { writeSurface } from './surface/surface.ts';
 
-const [release, only] = process.argv.slice(2);
-if (release === undefined || !/^\w[\w.-]*$/.test(release) || ![undefined, 'surface', 'data'].includes(only)) {
-  console.error('usage: node tools/bootstrap.mjs test/compat/record.ts REVISION [surface|data]');
+type Recorder = readonly [part: string, since: string, record: (release: Checkout) => void | Promise<void>];
+
+const recorders: readonly Recorder[] = [
+  ...Object.entries(collectors).map(
+    ([part, { since, collect }]): Recorder => [
+      part,
+      since,
+      async (checkout) => writeSurface(checkout.name, part, await collect(checkout)),
+    ],
+  ),
+  ['declarations', DECLARATIONS_SINCE, recordDeclarations],
+  ['data', '0.1.0', generateFixture],
+  ['unfinished', UNFINISHED_SINCE, generateUnfinished],
+];
+
+const parts = recorders.map(([part]) => part);
+const [release, ...only] = process.argv.slice(2);
+if (release === undefined || only.some((part) => !parts.includes(part))) {
+  console.error(`usage: node tools/bootstrap.mjs test/compat/record.ts VERSION [${parts.join('|')}]...`);
   process.exit(1);
 }
 
 try {
   const checkout = installRelease(release);
   mkdirSync(recordingOf(release), { recursive: true });
-  if (only !== 'data') {
-    for (const [part, collect] of Object.entries(collectors)) {
-      console.log(`recording ${part}`);
-      writeSurface(release, part, await collect(checkout));
-    }
-  }
-  if (only !== 'surface') {
-    console.log('recording the data directory');
-    await generateFixture(checkout);
+  for (const [part, since, record] of recorders) {
+    if (compareVersions(release, since) < 0 || (only.length > 0 && !only.includes(part))) continue;
+    console.log(`recording ${part}`);
+    await record(checkout);
   }
 } finally {
   await endAll();

@@ -1,33 +1,45 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
 import { temporaryDirectory } from '../process/harness/resources.ts';
 import { Checkout, workingTree } from './checkout.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'releases');
 
-/** Git revisions whose public surface and data directory have been recorded. */
-export function recordedReleases(): string[] {
+const VERSIONS_PAGE = 'docs/operations/upgrading.md';
+
+/** The versions whose public surface and data have been recorded, oldest first. `since` omits older ones. */
+export function recordedReleases(since = '0.1.0'): string[] {
   const entries = readdirSync(RECORDINGS, { withFileTypes: true });
-  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+  return entries
+    .filter((entry) => entry.isDirectory() && compareVersions(entry.name, since) >= 0)
+    .map(({ name }) => name)
+    .sort(compareVersions);
+}
+
+export function compareVersions(left: string, right: string): number {
+  return left.localeCompare(right, 'en', { numeric: true });
+}
+
+/** The commit and the storage format of a release, from the table in the manual. */
+export function describeRelease(release: string): { readonly commit: string; readonly format: number } {
+  const page = readFileSync(join(workingTree.root, VERSIONS_PAGE), 'utf8');
+  for (const [, version, commit = '', format] of page.matchAll(/^\| (\S+) +\| `(\w+)` +\| (\d+) /gm)) {
+    if (version === release) return { commit, format: Number(format) };
+  }
+  throw new Error(`${VERSIONS_PAGE} lists no commit for version ${release}`);
 }
 
 export function recordingOf(release: string): string {
   return join(RECORDINGS, release);
 }
 
-/** Installs a revision in a temporary directory, unless FLOTILLA_RELEASE_CHECKOUT names an installed checkout. */
+/** Installs a release in a temporary directory, unless FLOTILLA_RELEASE_CHECKOUT lists an installed checkout of it. */
 export function installRelease(release: string): Checkout {
-  const existing = process.env.FLOTILLA_RELEASE_CHECKOUT;
-  if (existing) {
-    if (commitOf(existing, 'HEAD') !== commitOf(existing, release)) {
-      throw new Error(
-        `FLOTILLA_RELEASE_CHECKOUT: ${existing} is not at ${release}; unset it or check that out`,
-      );
-    }
-    return new Checkout(release, realpathSync(existing));
-  }
-  const commit = commitOf(workingTree.root, release);
+  const commit = commitOf(workingTree.root, describeRelease(release).commit);
+  const checkouts = (process.env.FLOTILLA_RELEASE_CHECKOUT ?? '').split(delimiter).filter(Boolean);
+  const existing = checkouts.find((path) => commitOf(path, 'HEAD') === commit);
+  if (existing !== undefined) return new Checkout(release, realpathSync(existing));
   const directory = realpathSync(temporaryDirectory());
   const archive = join(temporaryDirectory(), 'release.tar');
   execFileSync('git', ['-C', workingTree.root, 'archive', '--output', archive, commit]);

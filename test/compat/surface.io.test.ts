@@ -11,11 +11,14 @@ afterAll(async () => {
   removeDirectories();
 });
 
-test.each(Object.entries(collectors))('the released surface is intact: %s', async (part, collect) => {
-  const current = await collect(workingTree);
-  expect.hasAssertions();
-  for (const release of recordedReleases()) {
-    const advice = `Programs written against ${release} would break. Keep a renamed item as a deprecated alias`;
-    expect(breakingChanges(readSurface(release, part), current), advice).toEqual([]);
-  }
-});
+test.each(Object.entries(collectors))(
+  'the released surface is intact: %s',
+  async (part, { since, collect }) => {
+    const current = await collect(workingTree);
+    expect.hasAssertions();
+    for (const release of recordedReleases(since)) {
+      const advice = `Programs written against ${release} would break. Keep a renamed item as a deprecated alias`;
+      expect(breakingChanges(readSurface(release, part), current), advice).toEqual([]);
+    }
+  },
+);

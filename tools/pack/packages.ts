@@ -3,12 +3,15 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { writeBundle } from './bundle.ts';
+import { type Entries, writeBundle } from './bundle.ts';
 import { thirdPartyLicenses } from './licenses.ts';
 import { clientManifest, flotillaManifest, type Manifest, root } from './manifests.ts';
 
 const client = 'packages/client/src/index.ts';
 const testkit = 'packages/testkit/src/index.ts';
+
+/** The sources of the libraries of the package `flotilla`, by the name of their entry point. */
+export const libraries: Entries = { client, testkit };
 
 /** Apart from the launcher, these keep the names of their sources, by which the code finds them. */
 const programs = {
@@ -22,7 +25,7 @@ export async function bundleFlotilla(packageDirectory: string): Promise<void> {
   const directory = join(packageDirectory, 'dist', 'bundle');
   rmSync(directory, { recursive: true, force: true });
   const dependencies = Object.keys(flotillaManifest().dependencies ?? {});
-  const files = await writeBundle({ directory, libraries: { client, testkit }, programs, dependencies });
+  const files = await writeBundle({ directory, libraries, programs, dependencies });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
   cpSync(join(root, 'packages', 'console', 'static'), join(directory, 'static'), {
     recursive: true,

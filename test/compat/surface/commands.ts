@@ -1,15 +1,20 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { must } from '@flotilla/base';
 import type { Checkout } from '../checkout.ts';
 import type { Surface } from './surface.ts';
 
-/** Lists commands with the flags and environment variables in their help, store settings, and error codes. */
+/** Lists commands with their actions, the flags and environment variables in their help, store settings, and error codes. */
 export async function collectCommands(checkout: Checkout): Promise<Surface> {
   const overview = await checkout.output(['--help']);
   const surface: Surface = new Map([['command flotilla', optionsIn(overview)]]);
   const commands = overview.slice(0, overview.indexOf('\nExamples:')).match(/(?<=^ {2})[a-z][\w-]*/gm) ?? [];
   for (const command of commands.filter((name) => name !== 'help')) {
-    surface.set(`command flotilla ${command}`, optionsIn(await helpOf(checkout, command)));
+    const help = await helpOf(checkout, command);
+    surface.set(`command flotilla ${command}`, optionsIn(help));
+    if (/^Usage: .*<action>/.test(help)) {
+      surface.set(`actions of flotilla ${command}`, await actionsOf(checkout, command, help));
+    }
   }
   const { settingNames, kebab, environmentName } = await checkout.import('@flotilla/server/config');
   for (const name of settingNames) surface.set(`setting ${kebab(name)}`, [environmentName(name)]);
@@ -23,6 +28,14 @@ async function helpOf(checkout: Checkout, command: string): Promise<string> {
   const simulator = checkout.spawn([command, '--help']);
   await simulator.exit;
   return simulator.out.join('\n');
+}
+
+/** The error for an unknown action lists the valid ones. */
+async function actionsOf(checkout: Checkout, command: string, help: string): Promise<string[]> {
+  const required = help.slice(0, help.indexOf('\n')).match(/<\w+>/g) ?? [];
+  const { err } = await checkout.run([command, ...required.map(() => 'unknown')]);
+  const list = must(/unknown action "unknown": use (.*)/.exec(err)?.[1], `the actions of ${command}`);
+  return list.split(/,? /).filter((word) => word !== command && word !== 'or');
 }
 
 function optionsIn(help: string): string[] {

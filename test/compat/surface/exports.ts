@@ -1,9 +1,7 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { must } from '@flotilla/base';
-import { API, type Checker, SymbolFlags, type Symbol as TsSymbol, type Type } from 'typescript/unstable/sync';
-import { temporaryDirectory } from '../../process/harness/resources.ts';
+import { type Checker, SymbolFlags, type Symbol as TsSymbol, type Type } from 'typescript/unstable/sync';
 import type { Checkout } from '../checkout.ts';
+import { withProject } from './project.ts';
 import { REQUIRED, type Surface } from './surface.ts';
 
 /** Types that callers construct or implement, where a new required member is a breaking change. */
@@ -12,36 +10,14 @@ const NESTING_MAX = 3;
 
 /** Lists the values and types that each entry point exports, as the TypeScript compiler sees them. */
 export function collectExports(checkout: Checkout): Surface {
-  const config = writeProject(checkout);
-  const api = new API({ cwd: checkout.root });
-  try {
-    const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects();
-    const { program, checker } = must(project, 'a TypeScript project');
+  return withProject(checkout, [...checkout.entryPoints.values()], ({ program, checker }) => {
     return new Map(
       [...checkout.entryPoints].flatMap(([specifier, file]) => {
         const source = must(program.getSourceFile(file), `the source file of ${specifier}`);
         return [...exportsOf(checker, specifier, must(checker.getSymbolAtLocation(source), 'a module'))];
       }),
     );
-  } finally {
-    api.close();
-  }
-}
-
-function writeProject({ root, entryPoints }: Checkout): string {
-  const path = join(temporaryDirectory(), 'tsconfig.json');
-  const config = {
-    extends: join(root, 'tsconfig.base.json'),
-    compilerOptions: {
-      lib: ['es2024', 'esnext.disposable'],
-      types: ['node'],
-      typeRoots: [join(root, 'node_modules/@types')],
-      noEmit: true,
-    },
-    files: [...entryPoints.values()],
-  };
-  writeFileSync(path, JSON.stringify(config));
-  return path;
+  });
 }
 
 function* exportsOf(checker: Checker, specifier: string, module: TsSymbol): Iterable<[string, string[]]> {

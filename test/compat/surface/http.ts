@@ -1,6 +1,6 @@
 import { temporaryDirectory } from '../../process/harness/resources.ts';
 import type { Checkout } from '../checkout.ts';
-import type { Surface } from './surface.ts';
+import { fieldsOf, type Surface } from './surface.ts';
 
 const LINUX_ONLY_METRIC = /^process_(virtual_memory_bytes|heap_bytes|open_fds|max_fds)$/;
 
@@ -29,13 +29,4 @@ export async function collectHttp(checkout: Checkout): Promise<Surface> {
   } finally {
     await store.stop('SIGKILL');
   }
-}
-
-function fieldsOf(value: unknown): string[] {
-  if (Array.isArray(value)) return value.flatMap(fieldsOf);
-  if (typeof value !== 'object' || value === null) return [];
-  return Object.entries(value).flatMap(([name, inner]) => [
-    name,
-    ...fieldsOf(inner).map((field) => `${name}.${field}`),
-  ]);
 }

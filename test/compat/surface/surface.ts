@@ -40,3 +40,13 @@ export function readSurface(release: string, part: string): Surface {
 function fileOf(release: string, part: string): string {
   return join(recordingOf(release), `${part}.txt`);
 }
+
+/** The paths of the fields of a JSON value. */
+export function fieldsOf(value: unknown): string[] {
+  if (Array.isArray(value)) return value.flatMap(fieldsOf);
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([name, inner]) => [
+    name,
+    ...fieldsOf(inner).map((field) => `${name}.${field}`),
+  ]);
+}

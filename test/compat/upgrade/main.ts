@@ -1,11 +1,13 @@
-// Upgrades a cluster from the previous release to the working tree under load: `npm run test:long -- upgrade`.
+// Upgrades a cluster from each release to the working tree under load: `npm run test:long -- upgrade`.
+// With versions as arguments, it upgrades only from those.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { removeDirectories } from '../../process/harness/resources.ts';
 import { endAll } from '../../process/harness/running.ts';
 import { type Checkout, workingTree } from '../checkout.ts';
-import { installRelease } from '../releases.ts';
+import { describeRelease, installRelease, recordedReleases } from '../releases.ts';
 import { CheckedLoad } from './checked-load.ts';
+import { CheckedTransfers } from './checked-transfers.ts';
 import { openDataset, verifyDataset } from './dataset.ts';
 import { MixedCluster, STORES } from './mixed-cluster.ts';
 import {
@@ -17,7 +19,6 @@ import {
   rollBack,
 } from './operations.ts';
 
-const PREVIOUS_RELEASE = 'b31f949';
 const SCENARIO_TIMEOUT_MS = 900_000;
 
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
@@ -26,8 +27,8 @@ function progress(message: string): void {
   console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${message}`);
 }
 
-async function expectUpgradeState(cluster: MixedCluster, state: string): Promise<void> {
-  const status = await workingTree.output(cluster.command('upgrade status --json'));
+async function expectUpgradeState(cluster: MixedCluster, state: string, stores = STORES): Promise<void> {
+  const status = await workingTree.output(cluster.command('upgrade status --json', stores));
   assert.equal(JSON.parse(status).state, state, `expected ${state}: ${status}`);
 }
 
@@ -39,6 +40,8 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   await using oldClient = await cluster.connect(release);
   await using newClient = await cluster.connect(workingTree);
   const load = new CheckedLoad({ oldClient, newClient }, seed);
+  const hasFormat2 = describeRelease(release.name).format >= 2;
+  const transfers = hasFormat2 ? await CheckedTransfers.start([oldClient, newClient], seed) : undefined;
 
   const step = async (title: string, work: () => Promise<unknown>): Promise<void> => {
     progress(title);
@@ -46,6 +49,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
     await cluster.healthy(release);
     await cluster.healthy(workingTree);
     await load.round();
+    await transfers?.round();
   };
   const restart = (id: string, version: Checkout, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> =>
     step(`restart ${id} after ${signal}: ${version.name}`, async () => {
@@ -71,8 +75,10 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   for (const controller of ['s3', 's1']) {
     await step(`finalize is refused while s3 is old and ${controller} leads the controller`, async () => {
       await placeLeaders(newClient, [controller]);
-      await expectUpgradeState(cluster, 'blocked');
-      const { code, out, err } = await workingTree.run(finalize);
+      // A store of format 2 would answer that the cluster has its newest format.
+      const stores = hasFormat2 ? ['s1', 's2'] : STORES;
+      await expectUpgradeState(cluster, 'blocked', stores);
+      const { code, out, err } = await workingTree.run(cluster.command('upgrade finalize', stores));
       assert.equal(code, 1, out + err);
       assert.match(out + err, /\bs3\b/);
     });
@@ -101,6 +107,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
     });
   }
   await verifyDataset(newClient, dataset);
+  if (transfers !== undefined) progress(`${await transfers.verify()} transactions, none failed, all watched`);
   const requests = await load.verify(newClient);
   progress(`${dataset.records.size} records intact; ${requests} requests, none failed, linearizable`);
 }
@@ -126,14 +133,21 @@ async function timeout(): Promise<never> {
 }
 
 try {
-  const release = installRelease(PREVIOUS_RELEASE);
-  for (const scenario of [rollingUpgrade, oldClientOnNewCluster]) {
+  const named = process.argv.slice(2);
+  const releases = (named.length > 0 ? named : recordedReleases()).map((name) => installRelease(name));
+  const runs = releases.flatMap((release) =>
+    [rollingUpgrade, oldClientOnNewCluster].map((scenario) => ({ release, scenario })),
+  );
+  for (const { release, scenario } of runs) {
     const cluster = await MixedCluster.allocate();
     try {
       await Promise.race([scenario(cluster, release), timeout()]);
       assert.deepEqual(cluster.loggedErrors(), []);
     } catch (error) {
-      console.error(`${cluster.logTails()}\n${scenario.name} failed with FLOTILLA_SEED=${seed}:`, error);
+      console.error(
+        `${cluster.logTails()}\n${scenario.name} from ${release.name} failed with FLOTILLA_SEED=${seed}:`,
+        error,
+      );
       process.exitCode = 1;
     } finally {
       await endAll();

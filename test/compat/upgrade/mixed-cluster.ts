@@ -74,8 +74,9 @@ export class MixedCluster {
   }
 
   /** The arguments that run a space-separated command against this cluster. */
-  command(line: string): string[] {
-    return [...line.split(' '), `--endpoints=${this.#addresses.join(',')}`, `--timeout=${TIMEOUT_MS}ms`];
+  command(line: string, stores: readonly string[] = STORES): string[] {
+    const endpoints = stores.map((id) => this.#addresses[STORES.indexOf(id)]);
+    return [...line.split(' '), `--endpoints=${endpoints.join(',')}`, `--timeout=${TIMEOUT_MS}ms`];
   }
 
   /** Waits until `flotilla status` of that version reports a healthy cluster. */

@@ -14,7 +14,7 @@ import { Runner } from './runner.ts';
 const rowIds = [...new Set(planOf(SCAN_RECORDS, [SCAN_RECORDS]).rows.map(({ id }) => id))];
 
 const options = readOptions(
-  'Compares Flotilla with etcd, with its last release, and with itself at other sizes. Prints a Markdown table.',
+  'Compares Flotilla with etcd, with version 0.1.0, and with itself at other sizes. Prints a Markdown table.',
   {
     rows: { fallback: rowIds.join(), help: 'rows to measure' },
     rounds: { fallback: '3', help: 'measurements of each row' },

@@ -5,7 +5,7 @@ import type { Layout } from './flotilla.ts';
 
 /** The rows of the table: what is measured on which cluster, and what it is divided by. */
 
-export const RELEASE = 'b31f949';
+export const RELEASE = '0.1.0';
 
 /** One cluster per round. */
 export interface Subject {
