@@ -2,6 +2,8 @@ import 'reflect-metadata';
 import type { webcrypto } from 'node:crypto';
 import {
   BasicConstraintsExtension,
+  ExtendedKeyUsage,
+  ExtendedKeyUsageExtension,
   type GeneralNameType,
   SubjectAlternativeNameExtension,
   X509CertificateGenerator,
@@ -24,6 +26,8 @@ export interface CertificateOptions {
   readonly days?: number;
   /** Sets CA:TRUE, a common mistake in leaf certificates. */
   readonly mayIssue?: boolean;
+  /** The only extended key usage. By default, the certificate is not restricted. */
+  readonly usage?: 'serverAuth' | 'clientAuth';
 }
 
 /** A CA equivalent to the one that `docs/operations/security.md` creates with openssl. */
@@ -38,13 +42,16 @@ export class Authority {
     this.#keys = keys;
   }
 
-  static async make(name = 'test authority'): Promise<Authority> {
+  /** With a parent, makes an intermediate CA. */
+  static async make(name = 'test authority', days = 365, parent?: Authority): Promise<Authority> {
     const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
-    const certificate = await X509CertificateGenerator.createSelfSigned({
-      name: `CN=${name}`,
-      keys,
+    const certificate = await X509CertificateGenerator.create({
+      subject: `CN=${name}`,
+      issuer: `CN=${parent === undefined ? name : parent.#name}`,
+      publicKey: keys.publicKey,
+      signingKey: (parent === undefined ? keys : parent.#keys).privateKey,
       signingAlgorithm: algorithm,
-      ...validity(365),
+      ...validity(days),
       extensions: [new BasicConstraintsExtension(true, undefined, true)],
     });
     return new Authority(name, certificate.toString('pem'), keys);
@@ -63,6 +70,9 @@ export class Authority {
       ...validity(options.days ?? 90),
       extensions: [
         new BasicConstraintsExtension(options.mayIssue === true),
+        ...(options.usage === undefined
+          ? []
+          : [new ExtendedKeyUsageExtension([ExtendedKeyUsage[options.usage]])]),
         ...(names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)]),
       ],
     });

@@ -9,7 +9,8 @@ import { type RunningStore, startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
 import { until } from '@flotilla/transport/contract';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Authority } from './certificates.ts';
+import { call } from '../process/harness/in-process.ts';
+import { Authority, type CertificateOptions } from './certificates.ts';
 
 const token = 'the-first-token-of-this-cluster';
 const nextToken = 'the-second-token-of-this-cluster';
@@ -41,8 +42,12 @@ function writeAtomically(name: string, text: string): string {
   return path;
 }
 
-async function certify(id: string, uri = `flotilla://c1/store/${id}`, days?: number): Promise<void> {
-  const { cert, key } = await authority.issue([uri], days === undefined ? {} : { days });
+async function certify(
+  id: string,
+  uri = `flotilla://c1/store/${id}`,
+  options?: CertificateOptions,
+): Promise<void> {
+  const { cert, key } = await authority.issue([uri], options);
   writeAtomically(`${id}.key`, key);
   writeAtomically(`${id}.crt`, cert);
 }
@@ -128,6 +133,66 @@ describe('a cluster with TLS and tokens', () => {
     await expect(start('s1', { tlsKey: join(directory, 'nowhere') })).rejects.toThrow(/nowhere: ENOENT/);
   });
 
+  test('a new store with peers does not start with a certificate that they would reject', async () => {
+    await certify('s1', undefined, { usage: 'serverAuth' });
+    await expect(start('s1')).rejects.toThrow(/s1\.crt.* for a TLS client \(INVALID_PURPOSE\): reissue/);
+    await certify('s1', undefined, { usage: 'clientAuth' });
+    await expect(start('s1')).rejects.toThrow('for a TLS server (INVALID_PURPOSE)');
+    const root = authority;
+    authority = await Authority.make('intermediate', 365, root);
+    await certify('s1');
+    writeAtomically('ca.pem', authority.ca);
+    await expect(start('s1')).rejects.toThrow(/UNABLE_TO_GET_ISSUER_CERT.*self-signed root/);
+    writeAtomically('ca.pem', `${authority.ca}\n${root.ca}`);
+    await start('s1');
+  });
+
+  test('a single store or a member runs with a certificate for servers only, and reports it', async () => {
+    await certify('s1', undefined, { usage: 'serverAuth' });
+    for (const flags of [{ bootstrap: 's1' }, { bootstrap: 's1,s2' }]) {
+      const store = await start('s1', flags);
+      await until(() => store.node.readiness().ready);
+      const db = await connect({ endpoints: store.address, tls: { ca: authority.ca }, token });
+      expect((await db.admin.status()).problems).toContainEqual(
+        expect.objectContaining({ severity: 'advice', evidence: expect.stringContaining('INVALID_PURPOSE') }),
+      );
+      await db.close();
+      await stores.pop()?.stopNow();
+    }
+    expect(logged('certificate-unusable')).toHaveLength(2);
+  });
+
+  test('doctor reports each certificate of the stores and of the command that expires soon', async () => {
+    const root = await Authority.make('root', 12);
+    authority = await Authority.make('intermediate', 9, root);
+    const issue = async (name: string, uri: string, days: number): Promise<string[]> => {
+      const { cert, key } = await authority.issue([uri], { days });
+      const paths = [
+        writeAtomically(`${name}.crt`, `${cert}\n${authority.ca}`),
+        writeAtomically(`${name}.key`, key),
+      ];
+      return [
+        `--tls-cert=${paths[0]}`,
+        `--tls-key=${paths[1]}`,
+        `--tls-ca=${writeAtomically('ca.pem', root.ca)}`,
+      ];
+    };
+    await issue('s1', 'flotilla://c1/store/s1', 5);
+    const flags = await issue('web', 'flotilla://c1/client/web', 3);
+    const store = await start('s1', { bootstrap: 's1' });
+    await until(() => store.node.readiness().ready);
+    const { code, out } = await call(['doctor', `--endpoints=${store.address}`, ...flags]);
+    expect(out.match(/^the .*certificate .*/gim)?.map((line) => line.toLowerCase())).toEqual([
+      expect.stringContaining('certificate of store s1 expires in 5 days'),
+      expect.stringContaining('"cn=intermediate" of store s1 expires in 9 days'),
+      expect.stringContaining('"cn=root" of store s1 expires in 12 days'),
+      expect.stringContaining('certificate of this command expires in 3 days'),
+      expect.stringContaining('"cn=intermediate" of this command expires in 9 days'),
+      expect.stringContaining('"cn=root" of this command expires in 12 days'),
+    ]);
+    expect(code).toBe(2);
+  });
+
   test('probes and metrics need no credentials, but other routes do', async () => {
     await certify('s1');
     const store = await start('s1', { bootstrap: 's1' });
@@ -167,7 +232,7 @@ describe('a cluster with TLS and tokens', () => {
   });
 
   test('reloads certificates and tokens without closing existing connections', async () => {
-    await certify('s1', undefined, 13.9);
+    await certify('s1', undefined, { days: 13.9 });
     const store = await start('s1', { bootstrap: 's1' });
     await until(() => store.node.readiness().ready);
     expect(logged('certificate-expires')).toMatchObject([{ daysLeft: 13 }]);
@@ -188,7 +253,7 @@ describe('a cluster with TLS and tokens', () => {
   });
 
   test('warns about world-readable secrets, but not about a certificate with 14 days left', async () => {
-    await certify('s1', undefined, 14.1);
+    await certify('s1', undefined, { days: 14.1 });
     chmodSync(join(directory, 's1.key'), 0o644);
     await start('s1', { bootstrap: 's1' });
     expect(logged('secret-exposed')).toMatchObject([{ path: join(directory, 's1.key') }]);

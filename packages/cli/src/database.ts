@@ -63,15 +63,14 @@ export interface ScanOptions {
   readonly withTtl?: boolean;
 }
 
-export function readCredentials({
-  tlsCa,
-  tlsCert,
-  tlsKey,
-  tlsPostQuantum: postQuantum,
-  tokenFile,
-}: Access): Partial<ConnectOptions> {
-  if (postQuantum === 'require' && tlsCa === undefined)
+export function checkPostQuantum({ tlsCa, tlsPostQuantum }: Access): void {
+  if (tlsPostQuantum === 'require' && tlsCa === undefined)
     throw new CommandFailure('--tls-post-quantum require needs TLS: set --tls-ca');
+}
+
+export function readCredentials(access: Access): Partial<ConnectOptions> {
+  checkPostQuantum(access);
+  const { tlsCa, tlsCert, tlsKey, tlsPostQuantum: postQuantum, tokenFile } = access;
   const cert = tlsCert === undefined ? {} : { cert: readFileSync(tlsCert) };
   const key = tlsKey === undefined ? {} : { key: readFileSync(tlsKey) };
   const tls = tlsCa === undefined ? {} : { tls: { ca: readFileSync(tlsCa), ...cert, ...key, postQuantum } };

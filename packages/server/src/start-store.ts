@@ -112,6 +112,7 @@ async function compose(
     storeCount: () => 0,
   };
   const secrets = new Secrets({ config, timers, clock, log });
+  await secrets.start(clusterId !== undefined);
   const authenticator = new Authenticator({
     identity: secrets.identity,
     tokens: secrets.tokens,
@@ -253,7 +254,11 @@ async function compose(
       onFatal: fatal,
       processUsage,
       busyMs: () => performance.eventLoopUtilization().active,
-      conditionSources: [() => monitor.conditions(), () => descriptors.conditions()],
+      conditionSources: [
+        () => monitor.conditions(),
+        () => descriptors.conditions(),
+        () => secrets.conditions(handlers.storeCount()),
+      ],
     },
   );
   const feed = new ConsoleFeed({

@@ -1,13 +1,15 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commands } from '../../../packages/gateway/src/commands/table.ts';
+import { Authority } from '../../security/certificates.ts';
 import { call } from '../harness/in-process.ts';
 import { HOST, hasRedis, outputOf, redisTool, startGateway } from '../harness/redis.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../harness/resources.ts';
 import { endAll, Running } from '../harness/running.ts';
+import { until } from '../harness/waits.ts';
 import { RespClient } from './resp-client.ts';
 
 const directory = temporaryDirectory();
@@ -169,6 +171,41 @@ test('shared credentials apply only without AUTH, and post-quantum TLS can be re
   expect(await codes(client, 'RESET', 'AUTH wrong', 'GET secret')).toBe('+RESET -WRONGPASS -NOAUTH');
   using classical = open(shared.port);
   await expect(classical.read()).rejects.toThrow(/handshake failure/);
+});
+
+test('a gateway warns of expiry, and reloads its certificate and CA without closing connections', async () => {
+  const authority = await Authority.make();
+  const [cert, key, ca] = [file('renewed.crt'), file('renewed.key'), file('renewed-ca.crt')];
+  const certify = async (days: number): Promise<void> => {
+    const issued = await authority.issue([], { days, more: [{ type: 'ip', value: HOST }] });
+    writeFileSync(key, issued.key);
+    writeFileSync(cert, issued.cert);
+  };
+  await certify(3.5);
+  copyFileSync(file('ca.crt'), ca);
+  const gateway = await startGateway([address], '--listen-cert', cert, '--listen-key', key, '--tls-ca', ca);
+  const logged = (pattern: RegExp): Promise<string> =>
+    until(`${pattern}`, async () => gateway.process.err.find((line) => pattern.test(line)));
+  const dial = () => connectTls({ host: HOST, port: gateway.port, ca: authority.ca });
+  const daysLeft = async (client: RespClient): Promise<number> =>
+    Math.floor(
+      Number(/certificate_left_seconds:(\d+)/.exec(String(await client.call('INFO')))?.[1]) / 86_400,
+    );
+  await logged(/certificate-expires .*"daysLeft":3/);
+  using early = new RespClient(dial());
+  await early.call(`AUTH ${tokenOf('root')}`);
+  expect(await daysLeft(early)).toBe(3);
+
+  await certify(60.5);
+  writeFileSync(ca, authority.ca);
+  await logged(/secrets-reloaded .*renewed\.crt/);
+  await logged(/secrets-reloaded .*renewed-ca\.crt/);
+  expect(await daysLeft(early)).toBe(60);
+  const socket = dial();
+  using late = new RespClient(socket);
+  // The new CA did not issue the store's certificate, so a new client of the cluster cannot connect.
+  expect(await late.call(`AUTH ${tokenOf('shop')}`)).toMatch(/^-.*certificate/);
+  expect(socket.getPeerX509Certificate()?.toString().trim()).toBe(readFileSync(cert, 'utf8').trim());
 });
 
 test('invalid settings are refused', async () => {

@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import type { GatewayOptions } from '@flotilla/gateway';
 import {
   addressText,
@@ -9,8 +8,8 @@ import {
   parseSecretPath,
 } from '@flotilla/server/texts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
-import { readCredentials } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
+import type { GatewaySecrets } from '../gateway/secrets.ts';
 import { type Access, parseOption } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { flagOf, integerOption } from './arguments.ts';
@@ -28,32 +27,33 @@ function listenAddress(options: Options): HostPort {
   );
 }
 
-async function listenerTls(options: Options, { tlsPostQuantum }: Access): Promise<GatewayOptions['tls']> {
+function listenerTls(options: Options, access: Access, secrets: GatewaySecrets): GatewayOptions['tls'] {
   if (options.listenCert === undefined && options.listenKey === undefined) return undefined;
-  const read = (name: string): string => {
+  const pathOf = (name: string): string => {
     const path = options[name];
     if (typeof path !== 'string') throw new CommandFailure('give both --listen-cert and --listen-key');
-    return parseOption(flagOf(name), () => readFileSync(parseSecretPath(path), 'utf8'));
+    return parseOption(flagOf(name), () => parseSecretPath(path));
   };
-  const pair = { cert: read('listenCert'), key: read('listenKey') };
-  const { createSecureContext } = await import('node:tls');
-  parseOption('--listen-cert and --listen-key are not a PEM certificate and its key', () =>
-    createSecureContext(pair),
-  );
-  return { ...pair, postQuantum: tlsPostQuantum };
+  const latest = secrets.listener(pathOf('listenCert'), pathOf('listenKey'));
+  return () => ({ ...latest(), postQuantum: access.tlsPostQuantum });
 }
 
 /** The process's own credentials may come from its environment, so they are used only on request. */
-function connector({ globals, output }: Context, shares: boolean): GatewayOptions['connect'] {
+function connector(
+  { globals, output }: Context,
+  shares: boolean,
+  secrets: GatewaySecrets,
+): GatewayOptions['connect'] {
   const { endpoints, timeoutMs, access } = globals;
   const hasOwn = access.tokenFile !== undefined || access.tlsCert !== undefined;
   if (shares && !hasOwn) throw new CommandFailure('--share-credentials needs --token-file or --tls-cert');
   if (hasOwn && !shares) output.note('--token-file and --tls-cert are ignored without --share-credentials');
-  const trust = readCredentials({ ...access, tlsCert: undefined, tlsKey: undefined, tokenFile: undefined });
-  const anonymous = shares ? readCredentials(access) : trust;
+  const { trust, own } = secrets.credentials(
+    shares ? access : { ...access, tlsCert: undefined, tlsKey: undefined, tokenFile: undefined },
+  );
   return async (token) => {
     const { connect } = await import('@flotilla/client');
-    const credentials = token === undefined ? anonymous : { ...trust, token };
+    const credentials = token === undefined ? own : { ...trust, token };
     return connect({ endpoints, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
   };
 }
@@ -76,17 +76,25 @@ export const gatewayCommand: CommandSpec = {
   },
   async run(context, _args, options) {
     const { globals, output } = context;
-    const address = listenAddress(options);
-    const tls = await listenerTls(options, globals.access);
-    const shares = options.shareCredentials === true;
+    let address = listenAddress(options);
+    const { GatewaySecrets } = await import('../gateway/secrets.ts');
+    const { withIpv4Fallback } = await import('@flotilla/server/endpoint');
     const { Gateway } = await import('@flotilla/gateway');
-    const gateway = await Gateway.start({
-      ...address,
+    using secrets = new GatewaySecrets((line) => output.note(line));
+    const tls = listenerTls(options, globals.access, secrets);
+    const shares = options.shareCredentials === true;
+    const settings = {
       tls,
-      connect: connector(context, shares),
+      connect: connector(context, shares, secrets),
       timeoutMs: globals.timeoutMs,
       maxConnections: integerOption(options, 'maxConnections', 1, 1_000_000),
-      warn: (message) => output.note(message),
+      certificateExpiresAtMs: () => secrets.expiresAtMs,
+      warn: (message: string) => output.note(message),
+    };
+    await secrets.start();
+    const gateway = await withIpv4Fallback(addressText(address), (text) => {
+      address = parseAddress(text);
+      return Gateway.start({ ...address, ...settings });
     }).catch((error: NodeJS.ErrnoException) => {
       if (error.syscall === undefined) throw error;
       throw new CommandFailure(

@@ -39,7 +39,9 @@ const doctor: CommandSpec = {
     const database = await context.database();
     const cluster = await database.status();
     const advice = await hotShardAdvice(cluster, (shard) => database.sampleKeys(shard));
-    const found = { ...cluster, problems: [...cluster.problems, ...advice] };
+    const { ownExpiryProblems } = await import('../cert/own-expiry.ts');
+    const own = ownExpiryProblems(context.globals.access);
+    const found = { ...cluster, problems: [...cluster.problems, ...own, ...advice] };
     if (output.json) for (const problem of found.problems) await output.value(problem);
     else for (const line of doctorLines(found)) await output.line(line);
     exitAs(found);

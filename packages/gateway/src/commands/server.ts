@@ -18,6 +18,7 @@ const SETTINGS = {
 };
 
 function info({ shared }: Session, args: Args): Reply {
+  const leftSeconds = Math.floor((shared.certificateExpiresAtMs() - Date.now()) / 1000);
   const sections = {
     Server: {
       redis_version: REDIS_VERSION,
@@ -25,6 +26,7 @@ function info({ shared }: Session, args: Args): Reply {
       redis_mode: 'standalone',
       process_id: process.pid,
       uptime_in_seconds: Math.floor(process.uptime()),
+      ...(Number.isFinite(leftSeconds) ? { certificate_left_seconds: leftSeconds } : {}),
     },
     Clients: { connected_clients: shared.budget.holders },
     Memory: {

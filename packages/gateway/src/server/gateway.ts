@@ -1,12 +1,19 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer, type SecureContextOptions } from 'node:tls';
 import { limits } from '../limits.ts';
 import { BufferBudget } from './buffer-budget.ts';
 import { ClientPool, type Connect } from './client-pool.ts';
 import { Connection } from './connection.ts';
 import { Cursors } from './cursors.ts';
 import type { Shared } from './session.ts';
+
+/** The listener's certificate and key, in PEM. */
+interface ListenerTls {
+  readonly cert: string;
+  readonly key: string;
+  readonly postQuantum?: 'prefer' | 'require' | undefined;
+}
 
 export interface GatewayOptions {
   readonly host: string;
@@ -15,10 +22,10 @@ export interface GatewayOptions {
   readonly connect: Connect;
   /** The timeout of those clients. */
   readonly timeoutMs: number;
-  /** The listener's certificate and key, in PEM. */
-  readonly tls?:
-    | { readonly cert: string; readonly key: string; readonly postQuantum?: 'prefer' | 'require' | undefined }
-    | undefined;
+  /** A function is called for each new connection, which allows certificate rotation. */
+  readonly tls?: ListenerTls | (() => ListenerTls) | undefined;
+  /** For INFO: the earliest expiry of any certificate in use, in Unix milliseconds; infinite without one. */
+  readonly certificateExpiresAtMs?: () => number;
   readonly maxConnections?: number;
   readonly maxBufferBytes?: number;
   readonly warn: (message: string) => void;
@@ -28,15 +35,26 @@ const HANDSHAKE_MS = 10_000;
 /** Sockets beyond the connection limit that are accepted only to report it. */
 const SPARE_SOCKETS = 64;
 
+function contextOptions({ cert, key, postQuantum }: ListenerTls): SecureContextOptions {
+  const curve = postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768' } : {};
+  return { ...curve, cert, key, minVersion: 'TLSv1.3' };
+}
+
 function createListener({ tls }: GatewayOptions, accept: (socket: Socket) => void): Server {
   const tcp = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
   if (tls === undefined) return createServer(tcp, accept);
-  const { cert, key, postQuantum } = tls;
-  const curve = postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768' } : {};
+  const latest = typeof tls === 'function' ? tls : () => tls;
+  let current = latest();
   const server = createTlsServer(
-    { ...tcp, ...curve, cert, key, minVersion: 'TLSv1.3', handshakeTimeout: HANDSHAKE_MS },
+    { ...tcp, ...contextOptions(current), handshakeTimeout: HANDSHAKE_MS },
     accept,
   );
+  // Must run before the server's own listener, which starts the handshake.
+  server.prependListener('connection', () => {
+    const next = latest();
+    if (next.cert !== current.cert || next.key !== current.key) server.setSecureContext(contextOptions(next));
+    current = next;
+  });
   return server.on('tlsClientError', (_, socket) => socket.destroy());
 }
 
@@ -59,6 +77,7 @@ export class Gateway {
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
       totals: { connections: 0, commands: 0 },
+      certificateExpiresAtMs: options.certificateExpiresAtMs ?? (() => Number.POSITIVE_INFINITY),
       warn: options.warn,
     };
     this.#server = createListener(options, (socket) => this.#accept(socket));

@@ -11,6 +11,7 @@ export interface Shared {
   readonly cursors: Cursors;
   readonly budget: BufferBudget;
   readonly totals: { connections: number; commands: number };
+  readonly certificateExpiresAtMs: () => number;
   readonly warn: (message: string) => void;
 }
 

@@ -1,0 +1,13 @@
+import { readFileSync, statSync } from 'node:fs';
+import { certificatePeriods, expiryProblems } from '@flotilla/server/endpoint';
+import type { Access } from '../globals.ts';
+import type { ProblemInput } from '../text/status.ts';
+
+/** Finds the certificates of `--tls-cert` and `--tls-ca` that expire soon. */
+export function ownExpiryProblems({ tlsCert, tlsCa }: Access): readonly ProblemInput[] {
+  const certificates = [tlsCert, tlsCa].flatMap((path) =>
+    // A pipe has been read already.
+    path !== undefined && statSync(path).isFile() ? certificatePeriods(path, readFileSync(path, 'utf8')) : [],
+  );
+  return expiryProblems('this command', certificates, Date.now());
+}
