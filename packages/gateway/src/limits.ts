@@ -16,6 +16,8 @@ export const limits = {
   readAheadBytes: 1_048_576,
   /** Requests and replies of all connections. */
   bufferBytes: 268_435_456,
+  /** The values of all running commands. Each takes several times its size until the command ends. */
+  runningBytes: 134_217_728,
   connections: 10_000,
   credentials: 256,
   /** Clients that connect to the cluster at the same time. */

@@ -287,6 +287,32 @@ test('full buffers close only the connection that does not read', async () => {
   expect(await other.call('INFO')).toMatch(/connected_clients:1\r.*mem_clients_normal:\d{1,3}\r/s);
 });
 
+test('the values of running commands are limited together, and released when they end', async () => {
+  await db.putMany(times(6, (at) => [`held${at}`, MIB] as const));
+  const native = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  const transaction = native.transaction.bind(native);
+  const [hasRead, mayCommit] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  native.transaction = (body) =>
+    transaction(async (tx) => {
+      const result = await body(tx);
+      hasRead.resolve();
+      await mayCommit.promise;
+      return result;
+    });
+  const { port } = await start({ connect: async () => native, maxRunningBytes: 4 * MIB.length });
+  using first = new RespClient(port);
+  using second = new RespClient(port);
+  const running = first.call('EXISTS held0 held1 held2');
+  await hasRead.promise;
+  expect(await second.call('INFO')).toContain(`mem_running_commands:${3 * MIB.length}\r`);
+  expect(await second.call('STRLEN held3')).toBe(`:${MIB.length}`);
+  expect(await second.call('DEL held3 held4 held5')).toMatch(/^-TRYAGAIN the running commands/);
+  mayCommit.resolve();
+  expect(await running).toBe(':3');
+  expect(await second.call('DEL held3 held4 held5')).toBe(':3');
+  expect(await second.call('INFO')).toContain('mem_running_commands:0\r');
+});
+
 test('connections beyond the limit are refused', async () => {
   const { port } = await start({ maxConnections: 1 });
   using first = new RespClient(port);
@@ -335,7 +361,7 @@ test('during an outage, only a write that was sent has an unknown outcome', asyn
     writer.send('SET sent 1'),
     client.send('GET sent2', 'INCR unsent'),
   ]).finally(() => process.kill(pid, 'SIGCONT'));
-  expect(replies.flat()).toEqual([like(/^-UNKNOWN/), like(/^-TRYAGAIN/), like(/^-TRYAGAIN/)]);
+  expect(replies.flat()).toEqual([like(/^-UNKNOWN/), like(/^-UNAVAILABLE/), like(/^-TRYAGAIN/)]);
   await until('recovery', async () => (await client.call('GET unsent')) === 'null$' || undefined);
 });
 
@@ -355,4 +381,32 @@ test.each([
   expect(replies.at(-1)).toMatch(/^-TRYAGAIN/);
   await expect(client.read()).rejects.toThrow('closed');
   expect(await db.getMany(['u0', 'overtaking'])).toEqual([undefined, undefined]);
+});
+
+test('a client that resends a pipeline after TRYAGAIN, as go-redis does, repeats no write', async () => {
+  const failing = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  const get = failing.get.bind(failing);
+  failing.get = (key) => (String(key) === 'down' ? Promise.reject(new DeadlineError('no leader')) : get(key));
+  using client = await open({ connect: async () => failing });
+  // The reads fill the first batch.
+  const pipeline = [...times(128, () => 'GET down'), 'INCR resent'];
+  let replies = await client.send(...pipeline);
+  for (let retry = 0; retry < 3 && String(replies[0]).startsWith('-TRYAGAIN'); retry++)
+    replies = await client.send(...pipeline);
+  expect(replies).toEqual([...times(128, () => like(/^-UNAVAILABLE no leader/)), ':1']);
+  expect(await client.call('GET down')).toMatch(/^-TRYAGAIN no leader/);
+  client.socket.write(`${encode('GET down')}*2\r\n`);
+  expect(await client.read()).toMatch(/^-UNAVAILABLE/);
+});
+
+test('after an unknown outcome, a pipeline that is still arriving is answered', async () => {
+  const lossy = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  vi.spyOn(lossy, 'put').mockRejectedValueOnce(new DeadlineError('no reply', { outcome: 'unknown' }));
+  using client = await open({ connect: async () => lossy });
+  const rest = encode('SET overtaking 1');
+  client.socket.write(encode('SET lost 1') + rest.slice(0, 10));
+  expect(await client.read()).toMatch(/^-UNKNOWN/);
+  client.socket.write(rest.slice(10));
+  expect(await client.read()).toMatch(/^-TRYAGAIN the command was not run/);
+  await expect(client.read()).rejects.toThrow('closed');
 });

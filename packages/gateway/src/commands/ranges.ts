@@ -1,4 +1,5 @@
 import { toBinary, toBytes } from '../binary.ts';
+import { Claim } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
 import { checkResultSize, OK, type Reply, sizeOf } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
@@ -40,15 +41,17 @@ async function scan({ login, shared: { cursors } }: Session, [cursor, ...words]:
   ];
 }
 
-async function keys({ db, signal }: Session, [pattern]: Args): Promise<Reply> {
+async function keys({ db, signal, shared }: Session, [pattern]: Args): Promise<Reply> {
   const glob = new Glob(pattern);
   const found: string[] = [];
+  using claim = new Claim(shared.values);
   let bytes = 0;
   for await (const { keyBytes } of db.keys({ prefix: toBytes(glob.prefix), signal })) {
     const key = toBinary(keyBytes);
     if (!glob.matches(key)) continue;
     bytes += sizeOf(key);
     checkResultSize(bytes);
+    claim.resize(bytes);
     found.push(key);
   }
   return found;

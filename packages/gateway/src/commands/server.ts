@@ -32,6 +32,7 @@ function info({ shared }: Session, args: Args): Reply {
     Memory: {
       used_memory: process.memoryUsage.rss(),
       mem_clients_normal: shared.budget.usedBytes,
+      mem_running_commands: shared.values.usedBytes,
       maxmemory_policy: SETTINGS['maxmemory-policy'],
     },
     Persistence: { loading: 0 },

@@ -1,4 +1,5 @@
 import { readEach } from '../execution/commit.ts';
+import { Claim } from '../execution/value-budget.ts';
 import { Access, type Operation, WorkingSet } from '../execution/working-set.ts';
 import { checkResultSize, OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
@@ -43,11 +44,12 @@ function discard(session: Session): Reply {
   return unwatch(session);
 }
 
-async function watch({ db, transaction }: Session, args: Args): Promise<Reply> {
+async function watch({ db, transaction, shared }: Session, args: Args): Promise<Reply> {
   if (transaction.isOpen) throw new ReplyError('ERR WATCH inside MULTI is not allowed');
   try {
     const added = distinctKeys(args).filter((key) => !transaction.watched.has(key));
-    await readEach(db, added, (key, record) => transaction.watch(key, record?.version ?? 0));
+    using claim = new Claim(shared.values);
+    await readEach(db, added, claim, (key, record) => transaction.watch(key, record?.version ?? 0));
   } catch (error) {
     // A pipelined EXEC must not run without its condition.
     transaction.hasFailed = true;

@@ -9,23 +9,32 @@ import {
 import { toBinary, toBytes } from '../binary.ts';
 import { limits } from '../limits.ts';
 import { checkResultSize, type Reply, sizeOf } from '../resp/reply.ts';
+import { Claim, type ValueBudget } from './value-budget.ts';
 import { Access, type Entry, NEVER, type Operation, WorkingSet } from './working-set.ts';
 
 /** After this many conflicts, a single key is written by a transaction, which can reserve it. */
 const CONDITIONAL_ATTEMPTS = 2;
 
 /** Runs operations in order, as one atomic step. Returns their replies once it is durable. */
-export async function commit(db: Db, operations: readonly Operation[], timeoutMs: number): Promise<Reply[]> {
+export async function commit(
+  db: Db,
+  operations: readonly Operation[],
+  timeoutMs: number,
+  budget: ValueBudget,
+): Promise<Reply[]> {
   const uses = new Map<string, number>();
   for (const { keys, access } of operations)
     for (const key of keys) uses.set(key, (uses.get(key) ?? 0) | access);
   const [only] = uses.size === 1 ? uses : [];
+  using claim = new Claim(budget);
+  // Unconditional writes hold only the values of their requests, which count as buffers.
+  const counted = operations.every(({ access }) => access === Access.write) ? undefined : claim;
   let deadline: number | undefined;
   for (let attempt = 0; ; attempt++) {
     try {
       return await (only !== undefined && attempt < CONDITIONAL_ATTEMPTS
-        ? runOnKey(db, ...only, operations)
-        : db.transaction((tx) => runInTransaction(db, tx, uses, operations)));
+        ? runOnKey(db, new WorkingSet(counted), ...only, operations)
+        : db.transaction((tx) => runInTransaction(db, new WorkingSet(counted), claim, tx, uses, operations)));
     } catch (error) {
       if (!(error instanceof ConflictError)) throw error;
       deadline ??= performance.now() + timeoutMs;
@@ -39,12 +48,21 @@ export async function commit(db: Db, operations: readonly Operation[], timeoutMs
 export async function readEach(
   source: Pick<Tx, 'getMany'>,
   keys: readonly string[],
+  claim: Claim,
   visit: (key: string, record: KeyRecord | undefined) => void,
 ): Promise<void> {
-  for (let from = 0; from < keys.length; from += limits.batchKeys) {
-    const portion = keys.slice(from, from + limits.batchKeys);
-    const records = await source.getMany(portion.map(toBytes));
-    for (const [at, key] of portion.entries()) visit(key, records[at]);
+  let done = 0;
+  let bytes = 0;
+  const read = (count: number) => source.getMany(keys.slice(done, done + count).map(toBytes));
+  while (done < keys.length) {
+    const count = Math.min(limits.batchKeys, keys.length - done);
+    const records = await (done === 0
+      ? claim.readSample(count, read)
+      : claim.readExpecting(Math.ceil((count * bytes) / done), () => read(count)));
+    for (const record of records) {
+      bytes += record?.value.length ?? 0;
+      visit(keys[done++] as string, record);
+    }
   }
 }
 
@@ -80,11 +98,11 @@ function ttlOptions({ keepsExpiry, expiresAt = NEVER }: Entry, now: number): Wri
 
 async function runOnKey(
   db: Db,
+  data: WorkingSet,
   key: string,
   access: number,
   operations: readonly Operation[],
 ): Promise<Reply[]> {
-  const data = new WorkingSet();
   const keyBytes = toBytes(key);
   if (access === Access.expiry) {
     const now = Date.now();
@@ -119,13 +137,14 @@ async function validate(db: Db, key: string, entry: Entry | undefined): Promise<
 /** `uses` has the access bits of each key. */
 async function runInTransaction(
   db: Db,
+  data: WorkingSet,
+  claim: Claim,
   tx: Tx,
   uses: ReadonlyMap<string, number>,
   operations: readonly Operation[],
 ): Promise<Reply[]> {
-  const data = new WorkingSet();
   const read = [...uses.keys()].filter((key) => uses.get(key) !== Access.write);
-  await readEach(tx, read, (key, record) => load(data, key, record));
+  await readEach(tx, read, claim, (key, record) => load(data, key, record));
   const timed = [...data.entries].filter(([key]) => ((uses.get(key) ?? 0) & Access.expiry) !== 0);
   await loadExpiries(db, timed);
   const replies = applyAll(data, operations);

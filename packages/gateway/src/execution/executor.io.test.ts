@@ -5,6 +5,7 @@ import { toBinary } from '../binary.ts';
 import { limits } from '../limits.ts';
 import { OK } from '../resp/reply.ts';
 import { Executor } from './executor.ts';
+import { ValueBudget } from './value-budget.ts';
 import { Access, NEVER, type Operation } from './working-set.ts';
 
 /** An executor whose commits last until the test finishes them. */
@@ -20,7 +21,7 @@ function rig() {
       return replies;
     },
   };
-  const executor = new Executor(db as unknown as Db, 1000);
+  const executor = new Executor(db as unknown as Db, 1000, new ValueBudget(limits.runningBytes));
   const mset = (keys: Iterable<string>): Operation => ({
     keys: [...keys],
     access: Access.write,

@@ -3,6 +3,7 @@ import { limits } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { commit } from './commit.ts';
 import { failureReply, isIndividual, notRunReply, UnknownOutcome } from './failures.ts';
+import type { ValueBudget } from './value-budget.ts';
 import { Access, type Operation } from './working-set.ts';
 
 /** Consecutive operations of one connection. */
@@ -39,15 +40,17 @@ const OVERWRITES = '';
 export class Executor {
   readonly db: Db;
   readonly #timeoutMs: number;
+  readonly #budget: ValueBudget;
   /** The keys of the commits in progress. */
   readonly #busy = new Set<string>();
   /** In order of arrival; at most one per connection. */
   readonly #waiting: Task[] = [];
   #isScheduled = false;
 
-  constructor(db: Db, timeoutMs: number) {
+  constructor(db: Db, timeoutMs: number, budget: ValueBudget) {
     this.db = db;
     this.#timeoutMs = timeoutMs;
+    this.#budget = budget;
   }
 
   /** The operations take effect in order. After one with an unknown outcome, no further commit is started for them. */
@@ -98,7 +101,7 @@ export class Executor {
     const operations = steps.map(({ operation }) => operation);
     let replies: Reply[];
     try {
-      replies = await commit(this.db, operations, this.#timeoutMs);
+      replies = await commit(this.db, operations, this.#timeoutMs, this.#budget);
     } catch (error) {
       if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);
       replies = operations.map(({ access }) => failureReply(error, (access & Access.write) !== 0));

@@ -1,5 +1,5 @@
 import { FlotillaError, PermissionDeniedError } from '@flotilla/client';
-import { ReplyError } from '../resp/reply.ts';
+import { type Reply, ReplyError } from '../resp/reply.ts';
 
 /** The reply to a write that may have been applied, or may still be. */
 export class UnknownOutcome extends ReplyError {}
@@ -8,6 +8,15 @@ export function notRunReply(): ReplyError {
   return new ReplyError(
     'TRYAGAIN the command was not run, because it could overtake an earlier write with an unknown outcome: connect again',
   );
+}
+
+/**
+ * Returns the reply for a command that more requests follow. After `TRYAGAIN`, clients such as go-redis resend the whole
+ * pipeline, which would repeat its other writes.
+ */
+export function withinPipeline(reply: Reply): Reply {
+  const isTryAgain = reply instanceof ReplyError && reply.message.startsWith('TRYAGAIN ');
+  return isTryAgain ? new ReplyError(reply.message.replace('TRYAGAIN', 'UNAVAILABLE')) : reply;
 }
 
 /** Whether some operations of a failed commit may succeed without the others. */

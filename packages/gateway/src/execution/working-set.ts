@@ -1,4 +1,5 @@
 import { checkResultSize, type Reply } from '../resp/reply.ts';
+import type { Claim } from './value-budget.ts';
 
 /** The expiry time of a key without a TTL. */
 export const NEVER: number = Number.POSITIVE_INFINITY;
@@ -29,7 +30,12 @@ export class WorkingSet {
   readonly entries: Map<string, Entry> = new Map();
   /** The time at which the operations run. */
   now = 0;
+  readonly #claim: Claim | undefined;
   #bytes = 0;
+
+  constructor(claim?: Claim) {
+    this.#claim = claim;
+  }
 
   load(key: string, value: string | undefined, version: number): Entry {
     const keepsExpiry = value !== undefined;
@@ -75,6 +81,7 @@ export class WorkingSet {
 
   checkSize(): void {
     checkResultSize(this.#bytes);
+    this.#claim?.resize(this.#bytes);
   }
 
   #change(key: string, value: string | undefined, expiresAt: number | undefined): void {

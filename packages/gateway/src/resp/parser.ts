@@ -36,6 +36,11 @@ export class RequestParser {
     return this.#buffer.length + this.#wordBytes;
   }
 
+  /** Whether it holds any part of a request. */
+  get hasInput(): boolean {
+    return this.unparsedBytes > 0 || this.#missingWords > 0;
+  }
+
   push(chunk: Buffer): void {
     const kept = this.unparsedBytes;
     if (kept === 0) {

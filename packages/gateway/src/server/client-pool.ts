@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import type { Db } from '@flotilla/client';
 import { Executor } from '../execution/executor.ts';
 import { isDenial } from '../execution/failures.ts';
+import type { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
 import { ReplyError } from '../resp/reply.ts';
 
@@ -37,14 +38,16 @@ function close({ executor }: Client): Promise<void> {
 export class ClientPool {
   readonly #connect: Connect;
   readonly #timeoutMs: number;
+  readonly #budget: ValueBudget;
   readonly #clients = new Map<string, Client>();
   /** Each lane connects one client at a time. A connection has at most one login waiting. */
   readonly #lanes: Promise<unknown>[] = Array.from({ length: limits.connecting }, () => Promise.resolve());
   #isClosed = false;
 
-  constructor(connect: Connect, timeoutMs: number) {
+  constructor(connect: Connect, timeoutMs: number, budget: ValueBudget) {
     this.#connect = connect;
     this.#timeoutMs = timeoutMs;
+    this.#budget = budget;
   }
 
   /** Asks the cluster each time, because a token can be revoked. Returns undefined if the cluster refuses it. */
@@ -78,7 +81,7 @@ export class ClientPool {
   #open(id: string, token: string | undefined): Client {
     const executor = (this.#lanes.shift() as Promise<unknown>).then(async () => {
       if (this.#isClosed) throw new ReplyError('TRYAGAIN this gateway is shutting down');
-      return new Executor(await this.#connect(token), this.#timeoutMs);
+      return new Executor(await this.#connect(token), this.#timeoutMs, this.#budget);
     });
     this.#lanes.push(executor.catch(() => {}));
     const client = { executor, logins: 0, isAdmitted: false };

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type SecureContextOptions } from 'node:tls';
+import { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
 import { BufferBudget } from './buffer-budget.ts';
 import { ClientPool, type Connect } from './client-pool.ts';
@@ -28,6 +29,7 @@ export interface GatewayOptions {
   readonly certificateExpiresAtMs?: () => number;
   readonly maxConnections?: number;
   readonly maxBufferBytes?: number;
+  readonly maxRunningBytes?: number;
   readonly warn: (message: string) => void;
 }
 
@@ -72,8 +74,10 @@ export class Gateway {
   private constructor(options: GatewayOptions) {
     this.#timeoutMs = options.timeoutMs;
     this.#maxConnections = options.maxConnections ?? limits.connections;
+    const values = new ValueBudget(options.maxRunningBytes ?? limits.runningBytes);
     this.#shared = {
-      pool: new ClientPool(options.connect, options.timeoutMs),
+      values,
+      pool: new ClientPool(options.connect, options.timeoutMs, values),
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
       totals: { connections: 0, commands: 0 },

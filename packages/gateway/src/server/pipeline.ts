@@ -1,6 +1,6 @@
 import { operationOf } from '../commands/command.ts';
 import { type Call, lookUp } from '../commands/table.ts';
-import { failureReply, notRunReply } from '../execution/failures.ts';
+import { failureReply, notRunReply, withinPipeline } from '../execution/failures.ts';
 import type { Request, RequestParser } from '../resp/parser.ts';
 import { type Reply, ReplyError, sizeOf, status } from '../resp/reply.ts';
 import type { Batch } from './batch.ts';
@@ -54,9 +54,13 @@ export class Pipeline {
     }
     if (batch.needsCommit) await batch.commit(session.login.executor);
     this.#hasUnknownOutcome ||= batch.hasUnknownOutcome;
-    // The requests that have arrived are refused first, because clients resend those without a reply.
-    if (this.#hasUnknownOutcome && batch.replies.length === 0) session.isEnding = true;
-    session.shared.totals.commands += batch.replies.length;
+    const { replies } = batch;
+    const hasMore = this.#deferred !== undefined || this.#parser.hasInput;
+    const followed = hasMore ? replies.length : replies.length - 1;
+    for (let at = 0; at < followed; at++) replies[at] = withinPipeline(replies[at] as Reply);
+    // The requests that have begun to arrive are refused first, because clients resend those without a reply.
+    if (this.#hasUnknownOutcome && replies.length === 0 && !hasMore) session.isEnding = true;
+    session.shared.totals.commands += replies.length;
   }
 
   #parse(batch: Batch): Request | undefined {

@@ -1,4 +1,5 @@
 import type { Db } from '@flotilla/client';
+import type { ValueBudget } from '../execution/value-budget.ts';
 import { type Protocol, ReplyError } from '../resp/reply.ts';
 import type { BufferBudget } from './buffer-budget.ts';
 import type { ClientPool, Login } from './client-pool.ts';
@@ -10,6 +11,7 @@ export interface Shared {
   readonly pool: ClientPool;
   readonly cursors: Cursors;
   readonly budget: BufferBudget;
+  readonly values: ValueBudget;
   readonly totals: { connections: number; commands: number };
   readonly certificateExpiresAtMs: () => number;
   readonly warn: (message: string) => void;
