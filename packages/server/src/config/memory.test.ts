@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { cgroupMemoryLimit } from './cgroup.ts';
 import { loadConfig } from './load.ts';
 import { defaultMemoryBytes } from './memory.ts';
 
@@ -13,6 +14,34 @@ test.each([
   ['a control group without a limit', 2 ** 44, 65_536, 2_048],
 ])('the default budget in %s', (_, limit, machine, budget) => {
   expect(defaultMemoryBytes(limit * MIB, machine * MIB)).toBe(budget * MIB);
+});
+
+test.each<[string, string, Record<string, string>, number]>([
+  [
+    'a parent',
+    '0::/a.slice/b.service',
+    { 'a.slice/memory.max': '900', 'a.slice/b.service/memory.max': 'max' },
+    900,
+  ],
+  ['the lowest group', '0::/a/b', { 'a/memory.max': '900', 'a/b/memory.high': '700' }, 700],
+  ['version 2 after another line', '1:net_cls:/\n0::/a', { 'a/memory.max': '900' }, 900],
+  [
+    'a parent in version 1',
+    '4:cpu,memory:/a/b\n0::/',
+    { 'memory/a/memory.limit_in_bytes': '900', 'memory/a/b/memory.limit_in_bytes': '9223372036854771712' },
+    900,
+  ],
+  [
+    'a container that sees only its own group',
+    '4:memory:/docker/id',
+    { 'memory/memory.limit_in_bytes': '900' },
+    900,
+  ],
+  ['a system without control groups', '', {}, Number.POSITIVE_INFINITY],
+])('the memory limit of %s', (_, groups, files, limit) => {
+  const read = (path: string): string =>
+    `${path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup/', '')] ?? '')}\n`;
+  expect(cgroupMemoryLimit(read)).toBe(limit);
 });
 
 function memoryOf(text: string | undefined): number | undefined {

@@ -1,4 +1,5 @@
 import { totalmem } from 'node:os';
+import { cgroupMemoryLimit } from './cgroup.ts';
 
 const MIB = 1024 * 1024;
 
@@ -10,7 +11,7 @@ const UNLIMITED_DEFAULT_BYTES_MAX = 2_048 * MIB;
 
 /** The default of `--memory`. Without a container limit, `limitBytes` is 0 or more than the machine has. */
 export function defaultMemoryBytes(
-  limitBytes: number = process.constrainedMemory(),
+  limitBytes: number = Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, cgroupMemoryLimit()),
   machineBytes: number = totalmem(),
 ): number {
   const isLimited = limitBytes > 0 && limitBytes < machineBytes;
