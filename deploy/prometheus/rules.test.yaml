@@ -25,14 +25,21 @@ tests:
   - name: writers that are sent away are an alert, unless a follower sends them to the leader
     interval: 1m
     input_series:
-      - { series: 'flotilla_writes_refused_total{instance="s1", reason="disk-full"}', values: 0+120x20 }
+      - {
+          series: 'flotilla_writes_refused_total{namespace="a", instance="s1", reason="disk-full"}',
+          values: 0+120x20,
+        }
+      - {
+          series: 'flotilla_writes_refused_total{namespace="b", instance="s1", reason="disk-full"}',
+          values: 0+6x20,
+        }
       - { series: 'flotilla_writes_refused_total{instance="s2", reason="not-leader"}', values: 0+6000x20 }
       - { series: 'flotilla_writes_refused_total{instance="s3", reason="disk-full"}', values: 0+6x20 }
     alert_rule_test:
       - eval_time: 15m
         alertname: FlotillaWritesRefused
         exp_alerts:
-          - exp_labels: { severity: warning, instance: s1, reason: disk-full }
+          - exp_labels: { severity: warning, namespace: a, instance: s1, reason: disk-full }
             exp_annotations:
               summary: "s1 is rejecting writes: disk-full"
               runbook: docs/runbooks/writes-refused.md

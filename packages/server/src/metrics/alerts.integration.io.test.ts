@@ -29,7 +29,11 @@ const documented = new Map(
 /** Reports unknown metrics and labels in an expression. */
 function problemsOf(expression: string): string[] {
   const problems: string[] = [];
-  const named = [...expression.matchAll(/\b((?:flotilla|process|nodejs)_\w+)(?:\{(\w+))?/g)];
+  const named = [
+    ...expression.matchAll(
+      /\b((?:flotilla|process|nodejs)_\w+)(?:\{(?:namespace="\$namespace"(?:, )?)?(\w+)?)?/g,
+    ),
+  ];
   if (named.length === 0) problems.push(`no metric in ${expression}`);
   for (const [, name = '', label] of named) {
     const family = documented.get(name.replace(/_(bucket|sum|count)$/, ''));
@@ -56,6 +60,12 @@ describe('the alert rules', () => {
     expect(alerts.flatMap(({ expr }) => problemsOf(expr))).toEqual([]);
     expect(problemsOf('flotilla_gropus_stuck > 0')).toHaveLength(1);
     expect(problemsOf('flotilla_groups_stuck{peer="s1"} > 0')).toHaveLength(1);
+  });
+
+  test('keep the clusters of different namespaces apart', () => {
+    const aggregations = alerts.flatMap(({ expr }) => expr.match(/\b(sum|max|min|avg|count)\b[^)]*/g) ?? []);
+    expect(aggregations).not.toEqual([]);
+    expect(aggregations.filter((each) => !each.includes(' by (namespace, job'))).toEqual([]);
   });
 
   test('map one to one to runbooks, each starting with a command', () => {
@@ -112,6 +122,9 @@ test('the dashboard uses only existing metrics and labels', () => {
   const expressions = board.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
   expect(expressions).not.toEqual([]);
   expect(expressions.flatMap(problemsOf)).toEqual([]);
+  // Stores of different clusters have the same names.
+  const unscoped = /\b(flotilla|process|nodejs)_\w+\b(?!\{namespace="\$namespace")/;
+  expect(expressions.filter((expression) => unscoped.test(expression))).toEqual([]);
   // Other programs export process and Node.js metrics too.
   expect(expressions.filter((expression) => !expression.includes('flotilla_'))).toEqual([]);
 });
