@@ -5,9 +5,12 @@
 //   usr/local/bin/node        the pinned Node binary
 //   usr/local/bin/flotilla    the CLI, for `kubectl exec`
 //   app/                      compiled code and runtime dependencies
+//   usr/share/licenses/       the licenses of Flotilla and Node; each dependency has its own in app/
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { installNodePackage } from './pack/node-cache.ts';
 
 const root = join(import.meta.dirname, '..');
 
@@ -18,6 +21,18 @@ function run(file: string, ...args: readonly string[]): void {
 /** Compiles every package into its `dist` directory. */
 export function compile(): void {
   run(process.execPath, join('node_modules', 'typescript', 'bin', 'tsc'), '-b');
+}
+
+function copyLicenses(directory: string): void {
+  cpSync(join(root, 'LICENSE'), join(directory, 'flotilla', 'LICENSE'));
+  // The npm package `node` keeps only the binary of the package that it installs.
+  const temporary = mkdtempSync(join(tmpdir(), 'flotilla-node-'));
+  try {
+    const node = installNodePackage(process.versions.node, temporary);
+    cpSync(join(node, 'LICENSE'), join(directory, 'node', 'LICENSE'));
+  } finally {
+    rmSync(temporary, { recursive: true, force: true });
+  }
 }
 
 export function buildImage(directory: string): void {
@@ -32,6 +47,7 @@ export function buildImage(directory: string): void {
   run('npx', '--yes', packageManager, ...options, 'deploy', '--prod', app);
   cpSync(process.execPath, join(bin, 'node'));
   cpSync(join(root, 'deploy', 'flotilla'), join(bin, 'flotilla'));
+  copyLicenses(join(directory, 'usr', 'share', 'licenses'));
 }
 
 if (import.meta.main) {

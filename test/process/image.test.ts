@@ -37,6 +37,13 @@ test('the image is smaller than 250 MB and contains no build tools', () => {
   for (const tool of ['node', 'typescript', 'vitest']) expect(packages).not.toContain(tool);
 });
 
+test('the image contains the licenses of Flotilla and Node.js', () => {
+  const license = (name: string): string =>
+    readFileSync(join(image, 'usr/share/licenses', name, 'LICENSE'), 'utf8');
+  expect(license('flotilla')).toContain('Apache License');
+  expect(license('node')).toMatch(/^Node\.js is licensed for use as follows/);
+});
+
 test('the flotilla launcher refers to files that exist in the image', () => {
   const paths =
     readFileSync(join(image, 'usr', 'local', 'bin', 'flotilla'), 'utf8').match(/\/[\w./]+/g) ?? [];
