@@ -1,6 +1,6 @@
 // Suites too slow for CI, mostly randomized searches with a new seed on each run. `npm run test:long` runs
-// all of them; `npm run test:long -- fuzz attacks` runs the named ones. The last line counts suites as `N
-// passed, N failed, N skipped`.
+// all of them; `npm run test:long -- fuzz attacks` runs the named ones. Options after a single name go to
+// that suite. The last line counts suites as `N passed, N failed, N skipped`.
 import { finish, step } from './steps.mjs';
 
 const seed = process.env.FLOTILLA_SEED ?? String(Math.floor(Date.now() / 1000));
@@ -13,6 +13,8 @@ const model = 'packages/testkit/src/model/model-main.ts';
 
 /** @type {Record<string, [args: string[], environment?: Record<string, string>]>} */
 const suites = {
+  // The installed product under light use in real time.
+  soak: [bootstrap('test/soak/main.ts'), { FLOTILLA_SEED: seed }],
   // The property tests and simulations that otherwise run with fixed seeds.
   'fresh-seeds': [vitest('--project=*:unit', '--project=*:sim'), { FLOTILLA_SEED: seed }],
   // One minute for each untrusted input format.
@@ -72,17 +74,23 @@ const suites = {
   'mutants-system': [bootstrap('test/mutants/main.ts', 'system')],
 };
 
-const named = process.argv.slice(2);
+const words = process.argv.slice(2);
+const firstOption = words.findIndex((word) => word.startsWith('-'));
+const named = firstOption < 0 ? words : words.slice(0, firstOption);
+const options = words.slice(named.length);
 const unknown = named.filter((name) => !Object.hasOwn(suites, name));
 if (unknown.length > 0) {
   process.stderr.write(
     `no such suite: ${unknown.join(', ')}. There are ${Object.keys(suites).join(', ')}.\n`,
   );
   process.exitCode = 1;
+} else if (options.length > 0 && named.length !== 1) {
+  process.stderr.write('options need exactly one suite before them, as in: soak --minutes 30\n');
+  process.exitCode = 1;
 } else {
   process.stdout.write(`FLOTILLA_SEED=${seed}\n`);
   for (const [name, [args, environment]] of Object.entries(suites)) {
-    if (named.length === 0 || named.includes(name)) await step(name, args, { environment });
+    if (named.length === 0 || named.includes(name)) await step(name, [...args, ...options], { environment });
   }
   finish();
 }

@@ -18,15 +18,23 @@ const PORTS = { first: 12_000, count: 6_000 };
 /** One range per concurrently running test file. */
 const RANGES = 3;
 
+interface PortRange {
+  readonly first: number;
+  readonly count: number;
+}
+
+function rangeOfWorker(): PortRange {
+  const range = Number(process.env.VITEST_POOL_ID ?? 0) % RANGES;
+  return { ...PORTS, first: PORTS.first + range * PORTS.count };
+}
+
 /**
  * Returns the first of `count` consecutive free ports. Concurrent test files use separate ranges, because the
  * port of a killed store appears free until the store restarts.
  */
-export async function freePorts(count: number): Promise<number> {
+export async function freePorts(count: number, range: PortRange = rangeOfWorker()): Promise<number> {
   for (;;) {
-    const { VITEST_POOL_ID: worker } = process.env;
-    const range = Number(worker ?? 0) % RANGES;
-    const first = PORTS.first + Math.floor((range + Math.random()) * PORTS.count);
+    const first = range.first + Math.floor(Math.random() * range.count);
     const servers: Server[] = [];
     for (let at = 0; at < count; at++) {
       const server = await listen(first + at);

@@ -1,0 +1,149 @@
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import type * as Client from '@flotilla/client';
+import { writeTarballs } from '../../tools/pack/packages.ts';
+import { Application, outputOf } from '../process/harness/application.ts';
+import { freePorts, temporaryDirectory } from '../process/harness/resources.ts';
+import { type Running, root } from '../process/harness/running.ts';
+
+const FLOTILLA = 'node_modules/.bin/flotilla';
+const HOST = '127.0.0.1';
+/** Apart from the ports of the integration tests, which may run at the same time. */
+const PORTS = { first: 30_000, count: 2_000 };
+
+export const STORES = ['s1', 's2', 's3', 's4'] as const;
+export type ServerName = (typeof STORES)[number] | 'gateway';
+export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
+export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
+
+/** Four stores and a gateway with default settings, run from packages that are installed outside the checkout. */
+export class Deployment {
+  /** The installed client library. */
+  readonly library: typeof Client;
+  readonly #application: Application;
+  readonly #firstPort: number;
+  readonly #running = new Map<ServerName, Running>();
+  readonly #started: { readonly name: ServerName; readonly running: Running }[] = [];
+  readonly #onFailure: (error: Error) => void;
+
+  private constructor(
+    application: Application,
+    library: typeof Client,
+    firstPort: number,
+    onFailure: (error: Error) => void,
+  ) {
+    this.#application = application;
+    this.library = library;
+    this.#firstPort = firstPort;
+    this.#onFailure = onFailure;
+  }
+
+  /** `onFailure` is called when a server exits without being asked to. */
+  static async install(onFailure: (error: Error) => void): Promise<Deployment> {
+    const tarballs = await writeTarballs(temporaryDirectory());
+    const port = await freePorts(SERVERS.length, PORTS);
+    const application = new Application({
+      XDG_CACHE_HOME: temporaryDirectory(),
+      FLOTILLA_ENDPOINTS: STORES.map((_, at) => `${HOST}:${port + at}`).join(','),
+    });
+    await application.install(tarballs.flotilla);
+    await application.install(tarballs.client);
+    // The first command downloads the pinned Node.js.
+    await application.run(FLOTILLA, '--version');
+    for (const name of EXAMPLES)
+      cpSync(join(root, 'examples', `${name}.ts`), join(application.directory, `${name}.mts`));
+    application.write('library.mjs', "export * from 'flotilla/client';");
+    const library = await import(pathToFileURL(join(application.directory, 'library.mjs')).href);
+    return new Deployment(application, library, port, onFailure);
+  }
+
+  portOf(name: ServerName): number {
+    return this.#firstPort + SERVERS.indexOf(name);
+  }
+
+  addressOf(name: ServerName): string {
+    return `${HOST}:${this.portOf(name)}`;
+  }
+
+  /** Undefined while the server is stopped. */
+  pidOf(name: ServerName): number | undefined {
+    return this.#running.get(name)?.pid;
+  }
+
+  pathOf(name: string): string {
+    return join(this.#application.directory, name);
+  }
+
+  connect(): Promise<Client.Db> {
+    return this.library.connect({ endpoints: STORES.map((id) => this.addressOf(id)) });
+  }
+
+  /** Runs the installed command, and rejects unless it exits with 0. */
+  flotilla(...args: readonly string[]): Promise<string> {
+    return this.#application.run(FLOTILLA, ...args);
+  }
+
+  runExample(name: (typeof EXAMPLES)[number], ...args: readonly string[]): Promise<string> {
+    return outputOf(this.#application.start(process.execPath, [`${name}.mts`, ...args]));
+  }
+
+  /** Resolves when the server is ready. */
+  async start(name: ServerName): Promise<void> {
+    const running = this.#application.start(FLOTILLA, this.#argumentsOf(name));
+    this.#running.set(name, running);
+    this.#started.push({ name, running });
+    void running.exit.then(({ code, signal }) => {
+      if (this.#running.get(name) !== running) return;
+      const log = running.err.slice(-10).join('\n');
+      this.#onFailure(new Error(`${name} exited with ${code ?? signal}. Its log ends with:\n${log}`));
+    });
+    await running.line(/ is ready/);
+  }
+
+  async stop(name: ServerName, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+    const running = this.#running.get(name);
+    this.#running.delete(name);
+    const exit = await running?.stop(signal);
+    if (signal === 'SIGTERM' && exit?.code !== 0)
+      throw new Error(`${name} exited with ${exit?.code ?? exit?.signal} after SIGTERM`);
+  }
+
+  /** Resolves once `doctor` finds no problem. */
+  async untilHealthy(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      try {
+        await this.flotilla('doctor');
+        return;
+      } catch (error) {
+        await sleep(2_000);
+        if (signal.aborted) throw error;
+      }
+    }
+  }
+
+  /** The standard error of every server process so far. */
+  logs(): { readonly name: ServerName; readonly lines: readonly string[] }[] {
+    return this.#started.map(({ name, running }) => ({ name, lines: running.err }));
+  }
+
+  #argumentsOf(name: ServerName): string[] {
+    const listen = ['--listen', this.addressOf(name)];
+    if (name === 'gateway') return ['gateway', ...listen];
+    const founders = STORES.slice(0, 3);
+    const seeds = founders.map((id) => this.addressOf(id)).join(',');
+    return [
+      'store',
+      '--id',
+      name,
+      ...listen,
+      '--data',
+      name,
+      '--join',
+      seeds,
+      '--bootstrap',
+      founders.join(','),
+    ];
+  }
+}

@@ -1,0 +1,159 @@
+// The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
+//
+//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1]
+import assert from 'node:assert/strict';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Prng } from '@flotilla/base';
+import { positiveOption, printLine, printTable, readOptions } from '../../tools/bench/program.ts';
+import { openDataset } from '../compat/upgrade/dataset.ts';
+import { removeDirectories } from '../process/harness/resources.ts';
+import { endAll } from '../process/harness/running.ts';
+import { applicationActivities } from './application-activities.ts';
+import type { Activity, Context } from './context.ts';
+import { Deployment, SERVERS, STORES } from './deployment.ts';
+import { summarizeLogs } from './logs.ts';
+import { Observers } from './observers.ts';
+import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
+import { ResourceSamples } from './resources.ts';
+
+/** Generous, because the machine may be running other tests. */
+const STUCK_MS = 240_000;
+/** After its signal aborts, an activity has this long to say what it was waiting for. */
+const EXPLAIN_MS = 15_000;
+const SAMPLE_MS = 2_000;
+/** The first round must be short enough for a run of a few minutes. */
+const PAUSE_MS_MAX = { firstRound: 10_000, later: 40_000 };
+
+const options = readOptions('Runs the installed product under light use, and fails on any fault or leak.', {
+  minutes: { fallback: '30', help: 'length of the run; the first round always completes' },
+  seed: {
+    fallback: process.env.FLOTILLA_SEED ?? `${Math.floor(Date.now() / 1000)}`,
+    help: 'selects the bursts',
+  },
+  scale: { fallback: '1', help: 'multiplies the records that each burst writes' },
+});
+const durationMs = 60_000 * positiveOption(options, 'minutes');
+const scale = Math.ceil(positiveOption(options, 'scale'));
+const random = new Prng(positiveOption(options, 'seed'));
+
+/** Rejects when a server exits or logs an error, or when the run is interrupted. */
+const failure = Promise.withResolvers<never>();
+let startMs = performance.now();
+const elapsedMs = (): number => performance.now() - startMs;
+
+async function step<T>(name: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const fromMs = elapsedMs();
+  const stuck = setTimeout(() => failure.reject(new Error('it is stuck')), STUCK_MS + EXPLAIN_MS);
+  try {
+    const result = await Promise.race([work(AbortSignal.timeout(STUCK_MS)), failure.promise]);
+    const seconds = (ms: number): string => (ms / 1000).toFixed(1);
+    printLine(`${seconds(fromMs).padStart(7)} s  ${name}: ${seconds(elapsedMs() - fromMs)} s`);
+    return result;
+  } catch (cause) {
+    throw new Error(`the step "${name}" failed`, { cause });
+  } finally {
+    clearTimeout(stuck);
+  }
+}
+
+async function startCluster(deployment: Deployment): Promise<void> {
+  await Promise.all(STORES.map((id) => deployment.start(id)));
+  await deployment.flotilla('join', '1', '--stores', 's1,s2,s3', '--wait');
+  await deployment.start('gateway');
+}
+
+/** Each round runs every activity once, in a random order, and ends with a check of all data. */
+async function runRounds(context: Context, observers: Observers): Promise<void> {
+  const run = (name: string, activity: Activity): Promise<void> =>
+    step(name, (signal) => activity(context, signal));
+  // Apart from the activities' own choices, whose number depends on timing.
+  const schedule = new Prng(random.below(2 ** 31));
+  await run('load', load);
+  await run('backup and doubling', backupAndDoubling);
+  for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
+    const left = Object.entries({ ...applicationActivities, ...operatorActivities });
+    while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {
+      const [name, activity] = left.splice(schedule.below(left.length), 1)[0] as [string, Activity];
+      await run(name, activity);
+      const pauseMs = schedule.below(round === 0 ? PAUSE_MS_MAX.firstRound : PAUSE_MS_MAX.later);
+      await Promise.race([sleep(Math.max(0, Math.min(pauseMs, durationMs - elapsedMs()))), failure.promise]);
+    }
+    await step('observers', (signal) => observers.check(signal));
+    await step('doctor', (signal) => context.deployment.untilHealthy(signal));
+    await run('audit', audit);
+  }
+}
+
+function checkLogs(deployment: Deployment): void {
+  const { errors } = summarizeLogs(deployment);
+  assert(errors.length === 0, `errors were logged:\n${errors.slice(0, 10).join('\n')}`);
+}
+
+function report(deployment: Deployment, samples: ResourceSamples): void {
+  const trends = samples.trends();
+  printTable(
+    ['Server', 'Resource', 'Lowest value in each fifth of the run after the first'],
+    trends.map(({ server, resource, minima }) => [server, resource, minima.join(', ')]),
+  );
+  const warnings = [...summarizeLogs(deployment).warnings].map(([event, count]) => `${event} (${count})`);
+  printLine(`warnings: ${warnings.join(', ') || 'none'}`);
+  printLine(`the servers used ${Math.round((100 * samples.processorMs) / elapsedMs())} % of one core`);
+  const growing = trends
+    .filter((trend) => trend.isGrowing)
+    .map(({ server, resource }) => `${server} ${resource}`);
+  assert(growing.length === 0, `steady growth of ${growing.join(', ')}`);
+}
+
+async function soak(deployment: Deployment): Promise<void> {
+  startMs = performance.now();
+  await step('start', () => startCluster(deployment));
+  const samples = new ResourceSamples(deployment);
+  using _sampler = setInterval(() => {
+    try {
+      checkLogs(deployment);
+      samples.take();
+    } catch (error) {
+      failure.reject(error);
+    }
+  }, SAMPLE_MS);
+  {
+    await using db = await deployment.connect();
+    const context = { deployment, db, dataset: openDataset(), random, scale, records: new Map() };
+    const observers = await step('open a console, a mirror and a lock', () => Observers.open(context));
+    await runRounds(context, observers);
+    await observers.close();
+  }
+  report(deployment, samples);
+  await step('stop', async () => {
+    for (const name of SERVERS.toReversed()) await deployment.stop(name, 'SIGTERM');
+  });
+  checkLogs(deployment);
+}
+
+function saveLogs(deployment: Deployment): void {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-soak-'));
+  for (const { name, lines } of deployment.logs())
+    writeFileSync(join(directory, `${name}.log`), `${lines.join('\n')}\n`, { flag: 'a' });
+  printLine(`the logs of the servers are in ${directory}`);
+}
+
+failure.promise.catch(() => {});
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => failure.reject(new Error(signal)));
+printLine(`soak: --minutes ${options.minutes} --seed ${options.seed} --scale ${scale}`);
+let deployment: Deployment | undefined;
+try {
+  deployment = await step('install', () => Deployment.install(failure.reject));
+  await soak(deployment);
+  printLine(`soak: passed after ${(elapsedMs() / 60_000).toFixed(1)} minutes`);
+} catch (error) {
+  console.error(error);
+  if (deployment !== undefined) saveLogs(deployment);
+  process.exitCode = 1;
+} finally {
+  await endAll();
+  removeDirectories();
+}
+process.exit();

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { verifyDataset } from '../compat/upgrade/dataset.ts';
+import { writeRecords } from './application-activities.ts';
+import { type Activity, type Context, RECORDS } from './context.ts';
+
+/** What operators do, through the installed command. */
+
+/** Keeps writing while the work runs. No write may fail. */
+async function duringWrites(context: Context, work: () => Promise<unknown>): Promise<void> {
+  let isDone = false;
+  const write = async (): Promise<void> => {
+    for (; !isDone; await sleep(1_000)) await writeRecords(context);
+  };
+  await Promise.all([write(), work().finally(() => (isDone = true))]);
+}
+
+export async function load({ deployment, dataset }: Context): Promise<void> {
+  await deployment.flotilla('load', dataset.file);
+}
+
+/** Checks every record that should exist, and compares the replicas. */
+export async function audit({ deployment, db, dataset, records }: Context): Promise<void> {
+  await verifyDataset(db, dataset);
+  const found = new Map<string, string>();
+  for await (const record of db.scan({ prefix: RECORDS })) found.set(record.key, record.text());
+  assert.deepEqual(found, records);
+  await deployment.flotilla('verify');
+}
+
+async function benchmark({ deployment, scale }: Context): Promise<void> {
+  const load = `--workload mix --rate 400 --keys ${2_000 * scale} --value-size 1024 --duration 3s`;
+  await deployment.flotilla('bench', ...load.split(' '));
+}
+
+async function backup(context: Context): Promise<void> {
+  const { deployment, random } = context;
+  const kind = random.below(2) === 0 ? ['--incremental'] : [];
+  await duringWrites(context, () => deployment.flotilla('backup', 'create', 'backups', ...kind));
+  await deployment.flotilla('backup', 'verify', 'backups');
+  await deployment.flotilla('backup', 'prune', 'backups', '--keep', '2');
+}
+
+function joinAndLeave(context: Context): Promise<void> {
+  return duringWrites(context, async () => {
+    await context.deployment.flotilla('join', '2', '--stores', 's2,s3,s4', '--wait');
+    await context.deployment.flotilla('leave', '2', '--wait');
+  });
+}
+
+/** Only s3 restarts, so that the other processes show what grows over the whole run. */
+function restart(context: Context, signal: AbortSignal): Promise<void> {
+  const { deployment, random } = context;
+  return duringWrites(context, async () => {
+    await deployment.stop('s3', random.below(2) === 0 ? 'SIGTERM' : 'SIGKILL');
+    await sleep(random.below(3_000));
+    await deployment.start('s3');
+    await deployment.untilHealthy(signal);
+  });
+}
+
+/** Starts both at once. Either may be refused because of the other, and must then succeed when repeated. */
+export async function backupAndDoubling(context: Context): Promise<void> {
+  const { deployment, db } = context;
+  const { length } = (await db.admin.config()).shards;
+  const commands = [
+    ['shards', 'double', '--from', `${length}`],
+    ['backup', 'create', 'backups'],
+  ];
+  await duringWrites(context, async () => {
+    const results = await Promise.allSettled(commands.map((args) => deployment.flotilla(...args)));
+    const failures = results.flatMap((result) => (result.status === 'rejected' ? [`${result.reason}`] : []));
+    assert(failures.length < commands.length, `both commands failed:\n${failures.join('\n')}`);
+    for (const failure of failures) assert.match(failure, /backup.*doubl|doubl.*backup/is);
+    for (const [at, args] of commands.entries())
+      if (results[at]?.status === 'rejected') await deployment.flotilla(...args);
+  });
+  assert.equal((await db.admin.config()).shards.length, 2 * length);
+}
+
+export const operatorActivities: Readonly<Record<string, Activity>> = {
+  load,
+  benchmark,
+  backup,
+  'join and leave': joinAndLeave,
+  restart,
+};
