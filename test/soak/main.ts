@@ -72,7 +72,6 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
   // Apart from the activities' own choices, whose number depends on timing.
   const schedule = new Prng(random.below(2 ** 31));
   await run('load', load);
-  await run('backup and doubling', backupAndDoubling);
   for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
     const left = Object.entries({ ...applicationActivities, ...operatorActivities });
     while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {
@@ -81,6 +80,7 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
       const pauseMs = schedule.below(round === 0 ? PAUSE_MS_MAX.firstRound : PAUSE_MS_MAX.later);
       await Promise.race([sleep(Math.max(0, Math.min(pauseMs, durationMs - elapsedMs()))), failure.promise]);
     }
+    if (round === 0) await run('backup and doubling', backupAndDoubling);
     await step('observers', (signal) => observers.check(signal));
     await step('doctor', (signal) => context.deployment.untilHealthy(signal));
     await run('audit', audit);
