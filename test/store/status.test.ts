@@ -197,7 +197,7 @@ test('mixed versions produce a warning, and small clock skew only advice', () =>
     'warning: the stores run 2 versions',
     'advice: the clock of store s2 is 500 ms behind',
   ]);
-  expect(problems[0]?.evidence).toBe('s1 and s3 run 1.0.0; s2 runs 1.1.0');
+  expect(problems[0]?.evidence).toBe('1.0.0 on s1 and s3; 1.1.0 on s2');
 });
 
 test('high round-trip time is reported once per store pair', () => {

@@ -95,6 +95,12 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   await restart('s2', release);
   await restart('s2', workingTree);
   await expectUpgradeState(cluster, 'ready');
+  const version = (await workingTree.output(['--version'])).trim();
+  const { stores } = await newClient.admin.status();
+  assert.deepEqual(
+    stores.map((store) => store.version),
+    STORES.map(() => version),
+  );
   await step('finalize', () => workingTree.output(finalize));
   await expectUpgradeState(cluster, 'finalized');
   await step('use the old CLI on the finalized cluster', () => exerciseCommands(cluster, release));

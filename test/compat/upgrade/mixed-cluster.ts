@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import type { Db } from '@flotilla/client';
+import type { ClusterStatus, Db } from '@flotilla/client';
 import { freePorts, temporaryDirectory } from '../../process/harness/resources.ts';
 import type { Running } from '../../process/harness/running.ts';
 import { settled } from '../../process/harness/shards.ts';
@@ -17,6 +17,7 @@ export class MixedCluster {
   readonly #directory = temporaryDirectory();
   readonly #addresses: readonly string[];
   readonly #running = new Map<string, Running>();
+  readonly #versions = new Map<string, Checkout>();
   readonly #started: { readonly label: string; readonly store: Running }[] = [];
 
   private constructor(firstPort: number) {
@@ -33,6 +34,10 @@ export class MixedCluster {
     await using db = await this.connect(version);
     await db.admin.join({ 1: STORES, 2: STORES });
     await settled(db);
+  }
+
+  get #isMixed(): boolean {
+    return new Set(this.#versions.values()).size > 1;
   }
 
   data(id: string): string {
@@ -53,6 +58,7 @@ export class MixedCluster {
       `--shards=${SHARDS}`,
     ]);
     this.#running.set(id, store);
+    this.#versions.set(id, version);
     this.#started.push({ label: `${id} (${version.name})`, store });
     return store;
   }
@@ -79,12 +85,14 @@ export class MixedCluster {
     return [...line.split(' '), `--endpoints=${endpoints.join(',')}`, `--timeout=${TIMEOUT_MS}ms`];
   }
 
-  /** Waits until `flotilla status` of that version reports a healthy cluster. */
+  /** Waits until `flotilla status` of that version reports a healthy cluster, or no problem but mixed versions. */
   async healthy(version: Checkout): Promise<void> {
     const deadline = performance.now() + TIMEOUT_MS;
     for (;;) {
-      const { code, out, err } = await version.run(this.command('status'));
-      if (code === 0 && out.startsWith('Healthy')) return;
+      const { code, out, err } = await version.run(this.command('status --json'));
+      const { problems = [] }: Partial<ClusterStatus> = code === 2 ? JSON.parse(out) : {};
+      const warnings = problems.filter(({ severity }) => severity !== 'advice').map(({ what }) => what);
+      if (code === 0 || (this.#isMixed && warnings.join() === 'the stores run 2 versions')) return;
       assert(performance.now() < deadline, `status (${version.name}) is not healthy:\n${out}${err}`);
       await pause(250);
     }

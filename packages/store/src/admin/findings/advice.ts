@@ -29,9 +29,7 @@ function versions({ reports, addProblem }: FindingContext): void {
     stores.set(vitals.version, [...(stores.get(vitals.version) ?? []), storeId]);
   }
   if (stores.size < 2) return;
-  const parts = [...stores].map(
-    ([version, ids]) => `${formatList(ids)} ${ids.length === 1 ? 'runs' : 'run'} ${version}`,
-  );
+  const parts = [...stores].map(([version, ids]) => `${version} on ${formatList(ids.sort())}`);
   addProblem({
     severity: 'warning',
     what: `the stores run ${stores.size} versions`,
