@@ -34,6 +34,7 @@ import { InvalidArgumentError, ProtocolError } from './errors.ts';
 import { checkOptions, typeName } from './options/check.ts';
 import { backupRules, compactRules, doubleShardsRules, policyRules, restoreRules } from './options/rules.ts';
 import type { CallOptions } from './promise-operations.ts';
+import { forNewestStore } from './upgrade-status.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
 
@@ -312,13 +313,14 @@ export class Admin {
 
   /** The state of a rolling upgrade. Rejects with `UnsupportedError` if no reachable store supports the request. */
   upgradeStatus(options: CallOptions = {}): Promise<UpgradeStatus> {
-    return this.#call('upgradeStatus', {}, options);
+    return this.#call('upgradeStatus', {}, options).then(forNewestStore);
   }
 
   /**
    * Switches the cluster to the newest format, which ends rollback. It is safe to repeat. It resolves when the
    * controller has committed the format; the groups follow by themselves, as {@link upgradeStatus} shows. Rejects with
-   * a `RefusedError` of reason `upgrade-blocked` while a store is outdated or unreachable, or a move is open.
+   * a `RefusedError` of reason `upgrade-blocked` while a store is outdated or unreachable, or a move is open. A store
+   * of an older version knows only its own formats and may report no change, so confirm the result with the status.
    */
   finalizeUpgrade(options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('finalizeUpgrade', {}, options);

@@ -75,12 +75,13 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   for (const controller of ['s3', 's1']) {
     await step(`finalize is refused while s3 is old and ${controller} leads the controller`, async () => {
       await placeLeaders(newClient, [controller]);
-      // A store of format 2 would answer that the cluster has its newest format.
-      const stores = hasFormat2 ? ['s1', 's2'] : STORES;
-      await expectUpgradeState(cluster, 'blocked', stores);
-      const { code, out, err } = await workingTree.run(cluster.command('upgrade finalize', stores));
-      assert.equal(code, 1, out + err);
-      assert.match(out + err, /\bs3\b/);
+      // A store of format 2 answers for its own format, and one of format 1 does not know the request.
+      for (const stores of hasFormat2 ? [['s1'], ['s3']] : [STORES]) {
+        await expectUpgradeState(cluster, 'blocked', stores);
+        const { code, out, err } = await workingTree.run(cluster.command('upgrade finalize', stores));
+        assert.equal(code, 1, out + err);
+        assert.match(out + err, /\bs3\b/);
+      }
     });
   }
   // The refused attempts must have left rollback possible.

@@ -37,6 +37,23 @@ test('a group that never switches ends the wait and is named', async () => {
   expect(result).toMatchObject({ exitCode: 3, message: expect.stringContaining('waiting for group 3') });
 });
 
+test('finalization fails if an outdated store accepted the request', async () => {
+  const stores = [{ storeId: 's3', state: 'outdated', formatMax: 2, storageFormat: 2 }] as const;
+  const database = {
+    finalizeUpgrade: async () => ({ configNumber: 5, changed: false, message: '', plan: undefined }),
+    upgradeStatus: async () => ({
+      ...statusOf([]),
+      state: 'blocked' as const,
+      stores,
+      blockers: ['upgrade s3'],
+    }),
+  };
+  await expect(finalizeUpgrade(database, () => {})).rejects.toMatchObject({
+    exitCode: 1,
+    message: 'cannot finalize the upgrade: upgrade s3',
+  });
+});
+
 test('the status of an interrupted finalization says that rollback has ended', () => {
   const text = (storageFormat: number): string => {
     const stores = [{ storeId: 's1', state: 'upgraded', formatMax: 2, storageFormat }] as const;

@@ -19,6 +19,11 @@ export async function finalizeUpgrade(
   for (;;) {
     const status = await database.upgradeStatus();
     if (status.state === 'finalized') return status;
+    // A store of an older version accepts the request if the cluster can have that store's newest format.
+    if (status.state === 'blocked' && status.stores.some(({ state }) => state === 'outdated')) {
+      const message = `cannot finalize the upgrade: ${status.blockers.join('; ')}`;
+      throw new CommandFailure(message, ExitCode.refused, 'FLOTILLA_REFUSED');
+    }
     // Any other state comes from a store that has not received the new config yet.
     if (status.state === 'finalizing' && status.pendingGroups.length < fewestPending) {
       fewestPending = status.pendingGroups.length;

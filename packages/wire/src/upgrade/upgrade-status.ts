@@ -29,7 +29,7 @@ export type UpgradeStatus = {
   readonly state: (typeof upgradeStates)[number];
   /** The format that the cluster uses. */
   readonly format: number;
-  /** The format after finalization: the newest that the answering store supports. */
+  /** The format after finalization: the newest that a store supports. */
   readonly targetFormat: number;
   readonly stores: readonly StoreUpgradeStatus[];
   /** Number of data groups. */
