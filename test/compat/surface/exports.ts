@@ -40,7 +40,7 @@ function* exportsOf(checker: Checker, specifier: string, module: TsSymbol): Iter
   }
 }
 
-/** Property paths and the alternatives of string unions. Named types are not expanded inside other types. */
+/** Property paths and the alternatives of string unions. Named types are not expanded inside other types, except local interfaces. */
 function membersOf(checker: Checker, type: Type, depth = 0): string[] {
   if (depth > NESTING_MAX || (depth > 0 && type.getAliasSymbol() !== undefined)) return [];
   if (type.isStringLiteralType()) return /^\S+$/.test(type.value) ? [`'${type.value}'`] : [];
@@ -48,13 +48,20 @@ function membersOf(checker: Checker, type: Type, depth = 0): string[] {
   if (type.isTypeReference() && checker.isArrayLikeType(type)) {
     return checker.getTypeArguments(type).flatMap((each) => membersOf(checker, each, depth + 1));
   }
-  if (depth > 0 && (type.isClassOrInterface() || type.isTypeReference())) return [];
+  if (depth > 0 && (type.isClassOrInterface() || type.isTypeReference()) && !isLocalInterface(type))
+    return [];
   return propertiesOf(checker, type).flatMap((property) => {
     const name = nameOf(property);
     const inner = property.flags & SymbolFlags.Method ? undefined : checker.getTypeOfSymbol(property);
     const nested = inner === undefined ? [] : membersOf(checker, inner, depth + 1);
     return [name, ...nested.map((member) => `${name}.${member}`)];
   });
+}
+
+/** An interface that its file does not export only names what could be written inline. */
+function isLocalInterface(type: Type): boolean {
+  const symbol = type.getSymbol();
+  return symbol?.flags === SymbolFlags.Interface && symbol.getParent() === undefined;
 }
 
 /** Omits `#private` members and those inherited from built-in or third-party types. */
