@@ -120,3 +120,21 @@ test('log time that is ahead of all clocks advances more slowly until they catch
   time.advance(100_000);
   expect(logClock.nowMs()).toBe(2_100_000);
 });
+
+test('a fast clock that agreed with the first peer is capped when the other peers connect', () => {
+  const offsets: Record<string, number> = { s2: 0 };
+  const { stamps: logClock } = setup(offsets);
+  Object.assign(offsets, { s3: -60_000, s4: -60_000, s5: -60_000 });
+  logClock.observe(Object.keys(offsets));
+  expect([logClock.isTrusted, logClock.nowMs()]).toEqual([false, 1_000_000 - 58_000]);
+});
+
+test('a fast clock stays capped while a slow peer is at times the only one', () => {
+  const { stamps: logClock } = setup({ s2: -60_000, s3: -70_000 });
+  for (let round = 0; round < 3; round++) {
+    logClock.observe(['s3']);
+    expect(logClock.nowMs()).toBe(1_000_000 - 58_000);
+    logClock.observe(['s2', 's3']);
+    expect(logClock.nowMs()).toBe(1_000_000 - 58_000);
+  }
+});

@@ -21,6 +21,7 @@ interface Bounds {
  *
  * Log time must not fall behind while the clock is distrusted, or it would jump forward afterwards and end TTLs
  * early. A slow clock is therefore replaced by the median, and the cap does not follow a median that steps back.
+ * It does follow the median of more clocks than before, because the former one may have come from a faulty minority.
  *
  * If all clocks were ahead and are then corrected, log time continues from its current value, slightly slower
  * than the clocks. Otherwise it would stand still until they caught up, and every session opened in that
@@ -38,7 +39,7 @@ export class LogClock {
   #medianMs = Number.POSITIVE_INFINITY;
   /** How far log time may be ahead of the median. */
   #capMs = AHEAD_MAX_MS;
-  #hadSamples = false;
+  #sampleCount = 0;
   #skewedStores: ReadonlySet<StoreId> = new Set();
   /** Log time that was ahead of the clock, and when that was seen. */
   #seen = { stamp: 0, atMs: 0 };
@@ -66,11 +67,12 @@ export class LogClock {
     const former = clamp(-this.#aheadMs, median);
     const offsetMs = Math.abs(former) > AHEAD_MAX_MS ? former : clamp(0, median);
     const medianMs = this.#clock.wallMs() + offsetMs - this.#clock.monoMs();
-    const stepBackMs = this.#hadSamples ? this.#medianMs - medianMs : 0;
-    this.#hadSamples = offsets.size > 0;
+    const stepBackMs = this.#medianMs - medianMs;
+    const hasMoreSamples = offsets.size > this.#sampleCount;
+    this.#sampleCount = offsets.size;
     this.#aheadMs = 0 - offsetMs;
     this.#medianMs = medianMs;
-    if (this.isTrusted) this.#capMs = AHEAD_MAX_MS;
+    if (this.isTrusted || hasMoreSamples) this.#capMs = AHEAD_MAX_MS;
     else if (stepBackMs > AHEAD_MAX_MS) this.#capMs += stepBackMs;
     const off = [...offsets].filter(
       ([, { min, max }]) => Math.max(min - median.max, median.min - max) > AHEAD_MAX_MS,
@@ -113,7 +115,7 @@ export class LogClock {
     // The cap uses the monotonic clock, because the wall clock may have jumped since the last observation.
     const medianMs = this.#medianMs + monoMs;
     const wallMs = this.#clock.wallMs();
-    const isSlow = this.#hadSamples && wallMs < medianMs - AHEAD_MAX_MS;
+    const isSlow = this.#sampleCount > 0 && wallMs < medianMs - AHEAD_MAX_MS;
     const byClock = isSlow ? medianMs : Math.min(wallMs, medianMs + this.#capMs);
     const byLog = this.#seen.stamp + AHEAD_RATE * (monoMs - this.#seen.atMs);
     return Math.max(0, Math.floor(Math.max(byClock, byLog)));
