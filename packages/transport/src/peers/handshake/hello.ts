@@ -116,7 +116,9 @@ function validateIdentity(
   lane: number | undefined,
 ): Rejection | undefined {
   if (isRecoveredFrom(self.clusterId, theirs.clusterId)) {
-    const message = `${theirs.storeId} runs on a data directory from before the recovery: restart it with an empty one`;
+    const message =
+      `${theirs.storeId} runs on a data directory from before the recovery: save any records that you need from it, ` +
+      'confirm that the other stores have a quorum, and only then restart it with an empty one';
     return { code: 'cluster-recovered', message };
   }
   if (theirs.storeId === self.storeId) {
