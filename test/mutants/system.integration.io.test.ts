@@ -13,6 +13,8 @@ const sample = [
   'writes-after-the-freeze',
   'rows-left-behind-and-nothing-compared',
   'owner-without-a-new-epoch',
+  'progress-backup-keeps-its-marks',
+  'progress-expired-records-deadlock',
 ];
 const SAMPLE_SEEDS = 200;
 const TEST_MS_MAX = 300_000;

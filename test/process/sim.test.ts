@@ -33,7 +33,7 @@ test('--json prints one value per run and writes the summary to standard error',
   expect([code, runs]).toMatchObject([
     0,
     [
-      { seed: 7, passed: true },
+      { seed: 7, passed: true, progress: { pairs: 4 } },
       { seed: 8, passed: true },
     ],
   ]);

@@ -1,3 +1,4 @@
+import type { ProgressCounts, ProgressResult } from './progress/progress-run.ts';
 import type { SimulationOptions, SimulationResult } from './simulation.ts';
 import type { CoordinationCounts } from './workload/coordination/activity.ts';
 import { formatSimTime } from './world/event-log.ts';
@@ -28,6 +29,23 @@ export function report(
     `replay: ${command}`,
     `shrink: ${command} --shrink`,
   ].join('\n');
+}
+
+export function progressReport(seed: number, { failure, story }: ProgressResult): string {
+  return [
+    `seed ${seed} failed its progress run`,
+    failure?.report() ?? 'no check failed',
+    '',
+    'last events before it:',
+    ...story.map((event) => `  ${event}`),
+    '',
+    `replay: ${simCommand} --seed ${seed} --progress only`,
+  ].join('\n');
+}
+
+export function progressSummary(counts: Omit<ProgressCounts, 'hash' | 'virtualMs'>): string {
+  const { pairs, refusals, longestPairMs, calls, longestCallMs } = counts;
+  return `progress: ${pairs} pairs (${refusals} refusals, longest ${longestPairMs} ms), ${calls} calls (longest ${longestCallMs} ms)`;
 }
 
 /** Returns the command that reproduces the run. */

@@ -25,6 +25,8 @@ export interface ClusterOptions {
   readonly regions?: RegionLayout | undefined;
   /** Default: true. */
   readonly clockDrift?: boolean | undefined;
+  /** Default: {@link WALL_SPREAD_MS}. */
+  readonly wallSpreadMs?: number | undefined;
 }
 
 /** Maximum initial wall clock skew between two machines, and maximum difference in clock rate. */
@@ -78,7 +80,7 @@ export class SimCluster {
         sabotage: options.sabotage,
         disk: diskOf(0.5 + random.unit()),
         clockRate: 1 + (random.unit() - 0.5) * (options.clockDrift === false ? 0 : CLOCK_RATE_SPREAD),
-        wallOffsetMs: (random.unit() - 0.5) * WALL_SPREAD_MS,
+        wallOffsetMs: (random.unit() - 0.5) * (options.wallSpreadMs ?? WALL_SPREAD_MS),
       });
     });
   }

@@ -28,7 +28,7 @@ function print({ text, result, ...rest }: SeedRun, { json }: SimOptions, file?: 
   console.log(file === undefined ? text : `${file}\n${text}`);
 }
 
-function runSeeds(options: SimOptions): void {
+async function runSeeds(options: SimOptions): Promise<void> {
   const totals = new Totals();
   const begunMs = performance.now();
   let isOver = false;
@@ -47,13 +47,14 @@ function runSeeds(options: SimOptions): void {
     print(run, options);
     totals.add(run);
     if (run.passed) return;
-    if (options.shrink && run.checker !== '' && totals.failed === 1) {
+    // A progress run has no fault schedule to shrink.
+    if (options.shrink && run.checker !== '' && run.progress === undefined && totals.failed === 1) {
       shrinkAndKeep(seedOptions(at, options), options);
     }
     if (!options.goOn) finish();
   };
   if (options.workers === 1) {
-    for (let at = 0; at < options.seeds; at++) onResult(at, runSeed(at, options));
+    for (let at = 0; at < options.seeds; at++) onResult(at, await runSeed(at, options));
     finish();
   }
   // Print the totals even if the run is interrupted.
@@ -101,9 +102,9 @@ function replay(path: string, options: SimOptions): never {
   process.exit(failed > 0 ? 1 : 0);
 }
 
-function main(options: SimOptions): void {
+async function main(options: SimOptions): Promise<void> {
   try {
-    if (options.replay === undefined) runSeeds(options);
+    if (options.replay === undefined) await runSeeds(options);
     else replay(options.replay, options);
   } catch (error) {
     const isExpected = error instanceof InputError || (error instanceof Error && 'code' in error);
@@ -113,4 +114,4 @@ function main(options: SimOptions): void {
 }
 
 const options = simOptions(process.argv.slice(2));
-if (options !== undefined) main(options);
+if (options !== undefined) void main(options);

@@ -16,6 +16,8 @@ const usage = `usage: ${simCommand} [options]
   --seconds S   simulated seconds of load and faults per seed (default 30)
   --workload W  plain (default): calls outside transactions; coordination: a mix of ${workloads.slice(2).join(', ')};
                 or one of those
+  --progress P  on (default): each seed also checks that, without faults, transactions and pairs of operator actions end
+                promptly; only: just that run, which ignores the options for load and faults; off
   --moves MS    mean interval between shard moves (default 2000; 0 disables moves)
   --repair P    percentage of seeds that resize groups and run self-repair (default 50, or 0 without moves)
   --learners P  percentage of seeds with read replicas and incremental snapshots (default 50, or 0 without moves)
@@ -41,6 +43,8 @@ const usage = `usage: ${simCommand} [options]
   --budget S    time limit for shrinking, in real seconds (default 300)
   --out DIR     directory for saved cases (default ${REGRESSIONS} if it exists, else the current directory)`;
 
+const progressModes = ['on', 'only', 'off'] as const;
+
 const BUDGET_S = 300;
 
 const DEFAULT_MOVES_MS = 2_000;
@@ -54,6 +58,7 @@ export interface SimOptions {
   readonly first: number;
   readonly seeds: number;
   readonly workers: number;
+  readonly progress: (typeof progressModes)[number];
   readonly goOn: boolean;
   readonly twice: boolean;
   readonly trace: boolean;
@@ -84,6 +89,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         seeds: text,
         seconds: text,
         workload: text,
+        progress: text,
         moves: text,
         repair: text,
         learners: text,
@@ -159,6 +165,9 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
     first: count('seed', 0, 0xffff_ffff) ?? Date.now() % 0x1_0000_0000,
     seeds,
     workers: Math.min(count('workers', 1, 64) ?? defaultWorkers(seeds), seeds),
+    progress:
+      progressModes.find((mode) => mode === (values.progress ?? 'on')) ??
+      exitWithUsage(`--progress ${values.progress} is not one of ${progressModes.join(', ')}`),
     goOn: values.all === true,
     twice: values.twice === true,
     trace: values.trace === true && seeds === 1,

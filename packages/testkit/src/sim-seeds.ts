@@ -1,4 +1,5 @@
-import { replayCommand, report, summary } from './report.ts';
+import { type ProgressCounts, runProgress } from './progress/progress-run.ts';
+import { progressReport, progressSummary, replayCommand, report, summary } from './report.ts';
 import type { SimOptions } from './sim-options.ts';
 import { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
 import { formatSimTime } from './world/event-log.ts';
@@ -10,7 +11,9 @@ export interface SeedRun {
   /** True if the run was repeated to compare event hashes. */
   readonly twice: boolean;
   readonly realMs: number;
-  readonly result: Omit<SimulationResult, 'failure' | 'story' | 'schedule'>;
+  /** Only the seed if the run with faults was left out. */
+  readonly result: Partial<Omit<SimulationResult, 'failure' | 'story' | 'schedule'>>;
+  readonly progress?: ProgressCounts;
   /** The check that failed, if one did. */
   readonly checker: string;
 }
@@ -18,11 +21,45 @@ export interface SeedRun {
 /** One in this many seeds always runs twice, to verify determinism. */
 const TWICE_EVERY = 100;
 
-/** Runs the seed at the given offset in the requested range. */
-export function runSeed(at: number, options: SimOptions): SeedRun {
+/** Runs the seed at the given offset in the requested range: first with faults and then, if that passed, for progress. */
+export async function runSeed(at: number, options: SimOptions): Promise<SeedRun> {
   const run = seedOptions(at, options);
-  const twice = options.twice || run.seed % TWICE_EVERY === 0;
-  return runAndReport(run, { command: replayCommand(run), twice, trace: options.trace });
+  const { seed } = run;
+  const twice = options.twice || seed % TWICE_EVERY === 0;
+  const first: SeedRun =
+    options.progress === 'only'
+      ? {
+          text: `seed ${String(seed).padEnd(10)}`,
+          passed: true,
+          twice,
+          realMs: 0,
+          result: { seed },
+          checker: '',
+        }
+      : runAndReport(run, { command: replayCommand(run), twice, trace: options.trace });
+  if (!first.passed || options.progress === 'off') return first;
+  const begunMs = performance.now();
+  const result = await runProgress({ seed, trace: options.trace ? print : undefined });
+  const { counts, failure } = result;
+  const realMs = first.realMs + performance.now() - begunMs;
+  const again = twice ? (await runProgress({ seed })).counts.hash : counts.hash;
+  const lines = [`${first.text}  ${progressSummary(counts)}`];
+  if (failure !== undefined) lines.push('', progressReport(seed, result), '');
+  else if (again !== counts.hash)
+    lines.push('', `the second progress run of seed ${seed} has the hash ${again}`, '');
+  const passed = failure === undefined && again === counts.hash;
+  return {
+    ...first,
+    text: lines.join('\n'),
+    passed,
+    realMs,
+    progress: counts,
+    checker: failure?.checker ?? '',
+  };
+}
+
+function print(ms: number, words: string): void {
+  console.log(`${formatSimTime(ms)} ${words}`);
 }
 
 export function seedOptions(at: number, { first, run }: SimOptions): SimulationOptions {
@@ -37,7 +74,6 @@ export interface ReportOptions {
 }
 
 export function runAndReport(run: SimulationOptions, { command, twice, trace }: ReportOptions): SeedRun {
-  const print = (ms: number, words: string): void => console.log(`${formatSimTime(ms)} ${words}`);
   const options = { ...run, ...(trace ? { trace: print } : {}) };
   const begunMs = performance.now();
   const whole = simulate(options);

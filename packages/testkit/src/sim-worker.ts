@@ -5,5 +5,5 @@ import { runSeed } from './sim-seeds.ts';
 /** A worker thread of `npm run sim`. Runs each requested seed and posts the result. */
 const options = workerData as SimOptions;
 parentPort?.on('message', (at: number) => {
-  parentPort?.postMessage(runSeed(at, options));
+  void runSeed(at, options).then((run) => parentPort?.postMessage(run));
 });

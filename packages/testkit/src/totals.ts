@@ -1,6 +1,6 @@
 import { failpointDescriptions } from '@flotilla/ports';
 import { regionalFaultKinds } from './regions/regional-schedule.ts';
-import { formatCoordination } from './report.ts';
+import { formatCoordination, progressSummary } from './report.ts';
 import type { SeedRun } from './sim-seeds.ts';
 import { type CoordinationCounts, emptyCounts } from './workload/coordination/activity.ts';
 import { faultKinds } from './world/faults.ts';
@@ -28,19 +28,25 @@ export class Totals {
   #virtualMs = 0;
   #digests = 0;
   #twice = 0;
+  #hasOnlyProgress = true;
+  readonly #progress = { pairs: 0, refusals: 0, longestPairMs: 0, calls: 0, longestCallMs: 0 };
   readonly #sums = new Map<string, number>();
   readonly #coordination = emptyCounts();
   readonly #faults = new Map<string, number>();
   readonly #failpoints = new Map<string, number>();
 
-  add({ passed, twice, result, checker }: SeedRun): void {
+  add({ passed, twice, result, progress, checker }: SeedRun): void {
     this.#seeds++;
+    if (result.hash !== undefined) this.#hasOnlyProgress = false;
     if (twice) this.#twice++;
     if (!passed) this.failed++;
     if (checker === 'digest') this.#digests++;
-    this.#virtualMs += result.virtualMs;
+    this.#virtualMs += (result.virtualMs ?? 0) + (progress?.virtualMs ?? 0);
+    for (const name of ['pairs', 'refusals', 'calls'] as const) this.#progress[name] += progress?.[name] ?? 0;
+    for (const name of ['longestPairMs', 'longestCallMs'] as const)
+      this.#progress[name] = Math.max(this.#progress[name], progress?.[name] ?? 0);
     for (const name of names) this.#add(name, result[name] ?? 0);
-    for (const [name, count] of Object.entries(result.moves)) this.#add(name, count);
+    for (const [name, count] of Object.entries(result.moves ?? {})) this.#add(name, count);
     for (const [name, count] of Object.entries(result.repair ?? {})) this.#add(name, count);
     for (const [name, count] of Object.entries(result.coordination ?? {}))
       this.#coordination[name as keyof CoordinationCounts] += count;
@@ -49,13 +55,16 @@ export class Totals {
     this.#add('doublings', result.doublings ?? 0);
     if ((result.doublings ?? 0) > 0) this.#add('doubled', 1);
     this.#add('constrained', result.regions?.constrained ?? 0);
-    for (const [kind, count] of Object.entries(result.faultCounts)) add(this.#faults, kind, count);
-    for (const [point, count] of Object.entries(result.rare)) add(this.#failpoints, point, count);
+    for (const [kind, count] of Object.entries(result.faultCounts ?? {})) add(this.#faults, kind, count);
+    for (const [point, count] of Object.entries(result.rare ?? {})) add(this.#failpoints, point, count);
   }
 
   words(realMs: number): string {
     const of = (name: string): number => this.#sums.get(name) ?? 0;
     const passed = this.failed === 0 ? ' passed' : `, ${this.failed} of them failed`;
+    const time = `${Math.round(this.#virtualMs / 1000)} s in ${(realMs / 1000).toFixed(1)} s (${Math.round(this.#virtualMs / realMs)} x)`;
+    const progress = this.#progress.pairs === 0 ? [] : [progressSummary(this.#progress)];
+    if (this.#hasOnlyProgress) return [`${this.#seeds} seeds${passed}`, ...progress, time].join('\n');
     return [
       `${this.#seeds} seeds${passed}: ${of('operations')} operations, ${of('elections')} elections, ` +
         `${of('snapshots')} snapshots, ${of('crashes')} crashes, ${of('powerCuts')} power cuts`,
@@ -70,8 +79,8 @@ export class Totals {
       `${this.#twice} seeds were run twice to compare the event hashes`,
       this.#faultTable(),
       this.#describeFailpoints(),
-      `${Math.round(this.#virtualMs / 1000)} s in ${(realMs / 1000).toFixed(1)} s ` +
-        `(${Math.round(this.#virtualMs / realMs)} x)`,
+      ...progress,
+      time,
     ].join('\n');
   }
 

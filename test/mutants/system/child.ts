@@ -13,11 +13,16 @@ async function run({ name, seeds }: Task): Promise<Verdict> {
     return { kind: 'broken', why: `there is no simulated sabotage ${name}` };
   const unloaded = loadWith(sabotage.patches);
   const { runOnce } = await import('../../../packages/testkit/src/simulation.ts');
+  const { runProgress } = await import('../../../packages/testkit/src/progress/progress-run.ts');
   const [stray] = unloaded();
   if (stray !== undefined) return { kind: 'broken', why: `the simulator does not load ${stray.file}` };
   let unexpected: string | undefined;
   for (const [at, seed] of seeds.entries()) {
-    const { failure } = runOnce({ checkpointMs: 'off', ...sabotage.world, seed });
+    const { world } = sabotage;
+    const { failure } =
+      'pairs' in world
+        ? await runProgress({ ...world, seed })
+        : runOnce({ checkpointMs: 'off', ...world, seed });
     if (failure === undefined) continue;
     const says = failure.message.slice(0, LINE_LENGTH_MAX);
     const { checker } = failure;

@@ -10,6 +10,7 @@ import { locks } from './locks.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
 import { placements } from './placement.ts';
+import { progress } from './progress.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
@@ -38,4 +39,5 @@ export const sabotages: readonly Sabotage[] = [
   ...backups,
   ...locks,
   ...upgrades,
+  ...progress,
 ];

@@ -1,5 +1,6 @@
 import type { SimulationOptions } from '@flotilla/testkit';
 import type { Patch } from '@flotilla/testkit/internal';
+import type { ProgressOptions } from '../../../packages/testkit/src/progress/progress-run.ts';
 
 /** A change to the system that violates one rule. */
 export interface Sabotage {
@@ -9,11 +10,14 @@ export interface Sabotage {
   /** The simulator checks that may detect it, or parts of the titles of scripted tests; any one suffices. */
   readonly checkers: readonly string[];
   /** Simulation options that any seed could produce, chosen to make the bug likely to appear. */
-  readonly world: World | Script;
+  readonly world: World | Progress | Script;
   readonly patches: readonly Patch[];
 }
 
 export type World = Omit<SimulationOptions, 'seed' | 'trace'>;
+
+/** The simulator's progress run, with these pairs of operator actions. */
+export type Progress = Required<Pick<ProgressOptions, 'pairs'>>;
 
 /** A test file, relative to the repository root, for a rule that random runs rarely or never reach. */
 export interface Script {
@@ -25,7 +29,7 @@ export type Row = readonly [
   name: string,
   rule: string,
   checkers: readonly string[],
-  world: World | Script,
+  world: World | Progress | Script,
   ...patches: readonly Patch[],
 ];
 

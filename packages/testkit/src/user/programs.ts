@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers';
 import { UsageError, type VirtualTime } from '@flotilla/base';
+import { ProcessGate } from '../world/process-gate.ts';
 
 /**
  * Runs asynchronous user programs on virtual time. After each event that may have settled a promise, time
@@ -13,6 +14,21 @@ interface Program {
 
 /** Yields to the real event loop after this many events, even if no program was woken. */
 const EVENTS_AT_ONCE_MAX = 10_000;
+
+/** Wakes the programs after each event in a client process, since it may have settled a promise. */
+export class WakingGate extends ProcessGate {
+  readonly #wake: () => void;
+
+  constructor(wake: () => void) {
+    super();
+    this.#wake = wake;
+  }
+
+  override enter(callback: () => void): void {
+    super.enter(callback);
+    this.#wake();
+  }
+}
 
 export class Programs {
   /** Describes the pending calls for the timeout error. */

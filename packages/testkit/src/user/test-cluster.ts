@@ -5,11 +5,10 @@ import { asFailure, CheckFailure } from '../checkers/failure.ts';
 import { STORES_MAX } from '../cluster-shape.ts';
 import { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
-import { ProcessGate } from '../world/process-gate.ts';
 import type { RegionLayout } from '../world/sim-regions.ts';
 import type { SimStore } from '../world/sim-store.ts';
 import { CallHistory, WatchedCore } from './call-history.ts';
-import { Programs } from './programs.ts';
+import { Programs, WakingGate } from './programs.ts';
 import { planStorm, type StormKind, stormKinds } from './storm.ts';
 
 export interface TestClusterOptions {
@@ -49,21 +48,6 @@ const GROUPS_MAX = 64;
 const STORY_EVENTS = 30;
 /** Real time after which a call pending outside `run` triggers a warning. */
 const STALLED_CALL_MS = 1_000;
-
-/** Wakes the programs after each event in a client process, since it may have settled a promise. */
-class WakingGate extends ProcessGate {
-  readonly #wake: () => void;
-
-  constructor(wake: () => void) {
-    super();
-    this.#wake = wake;
-  }
-
-  override enter(callback: () => void): void {
-    super.enter(callback);
-    this.#wake();
-  }
-}
 
 /** Creates a bootstrapped in-process cluster on virtual time. See docs/guide/testing-applications.md. */
 export function testCluster(options: TestClusterOptions = {}): TestCluster {

@@ -1,0 +1,163 @@
+import { EMPTY_BYTES, type Prng, utf8Encode } from '@flotilla/base';
+import { RefusedError, type RestoreSource, UnavailableError, UnsupportedError } from '@flotilla/client';
+import { type Answer, type ClientFailure, Cut } from '@flotilla/client/core';
+import {
+  allReplicas,
+  type BackupPageResult,
+  type BackupRecord,
+  type GroupRecord,
+  RecordDigest,
+  shardOf,
+} from '@flotilla/wire';
+import { CheckFailure } from '../checkers/failure.ts';
+import { type ApiClient, type ApiCluster, pick } from './api-cluster.ts';
+
+/** What an operator can start. An action resolves when its request is accepted or its client's work is done. */
+
+export interface ActionContext extends ApiClient {
+  readonly cluster: ApiCluster;
+  readonly random: Prng;
+}
+
+type Action = (context: ActionContext) => Promise<unknown>;
+
+/** The longest time that the backup store takes for all shards. */
+const BACKUP_STORE_MS_MAX = 400;
+const RECORDS = 48;
+const VALUE_BYTES = 400;
+
+export const actionNames = [
+  'backup',
+  'double',
+  'move',
+  'join',
+  'leave',
+  'rebalance',
+  'replace',
+  'resize',
+  'learners',
+  'drain',
+  'restore',
+  'compact',
+  'verify',
+  'finalize',
+] as const;
+
+export type ActionName = (typeof actionNames)[number];
+
+export const actions: Readonly<Record<ActionName, Action>> = {
+  backup,
+  double: ({ db, cluster }) => db.admin.doubleShards({ from: cluster.config.shards.length }),
+  move: ({ db, cluster: { config }, random }) => {
+    const shard = random.below(config.shards.length);
+    const others = config.groups.filter(({ gid }) => gid !== config.shards[shard]?.owner);
+    return db.admin.move(shard, pick(random, others.length > 0 ? others : config.groups).gid);
+  },
+  join: ({ db, cluster, random }) => {
+    const stores = storeIds(cluster).toSpliced(random.below(cluster.sim.stores.length), 1);
+    return db.admin.join({ [cluster.config.number]: stores });
+  },
+  leave: ({ db, cluster, random }) => db.admin.leave(pick(random, cluster.config.groups).gid),
+  rebalance: ({ db }) => db.admin.rebalance(),
+  replace: ({ db, cluster, random }) => {
+    const group = pick(random, [cluster.config.controller, ...cluster.config.groups]);
+    const from = pick(random, group.replicas).storeId;
+    return db.admin.replace(group.gid, { from, to: spareStore(cluster, group) });
+  },
+  resize: ({ db, cluster, random }) => {
+    const { gid } = pick(random, [cluster.config.controller, ...cluster.config.groups]);
+    return db.admin.setReplicas(gid, storeIds(cluster).toSpliced(random.below(3), random.below(3)));
+  },
+  learners: ({ db, cluster, random }) => {
+    const group = pick(random, cluster.config.groups);
+    return db.admin.setLearners(group.gid, group.learners === undefined ? [spareStore(cluster, group)] : []);
+  },
+  drain: ({ db, cluster, random }) => db.admin.drain(pick(random, storeIds(cluster))),
+  restore: ({ db, cluster }) => db.admin.restore({ from: backupFor(cluster) }),
+  compact: ({ db, cluster, random }) => db.admin.compact(pick(random, storeIds(cluster))),
+  verify: async ({ db }) => {
+    const { result, problems } = await db.admin.verify();
+    if (result === 'failed') throw new CheckFailure('verify', JSON.stringify(problems));
+  },
+  finalize: ({ db }) => db.admin.finalizeUpgrade(),
+};
+
+/** Records that give moves and doublings something to copy. */
+export function ballast(): [key: string, value: string][] {
+  return Array.from({ length: RECORDS }, (_, at) => [`ballast/${100 + at}`, 'x'.repeat(VALUE_BYTES)]);
+}
+
+function storeIds({ sim }: ApiCluster): string[] {
+  return sim.stores.map(({ id }) => id);
+}
+
+/** Returns a store that has a replica if all do. The request is then refused. */
+function spareStore(cluster: ApiCluster, group: GroupRecord): string {
+  const used = allReplicas(group).map(({ storeId }) => storeId);
+  return storeIds(cluster).find((id) => !used.includes(id)) ?? 's1';
+}
+
+/** The steps of `admin.backup` without its files, whose compression runs outside virtual time. */
+async function backup({ core, db, cluster, random }: ActionContext): Promise<void> {
+  await db.admin.config();
+  const cut = await new Promise<Cut>((resolve) => {
+    const opening: Cut = new Cut(core, () => resolve(opening));
+    opening.start();
+  });
+  try {
+    if (cut.failure !== undefined) throw backupError(cut.failure);
+    const storeMs = random.below(BACKUP_STORE_MS_MAX);
+    await Promise.all(
+      cut.shards.map(async ({ shard }) => {
+        for (let cursor: Uint8Array | undefined = EMPTY_BYTES; cursor !== undefined; ) {
+          const from: Uint8Array = cursor;
+          const answer: Answer<BackupPageResult> = await new Promise((done) =>
+            cut.page(shard, 0, from, done),
+          );
+          if (answer.failure !== undefined) throw backupError(answer.failure);
+          cursor = answer.value.next;
+        }
+        await cluster.sleep((storeMs * (shard + 1)) / cut.shards.length);
+        cut.release(shard);
+      }),
+    );
+  } finally {
+    await new Promise((done) => cut.close(undefined, done));
+  }
+}
+
+function backupError({ code, message }: ClientFailure): Error {
+  if (code === 'refused') return new RefusedError(message);
+  return code === 'unsupported' ? new UnsupportedError(message) : new UnavailableError(message);
+}
+
+/** A backup of the ballast, as if taken from another cluster with the same shard count. */
+function backupFor({ config, sim }: ApiCluster): RestoreSource {
+  const { hasher } = sim.world;
+  const shardCount = config.shards.length;
+  const all: BackupRecord[] = ballast().map(([key, value]) => ({
+    key: utf8Encode(key),
+    value: utf8Encode(value),
+    version: 1,
+    createVersion: 1,
+    expiresAt: 0,
+  }));
+  const recordsOf = (shard: number): BackupRecord[] =>
+    all.filter(({ key }) => shardOf(key, shardCount, hasher) === shard);
+  return {
+    backupId: 'simulated',
+    clusterId: 'another',
+    shardCount,
+    shards: config.shards.map((_, shard) => {
+      const records = recordsOf(shard);
+      const digest = new RecordDigest(hasher);
+      for (const record of records) digest.add(record);
+      const bytes = records.reduce((sum, { key }) => sum + key.length + VALUE_BYTES, 0);
+      return { shard, revision: 1, time: 0, recordDigest: digest.value(), records: records.length, bytes };
+    }),
+    async *records(shard) {
+      yield recordsOf(shard);
+    },
+    async *systemItems() {},
+  };
+}

@@ -1,0 +1,64 @@
+import { FlotillaError, type Prng } from '@flotilla/base';
+import { PermissionDeniedError } from '@flotilla/client';
+import { CheckFailure } from '../checkers/failure.ts';
+import type { ApiCluster } from './api-cluster.ts';
+
+/** Below the second after which the stores abort a commit, so that a deadlock exceeds it. */
+export const CALL_MS_MAX = 900;
+
+/** One step of a client's work, repeated for the whole run. */
+export type Step = (traffic: Traffic, random: Prng) => Promise<void>;
+
+/** Repeats the clients' steps, and limits the duration of their calls until faults begin. */
+export class Traffic {
+  calls = 0;
+  longestMs = 0;
+  /** Once set, calls may be slow or fail, which ends their step. Their results must still be right. */
+  hasFaults = false;
+  readonly #cluster: ApiCluster;
+  readonly #loops: Promise<void>[] = [];
+  #isStopped = false;
+
+  constructor(cluster: ApiCluster) {
+    this.#cluster = cluster;
+  }
+
+  start(name: string, step: Step): void {
+    const loop = this.#repeat(step, this.#cluster.random(name));
+    this.#loops.push(loop.catch((error: Error) => this.#cluster.programs.end(error)));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  async call<T>(what: string, call: () => Promise<T>): Promise<T> {
+    const startMs = this.#cluster.nowMs;
+    const result = await call();
+    this.calls++;
+    if (this.hasFaults) return result;
+    const tookMs = Math.round(this.#cluster.nowMs - startMs);
+    this.longestMs = Math.max(this.longestMs, tookMs);
+    if (tookMs <= CALL_MS_MAX) return result;
+    throw new CheckFailure(
+      'progress',
+      `${what} took ${tookMs} ms without any fault; the limit is ${CALL_MS_MAX} ms`,
+    );
+  }
+
+  async #repeat(step: Step, random: Prng): Promise<void> {
+    while (!this.#isStopped) {
+      try {
+        await step(this, random);
+      } catch (error) {
+        if (!(error instanceof FlotillaError)) throw error;
+        if (error instanceof PermissionDeniedError)
+          throw new CheckFailure('access control', `a permitted call was denied: ${error.message}`);
+        if (!this.hasFaults)
+          throw new CheckFailure('progress', `a call failed without any fault: ${error.message}`);
+      }
+      await this.#cluster.sleep(50 + random.below(200));
+    }
+  }
+}
