@@ -124,7 +124,7 @@ const locks: readonly Row[] = [
     'a plain get waits for exclusive locks',
     ['serializability'],
     append,
-    reads('locks?.blocks(keySpan(read.key), isHeld, now) === true', 'false'),
+    reads('isHeld || locks?.blocks(keySpan(read.key), false, now) === true', 'false'),
   ],
   [
     'transaction-locks-ignored-by-scans',
@@ -182,7 +182,7 @@ const locks: readonly Row[] = [
     'no reader sees a record expire while a prepared transaction depends on it',
     ['fencing'],
     fencing,
-    reads('keySpan(read.key), isHeld, now', 'keySpan(read.key), false, now'),
+    reads('if (isHeld || locks', 'if (locks'),
     changeOf('kv/transactions/shard-transactions.ts')(
       'if (this.intents.size === 0) return [];',
       'return [];',
@@ -203,7 +203,7 @@ const locks: readonly Row[] = [
     'a read of an expired record waits for any lock',
     ['nobody sees a locked record expire'],
     stateMachine,
-    reads('keySpan(read.key), isHeld, now', 'keySpan(read.key), false, now'),
+    reads('if (isHeld || locks', 'if (locks'),
   ],
   [
     'transaction-postponed-expiry-forgotten',

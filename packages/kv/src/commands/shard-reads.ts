@@ -104,7 +104,7 @@ function executeGet(
   }
   records.find(shard, read.key, cutoffOf(context, now));
   const isHeld = records.isExpired && locks?.holdsExpiry(read.key, records.storedExpiresAt) === true;
-  if (locks?.blocks(keySpan(read.key), isHeld, now) === true) {
+  if (isHeld || locks?.blocks(keySpan(read.key), false, now) === true) {
     writeLocked(out);
   } else if (records.version === 0) {
     noteExpired(context, records.storedExpiresAt, now);

@@ -184,3 +184,14 @@ describe('while a starved write waits for an intent', () => {
     expect([prepare(rig, 4, { writes: [writeOf('k')] }), wounded(rig)]).toEqual([LOCKED, [5]]);
   });
 });
+
+test('a get that has waited for an expired record does not count as a starved write', () => {
+  const rig = groupAt(3);
+  expect(prepare(rig, 5, { checks: [PRESENT] })).toMatchObject(OK);
+  rig.now += 100;
+  rig.put('other', 'advances log time');
+  expect(rig.get('k')).toEqual(LOCKED);
+  rig.now += 100;
+  // The prepare reaches apply, where it meets the same intent.
+  expect(prepare(rig, 6, { checks: [ABSENT] })).toEqual(LOCKED);
+});
