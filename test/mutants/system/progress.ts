@@ -55,7 +55,7 @@ export const progress: readonly Sabotage[] = sabotagesOf([
     ['expiry'],
     traffic,
     changeOf('kv/records/record-table.ts')(
-      "if (ttl === 'keep') return this.#stored === undefined ? 0 : this.#storedExpiresAt;",
+      "if (ttl === 'keep') return this.storedExpiresAt;",
       "if (ttl === 'keep') return 0;",
     ),
   ],

@@ -23,7 +23,8 @@ type Action = (context: ActionContext) => Promise<unknown>;
 
 /** The longest time that the backup store takes for all shards. */
 const BACKUP_STORE_MS_MAX = 400;
-const RECORDS = 48;
+const RECORDS = 40;
+const UNTAGGED = 6;
 const VALUE_BYTES = 400;
 
 export const actionNames = [
@@ -82,9 +83,12 @@ export const actions: Readonly<Record<ActionName, Action>> = {
   finalize: ({ db }) => db.admin.finalizeUpgrade(),
 };
 
-/** Records that give moves and doublings something to copy. */
+/** Records to copy, in key order. Most share a hash tag, so that one shard takes longer than the others. */
 export function ballast(): [key: string, value: string][] {
-  return Array.from({ length: RECORDS }, (_, at) => [`ballast/${100 + at}`, 'x'.repeat(VALUE_BYTES)]);
+  return Array.from({ length: RECORDS }, (_, at) => [
+    `ballast/${at < UNTAGGED ? '' : '{tag}'}${100 + at}`,
+    'x'.repeat(VALUE_BYTES),
+  ]);
 }
 
 function storeIds({ sim }: ApiCluster): string[] {

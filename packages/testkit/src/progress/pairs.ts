@@ -2,7 +2,7 @@ import type { Prng } from '@flotilla/base';
 import { RefusedError, UnsupportedError } from '@flotilla/client';
 import { clusterFormat } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
-import { type ActionName, actions, ballast } from './actions.ts';
+import { type ActionName, actions } from './actions.ts';
 import { type ApiClient, type ApiCluster, pick } from './api-cluster.ts';
 
 /** Two actions end within this time, with all that they started. An abandoned backup mark would last six times longer. */
@@ -52,7 +52,7 @@ export class Pairs {
       await Promise.all([start(pair[0], first, 0), start(pair[1], second, offsetMs)]);
       while (this.#openWork().length > 0) await cluster.sleep(POLL_MS);
       running.add('a read of all shards');
-      await second.db.getMany(ballast().map(([key]) => key));
+      await second.db.count({ prefix: 'ballast/' });
     });
     this.count++;
     this.longestMs = Math.max(this.longestMs, cluster.nowMs - startMs);
