@@ -1,18 +1,30 @@
 // Measures random overwrites and cold reads at the level of the state store, in one process. Linux only.
 //
 //   node tools/bootstrap.mjs tools/bench/large-state.ts --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
+//     [--engine btree|tables]
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
+import type { StateStore } from '../../packages/ports/src/index.ts';
+import { checkpointLimits } from '../../packages/storage/src/limits.ts';
 import { LmdbEnvironment } from '../../packages/storage/src/lmdb/environment.ts';
+import {
+  createDirectoryState,
+  openDirectoryState,
+} from '../../packages/storage/src/lsm/disk/directory-state.ts';
+import { lsmSizesOf } from '../../packages/storage/src/lsm/lsm-sizes.ts';
+import { defaultLsmTuning } from '../../packages/storage/src/lsm/tuning.ts';
 import { stateSizesOf } from '../../packages/storage/src/memory-budget.ts';
 import { LmdbStateStore } from '../../packages/storage/src/state/lmdb-state-store.ts';
-import { createWasmHasher, NodeTimers } from '../../packages/transport/src/index.ts';
+import { createWasmHasher, NodeRandom, NodeTimers } from '../../packages/transport/src/index.ts';
 import { bytesOf, positiveOption, printLine, readOptions, refuse } from './program.ts';
 
 const PUTS_PER_TURN = 256;
+const GETS = 200_000;
+const SCANS = 300;
+const SEEKS_PER_SCAN = 64;
 const COLD_GETS = 200;
 const COLD_PUTS = 1_000;
 
@@ -21,9 +33,11 @@ const options = readOptions('Reads and overwrites random records of one state st
   keys: { fallback: '1000000', help: 'stored records, with 46-byte keys and 150-byte values' },
   puts: { fallback: '2000000', help: 'overwrites to measure, including their checkpoints' },
   memory: { fallback: '2048MiB', help: 'memory budget' },
+  engine: { fallback: 'btree', help: 'btree, which stores use, or tables' },
   cold: { fallback: false, help: 'instead, measure the bytes read from disk with an empty page cache' },
 });
 if (options.data === '') refuse('--data must name a directory');
+if (options.engine !== 'btree' && options.engine !== 'tables') refuse('--engine must be btree or tables');
 const keyCount = positiveOption(options, 'keys');
 const hasher = await createWasmHasher();
 const timers = new NodeTimers();
@@ -43,22 +57,64 @@ function counter(file: 'io' | 'status', name: string): number {
   );
 }
 
-async function withStore(use: (store: LmdbStateStore) => Promise<void>): Promise<void> {
-  const environment = new LmdbEnvironment(options.data);
-  const sizes = stateSizesOf(bytesOf(options.memory));
-  const store = new LmdbStateStore(environment, environment.table('meta'), { timers, hasher, sizes });
-  await use(store);
-  await store.close();
+async function openStore(): Promise<{ store: StateStore; close: () => Promise<void> }> {
+  const memoryBytes = bytesOf(options.memory);
+  if (options.engine === 'btree') {
+    const environment = new LmdbEnvironment(options.data);
+    const sizes = stateSizesOf(memoryBytes);
+    const store = new LmdbStateStore(environment, environment.table('meta'), { timers, hasher, sizes });
+    return { store, close: () => store.close() };
+  }
+  if (!existsSync(options.data)) await createDirectoryState(options.data, timers);
+  return openDirectoryState(options.data, {
+    timers,
+    random: new NodeRandom(),
+    log: { log: (_level, event, fields) => refuse(`${event}: ${JSON.stringify(fields)}`) },
+    tuning: defaultLsmTuning,
+    sizes: lsmSizesOf(memoryBytes),
+    paceMs: checkpointLimits.paceMs,
+  });
 }
 
-function checkpoint(store: LmdbStateStore): Promise<void> {
+async function withStore(use: (store: StateStore) => Promise<void>): Promise<void> {
+  const { store, close } = await openStore();
+  await use(store);
+  await close();
+}
+
+function files(): string[] {
+  return readdirSync(options.data).map((name) => join(options.data, name));
+}
+
+function diskBytes(): number {
+  return files().reduce(
+    (sum, file) => sum + 512 * (statSync(file, { throwIfNoEntry: false })?.blocks ?? 0),
+    0,
+  );
+}
+
+function microsecondsEach(count: number, work: () => void): number {
+  const startedAt = performance.now();
+  for (let left = count; left > 0; left--) work();
+  return (1_000 * (performance.now() - startedAt)) / count;
+}
+
+/** As a short scan does in every shard. */
+function seekInShards(store: StateStore): void {
+  for (let seek = 0; seek < SEEKS_PER_SCAN; seek++) {
+    let left = 2;
+    store.scan(randomKey(), undefined, () => --left > 0);
+  }
+}
+
+function checkpoint(store: StateStore): Promise<void> {
   return new Promise((resolve) =>
     store.commit((failure) => (failure ? refuse(failure.message) : resolve()), 'soon'),
   );
 }
 
 /** Commits and yields like the host. Returns the longest write stall in ms. */
-async function write(store: LmdbStateStore, count: number, put: (number: number) => void): Promise<number> {
+async function write(store: StateStore, count: number, put: (number: number) => void): Promise<number> {
   let longestMs = 0;
   for (let done = 0; done < count; ) {
     for (const end = Math.min(count, done + PUTS_PER_TURN); done < end; done++) put(done);
@@ -72,20 +128,23 @@ async function write(store: LmdbStateStore, count: number, put: (number: number)
   return longestMs;
 }
 
-function overwrite(store: LmdbStateStore): void {
+function overwrite(store: StateStore): void {
   const chosen = randomKey();
   if (store.get(chosen) === undefined) refuse(`${options.data} holds fewer than ${keyCount} records`);
   store.put(chosen, value);
 }
 
-async function measurePuts(store: LmdbStateStore): Promise<void> {
+async function measurePuts(store: StateStore): Promise<void> {
   const puts = positiveOption(options, 'puts');
   const delays = monitorEventLoopDelay({ resolution: 1 });
   let anonymousKib = 0;
+  let peakBytes = 0;
   const sampler = setInterval(() => {
     anonymousKib = Math.max(anonymousKib, counter('status', 'RssAnon'));
+    peakBytes = Math.max(peakBytes, diskBytes());
   }, 100);
   const [startedAt, written, cpu] = [performance.now(), counter('io', 'wchar'), process.cpuUsage()];
+  const read = counter('io', 'read_bytes');
   delays.enable();
   const writeStallMs = await write(store, puts, () => overwrite(store));
   delays.disable();
@@ -95,17 +154,20 @@ async function measurePuts(store: LmdbStateStore): Promise<void> {
     putsPerSecond: (1_000 * puts) / (performance.now() - startedAt),
     cpuUsPerPut: (user + system) / puts,
     bytesPerPut: (counter('io', 'wchar') - written) / puts,
+    diskReadMib: (counter('io', 'read_bytes') - read) / 2 ** 20,
     loopStallMs: delays.max / 1e6,
     writeStallMs,
     anonymousMib: anonymousKib / 1_024,
-    fileMib: store.environment.usedBytes() / 2 ** 20,
+    peakDiskMib: peakBytes / 2 ** 20,
+    usPerGet: microsecondsEach(GETS, () => store.get(randomKey())),
+    usPer64Seeks: microsecondsEach(SCANS, () => seekInShards(store)),
   });
 }
 
 /** Returns the KiB read from disk, and the duration. */
-async function cold(use: (store: LmdbStateStore) => unknown): Promise<{ kib: number; ms: number }> {
+async function cold(use: (store: StateStore) => unknown): Promise<{ kib: number; ms: number }> {
   const result = { kib: 0, ms: 0 };
-  execFileSync('dd', [`if=${join(options.data, 'data.mdb')}`, 'iflag=nocache', 'count=0', 'status=none']);
+  for (const file of files()) execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0', 'status=none']);
   await withStore(async (store) => {
     const [startedAt, before] = [performance.now(), counter('io', 'read_bytes')];
     await use(store);
@@ -131,7 +193,14 @@ async function measureColdReads(): Promise<void> {
 
 function report(figures: Readonly<Record<string, number>>): void {
   const rounded = Object.entries(figures).map(([name, figure]) => [name, Number(figure.toFixed(1))]);
-  printLine(JSON.stringify({ bench: 'large-state', keys: keyCount, ...Object.fromEntries(rounded) }));
+  printLine(
+    JSON.stringify({
+      bench: 'large-state',
+      engine: options.engine,
+      keys: keyCount,
+      ...Object.fromEntries(rounded),
+    }),
+  );
 }
 
 if (!existsSync(options.data)) {

@@ -39,6 +39,14 @@ export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'releas
   readonly extent?: FileExtent;
 }
 
+export type MemtablePolicy = Pick<MemtableLimit, keyof MemtableLimit>;
+
+/** For a file that decides by itself when a memtable is full. */
+interface PolicySizes {
+  readonly cacheBytes: number;
+  readonly policy: MemtablePolicy;
+}
+
 interface Release extends KeyRange {
   /** Transactions up to this one may have written into the range. */
   readonly after: number;
@@ -52,7 +60,7 @@ interface Release extends KeyRange {
 export class TableStateStore implements StateStore {
   readonly #file: StateFile;
   readonly #pace: CheckpointPace;
-  readonly #limit: MemtableLimit;
+  readonly #limit: MemtablePolicy;
   readonly #memtables: TableStack;
   readonly #filled: FilledRanges;
   readonly #releases: Release[] = [];
@@ -69,7 +77,12 @@ export class TableStateStore implements StateStore {
   #writeBack: (() => void) | undefined;
 
   /** `paceMs` is the default interval between the starts of two checkpoints. */
-  constructor(file: StateFile, timers: Timers, paceMs: number, sizes: StateSizes = fixedStateSizes) {
+  constructor(
+    file: StateFile,
+    timers: Timers,
+    paceMs: number,
+    sizes: StateSizes | PolicySizes = fixedStateSizes,
+  ) {
     this.#file = file;
     this.#memtables = new TableStack(sizes.cacheBytes);
     this.#pace = new CheckpointPace(
@@ -82,7 +95,7 @@ export class TableStateStore implements StateStore {
       },
       () => this.#writeIfDue(),
     );
-    this.#limit = new MemtableLimit(timers, sizes, () => file.extent);
+    this.#limit = 'policy' in sizes ? sizes.policy : new MemtableLimit(timers, sizes, () => file.extent);
     this.#filled = new FilledRanges(earlyWriteBytesOf(paceMs));
     // Tombstones hide the orphans until the next checkpoint removes them, so startup needs no write.
     for (const key of file.orphans()) this.#memtables.write(key, undefined);

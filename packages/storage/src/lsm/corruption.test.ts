@@ -1,0 +1,145 @@
+import { CorruptionError, Prng } from '@flotilla/base';
+import { describe, expect, test } from 'vitest';
+import { bytes, Rig, recordsOf } from './test-harness.ts';
+
+const OWNERS = ['a', 'c', 'e'];
+const keysOf = (owner: string) => Array.from({ length: 40 }, (_, at) => `${owner}${100 + at}`);
+const allKeys = OWNERS.flatMap(keysOf);
+
+/** Three runs, in which the newer ones overwrite and delete. Returns the rig and the expected records. */
+function specimen(seed = 1) {
+  const rig = new Rig(
+    seed,
+    { excessMax: 100, idleExcessMax: 100, mergeWidth: 9, runsMax: 99, idleMs: 1e9 },
+    { memtableBytes: 1 << 20 },
+  );
+  const model = new Map<string, string | undefined>();
+  for (const [stride, value] of [
+    [1, 'oldest'],
+    [2, 'newer'],
+    [3, undefined],
+  ] as const) {
+    const records = allKeys
+      .filter((_, at) => at % stride === 0)
+      .map((key) => [key, value && `${value} ${key}`] as const);
+    rig.write(records);
+    for (const [key, each] of records) model.set(key, each);
+  }
+  expect(rig.store.stats().runs).toBe(3);
+  return { rig, model };
+}
+
+function orCorrupt<T>(read: () => T): T | 'corrupt' {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof CorruptionError) return 'corrupt';
+    throw error;
+  }
+}
+
+/** Checks that no read is wrong, and returns the owners for which some read fails. */
+function failingOwners(rig: Rig, model: ReadonlyMap<string, string | undefined>): string[] {
+  return OWNERS.filter((owner) => {
+    const keys = keysOf(owner);
+    const expected = keys.flatMap((key) => (model.get(key) === undefined ? [] : [[key, model.get(key)]]));
+    const range = { from: owner, to: `${owner}\xff` };
+    const reads = [
+      ...keys.map((key) => [orCorrupt(() => rig.get(key)), model.get(key)]),
+      [orCorrupt(() => recordsOf(rig.store, range)), expected],
+      [orCorrupt(() => recordsOf(rig.store, { ...range, reverse: true }).reverse()), expected],
+    ];
+    const answered = reads.filter(([found]) => found !== 'corrupt');
+    expect(answered.map(([found]) => found)).toEqual(answered.map(([, wanted]) => wanted));
+    return answered.length < reads.length;
+  });
+}
+
+describe.each<[string, (rig: Rig, number: number, offset: number, random: Prng) => void]>([
+  [
+    'a flipped bit',
+    (rig, number, offset, random) => {
+      const contents = rig.disk.contentsOf(number);
+      contents[offset] = (contents[offset] as number) ^ (1 << random.below(8));
+    },
+  ],
+  ['an unreadable byte', (rig, number, offset) => rig.disk.makeUnreadable(number, offset)],
+  ['a missing file', (rig, number) => rig.disk.remove(number)],
+])('%s', (name, inject) => {
+  test('fails reads, gives no wrong answer before or after a merge, and ends with a release', () => {
+    const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+    const rounds = Number(process.env.FLOTILLA_ROUNDS ?? (name === 'a flipped bit' ? 150 : 20));
+    for (let round = 0; round < rounds; round++) {
+      const { rig, model } = specimen();
+      const numbers = rig.disk.list();
+      const number = numbers[random.below(numbers.length)] as number;
+      rig.reopen(() => inject(rig, number, random.below(rig.disk.contentsOf(number).length), random));
+      const failing = failingOwners(rig, model);
+      expect(failing).not.toEqual([]);
+      // Keys between the owners stay usable, so a replica can be rebuilt under a new prefix.
+      for (const key of ['b', 'd1']) expect(rig.get(key)).toBeUndefined();
+
+      rig.mergeAll();
+      rig.crash();
+      expect(rig.store.stats().runs).toBe(1);
+      expect(rig.events).toContain('state-table-corrupt');
+      expect(failingOwners(rig, model)).toEqual(failing);
+
+      for (const owner of failing) rig.store.release(bytes(owner), bytes(`${owner}\xff`));
+      rig.write([['b', 'rebuilt']]);
+      rig.mergeAll();
+      const kept = [...model].filter(
+        ([key, value]) => value !== undefined && !failing.includes(key.charAt(0)),
+      );
+      expect(recordsOf(rig.store)).toEqual([...kept, ['b', 'rebuilt']].sort());
+    }
+  });
+});
+
+test('a bad data block affects only the keys that it covers', () => {
+  const { rig, model } = specimen();
+  const first = Math.min(...rig.disk.list());
+  rig.reopen(() => rig.disk.makeUnreadable(first, 0));
+  rig.mergeAll();
+  expect(failingOwners(rig, model)).toEqual(['a']);
+  expect(allKeys.filter((key) => orCorrupt(() => rig.get(key)) === 'corrupt')).toEqual(
+    keysOf('a').slice(0, 5),
+  );
+});
+
+test('the file of another table is not accepted', () => {
+  const rigs = [1, 2].map((seed) => specimen(seed).rig) as [Rig, Rig];
+  const number = Math.min(...rigs[0].disk.list());
+  rigs[0].reopen(() => rigs[0].disk.contentsOf(number).set(rigs[1].disk.contentsOf(number)));
+  expect(() => rigs[0].get('a101')).toThrow('wrong checksum');
+});
+
+describe('the catalog is corrupt', () => {
+  test('if any entry is lost or changed', () => {
+    const { rig } = specimen();
+    const { catalog } = rig.disk;
+    for (const [name, entry] of [...catalog]) {
+      catalog.delete(name);
+      expect(() => rig.crash()).toThrow(CorruptionError);
+      catalog.set(name, { ...entry, value: entry.value?.map((byte, at) => byte ^ Number(at === 3)) });
+      expect(() => rig.crash()).toThrow(CorruptionError);
+      catalog.set(name, entry);
+    }
+    rig.crash();
+    expect(rig.get('a101')).toBe('oldest a101');
+  });
+
+  test('if any entry of an earlier commit returns', () => {
+    const { rig } = specimen();
+    const { catalog } = rig.disk;
+    const earlier = [...catalog];
+    rig.mergeAll();
+    const current = [...catalog];
+    for (const [name, entry] of earlier) {
+      catalog.clear();
+      for (const pair of current) catalog.set(...pair);
+      catalog.set(name, entry);
+      expect(() => rig.crash()).toThrow('missing or out of date');
+    }
+  });
+});

@@ -1,0 +1,67 @@
+import {
+  closeSync,
+  fdatasyncSync,
+  fsyncSync,
+  openSync,
+  readdirSync,
+  readSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import type { ReadableFile, TableFiles, WritableFile } from '../ports.ts';
+
+const NAME = /^(\d{10,})\.table$/;
+
+/** The table files in one directory. */
+export class DirectoryFiles implements TableFiles {
+  readonly #directory: string;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  list(): readonly number[] {
+    return readdirSync(this.#directory).flatMap((name) => NAME.exec(name)?.slice(1).map(Number) ?? []);
+  }
+
+  open(number: number): ReadableFile {
+    const fd = openSync(this.#pathOf(number), 'r');
+    return {
+      read: (into, offset) => {
+        // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
+        let total = 0;
+        for (let bytes = -1; bytes !== 0 && total < into.length; total += bytes)
+          bytes = readSync(fd, into, total, into.length - total, offset + total);
+        return total;
+      },
+      close: () => closeSync(fd),
+    };
+  }
+
+  create(number: number): WritableFile {
+    const fd = openSync(this.#pathOf(number), 'w', 0o600);
+    return {
+      append: (bytes) => writeFileSync(fd, bytes),
+      sync: () => fdatasyncSync(fd),
+      close: () => closeSync(fd),
+    };
+  }
+
+  remove(number: number): void {
+    rmSync(this.#pathOf(number), { force: true });
+  }
+
+  syncDirectory(): void {
+    const fd = openSync(this.#directory, 'r');
+    try {
+      fsyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
+  }
+
+  #pathOf(number: number): string {
+    return join(this.#directory, `${String(number).padStart(10, '0')}.table`);
+  }
+}

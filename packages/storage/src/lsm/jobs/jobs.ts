@@ -1,0 +1,112 @@
+/** The background work on table files. Jobs and their results are plain data, so they can pass between threads. */
+import type { KeyRange } from '../../state/key-ranges.ts';
+import type { TableFiles } from '../ports.ts';
+import { EntryCursor, TOMBSTONE } from '../table/entries.ts';
+import type { TableIdentity } from '../table/format.ts';
+import { TableReaders } from '../table/table-reader.ts';
+import { TableWriter, type WrittenTable } from '../table/table-writer.ts';
+import { MergeCursor } from '../tree/merge-cursor.ts';
+import { CorruptRangeError } from '../tree/run-cursor.ts';
+import type { Run } from '../tree/version.ts';
+import type { TableShape } from '../tuning.ts';
+import { withReadAhead } from './read-ahead.ts';
+
+/** A merge whose output stays small ends after reading this many tables' worth of entries. */
+const INPUT_TABLES_MAX = 2;
+const mergeReaderLimits = { indexCacheBytes: 0, blockCacheBytes: 0, openFilesMax: 32 };
+
+interface Output {
+  readonly identity: TableIdentity;
+  readonly shape: TableShape;
+}
+
+/** Writes a table from entries in ascending order, encoded as one block without a checksum. */
+export interface WriteJob extends Output {
+  readonly kind: 'write';
+  readonly entries: Uint8Array<ArrayBuffer>;
+}
+
+/** Merges the start of a range into at most one table. */
+export interface MergeJob extends Output {
+  readonly kind: 'merge';
+  /** Newest first. */
+  readonly inputs: readonly Pick<Run, 'slices'>[];
+  readonly range: KeyRange;
+  readonly dropsTombstones: boolean;
+}
+
+export interface RemoveJob {
+  readonly kind: 'remove';
+  readonly numbers: readonly number[];
+}
+
+export type Job = WriteJob | MergeJob | RemoveJob;
+
+/** Unless a job is `done`, it may leave a partial file. */
+export type JobResult =
+  /** `end` is set if a merge stopped before the end of its range. */
+  | {
+      readonly kind: 'done';
+      readonly written?: WrittenTable | undefined;
+      readonly end?: Uint8Array | undefined;
+    }
+  | { readonly kind: 'corrupt'; readonly range: KeyRange; readonly message: string }
+  /** A system call failed, and the job can be repeated. */
+  | { readonly kind: 'failed'; readonly message: string };
+
+export interface JobRunner {
+  /** One job at a time. `done` is called later. The runner takes over the entries of a `WriteJob`. */
+  run(job: Job, done: (result: JobResult) => void): void;
+}
+
+/** Throws only for a bug. */
+export function runJob(files: TableFiles, job: Job): JobResult {
+  try {
+    if (job.kind === 'remove') {
+      for (const number of job.numbers) files.remove(number);
+      return { kind: 'done' };
+    }
+    const writer = new TableWriter(files, job.identity, job.shape);
+    try {
+      const end = job.kind === 'write' ? void copyEntries(job, writer) : mergeEntries(files, job, writer);
+      return { kind: 'done', written: writer.finish(), end };
+    } finally {
+      writer.close();
+    }
+  } catch (error) {
+    if (error instanceof CorruptRangeError)
+      return {
+        kind: 'corrupt',
+        range: { from: error.range.from, to: error.range.to },
+        message: error.message,
+      };
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    return { kind: 'failed', message: (error as Error).message };
+  }
+}
+
+function copyEntries({ entries }: WriteJob, writer: TableWriter): void {
+  const cursor = new EntryCursor();
+  cursor.reset(entries, entries.length);
+  while (cursor.next()) writer.add(cursor);
+}
+
+/** Returns the first key that was not merged, if there is one. */
+function mergeEntries(files: TableFiles, job: MergeJob, writer: TableWriter): Uint8Array | undefined {
+  const { tableBytes } = job.shape;
+  const readers = new TableReaders(withReadAhead(files), mergeReaderLimits);
+  try {
+    const cursor = new MergeCursor(readers, false);
+    let readBytes = 0;
+    for (let entry = cursor.open(job.inputs, job.range, false); entry !== undefined; entry = cursor.next()) {
+      const isLongEnough =
+        writer.bytes >= tableBytes || readBytes + cursor.hiddenBytes >= INPUT_TABLES_MAX * tableBytes;
+      if (isLongEnough && readBytes > 0) return entry.key.slice(0, entry.keyLength);
+      readBytes += entry.keyLength + Math.max(0, entry.valueLength);
+      if (entry.valueLength !== TOMBSTONE || !job.dropsTombstones) writer.add(entry);
+    }
+    return undefined;
+  } finally {
+    readers.close();
+  }
+}

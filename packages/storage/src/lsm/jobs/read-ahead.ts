@@ -1,0 +1,41 @@
+import type { ReadableFile, TableFiles } from '../ports.ts';
+
+const WINDOW_BYTES = 256 * 1024;
+
+/** Serves consecutive small reads from one large one. */
+export function withReadAhead(files: TableFiles): Pick<TableFiles, 'open'> {
+  return { open: (number) => new ReadAheadFile(files.open(number)) };
+}
+
+class ReadAheadFile implements ReadableFile {
+  readonly #file: ReadableFile;
+  readonly #window = new Uint8Array(WINDOW_BYTES);
+  #start = 0;
+  #end = 0;
+
+  constructor(file: ReadableFile) {
+    this.#file = file;
+  }
+
+  read(into: Uint8Array, offset: number): number {
+    const isInWindow = (): boolean => offset >= this.#start && offset + into.length <= this.#end;
+    if (!isInWindow() && into.length < WINDOW_BYTES) this.#fill(offset);
+    if (!isInWindow()) return this.#file.read(into, offset);
+    into.set(this.#window.subarray(offset - this.#start, offset - this.#start + into.length));
+    return into.length;
+  }
+
+  close(): void {
+    this.#file.close();
+  }
+
+  #fill(offset: number): void {
+    this.#start = offset;
+    this.#end = offset;
+    try {
+      this.#end += this.#file.read(this.#window, offset);
+    } catch {
+      // The unreadable part may lie beyond the wanted block, which is then read by itself.
+    }
+  }
+}

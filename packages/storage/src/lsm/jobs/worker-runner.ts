@@ -1,0 +1,29 @@
+import { extname } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import type { Job, JobResult, JobRunner } from './jobs.ts';
+
+/** Runs jobs on a worker thread, which keeps the process alive only during a job. */
+export class WorkerRunner implements JobRunner {
+  readonly #worker: Worker;
+
+  /** `directory` holds the table files. */
+  constructor(directory: string) {
+    this.#worker = new Worker(new URL(`worker${extname(import.meta.url)}`, import.meta.url), {
+      workerData: directory,
+    });
+    this.#worker.unref();
+  }
+
+  run(job: Job, done: (result: JobResult) => void): void {
+    this.#worker.ref();
+    this.#worker.once('message', (result: JobResult) => {
+      this.#worker.unref();
+      done(result);
+    });
+    this.#worker.postMessage(job, job.kind === 'write' ? [job.entries.buffer] : []);
+  }
+
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
+}

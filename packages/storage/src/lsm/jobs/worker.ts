@@ -1,0 +1,7 @@
+// The entry point of the worker thread. An exception ends it, and is rethrown in the main thread.
+import { parentPort, workerData } from 'node:worker_threads';
+import { DirectoryFiles } from '../disk/directory-files.ts';
+import { type Job, runJob } from './jobs.ts';
+
+const files = new DirectoryFiles(workerData as string);
+parentPort?.on('message', (job: Job) => parentPort?.postMessage(runJob(files, job)));

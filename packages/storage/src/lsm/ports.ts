@@ -1,0 +1,39 @@
+/** What the state engine needs from the world. Production uses a directory, a worker thread and LMDB. */
+
+export interface ReadableFile {
+  /** Returns the number of bytes read, which is short only at the end of the file. */
+  read(into: Uint8Array, offset: number): number;
+  close(): void;
+}
+
+export interface WritableFile {
+  append(bytes: Uint8Array): void;
+  sync(): void;
+  close(): void;
+}
+
+/** The table files of one store, by number. Calls block, and throw errors with a system `code`. */
+export interface TableFiles {
+  list(): readonly number[];
+  open(number: number): ReadableFile;
+  /** Replaces any file with this number. */
+  create(number: number): WritableFile;
+  /** Has no effect on an absent file. */
+  remove(number: number): void;
+  /** Makes the names of created files durable. */
+  syncDirectory(): void;
+}
+
+export interface CatalogEntry {
+  readonly key: Uint8Array;
+  /** Undefined removes the entry. */
+  readonly value: Uint8Array | undefined;
+}
+
+/** A small transactional map. */
+export interface CatalogStore {
+  /** Called once, before the first commit. Throws `CorruptionError`. */
+  read(): readonly CatalogEntry[];
+  /** Applies the changes in order, atomically and durably. One call at a time, and none after a failure. */
+  commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void;
+}

@@ -1,0 +1,114 @@
+import { Prng } from '@flotilla/base';
+import { expect, test } from 'vitest';
+import { bytes, Rig, recordsOf, tinyTuning } from './test-harness.ts';
+
+const keyOf = (at: number) => `k${100_000 + at}`;
+const VALUE = 'v'.repeat(100);
+const range = (from: number, to: number, value: string | undefined) =>
+  Array.from({ length: to - from }, (_, at) => [keyOf(from + at), value] as const);
+const shape = { blockBytes: 1_024, blockEntriesMax: 64, sectionBlocks: 8, tableBytes: 16_384 };
+
+function loaded(count: number, tuning = {}) {
+  const rig = new Rig(1, { ...shape, ...tuning }, { memtableBytes: 1 << 24 });
+  rig.write(range(0, count, VALUE));
+  return rig;
+}
+
+test('under overwrites, space stays bounded and no job writes more than about one table', () => {
+  const rig = loaded(3_000);
+  const liveBytes = rig.disk.usedBytes;
+  const random = new Prng(1);
+  for (let round = 0; round < 200; round++) {
+    rig.write(Array.from({ length: 100 }, () => [keyOf(random.below(3_000)), VALUE]));
+    rig.time.advance(60);
+    expect(rig.disk.usedBytes).toBeLessThan(1.7 * liveBytes);
+    for (const number of rig.disk.list())
+      expect(rig.disk.contentsOf(number).length).toBeLessThan(1.1 * shape.tableBytes);
+  }
+  rig.time.advance(2 * tinyTuning.idleMs);
+  expect(rig.disk.usedBytes).toBeLessThan(1.05 * liveBytes);
+});
+
+test('ascending inserts are merged without rewriting their tables', () => {
+  const rig = loaded(130);
+  for (let at = 130; at < 2_600; at += 130) rig.write(range(at, at + 130, VALUE));
+  const first = Math.min(...rig.disk.list());
+  const contents = rig.disk.contentsOf(first);
+  rig.mergeAll();
+  expect(first).toBe(1);
+  expect(rig.disk.contentsOf(first)).toBe(contents);
+  expect(rig.store.stats()).toMatchObject({ runs: 1, tables: 20 });
+});
+
+test('a release frees whole tables without writing, even on a full disk', () => {
+  const rig = loaded(3_000);
+  const before = rig.disk.usedBytes;
+  rig.disk.capacityBytes = 0;
+  rig.store.release(bytes(keyOf(10)), bytes(keyOf(2_990)));
+  rig.time.advance(50);
+  expect(rig.disk.usedBytes).toBeLessThan(before / 8);
+  expect(recordsOf(rig.store)).toEqual([...range(0, 10, VALUE), ...range(2_990, 3_000, VALUE)]);
+  rig.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  rig.time.advance(100);
+  expect(rig.disk.usedBytes).toBeLessThan(before / 100);
+});
+
+test('deleted records are freed without further writes', () => {
+  const rig = loaded(3_000);
+  rig.write(range(0, 3_000, undefined));
+  rig.time.advance(500);
+  expect([rig.disk.usedBytes, rig.store.stats().runs]).toEqual([0, 0]);
+});
+
+test('a snapshot keeps its tables until it is closed', () => {
+  const rig = loaded(500);
+  const snapshot = rig.store.snapshot();
+  rig.write(range(0, 500, undefined));
+  rig.mergeAll();
+  expect(snapshot && recordsOf(snapshot)).toEqual(range(0, 500, VALUE));
+  snapshot?.close();
+  rig.time.advance(50);
+  expect(rig.disk.usedBytes).toBe(0);
+});
+
+test('scans that keep skipping tombstones cause a merge of their range only', () => {
+  const rig = loaded(20_000, { idleMs: 1e9 });
+  const last = Math.max(...rig.disk.list());
+  rig.write(range(0, 1_000, undefined));
+  rig.time.advance(500);
+  expect(rig.store.stats().runs).toBe(2);
+  for (let scan = 0; scan < 10; scan++)
+    expect(recordsOf(rig.store, { limit: 1 })).toEqual(range(1_000, 1_001, VALUE));
+  rig.time.advance(500);
+  expect(rig.store.stats().runs).toBe(1);
+  expect(rig.disk.list()).toContain(last);
+});
+
+test('on a full disk, reads continue and the pending commit completes once there is room', () => {
+  const rig = loaded(500);
+  rig.disk.capacityBytes = rig.disk.usedBytes + 100;
+  const results: unknown[] = [];
+  rig.store.put(bytes('new'), bytes(VALUE));
+  rig.store.commit((failure) => results.push(failure), 'soon');
+  rig.time.advance(5_000);
+  expect(results).toEqual([]);
+  expect([rig.get('new'), rig.get(keyOf(7))]).toEqual([VALUE, VALUE]);
+  expect(rig.events).toContain('state-job-failed');
+  rig.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  rig.time.advance(100);
+  expect(results).toEqual([undefined]);
+  rig.crash();
+  expect(rig.get('new')).toBe(VALUE);
+});
+
+test('closing on a full disk fails the pending commit instead of waiting', () => {
+  const rig = loaded(10);
+  rig.disk.capacityBytes = 0;
+  const results: unknown[] = [];
+  rig.store.put(bytes('new'), bytes(VALUE));
+  rig.store.commit((failure) => results.push(failure?.message), 'soon');
+  rig.time.advance(100);
+  rig.reopen();
+  expect(results).toEqual([expect.stringContaining('ENOSPC')]);
+  expect(recordsOf(rig.store)).toEqual(range(0, 10, VALUE));
+});

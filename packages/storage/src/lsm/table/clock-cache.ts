@@ -1,0 +1,42 @@
+export interface CacheEntry {
+  readonly cost: number;
+  /** The owner sets this on every hit. */
+  isUsed: boolean;
+  /** Called when the entry leaves the cache. */
+  evict(): void;
+}
+
+/** Bounds the total cost of entries, which their owners look up themselves. Evicts by the CLOCK algorithm. */
+export class ClockCache {
+  readonly #costMax: number;
+  readonly #entries = new Set<CacheEntry>();
+  /** An iterator of a set follows later changes. */
+  #hand = this.#entries.values();
+  #cost = 0;
+
+  constructor(costMax: number) {
+    this.#costMax = costMax;
+  }
+
+  get cost(): number {
+    return this.#cost;
+  }
+
+  /** The entry stays at least until the next call, even if it exceeds the limit by itself. */
+  add(entry: CacheEntry): void {
+    while (this.#cost + entry.cost > this.#costMax && this.#entries.size > 0) {
+      const candidate = this.#hand.next().value;
+      if (candidate === undefined) this.#hand = this.#entries.values();
+      else if (candidate.isUsed) candidate.isUsed = false;
+      else this.remove(candidate);
+    }
+    this.#entries.add(entry);
+    this.#cost += entry.cost;
+  }
+
+  remove(entry: CacheEntry): void {
+    if (!this.#entries.delete(entry)) return;
+    this.#cost -= entry.cost;
+    entry.evict();
+  }
+}

@@ -1,0 +1,130 @@
+import { CorruptionError, Prng, VirtualTime } from '@flotilla/base';
+import { expect, test } from 'vitest';
+import { runJob } from '../jobs/jobs.ts';
+import { ALL_KEYS } from '../keys.ts';
+import { MemoryDisk } from '../memory-disk.ts';
+import { bytes, textOf, tinyTuning } from '../test-harness.ts';
+import { TreeReader } from '../tree/tree-reader.ts';
+import { slicesOf } from '../tree/version.ts';
+import { BlockIndex } from './block-index.ts';
+import { buildFilter, filterHash, mayContain } from './bloom-filter.ts';
+import { sealBlock } from './format.ts';
+import { TableReaders } from './table-reader.ts';
+import { TableWriter } from './table-writer.ts';
+
+const identity = { number: 1, salt: 0x9abcdef0 };
+const keys = Array.from({ length: 60 }, (_, at) => `${at < 25 ? 'a' : 'b'}${100 + at}`);
+const limits = { indexCacheBytes: 0, blockCacheBytes: 0, openFilesMax: 1 };
+
+function entryOf(key: string, value: string | undefined) {
+  const valueLength = value?.length ?? -1;
+  return { key: bytes(key), keyLength: key.length, bytes: bytes(value ?? ''), valueAt: 0, valueLength };
+}
+
+function written(records: readonly (readonly [string, string | undefined])[]) {
+  const disk = new MemoryDisk(new VirtualTime(), new Prng(1));
+  const writer = new TableWriter(disk, identity, tinyTuning);
+  for (const [key, value] of records) writer.add(entryOf(key, value));
+  const table = writer.finish();
+  if (table === undefined) throw new Error('no table');
+  return { disk, table, contents: disk.contentsOf(identity.number) };
+}
+
+test('the format is stable', () => {
+  const { contents, table } = written([
+    ['ab', 'x'],
+    ['ac', undefined],
+    ['b', ''],
+  ]);
+  expect(Buffer.from(contents).toString('hex')).toMatchInlineSnapshot(
+    `"000202616278010100639bc4ab45000101625e6625230200000000000000000000000e000000230000000e0000000800000025000000616300620080004000800200800000000000000000800024010000000020100000000000000000020800000000000000000004080000000000800000000010000000002000dd5f90df0100000002000000160000006900000016000000620026e7a6f0"`,
+  );
+  expect(table.extents.map(({ from, to }) => [textOf(from), textOf(to)])).toEqual([
+    ['ab', 'ac\0'],
+    ['b', 'b\0'],
+  ]);
+});
+
+test('keys that do not ascend are refused', () => {
+  for (const second of ['ab', 'a', 'aa'])
+    expect(() =>
+      written([
+        ['ab', ''],
+        [second, ''],
+      ]),
+    ).toThrow('must ascend');
+});
+
+test('the filter hash is MurmurHash3', () => {
+  const hashOf = (text: string) => filterHash(bytes(text), text.length) >>> 0;
+  expect(['', 'test', 'Hello, world!'].map(hashOf)).toEqual([0, 0xba6bd213, 0xc0363e43]);
+});
+
+test('a filter passes every stored key, and under 1 % of the others', () => {
+  const hashOf = (at: number) => filterHash(bytes(`key/${100_000 + at}`), 10);
+  const stored = Int32Array.from({ length: 3_000 }, (_, at) => hashOf(at));
+  const filter = buildFilter(stored);
+  expect(stored.every((hash) => mayContain(filter, hash))).toBe(true);
+  const absent = Array.from({ length: 30_000 }, (_, at) => hashOf(3_000 + at));
+  expect(absent.filter((hash) => mayContain(filter, hash)).length).toBeLessThan(300);
+});
+
+test('malformed blocks with valid checksums give a result or are refused', () => {
+  const { disk, table, contents } = written(
+    keys.map((key, at) => [key, at % 7 === 0 ? undefined : key.repeat(at % 4)]),
+  );
+  const original = contents.slice();
+  const blocksOf = ([offset, length]: readonly [number, number]) => {
+    const index = new BlockIndex(original.slice(offset, offset + length), offset);
+    return Array.from({ length: index.count }, (_, at) => [index.offsetOf(at), index.bytesOf(at)] as const);
+  };
+  const footer = [table.info.footerAt, table.info.bytes - table.info.footerAt] as const;
+  const blocks = [footer, ...blocksOf(footer), ...blocksOf(footer).flatMap(blocksOf)];
+  expect(
+    blocks.reduce((sum, [, length]) => sum + length, 0),
+    'every byte is in a block',
+  ).toBe(original.length);
+
+  const version = [{ id: 1, slices: slicesOf(table) }];
+  const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+  let refused = 0;
+  for (let round = 0; round < Number(process.env.FLOTILLA_ROUNDS ?? 1_500); round++) {
+    contents.set(original);
+    const [offset, length] = blocks[random.below(blocks.length)] as [number, number];
+    for (let left = 1 + random.below(3); left > 0; left--)
+      contents[offset + random.below(length)] = [0, 1, 0x7f, 0x80, 0xff, random.below(256)][
+        random.below(6)
+      ] as number;
+    sealBlock(contents.subarray(offset, offset + length), identity, offset);
+    const reader = new TreeReader(new TableReaders(disk, limits));
+    const key = bytes(keys[random.below(keys.length)] as string);
+    const reads = [
+      () => reader.get(version, key),
+      ...[false, true].map((isReverse) => () => {
+        let visits = 0;
+        reader.scan(
+          version,
+          isReverse ? ALL_KEYS.from : key,
+          undefined,
+          isReverse,
+          () => ++visits < original.length,
+        );
+        expect(visits).toBeLessThan(original.length);
+      }),
+      () => {
+        const output = { identity: { number: 2, salt: 2 }, shape: tinyTuning };
+        runJob(disk, { kind: 'merge', inputs: version, range: ALL_KEYS, dropsTombstones: false, ...output });
+      },
+    ];
+    for (const read of reads) {
+      try {
+        read();
+      } catch (error) {
+        // Intact blocks in the wrong order mean a bug. A merge then stops the store instead of discarding data.
+        if (!(error instanceof CorruptionError) && !`${error}`.includes('must ascend')) throw error;
+        refused++;
+      }
+    }
+  }
+  expect(refused).toBeGreaterThan(100);
+});

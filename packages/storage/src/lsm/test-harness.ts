@@ -1,0 +1,136 @@
+import { Prng, VirtualTime } from '@flotilla/base';
+import type { LogSink, StateView, Timers } from '@flotilla/ports';
+import type { LsmSizes } from './lsm-sizes.ts';
+import { LsmStateStore } from './lsm-state-store.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import { Catalog } from './tree/catalog.ts';
+import { defaultLsmTuning, type LsmTuning } from './tuning.ts';
+
+/** Helpers of the engine's tests. Not exported by the package. */
+
+/** A few hundred records fill several runs of many tables. */
+export const tinyTuning: LsmTuning = {
+  ...defaultLsmTuning,
+  blockBytes: 96,
+  blockEntriesMax: 5,
+  sectionBlocks: 3,
+  tableBytes: 1_024,
+  ownerPrefixBytes: 1,
+  mergeWidth: 3,
+  smallRunBytes: 128,
+  runsSlowdown: 4,
+  runsMax: 7,
+  idleMs: 1_000,
+  retryMs: 10,
+  flushKeysPerTurn: 16,
+  openFilesMax: 3,
+};
+
+export const tinySizes: LsmSizes = {
+  memtableBytes: 16_384,
+  cacheBytes: 2_048,
+  indexCacheBytes: 4_096,
+  blockCacheBytes: 4_096,
+};
+
+export function bytes(text: string): Uint8Array {
+  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+}
+
+export function textOf(value: Uint8Array): string {
+  return Buffer.from(value).toString('latin1');
+}
+
+export function recordsOf(
+  view: StateView,
+  {
+    from = '',
+    to,
+    reverse = false,
+    limit,
+  }: { from?: string; to?: string; reverse?: boolean; limit?: number } = {},
+): [string, string][] {
+  const found: [string, string][] = [];
+  const visit = (key: Uint8Array, value: Uint8Array): boolean =>
+    found.push([textOf(key), textOf(value)]) !== limit;
+  view.scan(bytes(from), to === undefined ? undefined : bytes(to), visit, { reverse });
+  return found;
+}
+
+/** A store on a simulated disk, in virtual time. */
+export class Rig {
+  readonly time: VirtualTime = new VirtualTime();
+  readonly disk: MemoryDisk;
+  readonly events: string[] = [];
+  store: LsmStateStore;
+  readonly #random: Prng;
+  readonly #tuning: LsmTuning;
+  readonly #sizes: LsmSizes;
+  #start = 0;
+
+  constructor(seed = 1, tuning: Partial<LsmTuning> = {}, sizes: Partial<LsmSizes> = {}) {
+    this.#random = new Prng(seed);
+    this.#tuning = { ...tinyTuning, ...tuning };
+    this.#sizes = { ...tinySizes, ...sizes };
+    this.disk = new MemoryDisk(this.time, this.#random.fork('disk'));
+    this.wait((done) => Catalog.create(this.disk, done));
+    this.store = this.#open();
+  }
+
+  /** Runs until the callback is called, and throws what it is given. */
+  wait(start: (done: (failure?: Error) => void) => void): void {
+    const results: (Error | undefined)[] = [];
+    start((failure) => results.push(failure));
+    const deadline = this.time.monoMs() + 60_000;
+    while (results.length === 0) {
+      if (!this.time.runNext() || this.time.monoMs() > deadline)
+        throw new Error('the store makes no progress');
+    }
+    if (results[0] !== undefined) throw results[0];
+  }
+
+  /** Undefined deletes a key. Returns when the records are durable. */
+  write(records: Iterable<readonly [string, string | undefined]>): void {
+    for (const [key, value] of records) {
+      if (value === undefined) this.store.delete(bytes(key));
+      else this.store.put(bytes(key), bytes(value));
+    }
+    this.wait((done) => this.store.commit(done, 'soon'));
+  }
+
+  get(key: string): string | undefined {
+    const value = this.store.get(bytes(key));
+    return value && textOf(value);
+  }
+
+  mergeAll(): void {
+    this.wait((done) => this.store.mergeAll(done));
+    this.time.advance(50);
+  }
+
+  /** `meanwhile` runs while the store is stopped. */
+  reopen(meanwhile?: () => void): void {
+    this.wait((done) => this.store.close(done));
+    meanwhile?.();
+    this.store = this.#open();
+  }
+
+  crash(): void {
+    this.disk.losePower();
+    this.store = this.#open();
+  }
+
+  #open(): LsmStateStore {
+    const { time, disk } = this;
+    const start = ++this.#start;
+    const unlessStopped = (callback: () => void) => (): void => void (start === this.#start && callback());
+    const timers: Timers = {
+      set: (delayMs, callback) => time.set(delayMs, unlessStopped(callback)),
+      clear: (id) => time.clear(id),
+      soon: (callback) => time.soon(unlessStopped(callback)),
+    };
+    const log: LogSink = { log: (_level, event) => void this.events.push(event) };
+    const world = { files: disk, catalog: disk, runner: disk, timers, random: this.#random, log };
+    return new LsmStateStore({ ...world, tuning: this.#tuning, sizes: this.#sizes, paceMs: 20 });
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * The catalog names the slices of the current version, and its commit is the only commit point of the state.
+ *
+ * Each slice is one entry, whose key is the hash of its value. The root entry holds the sum of all those hashes, so a
+ * changed, lost, stale or additional entry is detected. A commit writes only the slices that changed.
+ */
+import {
+  CorruptionError,
+  compareBytes,
+  equalBytes,
+  NewerFormatError,
+  Reader,
+  viewOf,
+  Writer,
+  Xxh64,
+} from '@flotilla/base';
+import { BOUND_BYTES_MAX } from '../keys.ts';
+import type { CatalogEntry, CatalogStore } from '../ports.ts';
+import type { TableInfo } from '../table/format.ts';
+import type { Run, Slice, Version } from './version.ts';
+
+/** Of the catalog and of the tables that it names. */
+const FORMAT = 1;
+const ROOT_KEY = Uint8Array.of(0);
+const HASH_BYTES = 8;
+
+const hasher = new Xxh64();
+
+export class Catalog {
+  #version: Version;
+  #lastNumber = 0;
+  #sum = 0n;
+  readonly #store: CatalogStore;
+
+  /** Reads and verifies the whole catalog. Throws `CorruptionError`. */
+  constructor(store: CatalogStore) {
+    this.#store = store;
+    let root: Uint8Array | undefined;
+    const values: Uint8Array[] = [];
+    for (const { key, value } of store.read()) {
+      if (equalBytes(key, ROOT_KEY)) root = value;
+      else if (value !== undefined && equalBytes(key, hashOf(value))) values.push(value);
+      else throw corrupt('an entry has a wrong checksum');
+    }
+    if (root === undefined) throw corrupt('its root entry is missing');
+    this.#checkRoot(root, values);
+    this.#version = decodeVersion(values);
+  }
+
+  /** Writes an empty catalog to an empty store. */
+  static create(store: CatalogStore, done: (failure: Error | undefined) => void): void {
+    store.commit([{ key: ROOT_KEY, value: encodeRoot(0, 0n) }], done);
+  }
+
+  /** As of the last commit. */
+  get version(): Version {
+    return this.#version;
+  }
+
+  /** A number for a new table or run. None that a committed version has used is returned again. */
+  nextNumber(): number {
+    return ++this.#lastNumber;
+  }
+
+  /** The tables of `next` must be durable. One call at a time, and none after a failure. */
+  commit(next: Version, done: (failure: Error | undefined) => void): void {
+    const removed = missingFrom(next, this.#version).map((value) => ({
+      key: hashOf(value),
+      value: undefined,
+    }));
+    const added = missingFrom(this.#version, next).map((value) => ({ key: hashOf(value), value }));
+    this.#sum = BigInt.asUintN(64, this.#sum - sumOf(removed) + sumOf(added));
+    this.#store.commit(
+      [...removed, ...added, { key: ROOT_KEY, value: encodeRoot(this.#lastNumber, this.#sum) }],
+      (failure) => {
+        if (failure === undefined) this.#version = next;
+        done(failure);
+      },
+    );
+  }
+
+  #checkRoot(root: Uint8Array, values: readonly Uint8Array[]): void {
+    if (!equalBytes(hashOf(root.subarray(0, -HASH_BYTES)), root.subarray(-HASH_BYTES)))
+      throw corrupt('its root entry has a wrong checksum');
+    const from = new Reader(root);
+    const format = from.u8();
+    if (format !== FORMAT)
+      throw new NewerFormatError(`the state has catalog format ${format}: a newer version wrote it`, {
+        format,
+      });
+    this.#lastNumber = from.u53();
+    this.#sum = BigInt.asUintN(64, sumOf(values.map((value) => ({ key: hashOf(value), value }))));
+    if (!equalBytes(root, encodeRoot(this.#lastNumber, this.#sum)))
+      throw corrupt('an entry is missing or out of date');
+  }
+}
+
+/** Every format keeps the first byte and the trailing hash. */
+function encodeRoot(lastNumber: number, sum: bigint): Uint8Array {
+  const out = new Writer();
+  out.u8(FORMAT);
+  out.u53(lastNumber);
+  out.u32(Number(sum & 0xffff_ffffn));
+  out.u32(Number(sum >> 32n));
+  out.raw(hashOf(out.bytes.subarray(0, out.length)));
+  return out.finish();
+}
+
+function corrupt(problem: string): CorruptionError {
+  return new CorruptionError(`the catalog of the state is corrupt: ${problem}`);
+}
+
+function hashOf(bytes: Uint8Array): Uint8Array {
+  const hash = new Uint8Array(HASH_BYTES);
+  const view = viewOf(hash);
+  view.setUint32(0, hasher.hash(bytes), true);
+  view.setUint32(4, hasher.high, true);
+  return hash;
+}
+
+function sumOf(entries: readonly CatalogEntry[]): bigint {
+  return entries.reduce((sum, { key }) => sum + viewOf(key).getBigUint64(0, true), 0n);
+}
+
+/** Encodes the slices of `version` that the same run of `other` lacks. */
+function missingFrom(other: Version, version: Version): Uint8Array[] {
+  return version.flatMap((run) => {
+    if (other.includes(run)) return [];
+    const known = new Set(other.find(({ id }) => id === run.id)?.slices);
+    return run.slices.filter((slice) => !known.has(slice)).map((slice) => encodeSlice(run, slice));
+  });
+}
+
+function encodeSlice({ id }: Run, { from, to, start, end, table }: Slice): Uint8Array {
+  const out = new Writer();
+  out.u53(id);
+  out.bytes16(from);
+  out.bytes16(to);
+  out.u32(start);
+  out.u32(end);
+  out.bool(table !== undefined);
+  if (table !== undefined) {
+    out.u53(table.number);
+    for (const field of [table.salt, table.bytes, table.footerAt, table.entries, table.tombstones])
+      out.u32(field);
+  }
+  return out.finish();
+}
+
+function decodeVersion(values: readonly Uint8Array[]): Version {
+  const runs = new Map<number, Slice[]>();
+  for (const value of values) {
+    const from = new Reader(value);
+    const id = from.u53();
+    const slices = runs.get(id) ?? [];
+    runs.set(id, slices);
+    slices.push({
+      from: from.bytes16(BOUND_BYTES_MAX),
+      to: from.bytes16(BOUND_BYTES_MAX),
+      start: from.u32(),
+      end: from.u32(),
+      table: from.bool() ? decodeTable(from) : undefined,
+    });
+  }
+  return [...runs]
+    .map(([id, slices]) => ({
+      id,
+      slices: slices.sort((left, right) => compareBytes(left.from, right.from)),
+    }))
+    .sort((left, right) => right.id - left.id);
+}
+
+function decodeTable(from: Reader): TableInfo {
+  return {
+    number: from.u53(),
+    salt: from.u32(),
+    bytes: from.u32(),
+    footerAt: from.u32(),
+    entries: from.u32(),
+    tombstones: from.u32(),
+  };
+}

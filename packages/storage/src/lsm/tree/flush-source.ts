@@ -1,0 +1,54 @@
+import { NO_ITEM } from '../../memtable/key-index.ts';
+import type { TableWrite } from '../../memtable/table-state-store.ts';
+import { ENTRY_HEADER_BYTES_MAX, putEntry } from '../table/entries.ts';
+
+/** With larger values, a turn copies fewer keys. */
+const BYTES_PER_KEY_MAX = 1_024;
+
+/** Copies a sealed memtable into the input of write jobs, a bounded number of keys at a time. */
+export class FlushSource {
+  readonly #memtable: TableWrite['table'];
+  readonly #tableBytes: number;
+  readonly #next: () => number;
+  #item: number;
+  #buffer = new Uint8Array(0);
+  #end = 0;
+
+  constructor(memtable: TableWrite['table'], tableBytes: number) {
+    this.#memtable = memtable;
+    this.#tableBytes = tableBytes;
+    this.#next = memtable.remaining();
+    this.#item = this.#next();
+  }
+
+  get isDone(): boolean {
+    return this.#item === NO_ITEM;
+  }
+
+  /** Continues the current table, and returns its entries once it is full or the memtable has ended. */
+  copy(keysMax: number): Uint8Array<ArrayBuffer> | undefined {
+    const turnEnd = this.#end + keysMax * BYTES_PER_KEY_MAX;
+    for (let keys = 0; !this.isDone && this.#end < this.#tableBytes; keys++) {
+      if (keys === keysMax || this.#end >= turnEnd) return undefined;
+      const key = this.#memtable.key(this.#item);
+      const value = this.#memtable.value(this.#item);
+      this.#reserve(ENTRY_HEADER_BYTES_MAX + key.length + (value?.length ?? 0));
+      this.#end = putEntry(this.#buffer, this.#end, key, key.length, 0, value);
+      this.#item = this.#next();
+    }
+    const entries = this.#buffer.subarray(0, this.#end);
+    this.#buffer = new Uint8Array(0);
+    this.#end = 0;
+    return entries;
+  }
+
+  /** The first allocation usually suffices. Its pages take no memory until they are written. */
+  #reserve(bytes: number): void {
+    if (this.#end + bytes <= this.#buffer.length) return;
+    const grown = new Uint8Array(
+      Math.max(this.#end, Math.min(this.#memtable.bytes, this.#tableBytes)) + 2 * bytes,
+    );
+    grown.set(this.#buffer.subarray(0, this.#end));
+    this.#buffer = grown;
+  }
+}

@@ -1,0 +1,88 @@
+import type { KeyRange } from '../../state/key-ranges.ts';
+import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.ts';
+import type { LsmTuning } from '../tuning.ts';
+import { needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
+import { type MergeStep, nextStep } from './merge-step.ts';
+import { type Run, type RunSpan, runsIn, type Version } from './version.ts';
+
+/** Scans ask again for a range that did not fit. */
+const RANGE_MERGES_MAX = 8;
+
+/** Exists only in memory. After a restart, the policy finds what is left of it. */
+interface Merge {
+  readonly runs: RunSpan;
+  /** `tier` and `full` merges cover all keys, and a `range` merge is for the sake of scans. */
+  readonly kind: 'tier' | 'full' | 'range';
+  remaining: KeyRange;
+  readonly done?: () => void;
+}
+
+export interface PlannedStep extends MergeStep {
+  readonly runs: RunSpan;
+  readonly inputs: readonly Run[];
+  readonly dropsTombstones: boolean;
+  /** To be called once the keys below `end` are merged. */
+  advance(end: Uint8Array): void;
+}
+
+/** The merges in progress. They take turns, so that a long one does not hold up the merging of new runs. */
+export class MergeQueue {
+  readonly #tuning: LsmTuning;
+  #merges: Merge[] = [];
+
+  constructor(tuning: LsmTuning) {
+    this.#tuning = tuning;
+  }
+
+  /** Merges all runs of the version, and then calls `done`. */
+  addFull(version: Version, done: () => void): void {
+    this.#merges = this.#merges.filter((merge) => merge.done !== undefined);
+    const runs = version.length === 0 ? { newest: 0, oldest: 0 } : spanOf(version);
+    this.#merges.push({ runs, kind: 'full', remaining: ALL_KEYS, done });
+  }
+
+  addRange(version: Version, { from, to }: KeyRange): void {
+    const remaining = { from: from.subarray(0, BOUND_BYTES_MAX), to: to.subarray(0, BOUND_BYTES_MAX) };
+    const others = this.#merges.filter(({ kind }) => kind === 'range');
+    const isNew = others.every((other) => isEmptyRange(intersection(other.remaining, remaining)));
+    if (isNew && others.length < RANGE_MERGES_MAX)
+      this.#merges.push({ runs: spanOf(version), kind: 'range', remaining });
+  }
+
+  /** Undefined if there is nothing to merge. */
+  next(version: Version, isIdle: boolean): PlannedStep | undefined {
+    this.#addDue(version, isIdle);
+    for (let merge = this.#merges.shift(); merge !== undefined; merge = this.#merges.shift()) {
+      const step = this.#stepOf(merge, version);
+      if (step !== undefined) {
+        this.#merges.push(merge);
+        return step;
+      }
+      merge.done?.();
+      // A merge without any step must not be added again and again.
+      if (merge.remaining !== ALL_KEYS) this.#addDue(version, isIdle);
+    }
+    return undefined;
+  }
+
+  #stepOf(merge: Merge, version: Version): PlannedStep | undefined {
+    const inputs = runsIn(version, merge.runs);
+    const dropsTombstones = inputs.at(-1) === version.at(-1);
+    const step = nextStep(inputs, merge.remaining, dropsTombstones, this.#tuning.tableBytes);
+    const advance = (end: Uint8Array): void => {
+      merge.remaining = { from: end, to: merge.remaining.to };
+    };
+    return step && { ...step, runs: merge.runs, inputs, dropsTombstones, advance };
+  }
+
+  #addDue(version: Version, isIdle: boolean): void {
+    if (!this.#merges.some(({ kind }) => kind === 'full') && needsFullMerge(version, isIdle, this.#tuning)) {
+      this.#merges = [{ runs: spanOf(version), kind: 'full', remaining: ALL_KEYS }];
+      return;
+    }
+    const busy = Math.max(0, ...this.#merges.map(({ kind, runs }) => (kind === 'range' ? 0 : runs.newest)));
+    const free = version.filter(({ id }) => id > busy);
+    const runs = runsToMerge(free, version, isIdle, this.#tuning);
+    if (runs !== undefined) this.#merges.push({ runs, kind: 'tier', remaining: ALL_KEYS });
+  }
+}

@@ -1,0 +1,71 @@
+import { compareBytes } from '@flotilla/base';
+import type { KeyRange } from '../../state/key-ranges.ts';
+import { higherKey, isEmptyRange, lowerKey } from '../keys.ts';
+import { bytesOf, firstEndingAbove, overlapping, type Run, type Slice } from './version.ts';
+
+/** A table below this fraction of the full size is rewritten together with its neighbours. */
+const SMALL_TABLE = 1 / 4;
+
+/** One bounded part of a merge. With `moved`, these slices only change their run; otherwise the range is rewritten. */
+export interface MergeStep {
+  readonly range: KeyRange;
+  readonly moved: readonly Slice[] | undefined;
+}
+
+/**
+ * The first step that merges `runs`, newest first, within a range. Undefined if nothing is left to do there. With
+ * `dropsTombstones`, no older run exists.
+ */
+export function nextStep(
+  runs: readonly Run[],
+  { from: start, to }: KeyRange,
+  dropsTombstones: boolean,
+  tableBytes: number,
+): MergeStep | undefined {
+  /** A corrupt range cannot be rewritten, and a large table that overlaps no other need not be. */
+  const movable = (run: Run, at: number): MergeStep | undefined => {
+    const first = run.slices[at] as Slice;
+    const { table } = first;
+    if (table === undefined) return { range: first, moved: [first] };
+    if (first.start > 0 || table.bytes < SMALL_TABLE * tableBytes) return undefined;
+    if (dropsTombstones && table.tombstones > 0) return undefined;
+    let end = at + 1;
+    while (run.slices[end]?.table?.number === table.number) end++;
+    const moved = run.slices.slice(at, end);
+    const range = { from: first.from, to: (moved.at(-1) as Slice).to };
+    return bytesOf(moved) === table.footerAt && isAlone(runs, run, range) ? { range, moved } : undefined;
+  };
+
+  for (let from = start; !isEmptyRange({ from, to }); ) {
+    let firstKey = to;
+    let end = to;
+    let move: { readonly run: Run; readonly step: MergeStep } | undefined;
+    for (const run of runs) {
+      let bytes = 0;
+      for (let at = firstEndingAbove(run.slices, from); at < run.slices.length; at++) {
+        const slice = run.slices[at] as Slice;
+        if (compareBytes(slice.from, end) >= 0) break;
+        const step = movable(run, at);
+        if (step !== undefined) {
+          move = { run, step };
+          end = higherKey(from, slice.from);
+          break;
+        }
+        firstKey = lowerKey(firstKey, higherKey(from, slice.from));
+        bytes += slice.end - slice.start;
+        if (bytes < tableBytes || compareBytes(slice.to, end) >= 0) continue;
+        move = undefined;
+        end = slice.to;
+      }
+    }
+    if (compareBytes(firstKey, end) < 0) return { range: { from: firstKey, to: end }, moved: undefined };
+    if (move === undefined) return undefined;
+    if (move.run !== runs.at(-1) || !isAlone(runs, move.run, move.step.range)) return move.step;
+    from = move.step.range.to;
+  }
+  return undefined;
+}
+
+function isAlone(runs: readonly Run[], run: Run, range: KeyRange): boolean {
+  return runs.every((other) => other === run || overlapping(other.slices, range).length === 0);
+}

@@ -1,0 +1,297 @@
+import { assert } from '@flotilla/base';
+import type { LogSink, Random, TimerId, Timers } from '@flotilla/ports';
+import type { TableWrite } from '../../memtable/table-state-store.ts';
+import type { KeyRange } from '../../state/key-ranges.ts';
+import type { Job, JobResult, JobRunner } from '../jobs/jobs.ts';
+import { BOUND_BYTES_MAX, isEmptyRange } from '../keys.ts';
+import type { TableIdentity } from '../table/format.ts';
+import type { TableReaders } from '../table/table-reader.ts';
+import type { LsmTuning } from '../tuning.ts';
+import type { Catalog } from './catalog.ts';
+import { FlushSource } from './flush-source.ts';
+import { stepsBeforeFlush } from './merge-policy.ts';
+import { MergeQueue, type PlannedStep } from './merge-queue.ts';
+import {
+  ALL_RUNS,
+  corruptSlice,
+  type Edit,
+  edited,
+  type Locate,
+  overlapping,
+  type Slice,
+  slicesOf,
+  tablesOf,
+  type Version,
+} from './version.ts';
+
+export interface TreeOptions {
+  readonly catalog: Catalog;
+  /** The table files that exist at startup. */
+  readonly files: readonly number[];
+  readonly readers: TableReaders;
+  readonly runner: JobRunner;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly log: LogSink;
+  readonly tuning: LsmTuning;
+}
+
+type Flush = Pick<TableWrite, 'table' | 'done'>;
+
+/**
+ * Performs every change of the durable state: flushes, merge steps, releases and the removal of files.
+ *
+ * It runs one operation at a time, so none can invalidate the inputs of another. Each is bounded, so a flush never waits
+ * long. An operation first makes its tables durable and then commits the catalog. A file is removed only when neither the
+ * committed version nor a pinned one names it.
+ *
+ * A failed job loses nothing, because its inputs still exist, and is repeated. A failed catalog commit is final.
+ */
+export class Tree {
+  readonly #options: TreeOptions;
+  readonly #merges: MergeQueue;
+  readonly #flushes: Flush[] = [];
+  readonly #releases: KeyRange[] = [];
+  readonly #pinned: Version[] = [];
+  /** Table files that may exist. */
+  readonly #files: Set<number>;
+  #isBusy = false;
+  #stepsSinceFlush = 0;
+  /** The kind of the last job if it failed. Other work then goes first, because it may free space. */
+  #failedJob: Job['kind'] | undefined;
+  #isIdle = false;
+  #idleTimer: TimerId | undefined;
+  #retryTimer: TimerId | undefined;
+  #failure: Error | undefined;
+  #closed: (() => void) | undefined;
+
+  constructor(options: TreeOptions) {
+    this.#options = options;
+    this.#merges = new MergeQueue(options.tuning);
+    this.#files = new Set(options.files);
+    this.#restartIdleTimer();
+    this.#wake();
+  }
+
+  get version(): Version {
+    return this.#options.catalog.version;
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  get isClosing(): boolean {
+    return this.#closed !== undefined;
+  }
+
+  /** Adds a sealed memtable as the newest run. Flushes become durable atomically and in order. */
+  flush(flush: Flush): void {
+    this.#flushes.push(flush);
+    this.#wake();
+  }
+
+  /** Removes a range from all runs, before any flush that has not begun. */
+  release(from: Uint8Array, to: Uint8Array): void {
+    const range = { from: from.slice(0, BOUND_BYTES_MAX), to: to.slice(0, BOUND_BYTES_MAX) };
+    if (!isEmptyRange(range)) this.#releases.push(range);
+    this.#wake();
+  }
+
+  mergeRange(range: KeyRange): void {
+    this.#merges.addRange(this.version, range);
+    this.#wake();
+  }
+
+  /** Merges the current runs into one. `done` is not called if the tree fails or closes first. */
+  mergeAll(done: () => void): void {
+    this.#merges.addFull(this.version, () => this.#options.timers.soon(done));
+    this.#wake();
+  }
+
+  /** Keeps the files of the current version until the returned function is called, which must happen once. */
+  pin(): () => void {
+    const { version } = this;
+    this.#pinned.push(version);
+    return () => {
+      this.#pinned.splice(this.#pinned.indexOf(version), 1);
+      this.#wake();
+    };
+  }
+
+  /** Completes the pending flushes and releases, without repeating a failed one, and abandons the merges. */
+  close(done: () => void): void {
+    assert(!this.isClosing, 'the store is already closed');
+    const { timers } = this.#options;
+    this.#closed = done;
+    if (this.#idleTimer !== undefined) timers.clear(this.#idleTimer);
+    if (this.#retryTimer !== undefined) {
+      timers.clear(this.#retryTimer);
+      this.#isBusy = false;
+    }
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#options.timers.soon(() => this.#next());
+  }
+
+  /** Starts the most urgent operation, which calls this again when it has ended. */
+  #next(): void {
+    if (this.#failure !== undefined) {
+      while (this.#flushes.length > 0) this.#flushes.shift()?.done(this.#failure);
+    } else if (this.#release() || this.#removeFiles() || this.#flushOrMerge()) return;
+    this.#isBusy = this.isClosing;
+    this.#closed?.();
+  }
+
+  #release(): boolean {
+    if (this.#releases.length === 0) return false;
+    this.#restartIdleTimer();
+    this.#apply(this.#releases.splice(0).map((range) => ({ runs: ALL_RUNS, range, slices: [] })));
+    return true;
+  }
+
+  #removeFiles(): boolean {
+    const live = tablesOf([this.version, ...this.#pinned]);
+    const numbers = [...this.#files].filter((number) => !live.has(number));
+    if (numbers.length === 0 || this.#failedJob === 'remove') return false;
+    for (const number of numbers) this.#options.readers.forget(number);
+    this.#run({ kind: 'remove', numbers }, () => {
+      for (const number of numbers) this.#files.delete(number);
+      this.#next();
+    });
+    return true;
+  }
+
+  #flushOrMerge(): boolean {
+    const [flush] = this.#flushes;
+    const mustWait = flush === undefined || this.#stepsSinceFlush < this.#stepsBefore(flush);
+    const step = mustWait && !this.isClosing ? this.#merges.next(this.version, this.#isIdle) : undefined;
+    if (step !== undefined) this.#merge(step);
+    else if (flush !== undefined)
+      this.#write(flush, new FlushSource(flush.table, this.#options.tuning.tableBytes), []);
+    return step !== undefined || flush !== undefined;
+  }
+
+  #stepsBefore({ table }: Flush): number {
+    const steps = stepsBeforeFlush(this.version.length, table.bytes, this.#options.tuning);
+    if (this.#failedJob === 'write') return Math.max(1, steps);
+    return this.#failedJob === 'merge' && Number.isFinite(steps) ? 0 : steps;
+  }
+
+  #write(flush: Flush, source: FlushSource, slices: readonly Slice[]): void {
+    const { catalog, timers, tuning } = this.#options;
+    this.#stepsSinceFlush = 0;
+    if (source.isDone) {
+      this.#restartIdleTimer();
+      const added = slices.length === 0 ? undefined : { id: catalog.nextNumber(), slices };
+      this.#commit(added === undefined ? this.version : [added, ...this.version], () => {
+        this.#flushes.shift();
+        flush.done(undefined);
+      });
+      return;
+    }
+    const entries = source.copy(tuning.flushKeysPerTurn);
+    if (entries === undefined) timers.soon(() => this.#write(flush, source, slices));
+    else {
+      this.#run({ kind: 'write', entries, identity: this.#newTable(), shape: tuning }, (result) => {
+        assert(result.kind === 'done', 'a flush reads no table');
+        this.#write(flush, source, [...slices, ...slicesOf(result.written)]);
+      });
+    }
+  }
+
+  #merge({ runs, range, moved, inputs, dropsTombstones, advance }: PlannedStep): void {
+    this.#stepsSinceFlush++;
+    if (moved !== undefined) {
+      this.#apply([{ runs, range, slices: moved }], () => advance(range.to));
+      return;
+    }
+    const { log, tuning } = this.#options;
+    const parts = inputs.map(({ slices }) => ({ slices: overlapping(slices, range) }));
+    const output = { identity: this.#newTable(), shape: tuning };
+    this.#run({ kind: 'merge', inputs: parts, range, dropsTombstones, ...output }, (result) => {
+      if (result.kind === 'corrupt') {
+        log.log('error', 'state-table-corrupt', { why: result.message });
+        // Dropping the range instead would let older entries, or none, appear in its place.
+        this.#apply([{ runs, range: result.range, slices: [corruptSlice(result.range)] }]);
+        return;
+      }
+      const to = result.end ?? range.to;
+      this.#apply([{ runs, range: { from: range.from, to }, slices: slicesOf(result.written) }], () =>
+        advance(to),
+      );
+    });
+  }
+
+  #newTable(): TableIdentity {
+    const number = this.#options.catalog.nextNumber();
+    this.#files.add(number);
+    return { number, salt: this.#options.random.u32() };
+  }
+
+  /** After a failure, the operation is abandoned and chosen again later. */
+  #run(job: Job, done: (result: Exclude<JobResult, { kind: 'failed' }>) => void): void {
+    const { runner, timers, log, tuning } = this.#options;
+    runner.run(job, (result) => {
+      if (result.kind !== 'failed') {
+        // Removing the partial file of a failed job says nothing about the next attempt.
+        if (job.kind !== 'remove') this.#failedJob = undefined;
+        done(result);
+        return;
+      }
+      log.log('warn', 'state-job-failed', { job: job.kind, why: result.message });
+      this.#failedJob = job.kind;
+      if (this.isClosing) {
+        if (job.kind === 'write')
+          this.#failure = new Error(`the state could not be flushed: ${result.message}`);
+        this.#next();
+        return;
+      }
+      this.#retryTimer = timers.set(tuning.retryMs, () => {
+        this.#retryTimer = undefined;
+        this.#next();
+      });
+    });
+  }
+
+  #apply(edits: readonly Edit[], committed?: () => void): void {
+    const locate: Locate = (table, key) => {
+      try {
+        return this.#options.readers.of(table).offsetOf(key);
+      } catch {
+        // The offset is only an estimate. Reads and merges report a table that cannot be read.
+        return undefined;
+      }
+    };
+    this.#commit(
+      edits.reduce((version, edit) => edited(version, edit, locate), this.version),
+      committed,
+    );
+  }
+
+  #commit(next: Version, committed?: () => void): void {
+    const { version } = this;
+    const ended = (failure: Error | undefined): void => {
+      this.#failure = failure;
+      if (failure === undefined) committed?.();
+      this.#next();
+    };
+    if (next.length === version.length && next.every((run, at) => run === version[at])) ended(undefined);
+    else this.#options.catalog.commit(next, ended);
+  }
+
+  #restartIdleTimer(): void {
+    const { timers, tuning } = this.#options;
+    this.#isIdle = false;
+    if (this.#idleTimer !== undefined) timers.clear(this.#idleTimer);
+    if (this.isClosing) return;
+    this.#idleTimer = timers.set(tuning.idleMs, () => {
+      this.#isIdle = true;
+      this.#wake();
+    });
+  }
+}
