@@ -15,7 +15,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { hexEncode, utf8Encode } from '../../packages/base/src/index.ts';
 import { ReadOperation, WriteOperation } from '../../packages/client/src/core/index.ts';
-import { checkpointLimits } from '../../packages/storage/src/limits.ts';
+import { flushLimits } from '../../packages/storage/src/limits.ts';
 import { type SimClient, SimCluster } from '../../packages/testkit/src/internal.ts';
 import { type AuthChange, limits } from '../../packages/wire/src/index.ts';
 import { readOptions } from './program.ts';
@@ -95,7 +95,7 @@ class MeasuredCluster {
       shards: 16,
       tuning: {},
       pieceBytes,
-      checkpointMs: checkpointLimits.paceMs,
+      checkpointMs: flushLimits.paceMs,
     });
     this.#cluster.bootstrap();
     if (hasRoles) enableRoles(this.#cluster, 'c1');

@@ -1,24 +1,17 @@
 // Measures random overwrites and cold reads at the level of the state store, in one process. Linux only.
 //
 //   node tools/bootstrap.mjs tools/bench/large-state.ts --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
-//     [--engine btree|tables]
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import type { StateStore } from '../../packages/ports/src/index.ts';
-import { checkpointLimits } from '../../packages/storage/src/limits.ts';
 import { LmdbEnvironment } from '../../packages/storage/src/lmdb/environment.ts';
-import {
-  createDirectoryState,
-  openDirectoryState,
-} from '../../packages/storage/src/lsm/disk/directory-state.ts';
-import { lsmSizesOf } from '../../packages/storage/src/lsm/lsm-sizes.ts';
-import { defaultLsmTuning } from '../../packages/storage/src/lsm/tuning.ts';
+import { DiskStateStore } from '../../packages/storage/src/lsm/disk/disk-state-store.ts';
+import { initializeCatalog } from '../../packages/storage/src/lsm/disk/lmdb-catalog.ts';
 import { stateSizesOf } from '../../packages/storage/src/memory-budget.ts';
-import { LmdbStateStore } from '../../packages/storage/src/state/lmdb-state-store.ts';
-import { createWasmHasher, NodeRandom, NodeTimers } from '../../packages/transport/src/index.ts';
+import { NodeTimers } from '../../packages/transport/src/index.ts';
 import { bytesOf, positiveOption, printLine, readOptions, refuse } from './program.ts';
 
 const PUTS_PER_TURN = 256;
@@ -31,15 +24,12 @@ const COLD_PUTS = 1_000;
 const options = readOptions('Reads and overwrites random records of one state store, as apply does.', {
   data: { fallback: '', help: 'directory for the state; loaded if it does not exist (required)' },
   keys: { fallback: '1000000', help: 'stored records, with 46-byte keys and 150-byte values' },
-  puts: { fallback: '2000000', help: 'overwrites to measure, including their checkpoints' },
+  puts: { fallback: '2000000', help: 'overwrites to measure, including their flushs' },
   memory: { fallback: '2048MiB', help: 'memory budget' },
-  engine: { fallback: 'btree', help: 'btree, which stores use, or tables' },
   cold: { fallback: false, help: 'instead, measure the bytes read from disk with an empty page cache' },
 });
 if (options.data === '') refuse('--data must name a directory');
-if (options.engine !== 'btree' && options.engine !== 'tables') refuse('--engine must be btree or tables');
 const keyCount = positiveOption(options, 'keys');
-const hasher = await createWasmHasher();
 const timers = new NodeTimers();
 const key = Buffer.alloc(46, 1);
 const value = Buffer.alloc(150, 2);
@@ -57,29 +47,16 @@ function counter(file: 'io' | 'status', name: string): number {
   );
 }
 
-async function openStore(): Promise<{ store: StateStore; close: () => Promise<void> }> {
-  const memoryBytes = bytesOf(options.memory);
-  if (options.engine === 'btree') {
-    const environment = new LmdbEnvironment(options.data);
-    const sizes = stateSizesOf(memoryBytes);
-    const store = new LmdbStateStore(environment, environment.table('meta'), { timers, hasher, sizes });
-    return { store, close: () => store.close() };
-  }
-  if (!existsSync(options.data)) await createDirectoryState(options.data, timers);
-  return openDirectoryState(options.data, {
-    timers,
-    random: new NodeRandom(),
-    log: { log: (_level, event, fields) => refuse(`${event}: ${JSON.stringify(fields)}`) },
-    tuning: defaultLsmTuning,
-    sizes: lsmSizesOf(memoryBytes),
-    paceMs: checkpointLimits.paceMs,
-  });
-}
-
 async function withStore(use: (store: StateStore) => Promise<void>): Promise<void> {
-  const { store, close } = await openStore();
+  const environment = new LmdbEnvironment(options.data);
+  await initializeCatalog(environment);
+  const store = new DiskStateStore(environment, {
+    timers,
+    log: { log: (_level, event, fields) => refuse(`${event}: ${JSON.stringify(fields)}`) },
+    sizes: stateSizesOf(bytesOf(options.memory)),
+  });
   await use(store);
-  await close();
+  await store.close();
 }
 
 function files(): string[] {
@@ -107,7 +84,7 @@ function seekInShards(store: StateStore): void {
   }
 }
 
-function checkpoint(store: StateStore): Promise<void> {
+function flush(store: StateStore): Promise<void> {
   return new Promise((resolve) =>
     store.commit((failure) => (failure ? refuse(failure.message) : resolve()), 'soon'),
   );
@@ -124,7 +101,7 @@ async function write(store: StateStore, count: number, put: (number: number) => 
     while (store.isCongested) await sleep(1);
     longestMs = Math.max(longestMs, performance.now() - since);
   }
-  await checkpoint(store);
+  await flush(store);
   return longestMs;
 }
 

@@ -9,7 +9,7 @@
 // pages and delete the old copy. That period is reported separately and excluded from the baseline.
 import { must } from '../../packages/base/src/index.ts';
 import type { Db } from '../../packages/client/src/index.ts';
-import { checkpointLimits, storageTuning } from '../../packages/storage/src/limits.ts';
+import { flushLimits, storageTuning } from '../../packages/storage/src/limits.ts';
 import { shardOfKey, tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import {
@@ -87,7 +87,7 @@ function p99(observed: readonly Observed[]): number {
 }
 
 /** Time for the slowest store to complete a checkpoint. */
-const CHECKPOINT_MS = 1.25 * checkpointLimits.paceMs;
+const CHECKPOINT_MS = 1.25 * flushLimits.paceMs;
 
 /** Estimates the time to delete `records` records at `keys` per transaction. */
 function removalMs(records: number, keys: number): number {

@@ -17,6 +17,7 @@ export const libraries: Entries = { client, testkit };
 const programs = {
   flotilla: 'tools/pack/launcher.ts',
   main: 'packages/cli/src/main.ts',
+  'state-worker': 'packages/storage/src/lsm/jobs/state-worker.ts',
   'sim-main': 'packages/testkit/src/sim-main.ts',
   'sim-worker': 'packages/testkit/src/sim-worker.ts',
 };

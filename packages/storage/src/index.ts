@@ -15,13 +15,18 @@ export { syncDirectory } from './datadir/sync-directory.ts';
 export type { StorageTuning } from './limits.ts';
 export { keyBytesMax, storageTuning } from './limits.ts';
 export { LmdbReader } from './lmdb/reader.ts';
+export type { DiskStateOptions } from './lsm/disk/disk-state-store.ts';
+/** @deprecated Use `DiskStateOptions` and `DiskStateStore`. */
+export {
+  type DiskStateOptions as LmdbStateOptions,
+  DiskStateStore,
+  DiskStateStore as LmdbStateStore,
+} from './lsm/disk/disk-state-store.ts';
 export type { MemoryWorld } from './memory/commits.ts';
 export { MemoryLogStore } from './memory/log-store.ts';
 export { MemoryStateStore, type StateCopy } from './memory/state-store.ts';
 export { MemoryTableStore } from './memory/table-store.ts';
 export { type StateSizes, stateSizesOf } from './memory-budget.ts';
-export type { LmdbStateOptions } from './state/lmdb-state-store.ts';
-export { LmdbStateStore } from './state/lmdb-state-store.ts';
 export type { StoredLog, StoredRun } from './stored-log.ts';
 export type { SegmentedLogOptions } from './wal/segmented-log-store.ts';
 /** @deprecated Use `SegmentedLogOptions` and `SegmentedLogStore`. */

@@ -1,5 +1,4 @@
 import type { Hasher } from '@flotilla/ports';
-import type { TransactionLimits } from './lmdb/writer.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -97,79 +96,16 @@ export const logLimits: {
   lowSpace: { liveFactor: 1.25, spareSegments: 2 },
 };
 
-/** A memtable is sealed after the commit that reaches `bytesMax` or `putsMax`, unless `pageSharingLimits` apply. */
-export interface CheckpointLimits extends TransactionLimits {
-  /** Default interval between the starts of two checkpoints. */
+export const flushLimits: {
+  /** Default interval between the starts of two flushes. */
   readonly paceMs: number;
-  /**
-   * A checkpoint whose sync takes two steps lowers the key limit, down to `putsMin`. A full one within one step
-   * raises it.
-   */
-  readonly stepMs: number;
-  readonly putsMin: number;
-  /** Key limit until the disk's speed is known. */
-  readonly putsFirst: number;
-  /** A checkpoint is deferred only if the memtable has absorbed this many bytes of overwrites. */
-  readonly savedBytesMin: number;
-  /** A checkpoint is deferred only if this many bytes were written in the last interval. */
+  /** A flush is deferred only if this many bytes were written in the last interval. */
   readonly busyBytesMin: number;
   /** This many tombstones prevent deferral, because the first scan to reach them visits all of them. */
   readonly deletionsMax: number;
-  /**
-   * Limits the keys and values written between checkpoints, overwrites included, and thus the replay after a
-   * crash. A larger memtable budget raises it, unless disk space is short.
-   */
+  /** Limits the keys and values written between flushes, overwrites included, and thus the replay after a crash. */
   readonly writtenBytesMax: number;
-  /** Bytes of filled ranges per early write, small enough that the sync does not delay the log. */
-  readonly aheadBytesMin: number;
-}
-
-/**
- * Checkpoints are infrequent and large: clients do not wait for them, and each page write then covers many
- * records. The pages of an imported shard are written early, because syncing 10 MiB at once delays the syncs
- * of the log.
- *
- * In a large state each put can dirty its own page. Beyond 131,072 dirty pages, LMDB spills them
- * synchronously.
- */
-export const checkpointLimits: CheckpointLimits = {
-  paceMs: 4_000,
-  stepMs: 2_000,
-  putsMin: 2_048,
-  putsFirst: 16_384,
-  savedBytesMin: mebibyte,
-  busyBytesMin: 4 * mebibyte,
-  deletionsMax: 4_096,
-  bytesMax: 28 * mebibyte,
-  putsMax: 114_688,
-  writtenBytesMax: 64 * mebibyte,
-  aheadBytesMin: mebibyte / 2,
-};
-
-/** A memtable outgrows `checkpointLimits` while that lets more of its keys share a page of the state file. */
-export const pageSharingLimits: {
-  /** Keys of the memtable per page of the file. Below this range few pages are shared, and above it little is left to gain. */
-  readonly keysPerPageMin: number;
-  readonly keysPerPageMax: number;
-  /** Free disk space for two of the largest checkpoints and their log entries. */
-  readonly vacantBytesMin: number;
-  /** Below half of that space, apply pauses at this size of all memtables, which the disk reserve covers (decision 6). */
-  readonly scarcePendingBytesMax: number;
-} = {
-  keysPerPageMin: 1 / 8,
-  keysPerPageMax: 8,
-  vacantBytesMin: 2_048 * mebibyte,
-  scarcePendingBytesMax: 64 * mebibyte,
-};
-
-/**
- * A checkpoint writes `keysPerNewKey` keys for each one that the next memtable receives, which leaves a third of that
- * memtable for the sync. To keep up, it extends its time slices to `sliceMs`.
- */
-export const checkpointLead: { readonly keysPerNewKey: number; readonly sliceMs: number } = {
-  keysPerNewKey: 1.5,
-  sliceMs: 8,
-};
+} = { paceMs: 4_000, busyBytesMin: 4 * mebibyte, deletionsMax: 4_096, writtenBytesMax: 64 * mebibyte };
 
 /**
  * The value that reaches `bytesMax` is still cached. Above `valueBytesMax`, copying costs more than the
@@ -215,36 +151,11 @@ export const freeSpaceLimits: {
   logReserveBytes: 128 * mebibyte,
 };
 
-export const compactionLimits: {
-  /** Copied per transaction. Checkpoints wait for one such step, and its sync delays those of the log. */
-  readonly stepBytes: number;
-  /** File system space that the copy leaves, in addition to the reserve of the log. */
-  readonly reserveBytes: number;
-  readonly pollMs: number;
-} = { stepBytes: 2 * mebibyte, reserveBytes: 64 * mebibyte, pollMs: 50 };
-
-/** How long one slice of a state transaction may block the event loop. */
-export const stateSliceMs = 1;
-
-/** The pause after each slice. */
-export const statePauseMs = 3;
-
-/** A transaction stops pausing after this long, because concurrent writes accumulate in memory. */
-export const statePausesMsMax = 1_500;
-
 /**
- * Returns a store's checkpoint interval: 0.75 to 1.25 times the default, derived from its ID. Stores that
- * start together would otherwise checkpoint at the same time and slow down a whole quorum.
+ * Returns a store's flush interval: 0.75 to 1.25 times the default, derived from its ID. Stores that
+ * start together would otherwise flush at the same time and slow down a whole quorum.
  */
 export function statePaceMsOf(storeId: string, hasher: Hasher): number {
   hasher.hash(new TextEncoder().encode(storeId));
-  return Math.round(checkpointLimits.paceMs * (0.75 + (hasher.low % 1024) / 2048));
-}
-
-/**
- * Returns the size of an early write. It varies by store, so that replicas do not sync the same pages
- * simultaneously.
- */
-export function earlyWriteBytesOf(paceMs: number): number {
-  return Math.max(1, checkpointLimits.aheadBytesMin * (paceMs / checkpointLimits.paceMs));
+  return Math.round(flushLimits.paceMs * (0.75 + (hasher.low % 1024) / 2048));
 }

@@ -1,6 +1,6 @@
 import { formatBytes, formatCount, must, utf8Encode, Writer } from '../../../packages/base/src/index.ts';
 import { WriteOperation } from '../../../packages/client/src/core/index.ts';
-import { checkpointLimits } from '../../../packages/storage/src/limits.ts';
+import { flushLimits } from '../../../packages/storage/src/limits.ts';
 import { type SimClient, SimCluster, type SimStore } from '../../../packages/testkit/src/internal.ts';
 import {
   type AdminMethod,
@@ -61,7 +61,7 @@ class MeasuredCluster {
       // A store's own defaults: one scrub a day.
       integrityTuning: {},
       pieceBytes: limits.importPieceBytes,
-      checkpointMs: checkpointLimits.paceMs,
+      checkpointMs: flushLimits.paceMs,
     });
     const ids = new Set(this.#cluster.stores.map(({ id }) => id));
     this.#cluster.world.links.weather = (from, to, bytes) => {

@@ -9,7 +9,7 @@ import { PageFile } from './page-file.ts';
 /** Recovery reads the whole log anyway. The large tables of the state are checked page by page as they are used. */
 const tablesOf = {
   log: { eager: ['meta', 'replicas', 'hard', 'runs'], lazy: [] },
-  catalog: { eager: ['meta', 'catalog'], lazy: [] },
+  'state/tables': { eager: ['meta', 'catalog'], lazy: [] },
   state: { eager: ['meta'], lazy: ['records', 'tails'] },
 } as const;
 

@@ -2,11 +2,10 @@ import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { assert, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
-import { removeCopyDirectory } from '../compaction/copy-directory.ts';
 import { preallocationFreeBytesMin, statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
+import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import type { StateSizes } from '../memory-budget.ts';
-import { LmdbStateStore } from '../state/lmdb-state-store.ts';
 import type { RecoveredLog } from '../wal/recovery.ts';
 import { SegmentedLogStore } from '../wal/segmented-log-store.ts';
 import { DataLock } from './data-lock.ts';
@@ -24,7 +23,8 @@ import {
   writeIdentity,
 } from './identity.ts';
 import { openLog, refuseUsedLog, segmentedLogPath } from './log-directory.ts';
-import { type CheckedEnvironment, openEnvironment, openOrExplain, writeSentinel } from './sentinel.ts';
+import { type CheckedEnvironment, openOrExplain, TABLES, writeSentinel } from './sentinel.ts';
+import { checkState, openState } from './state-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 export interface DirectoryExpectations {
@@ -36,7 +36,7 @@ export interface DirectoryExpectations {
 export interface DirectoryOptions {
   readonly timers: Timers;
   readonly hasher?: Hasher;
-  /** Receives the progress of a log conversion, and warnings from recovery. */
+  /** Receives the progress of a conversion, and warnings from recovery and from background work. */
   readonly log?: LogSink;
   /** The size of log segments, a multiple of 4 KiB. Default: 16 MiB. */
   readonly segmentBytes?: number;
@@ -53,7 +53,7 @@ export interface DataDirectory {
   readonly identity: StoreIdentity | undefined;
   /** Until the directory has an identity, both stores are empty and reject commits. */
   readonly logStore: SegmentedLogStore;
-  readonly stateStore: LmdbStateStore;
+  readonly stateStore: DiskStateStore;
   readonly disk: DiskSpace;
   readonly health: DirectoryHealth;
   /** Durably assigns the identity of an uninitialized directory. May be called only once. */
@@ -85,10 +85,7 @@ export async function openDataDirectory(
     const found = await readIdentity(path);
     const file = ifInitialized(found);
     if (file !== undefined) checkIdentity(path, file.identity, expectations);
-    const state = openEnvironment(path, 'state', file, opened);
-    await removeCopyDirectory(state.environment.path);
-    // The former process may have renamed a compacted file without making the new name durable.
-    await syncDirectory(state.environment.path);
+    await checkState(path, file);
     const hasher = options.hasher ?? new Xxh64();
     if (file?.state !== 'established') await refuseUsedLog(path, file, hasher);
     const own =
@@ -96,6 +93,7 @@ export async function openDataDirectory(
         ? found
         : await markUninitialized(path, expectations.storeId);
     const log = await openLog(path, own, { ...options, hasher });
+    const state = await openState(path, own, { ...options, hasher }, opened);
     const directory = new OpenDirectory(path, lock, log, state, own, expectations, { ...options, hasher });
     if (file?.state === 'establishing') await directory.finishEstablishing(file.identity);
     return directory;
@@ -122,7 +120,7 @@ class OpenDirectory implements DataDirectory {
   readonly path: string;
   readonly incarnation: string;
   readonly logStore: SegmentedLogStore;
-  readonly stateStore: LmdbStateStore;
+  readonly stateStore: DiskStateStore;
   readonly disk: SampledDiskSpace;
   readonly health: DirectoryHealth;
   identity: StoreIdentity | undefined;
@@ -151,19 +149,9 @@ class OpenDirectory implements DataDirectory {
     const vacantBytes = (): number => this.disk.vacantBytes();
     const mayGrow = (): boolean => vacantBytes() > preallocationFreeBytesMin;
     const paceMs = statePaceMsOf(expectations.storeId, hasher);
-    this.stateStore = openOrExplain(
-      path,
-      'state',
-      () =>
-        new LmdbStateStore(state.environment, state.meta, {
-          ...common,
-          vacantBytes,
-          paceMs,
-          sizes: options.stateSizes,
-        }),
-    );
-    // Must follow the opening of all tables, because it counts their pages.
-    this.disk = new SampledDiskSpace(path, () => this.stateStore.reusableBytes());
+    const stateOptions = { ...common, log: options.log, vacantBytes, paceMs, sizes: options.stateSizes };
+    this.stateStore = openOrExplain(path, TABLES, () => new DiskStateStore(state.environment, stateOptions));
+    this.disk = new SampledDiskSpace(path, () => 0);
     this.logStore = new SegmentedLogStore(segmentedLogPath(path), log, { ...common, mayGrow, segmentBytes });
     this.health = new DirectoryHealth(
       path,

@@ -1,4 +1,4 @@
-import { FlotillaError, REBUILD_ADVICE } from '@flotilla/base';
+import { CorruptionError, FlotillaError, REBUILD_ADVICE } from '@flotilla/base';
 
 export type DataDirectoryProblem =
   | 'in-use'
@@ -56,4 +56,25 @@ export function changedWhileOpen(
 export function isResourceShortage(error: unknown): boolean {
   const code = (error as NodeJS.ErrnoException | undefined)?.code;
   return code === 'EMFILE' || code === 'ENFILE' || code === 'ENOMEM';
+}
+
+export async function notConverted(
+  path: string,
+  part: 'log' | 'state',
+  error: unknown,
+): Promise<DataDirectoryError> {
+  // LMDB delivers the cause of a failed commit in a second promise, which must be handled.
+  const { commitError } = error as { readonly commitError?: Promise<never> };
+  const cause = (await commitError?.catch((reason: unknown) => reason)) ?? error;
+  const advice =
+    cause instanceof CorruptionError
+      ? 'Start the version that last ran on this directory; version 0.1.0 first needs flotilla upgrade rollback. Run ' +
+        `flotilla verify, wait until the corrupt replicas are rebuilt, and try again. ${REBUILD_ADVICE}`
+      : `Make sure that the disk has space for a second copy of the ${part}, and try again`;
+  return new DataDirectoryError(
+    'not-converted',
+    `the ${part} in ${path} could not be converted: ${String(cause)}. The data is unchanged. ${advice}`,
+    { directory: path },
+    { cause },
+  );
 }

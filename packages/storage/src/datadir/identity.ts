@@ -11,6 +11,8 @@ export const STORAGE_FORMAT_VERSION = 3;
 export const INITIAL_STORAGE_FORMAT = 1;
 /** The oldest format whose binaries read a segmented log. */
 const SEGMENTED_LOG_FORMAT = 2;
+/** The oldest format whose binaries read a state of sorted tables. */
+const TABLES_FORMAT = 3;
 
 export interface StoreIdentity {
   readonly clusterId: string;
@@ -31,6 +33,8 @@ export interface IdentityFile {
   readonly state: 'blank' | 'establishing' | 'established';
   /** The log is an LMDB environment, as format 1 binaries need it. This field alone decides which log counts. */
   readonly hasLmdbLog?: boolean;
+  /** Likewise for the state, as format 1 and 2 binaries need it. An LMDB log implies it. */
+  readonly hasLmdbState?: boolean;
 }
 
 const FILE_NAME = 'identity.json';
@@ -41,14 +45,18 @@ export function randomIncarnation(): string {
 
 /** The identity as text with a checksum; also the value of the sentinel. */
 export function encodeIdentity(file: IdentityFile): string {
-  const { clusterId, storeId, incarnation, formatVersion } = file.identity;
-  // Older binaries read only `formatVersion`. They must refuse a segmented log even before finalization.
-  const formats =
-    file.hasLmdbLog === true
-      ? { formatVersion }
-      : { formatVersion: Math.max(formatVersion, SEGMENTED_LOG_FORMAT), activeFormat: formatVersion };
-  const content = { clusterId, storeId, incarnation, ...formats, state: file.state };
+  const { clusterId, storeId, incarnation } = file.identity;
+  const content = { clusterId, storeId, incarnation, ...formatFieldsOf(file), state: file.state };
   return `${JSON.stringify({ ...content, checksum: checksum(content) }, undefined, 2)}\n`;
+}
+
+/** Older binaries read only `formatVersion`. They must refuse a layout that they do not know even before finalization. */
+function formatFieldsOf({ identity, hasLmdbLog, hasLmdbState }: IdentityFile): Record<string, unknown> {
+  const activeFormat = identity.formatVersion;
+  if (hasLmdbLog === true) return { formatVersion: activeFormat };
+  if (hasLmdbState === true)
+    return { formatVersion: Math.max(activeFormat, SEGMENTED_LOG_FORMAT), activeFormat };
+  return { formatVersion: Math.max(activeFormat, TABLES_FORMAT), activeFormat, stateLayout: 'tables' };
 }
 
 /** Returns the identity, or a description of why the text is invalid. */
@@ -74,7 +82,12 @@ export function decodeIdentity(text: string): IdentityFile | string {
   if (!isValid) return 'a field is missing or has the wrong type';
   const format = formatVersion > STORAGE_FORMAT_VERSION ? formatVersion : activeFormat;
   const identity = { clusterId, storeId, incarnation, formatVersion: format };
-  return { identity, state, hasLmdbLog: !('activeFormat' in content) };
+  return {
+    identity,
+    state,
+    hasLmdbLog: !('activeFormat' in content),
+    hasLmdbState: !('stateLayout' in content),
+  };
 }
 
 /** The file of an uninitialized directory does not bind it to a store or cluster, and implies no data. */

@@ -17,7 +17,7 @@ import { segmentsIn } from '../wal/segment-source.ts';
 import { storedLogs } from '../wal/stored-logs.ts';
 import { writeSegmentedLogs } from '../wal/write-logs.ts';
 import { SampledDiskSpace } from './disk-space.ts';
-import { DataDirectoryError } from './errors.ts';
+import { notConverted } from './errors.ts';
 import { type IdentityFile, type StoreIdentity, writeIdentity } from './identity.ts';
 import {
   checkIncarnation,
@@ -73,7 +73,7 @@ export async function openLog(
   const { identity, state } = file;
   if (state !== 'established') await ensureEmptyLog(path, identity, options);
   else if (file.hasLmdbLog === true) await convertLmdbLog(path, file, options);
-  if (file.hasLmdbLog === true) await writeIdentity(path, { identity, state });
+  if (file.hasLmdbLog === true) await writeIdentity(path, { ...file, hasLmdbLog: false });
   const log = readOwnLog(path, identity, options.hasher);
   if (log.tornBlocks.length > 0) options.log?.log('warn', 'log-tail-discarded', { ...log.tornBlocks[0] });
   const { unreadableBlocks: blocks } = log;
@@ -122,16 +122,6 @@ export async function removeLmdbLog(directory: string): Promise<void> {
   await rmdir(path).catch(() => undefined);
 }
 
-export function notConverted(path: string, cause: unknown): DataDirectoryError {
-  return new DataDirectoryError(
-    'not-converted',
-    `the log in ${path} could not be converted: ${String(cause)}. The data is unchanged. Make sure that the ` +
-      'disk has space for a second copy of the log, and try again',
-    { directory: path },
-    { cause },
-  );
-}
-
 function readIntactLog(path: string, hasher: Hasher): RecoveredLog {
   try {
     const log = recoverLog(segmentsIn(segmentedLogPath(path)), hasher);
@@ -167,7 +157,7 @@ async function convertLmdbLog(path: string, file: IdentityFile, options: OpenLog
       await writeSegmentedLogs(segmentedLogPath(path), logs, commits, writing);
     } catch (cause) {
       await rm(segmentedLogPath(path), { recursive: true, force: true });
-      throw notConverted(path, cause);
+      throw await notConverted(path, 'log', cause);
     }
     log?.log('info', 'log-converted', { groups: logs.length, bytes: total });
   });

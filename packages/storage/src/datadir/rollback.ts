@@ -6,7 +6,7 @@ import { LmdbEnvironment } from '../lmdb/environment.ts';
 import { writeLmdbLogs } from '../lmdb-log/write-logs.ts';
 import { storedLogs } from '../wal/stored-logs.ts';
 import { DataLock } from './data-lock.ts';
-import { DataDirectoryError } from './errors.ts';
+import { DataDirectoryError, notConverted } from './errors.ts';
 import {
   type IdentityFile,
   INITIAL_STORAGE_FORMAT,
@@ -14,15 +14,9 @@ import {
   readIdentity,
   writeIdentity,
 } from './identity.ts';
-import {
-  lmdbLogPath,
-  notConverted,
-  readOwnLog,
-  refuseUsedLog,
-  removeLmdbLog,
-  segmentedLogPath,
-} from './log-directory.ts';
+import { lmdbLogPath, readOwnLog, refuseUsedLog, removeLmdbLog, segmentedLogPath } from './log-directory.ts';
 import { writeSentinel } from './sentinel.ts';
+import { convertToLmdbState, removeTables } from './state-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 /** The earlier version that introduced each storage format. A directory of any other format cannot be rolled back. */
@@ -34,18 +28,21 @@ export async function rollbackVersion(path: string): Promise<string> {
 }
 
 /**
- * Prepares a stopped store for the oldest version that supports its storage format. Only format 1 needs a change: its
- * log is converted back to LMDB, which takes effect when the identity file is replaced. Returns false if there was
- * nothing to convert.
+ * Prepares a stopped store for the oldest version that supports its storage format. The state is converted back to LMDB,
+ * and in format 1 also the log. Each conversion takes effect when the identity file is replaced. Returns false if there
+ * was nothing to convert.
  */
 export async function rollBackDirectory(path: string): Promise<boolean> {
   // Taking the lock creates files, so first make sure that this is a data directory.
   await planRollback(path);
   const lock = await DataLock.take(path);
   try {
-    const { file } = await planRollback(path);
-    if (file.hasLmdbLog === true || file.identity.formatVersion > INITIAL_STORAGE_FORMAT) return false;
+    const { file: found } = await planRollback(path);
     const hasher = new Xxh64();
+    const file = found.hasLmdbState === true ? found : await convertToLmdbState(path, found, hasher);
+    await removeTables(path);
+    if (file.hasLmdbLog === true || file.identity.formatVersion > INITIAL_STORAGE_FORMAT)
+      return file !== found;
     const former = { ...file, hasLmdbLog: true };
     if (file.state === 'established') await convertSegmentedLog(path, former, hasher);
     else await refuseUsedLog(path, ifInitialized(file), hasher);
@@ -92,10 +89,8 @@ async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Has
     }
     await syncDirectory(path);
   } catch (error) {
-    // LMDB delivers the cause of a failed commit in a second promise, which must be handled.
-    const { commitError } = error as { readonly commitError?: Promise<never> };
-    const cause = (await commitError?.catch((reason: unknown) => reason)) ?? error;
+    const failure = await notConverted(path, 'log', error);
     await removeLmdbLog(path);
-    throw notConverted(path, cause);
+    throw failure;
   }
 }

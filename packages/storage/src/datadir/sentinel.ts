@@ -10,7 +10,15 @@ import { syncDirectory } from './sync-directory.ts';
 
 /** Checks that the data in a directory belongs to its identity file (rule L7). */
 
-const SENTINEL_KEY = new TextEncoder().encode('sentinel');
+/** The folders that hold an LMDB environment with a sentinel. */
+export const LMDB_STATE = 'state';
+export const TABLES = 'state/tables';
+type EnvironmentName = 'log' | typeof LMDB_STATE | typeof TABLES;
+
+/** Independent of the kernel's page size, which can be 64 KiB. Applies only to a new file. */
+const PAGE_BYTES = 4_096;
+
+export const SENTINEL_KEY: Uint8Array = new TextEncoder().encode('sentinel');
 
 export interface CheckedEnvironment {
   readonly environment: LmdbEnvironment;
@@ -31,7 +39,7 @@ export async function writeSentinel(
 /** Opens one environment and makes sure that its sentinel and the identity file agree. */
 export function openEnvironment(
   path: string,
-  name: 'log' | 'state',
+  name: EnvironmentName,
   file: IdentityFile | undefined,
   opened: LmdbEnvironment[],
 ): CheckedEnvironment {
@@ -43,13 +51,13 @@ export function openEnvironment(
   let meta: LmdbTable;
   try {
     if (established) checkDataFile(data, name);
-    environment = new LmdbEnvironment(where);
+    environment = new LmdbEnvironment(where, PAGE_BYTES);
     opened.push(environment);
     meta = environment.table('meta');
   } catch (cause) {
     throw cause instanceof DataDirectoryError ? cause : unreadable(path, name, cause);
   }
-  checkSentinel(path, name, file, meta);
+  checkSentinel(path, name, file, sentinelOf(meta));
   // The LMDB log keeps its commit record outside `meta`.
   if (!established && commitCounter(environment.main) !== undefined) throw noIdentity(path, where);
   return { environment, meta };
@@ -74,19 +82,27 @@ export function unreadable(path: string, name: string, cause: unknown): DataDire
   );
 }
 
+export interface Sentinel {
+  readonly stored: Uint8Array | undefined;
+  /** The table of the sentinel has records. */
+  readonly isUsed: boolean;
+}
+
+export function sentinelOf(meta: LmdbTable): Sentinel {
+  return { stored: meta.get(SENTINEL_KEY), isUsed: meta.getKeysCount({ start: new Uint8Array(1) }) > 0 };
+}
+
 /** Throws `DataDirectoryError` unless the environment holds the data of the store that the identity file names. */
 export function checkSentinel(
   path: string,
   name: string,
   file: IdentityFile | undefined,
-  meta: LmdbTable,
+  { stored, isUsed }: Sentinel,
 ): void {
   const where = join(path, name);
-  const stored = meta.get(SENTINEL_KEY);
   if (stored === undefined) {
     if (file?.state === 'established') throw noSentinel(where, file.identity);
-    const used = meta.getKeysCount({ start: new Uint8Array(1) }) > 0;
-    if (used) throw noIdentity(path, where);
+    if (isUsed) throw noIdentity(path, where);
     return;
   }
   if (file === undefined) throw noIdentity(path, where);

@@ -2,14 +2,22 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptionError, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
+import { checkDataFile } from '../btree/check-file.ts';
+import { Commit } from '../btree/commit.ts';
+import { TreeCursor } from '../btree/cursor.ts';
+import { PageFile } from '../btree/page-file.ts';
+import type { KeyRange } from '../key-range.ts';
 import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
 import type { LmdbTable } from '../lmdb/environment.ts';
+import { checkMetaPages } from '../lmdb/meta-pages.ts';
 import { readShared, type Visit } from '../lmdb/range.ts';
 import { LmdbReader } from '../lmdb/reader.ts';
 import { storedLmdbLogs } from '../lmdb-log/stored-logs.ts';
-import { type KeyRange, outside } from '../state/key-ranges.ts';
-import { decodeAhead, decodeState } from '../state/state-format.ts';
-import { TailJoiner } from '../state/value-tails.ts';
+import { outside } from '../lmdb-state/key-ranges.ts';
+import { decodeAhead, decodeState } from '../lmdb-state/state-format.ts';
+import { TailJoiner } from '../lmdb-state/value-tails.ts';
+import { readCatalog } from '../lsm/disk/lmdb-catalog.ts';
+import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import type { StoredLog } from '../stored-log.ts';
 import { recoverLog } from '../wal/recovery.ts';
 import { segmentNumbers } from '../wal/segment.ts';
@@ -19,7 +27,7 @@ import { DataLock } from './data-lock.ts';
 import { DataDirectoryError } from './errors.ts';
 import { type IdentityFile, ifInitialized, readIdentity, type StoreIdentity } from './identity.ts';
 import { checkLogOwner, segmentedLogPath } from './log-directory.ts';
-import { checkSentinel, noIdentity, noSentinel } from './sentinel.ts';
+import { checkSentinel, noIdentity, noSentinel, SENTINEL_KEY, sentinelOf, TABLES } from './sentinel.ts';
 
 /**
  * Read-only access to the data directory of a stopped store. Unlike `openDataDirectory`, it accepts a corrupt
@@ -65,6 +73,8 @@ interface Opened {
   readonly reader: LmdbReader | undefined;
   /** The contents of a segmented log, which needs no reader. */
   readonly logs?: readonly StoredLog[];
+  /** A state of sorted tables needs none either. */
+  readonly tables?: StoppedTables | undefined;
 }
 
 async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
@@ -75,11 +85,17 @@ async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
     const file = await identityOf(path, damage);
     const exists = (each: string): boolean => existsSync(join(path, each, 'data.mdb'));
     const hasSegments = segmentNumbers(segmentedLogPath(path)).length > 0;
-    const hasData = hasSegments || exists('log') || exists('state');
+    const hasData = hasSegments || exists('log') || exists('state') || exists(TABLES);
     if (file === undefined && damage.length === 0 && !hasData) throw noStore(path);
     if (name === 'log' && (file === undefined ? hasSegments : file.hasLmdbLog !== true)) {
       const logs = readSegmentedLogs(path, file, damage);
       return { lock, identity: file?.identity, damage, reader: undefined, logs };
+    }
+    if (name === 'state' && (file === undefined ? !exists('state') : file.hasLmdbState !== true)) {
+      if (!exists(TABLES) && file?.state === 'established')
+        damage.push(noSentinel(join(path, TABLES), file.identity).message);
+      const tables = exists(TABLES) ? openTables(path, file, damage) : undefined;
+      return { lock, identity: file?.identity, damage, reader: undefined, tables };
     }
     const reader = exists(name) ? openReader(path, name, file, damage) : undefined;
     if (!exists(name) && file?.state === 'established') {
@@ -122,6 +138,36 @@ function readSegmentedLogs(path: string, file: IdentityFile | undefined, damage:
   return storedLogs(where, log, hasher);
 }
 
+function openTables(
+  path: string,
+  file: IdentityFile | undefined,
+  damage: string[],
+): StoppedTables | undefined {
+  const data = join(path, TABLES, 'data.mdb');
+  let pages: PageFile | undefined;
+  let tables: StoppedTables | undefined;
+  try {
+    checkDataFile(data, TABLES);
+    pages = new PageFile(data, checkMetaPages(data), 'r');
+    tables = new StoppedTables(join(path, TABLES), readCatalog(pages));
+    const meta = new Commit(pages).table('meta');
+    checkSentinel(path, TABLES, file, {
+      stored: new TreeCursor(pages, meta).get(SENTINEL_KEY),
+      isUsed: meta.entries > 0,
+    });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error;
+    damage.push(
+      error instanceof DataDirectoryError
+        ? error.message
+        : `${join(path, TABLES)}: ${(error as Error).message}`,
+    );
+  } finally {
+    pages?.close();
+  }
+  return tables;
+}
+
 function openReader(
   path: string,
   name: string,
@@ -135,7 +181,7 @@ function openReader(
     const truncation = opened.shortage();
     const meta = truncation === '' ? opened.table('meta') : undefined;
     if (truncation !== '') damage.push(truncation);
-    else if (meta !== undefined) opened.guard(() => checkSentinel(path, name, file, meta));
+    else if (meta !== undefined) opened.guard(() => checkSentinel(path, name, file, sentinelOf(meta)));
     else if (file?.state === 'established') throw noSentinel(join(path, name), file.identity);
   } catch (error) {
     if (error instanceof DataDirectoryError && error.problem === 'address-space') throw error;
@@ -183,7 +229,20 @@ class Logs extends Environment implements StoppedLogs {
 }
 
 class State extends Environment implements StoppedState {
+  readonly #tables: StoppedTables | undefined;
+
+  constructor(opened: Opened) {
+    super(opened);
+    this.#tables = opened.tables;
+  }
+
+  override close(): Promise<void> {
+    this.#tables?.close();
+    return super.close();
+  }
+
   view(damaged: (why: CorruptionError) => void): StateView {
+    if (this.#tables !== undefined) return this.#tables.intactRecords(damaged);
     const { reader } = this;
     const records = reader?.table('records', true);
     return reader === undefined || records === undefined

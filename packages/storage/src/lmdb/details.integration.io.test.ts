@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { VirtualTime, Xxh64 } from '@flotilla/base';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { checkpointLimits, stateSliceMs, storageTuning } from '../limits.ts';
-import { isTooCostly } from '../state/lmdb-state-snapshot.ts';
-import { LmdbStateStore } from '../state/lmdb-state-store.ts';
+import { isTooCostly } from '../lmdb-state/lmdb-state-snapshot.ts';
+import { LmdbStateStore } from '../lmdb-state/lmdb-state-store.ts';
 import { LmdbEnvironment } from './environment.ts';
 import { pause, type TemporaryDirectory, temporaryDirectory } from './test-harness.ts';
 

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Xxh64 } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import { LmdbStateStore } from '../state/lmdb-state-store.ts';
+import { type DiskStateOptions, DiskStateStore } from '../lsm/disk/disk-state-store.ts';
+import { initializeCatalog } from '../lsm/disk/lmdb-catalog.ts';
 import { LmdbEnvironment } from './environment.ts';
 
 /** Helpers of the tests that use real files. Not exported by the package. */
@@ -40,10 +40,14 @@ export function temporaryDirectory(): TemporaryDirectory {
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
 }
 
-export function openState(path: string, paceMs = 0): LmdbStateStore {
+/** Opens the state in `path`, and creates it if there is none. */
+export async function openState(
+  path: string,
+  options: Partial<DiskStateOptions> = {},
+): Promise<DiskStateStore> {
   const environment = new LmdbEnvironment(join(path, 'state'));
-  const options = { timers: realTimers, hasher: new Xxh64(), paceMs };
-  return new LmdbStateStore(environment, environment.table('meta'), options);
+  await initializeCatalog(environment);
+  return new DiskStateStore(environment, { timers: realTimers, paceMs: 0, ...options });
 }
 
 export function pause(ms = 1): Promise<void> {

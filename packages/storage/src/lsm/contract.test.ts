@@ -9,6 +9,6 @@ stateStoreContract('sorted tables of tiny sizes on a simulated disk', async () =
     },
     advance: async () => rig.time.advance(5),
     reopen: async () => rig.reopen(),
-    close: async () => rig.wait((done) => rig.store.close(done)),
+    close: async () => rig.wait((done) => rig.store.stop(done)),
   };
 });

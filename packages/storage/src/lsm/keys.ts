@@ -1,6 +1,6 @@
 import { compareBytes, EMPTY_BYTES } from '@flotilla/base';
+import type { KeyRange } from '../key-range.ts';
 import { keyBytesMax } from '../limits.ts';
-import type { KeyRange } from '../state/key-ranges.ts';
 
 /** The longest bound that matters: the successor of the longest key. */
 export const BOUND_BYTES_MAX: number = keyBytesMax + 1;

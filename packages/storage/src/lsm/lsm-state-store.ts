@@ -1,29 +1,24 @@
 import { assert } from '@flotilla/base';
 import type { StateSnapshot } from '@flotilla/ports';
-import { checkpointLimits, storageTuning } from '../limits.ts';
-import { BYTES_PER_KEY } from '../memory-budget.ts';
-import {
-  type MemtablePolicy,
-  type StateFile,
-  TableStateStore,
-  type TableWrite,
-} from '../memtable/table-state-store.ts';
-import type { LsmSizes } from './lsm-sizes.ts';
-import type { CatalogStore, TableFiles } from './ports.ts';
+import type { KeyRange } from '../key-range.ts';
+import { storageTuning } from '../limits.ts';
+import type { StateSizes } from '../memory-budget.ts';
+import { type Flush, type StateFile, TableStateStore } from '../memtable/table-state-store.ts';
+import type { TableFiles } from './ports.ts';
 import { TableReaders } from './table/table-reader.ts';
-import { Catalog } from './tree/catalog.ts';
 import { excessBytes } from './tree/merge-policy.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
 import { TreeReader } from './tree/tree-reader.ts';
 import { TreeSnapshot } from './tree/tree-snapshot.ts';
 import { tablesOf } from './tree/version.ts';
 
-export interface LsmOptions extends Pick<TreeOptions, 'runner' | 'timers' | 'random' | 'log' | 'tuning'> {
+export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly files: TableFiles;
-  readonly catalog: CatalogStore;
-  readonly sizes: LsmSizes;
+  readonly sizes: StateSizes;
   /** The default interval between the starts of two flushes. */
   readonly paceMs: number;
+  /** While this returns false, a commit fails an assertion. */
+  readonly ready?: (() => boolean) | undefined;
 }
 
 export interface LsmStats {
@@ -39,16 +34,16 @@ export interface LsmStats {
 export class LsmStateStore extends TableStateStore {
   readonly #file: TreeFile;
 
-  /** Throws `CorruptionError` if the catalog is corrupt. */
   constructor(options: LsmOptions) {
     const file = new TreeFile(options);
-    const { timers, paceMs, sizes } = options;
-    super(file, timers, paceMs, { cacheBytes: sizes.cacheBytes, policy: policyOf(sizes.memtableBytes) });
+    super(file, options.timers, options.paceMs, options.sizes);
     this.#file = file;
   }
 
-  /** A flush costs the same whether or not its range was empty. */
-  override filled(): void {}
+  /** For a conversion: makes all reads of a range fail until it is released. Durable with the next commit. */
+  markCorrupt(range: KeyRange): void {
+    this.#file.tree.markCorrupt(range);
+  }
 
   /** Merges what is durable into one run. `done` is not called if the store fails or closes first. */
   mergeAll(done: () => void): void {
@@ -69,23 +64,10 @@ export class LsmStateStore extends TableStateStore {
   }
 
   /** Writes what was committed; what is not committed is dropped. */
-  close(done: () => void): void {
+  stop(done: () => void): void {
     this.flush();
     this.#file.close(done);
   }
-}
-
-/** A flush costs the same per byte at any size, and a larger one saves merges. */
-function policyOf(memtableBytes: number): MemtablePolicy {
-  const isFull: MemtablePolicy['isFull'] = ({ bytes, keyCount }) =>
-    Math.max(bytes, keyCount * BYTES_PER_KEY) >= memtableBytes;
-  return {
-    isFull,
-    isSharingPages: (table) => !isFull(table),
-    writtenBytesMax: Math.max(checkpointLimits.writtenBytesMax, memtableBytes),
-    exceedsDisk: () => false,
-    syncing: () => () => {},
-  };
 }
 
 class TreeFile implements StateFile {
@@ -98,9 +80,13 @@ class TreeFile implements StateFile {
   constructor(options: LsmOptions) {
     const { files, sizes, tuning } = options;
     this.#options = options;
-    this.#readers = new TableReaders(files, { ...sizes, openFilesMax: tuning.openFilesMax });
-    const catalog = new Catalog(options.catalog);
-    this.tree = new Tree({ ...options, catalog, files: files.list(), readers: this.#readers });
+    const { leafCacheBytes: blockCacheBytes, indexCacheBytes = blockCacheBytes } = sizes;
+    this.#readers = new TableReaders(files, {
+      blockCacheBytes,
+      indexCacheBytes,
+      openFilesMax: tuning.openFilesMax,
+    });
+    this.tree = new Tree({ ...options, files: files.list(), readers: this.#readers });
     this.#reader = new TreeReader(this.#readers, (range) => this.tree.mergeRange(range));
   }
 
@@ -116,16 +102,16 @@ class TreeFile implements StateFile {
     this.#reader.scan(this.tree.version, from, to, reverse, (key, value) => visit(key, () => value));
   }
 
-  write(write: TableWrite): void {
-    this.tree.flush(write);
-  }
-
-  orphans(): readonly Uint8Array[] {
-    return [];
+  write(flush: Flush): void {
+    this.tree.flush(flush);
   }
 
   assertOpen(): void {
     assert(!this.tree.isClosing, 'cannot commit to a closed store');
+    assert(
+      this.#options.ready?.() !== false,
+      'the data directory has no identity yet; establish it before any commit',
+    );
   }
 
   snapshot(): StateSnapshot | undefined {

@@ -1,7 +1,8 @@
 import { binaryText, concatBytes, EMPTY_BYTES } from '@flotilla/base';
 import type { Random, Timers } from '@flotilla/ports';
 import { type Job, type JobResult, type JobRunner, runJob } from './jobs/jobs.ts';
-import type { CatalogEntry, CatalogStore, ReadableFile, TableFiles, WritableFile } from './ports.ts';
+import type { CatalogEntry, ReadableFile, TableFiles, WritableFile } from './ports.ts';
+import { Catalog, emptyCatalog } from './tree/catalog.ts';
 
 const DELAY_MS_MAX = 3;
 
@@ -13,13 +14,15 @@ interface MemoryFile {
 }
 
 /** The files, the catalog and the worker of a simulated store, with the faults of a real disk. */
-export class MemoryDisk implements TableFiles, CatalogStore, JobRunner {
+export class MemoryDisk implements TableFiles, JobRunner {
   /** Writes beyond this total fail with `ENOSPC`. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
   /** The probability that a write, a sync or a removal fails with `EIO`. */
   failureRate = 0;
   openFiles = 0;
-  readonly catalog: Map<string, CatalogEntry> = new Map();
+  readonly catalog: Map<string, CatalogEntry> = new Map(
+    emptyCatalog().map((entry) => [binaryText(entry.key), entry]),
+  );
   readonly #timers: Timers;
   readonly #random: Random;
   #files = new Map<number, MemoryFile>();
@@ -112,12 +115,13 @@ export class MemoryDisk implements TableFiles, CatalogStore, JobRunner {
     this.#syncedFiles = new Map(this.#files);
   }
 
-  read(): readonly CatalogEntry[] {
-    return [...this.catalog.values()];
+  /** Throws `CorruptionError`. */
+  openCatalog(): Catalog {
+    return new Catalog([...this.catalog.values()], (changes, done) => this.#commit(changes, done));
   }
 
   /** The changes become durable some time before `done` is called. */
-  commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
+  #commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
     this.#later(() => {
       for (const entry of changes) {
         if (entry.value === undefined) this.catalog.delete(binaryText(entry.key));

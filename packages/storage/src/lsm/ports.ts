@@ -30,10 +30,8 @@ export interface CatalogEntry {
   readonly value: Uint8Array | undefined;
 }
 
-/** A small transactional map. */
-export interface CatalogStore {
-  /** Called once, before the first commit. Throws `CorruptionError`. */
-  read(): readonly CatalogEntry[];
-  /** Applies the changes in order, atomically and durably. One call at a time, and none after a failure. */
-  commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void;
-}
+/** Applies changes to the stored catalog in order, atomically and durably. One call at a time, and none after a failure. */
+export type CommitCatalog = (
+  changes: readonly CatalogEntry[],
+  done: (failure: Error | undefined) => void,
+) => void;

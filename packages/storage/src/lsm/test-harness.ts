@@ -1,9 +1,8 @@
 import { Prng, VirtualTime } from '@flotilla/base';
 import type { LogSink, StateView, Timers } from '@flotilla/ports';
-import type { LsmSizes } from './lsm-sizes.ts';
+import type { StateSizes } from '../memory-budget.ts';
 import { LsmStateStore } from './lsm-state-store.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { Catalog } from './tree/catalog.ts';
 import { defaultLsmTuning, type LsmTuning } from './tuning.ts';
 
 /** Helpers of the engine's tests. Not exported by the package. */
@@ -26,11 +25,12 @@ export const tinyTuning: LsmTuning = {
   openFilesMax: 3,
 };
 
-export const tinySizes: LsmSizes = {
+export const tinySizes: StateSizes = {
   memtableBytes: 16_384,
   cacheBytes: 2_048,
   indexCacheBytes: 4_096,
-  blockCacheBytes: 4_096,
+  leafCacheBytes: 4_096,
+  checkpointPages: 0,
 };
 
 export function bytes(text: string): Uint8Array {
@@ -65,15 +65,14 @@ export class Rig {
   store: LsmStateStore;
   readonly #random: Prng;
   readonly #tuning: LsmTuning;
-  readonly #sizes: LsmSizes;
+  readonly #sizes: StateSizes;
   #start = 0;
 
-  constructor(seed = 1, tuning: Partial<LsmTuning> = {}, sizes: Partial<LsmSizes> = {}) {
+  constructor(seed = 1, tuning: Partial<LsmTuning> = {}, sizes: Partial<StateSizes> = {}) {
     this.#random = new Prng(seed);
     this.#tuning = { ...tinyTuning, ...tuning };
     this.#sizes = { ...tinySizes, ...sizes };
     this.disk = new MemoryDisk(this.time, this.#random.fork('disk'));
-    this.wait((done) => Catalog.create(this.disk, done));
     this.store = this.#open();
   }
 
@@ -110,7 +109,7 @@ export class Rig {
 
   /** `meanwhile` runs while the store is stopped. */
   reopen(meanwhile?: () => void): void {
-    this.wait((done) => this.store.close(done));
+    this.wait((done) => this.store.stop(done));
     meanwhile?.();
     this.store = this.#open();
   }
@@ -130,7 +129,14 @@ export class Rig {
       soon: (callback) => time.soon(unlessStopped(callback)),
     };
     const log: LogSink = { log: (_level, event) => void this.events.push(event) };
-    const world = { files: disk, catalog: disk, runner: disk, timers, random: this.#random, log };
+    const world = {
+      files: disk,
+      catalog: disk.openCatalog(),
+      runner: disk,
+      timers,
+      random: this.#random,
+      log,
+    };
     return new LsmStateStore({ ...world, tuning: this.#tuning, sizes: this.#sizes, paceMs: 20 });
   }
 }

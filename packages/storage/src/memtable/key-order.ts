@@ -5,7 +5,7 @@ import type { PackedKey } from './packed-key.ts';
 /** Keys per batch of tree inserts, about 1 ms of work. Single inserts would each miss the CPU cache. */
 const BATCH = 1_024;
 
-/** The items of an index in the order of their keys, for scans and the checkpoint. */
+/** The items of an index in the order of their keys, for scans and the flush. */
 export class KeyOrder {
   readonly #keys: KeyIndex;
   readonly #tree: SortedSet<number>;

@@ -1,4 +1,3 @@
-import type { KeyRange } from '../state/key-ranges.ts';
 import { KeyIndex, NO_ITEM } from './key-index.ts';
 import { KeyOrder } from './key-order.ts';
 import { PackedKey } from './packed-key.ts';
@@ -13,14 +12,11 @@ const DELETED = -1;
 /** Special length: no entry, because the key's only write moved to the next memtable. */
 const UNWRITTEN = -2;
 
-/** Special transaction: the value was written to the file early. */
-const AHEAD = -1;
-
 const packed = new PackedKey();
 
 /**
- * Holds the latest write of each key since the last checkpoint began, so overwrites cost no extra memory or
- * disk writes. Replaced values are kept while their transaction is open, because a checkpoint can begin at
+ * Holds the latest write of each key since the last flush began, so overwrites cost no extra memory or
+ * disk writes. Replaced values are kept while their transaction is open, because a flush can begin at
  * any time and must contain only whole transactions.
  */
 export class Memtable {
@@ -109,37 +105,6 @@ export class Memtable {
     return () => {
       for (let step = items.next(); step.done !== true; step = items.next()) {
         if (this.#isWritten(step.value[0])) return step.value[0];
-      }
-      return NO_ITEM;
-    };
-  }
-
-  /** Like `walk`, over the items that the checkpoint must write. */
-  remaining(): () => number {
-    const next = this.walk(undefined, false);
-    return () => {
-      let item = next();
-      while (item !== NO_ITEM && this.#keys.field(item, Field.transaction) === AHEAD) item = next();
-      return item;
-    };
-  }
-
-  /**
-   * Like `walk`, over the committed values of the range, but tolerates concurrent changes. The caller must
-   * write each item to the file immediately, because `remaining` omits it unless its key is written again.
-   */
-  ahead({ from, to }: KeyRange): () => number {
-    const end = this.walk(packed.set(to), false)();
-    const next = this.walk(packed.set(from), false);
-    const items: number[] = [];
-    for (let item = next(); item !== end; item = next()) items.push(item);
-    items.reverse();
-    return () => {
-      for (let item = items.pop(); item !== undefined; item = items.pop()) {
-        const isOpen = this.#keys.field(item, Field.transaction) === this.#transaction;
-        if (isOpen || this.#keys.field(item, Field.length) < 0) continue;
-        this.#keys.setField(item, Field.transaction, AHEAD);
-        return item;
       }
       return NO_ITEM;
     };

@@ -1,6 +1,6 @@
 import { assert, compareBytes, must } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
-import type { KeyRange } from '../state/key-ranges.ts';
+import type { KeyRange } from '../key-range.ts';
 import { NO_ITEM } from './key-index.ts';
 import { Memtable } from './memtable.ts';
 import { PackedKey } from './packed-key.ts';
@@ -23,7 +23,7 @@ export interface Stored extends Pick<StateView, 'get'> {
 
 /**
  * The record cache and the memtables above the disk. Each memtable cycles through active, sealed (during its
- * checkpoint) and spare, so that its large arrays are reused.
+ * flush) and spare, so that its large arrays are reused.
  */
 export class TableStack {
   #active = new Memtable();

@@ -1,50 +1,25 @@
 import { assert, compareBytes } from '@flotilla/base';
 import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from '@flotilla/ports';
-import { checkpointLead, checkpointLimits, earlyWriteBytesOf, keyBytesMax } from '../limits.ts';
-import { fixedStateSizes, type StateSizes } from '../memory-budget.ts';
-import { CheckpointPace } from '../state/checkpoint-pace.ts';
-import type { KeyRange } from '../state/key-ranges.ts';
-import { type FileExtent, MemtableLimit } from '../state/memtable-limit.ts';
-import { FilledRanges } from './filled-ranges.ts';
+import type { KeyRange } from '../key-range.ts';
+import { flushLimits, keyBytesMax } from '../limits.ts';
+import { BYTES_PER_KEY, fixedStateSizes, type StateSizes } from '../memory-budget.ts';
+import { FlushPace } from './flush-pace.ts';
 import type { Memtable } from './memtable.ts';
 import { type Stored, TableStack } from './table-stack.ts';
 
-/** A checkpoint, or an early write of part of one. */
-export interface TableWrite {
-  readonly table: Pick<Memtable, 'bytes' | 'keyCount' | 'key' | 'value' | 'remaining' | 'ahead'>;
-  /**
-   * The ranges of an early write; undefined for a checkpoint. The file may skip any of them. Snapshots and
-   * restarts do not see them until the checkpoint is durable (decision 45).
-   */
-  readonly ahead: readonly KeyRange[] | undefined;
-  /** True if a caller is waiting or the next write is already due. */
-  readonly isUrgent: () => boolean;
-  /** How many keys should have been written by now, so that the checkpoint ends before the next memtable is full. */
-  readonly keysDue?: () => number;
-  /** To be called when the file has taken all keys of a checkpoint and begins to sync them. */
-  readonly syncing?: () => void;
+/** A sealed memtable on its way to the disk. */
+export interface Flush {
+  readonly table: Pick<Memtable, 'bytes' | 'key' | 'value' | 'walk'>;
   readonly done: (failure: Error | undefined) => void;
 }
 
-/** The destination of checkpoints. Its reads may show any part of a checkpoint in progress. */
+/** The destination of flushes. Its reads may show any part of a flush in progress. */
 export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'release'> {
-  /** Writes become durable atomically and in order, and none does after a failure. */
-  write(write: TableWrite): void;
-  /** At startup, returns the keys written ahead of a checkpoint that did not complete. */
-  orphans(): Iterable<Uint8Array>;
+  /** Flushes become durable atomically and in order, and none does after a failure. */
+  write(flush: Flush): void;
   /** Asserts that the caller may commit. */
   assertOpen(): void;
   readonly hasFailed: boolean;
-  /** Undefined if the file has no pages. */
-  readonly extent?: FileExtent;
-}
-
-export type MemtablePolicy = Pick<MemtableLimit, keyof MemtableLimit>;
-
-/** For a file that decides by itself when a memtable is full. */
-interface PolicySizes {
-  readonly cacheBytes: number;
-  readonly policy: MemtablePolicy;
 }
 
 interface Release extends KeyRange {
@@ -54,52 +29,32 @@ interface Release extends KeyRange {
 
 /**
  * The state of all replicas, in memtables over a file (decision 41). Commits accumulate in the active
- * memtable. A checkpoint seals it and writes it while the next one fills. This class uses only ports, so it
+ * memtable. A flush seals it and writes it while the next one fills. This class uses only ports, so it
  * runs in the simulator.
  */
 export class TableStateStore implements StateStore {
   readonly #file: StateFile;
-  readonly #pace: CheckpointPace;
-  readonly #limit: MemtablePolicy;
+  readonly #pace: FlushPace;
+  readonly #memtableBytes: number;
   readonly #memtables: TableStack;
-  readonly #filled: FilledRanges;
   readonly #releases: Release[] = [];
   /** Size of the keys and values in the open transaction. */
   #openBytes = 0;
-  /** Since the last checkpoint began. */
+  /** Since the last flush began. */
   #deletions = 0;
-  /** Commits that no checkpoint has taken yet. */
-  #pendingCommits: TableWrite['done'][] = [];
+  /** Commits that no flush has taken yet. */
+  #pendingCommits: Flush['done'][] = [];
   #transaction = 1;
   #durableTransaction = 0;
-  #isWritingAhead = false;
   #visiting = false;
   #writeBack: (() => void) | undefined;
 
-  /** `paceMs` is the default interval between the starts of two checkpoints. */
-  constructor(
-    file: StateFile,
-    timers: Timers,
-    paceMs: number,
-    sizes: StateSizes | PolicySizes = fixedStateSizes,
-  ) {
+  /** `paceMs` is the default interval between the starts of two flushes. */
+  constructor(file: StateFile, timers: Timers, paceMs: number, sizes: StateSizes = fixedStateSizes) {
     this.#file = file;
     this.#memtables = new TableStack(sizes.cacheBytes);
-    this.#pace = new CheckpointPace(
-      timers,
-      paceMs,
-      {
-        bytes: () => this.#memtables.active.bytes,
-        isSharingPages: () => this.#limit.isSharingPages(this.#memtables.active),
-        writtenBytesMax: () => this.#limit.writtenBytesMax,
-      },
-      () => this.#writeIfDue(),
-    );
-    this.#limit = 'policy' in sizes ? sizes.policy : new MemtableLimit(timers, sizes, () => file.extent);
-    this.#filled = new FilledRanges(earlyWriteBytesOf(paceMs));
-    // Tombstones hide the orphans until the next checkpoint removes them, so startup needs no write.
-    for (const key of file.orphans()) this.#memtables.write(key, undefined);
-    this.#memtables.active.commit();
+    this.#memtableBytes = sizes.memtableBytes;
+    this.#pace = new FlushPace(timers, paceMs, () => this.#flushIfDue());
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -137,10 +92,8 @@ export class TableStateStore implements StateStore {
     for (const key of keys) this.#add(key, undefined);
   }
 
-  filled(from: Uint8Array, to: Uint8Array, bytes: number): void {
-    const areKeys = from.length <= keyBytesMax && to.length <= keyBytesMax;
-    if (areKeys && compareBytes(from, to) < 0) this.#filled.add(from, to, bytes);
-  }
+  /** @deprecated Has no effect. */
+  filled(_from: Uint8Array, _to: Uint8Array, _bytes?: number): void {}
 
   beforeCommit(writeBack: () => void): void {
     this.#writeBack = writeBack;
@@ -150,12 +103,11 @@ export class TableStateStore implements StateStore {
     this.#file.assertOpen();
     this.#writeBack?.();
     this.#memtables.active.commit();
-    this.#filled.commit();
     this.#transaction++;
     this.#pendingCommits.push(done);
     this.#pace.committed(this.#openBytes, this.#effectiveUrgency(urgency));
     this.#openBytes = 0;
-    this.#writeIfDue();
+    this.#flushIfDue();
   }
 
   snapshot(): StateSnapshot | undefined {
@@ -173,12 +125,10 @@ export class TableStateStore implements StateStore {
     return this.#memtables.pendingBytes;
   }
 
-  /** One table is being written, and the next is full; or the disk is too full for more. */
+  /** One table is being written, and the next is full. */
   get isCongested(): boolean {
     const { sealedCount } = this.#memtables;
-    return (
-      sealedCount > 1 || (sealedCount === 1 && this.#isFull) || this.#limit.exceedsDisk(this.pendingBytes)
-    );
+    return sealedCount > 1 || (sealedCount === 1 && this.#isFull);
   }
 
   get isGathering(): boolean {
@@ -189,9 +139,9 @@ export class TableStateStore implements StateStore {
     return this.#memtables;
   }
 
-  /** Starts the final checkpoint. */
+  /** Starts the final flush. */
   protected flush(): void {
-    if (this.#pendingCommits.length > 0) this.#checkpoint();
+    if (this.#pendingCommits.length > 0) this.#flush();
     this.#pace.stop();
   }
 
@@ -212,66 +162,39 @@ export class TableStateStore implements StateStore {
   }
 
   #effectiveUrgency(urgency: CommitUrgency): CommitUrgency {
-    const needsCheckpoint = this.#releases.length > 0 || this.#deletions >= checkpointLimits.deletionsMax;
-    return urgency === 'relaxed' && needsCheckpoint ? 'timely' : urgency;
+    const needsFlush = this.#releases.length > 0 || this.#deletions >= flushLimits.deletionsMax;
+    return urgency === 'relaxed' && needsFlush ? 'timely' : urgency;
   }
 
   get #isFull(): boolean {
-    return this.#limit.isFull(this.#memtables.active);
+    const { bytes, keyCount } = this.#memtables.active;
+    return Math.max(bytes, keyCount * BYTES_PER_KEY) >= this.#memtableBytes;
   }
 
-  #writeIfDue(): void {
+  #flushIfDue(): void {
     if (this.#pendingCommits.length === 0) return;
-    const { sealedCount } = this.#memtables;
-    // While a checkpoint is in progress, the next memtable may as well keep filling.
-    const isDue =
-      sealedCount === 0 && (this.#pace.isDue || this.#filled.isBacklogged(this.#pace.writtenBytes));
+    // While a flush is in progress, the next memtable may as well keep filling.
+    const isDue = this.#memtables.sealedCount === 0 && this.#pace.isDue;
     // A failed file reports its failure immediately.
-    if (this.#isFull || isDue || this.#file.hasFailed) this.#checkpoint();
-    else if (sealedCount === 0 && !this.#isWritingAhead && this.#filled.isDue) this.#writeAhead();
+    if (this.#isFull || isDue || this.#file.hasFailed) this.#flush();
   }
 
-  #writeAhead(): void {
-    this.#isWritingAhead = true;
-    this.#file.write({
-      table: this.#memtables.active,
-      ahead: this.#filled.takeBatch(),
-      isUrgent: () => this.#filled.isDue,
-      done: () => {
-        this.#isWritingAhead = false;
-        this.#writeIfDue();
-      },
-    });
-  }
-
-  #checkpoint(): void {
+  #flush(): void {
     const commits = this.#pendingCommits;
     const transaction = this.#transaction - 1;
-    const { isAwaited } = this.#pace;
-    const table = this.#memtables.seal();
     this.#pendingCommits = [];
     this.#deletions = 0;
-    this.#filled.sealed();
     this.#pace.begun();
-    const next = this.#memtables.active;
-    let synced: (() => void) | undefined;
     this.#file.write({
-      table,
-      ahead: undefined,
-      isUrgent: () => isAwaited || (this.#pendingCommits.length > 0 && this.#pace.isDue),
-      keysDue: () => checkpointLead.keysPerNewKey * next.keyCount,
-      syncing: () => {
-        synced = this.#limit.syncing(table);
-      },
+      table: this.#memtables.seal(),
       done: (failure) => {
-        synced?.();
         if (failure === undefined) {
           this.#durableTransaction = transaction;
           this.#memtables.retire();
           this.#releaseDurable();
         }
         for (const done of commits) done(failure);
-        this.#writeIfDue();
+        this.#flushIfDue();
       },
     });
   }

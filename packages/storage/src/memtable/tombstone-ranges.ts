@@ -1,10 +1,10 @@
 import { compareBytes, keyAfter } from '@flotilla/base';
+import type { KeyRange } from '../key-range.ts';
 import { tombstoneRangeLimits } from '../limits.ts';
 import { sortedSet } from '../memory/sorted-tree.ts';
-import type { KeyRange } from '../state/key-ranges.ts';
 
 /**
- * Ranges in which scans have found only tombstones. A memtable keeps tombstones until its checkpoint, so a
+ * Ranges in which scans have found only tombstones. A memtable keeps tombstones until its flush, so a
  * client that consumes a queue or deletes a range twice would visit all of them each time. Skipping them
  * changes no result (decision 60).
  */

@@ -1,63 +1,55 @@
-import { join } from 'node:path';
-import { CorruptionError } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import { checkDataFile } from '../../btree/check-file.ts';
 import { Commit } from '../../btree/commit.ts';
 import { TreeCursor } from '../../btree/cursor.ts';
-import { LmdbEnvironment, type LmdbTable } from '../../lmdb/environment.ts';
+import type { PageFile } from '../../btree/page-file.ts';
+import type { LmdbEnvironment, LmdbTable } from '../../lmdb/environment.ts';
 import { LmdbWriter, type WriterWork } from '../../lmdb/writer.ts';
-import type { CatalogEntry, CatalogStore } from '../ports.ts';
+import type { CatalogEntry } from '../ports.ts';
+import { emptyCatalog } from '../tree/catalog.ts';
 
-/** Independent of the kernel's page size, which can be 64 KiB. */
-const PAGE_BYTES = 4_096;
+const TABLE = 'catalog';
+const CHANGES_PER_TURN = 512;
 
 interface CatalogWork extends WriterWork {
   readonly changes: readonly CatalogEntry[];
 }
 
-/** The catalog in LMDB. LMDB crashes on a corrupt page, so the file is validated first and is read without LMDB. */
-export class LmdbCatalog implements CatalogStore {
+/** Reads the entries without LMDB, which would crash on a corrupt page. Throws `CorruptionError`. */
+export function readCatalog(file: PageFile): CatalogEntry[] {
+  const cursor = new TreeCursor(file, new Commit(file).table(TABLE), { isStrict: true });
+  return Array.from(cursor.all(), (index) => ({
+    key: Uint8Array.from(cursor.leaf.key(index)),
+    value: Uint8Array.from(cursor.value(index)),
+  }));
+}
+
+/** Gives a new environment an empty catalog. Opening never does, so a lost catalog cannot pass for an empty state. */
+export async function initializeCatalog(environment: LmdbEnvironment): Promise<void> {
+  const table = environment.table(TABLE);
+  if (table.getKeysCount() === 0) await environment.transaction(() => write(table, emptyCatalog()));
+}
+
+/** The catalog in an LMDB environment, which it closes. */
+export class LmdbCatalog {
   readonly #environment: LmdbEnvironment;
   readonly #writer: LmdbWriter<CatalogWork>;
 
-  private constructor(directory: string, timers: Timers) {
-    this.#environment = new LmdbEnvironment(directory, PAGE_BYTES);
-    const table = this.#environment.table('catalog');
+  constructor(environment: LmdbEnvironment, timers: Timers) {
+    this.#environment = environment;
+    const table = environment.table(TABLE);
     this.#writer = new LmdbWriter<CatalogWork>(
-      this.#environment,
-      this.#environment.table('meta'),
-      { write: (works) => write(table, works), writeBackground: () => undefined },
+      environment,
+      environment.table('meta'),
+      {
+        write: (works) =>
+          write(
+            table,
+            works.flatMap(({ changes }) => changes),
+          ),
+        writeBackground: () => undefined,
+      },
       { timers, limits: { bytesMax: 0, putsMax: 0 }, ready: undefined },
     );
-  }
-
-  /** The directory must not hold a catalog. */
-  static create(directory: string, timers: Timers): LmdbCatalog {
-    return new LmdbCatalog(directory, timers);
-  }
-
-  /** Throws `CorruptionError`, or the error of a system call. */
-  static open(directory: string, timers: Timers): LmdbCatalog {
-    try {
-      checkDataFile(join(directory, 'data.mdb'), 'catalog');
-    } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).syscall !== undefined) throw cause;
-      throw new CorruptionError(
-        `the catalog of the state is corrupt: ${(cause as Error).message}`,
-        {},
-        { cause },
-      );
-    }
-    return new LmdbCatalog(directory, timers);
-  }
-
-  read(): readonly CatalogEntry[] {
-    const file = this.#environment.pages();
-    const cursor = new TreeCursor(file, new Commit(file).table('catalog'), { isStrict: true });
-    return Array.from(cursor.all(), (index) => ({
-      key: Uint8Array.from(cursor.leaf.key(index)),
-      value: Uint8Array.from(cursor.value(index)),
-    }));
   }
 
   commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
@@ -70,10 +62,8 @@ export class LmdbCatalog implements CatalogStore {
   }
 }
 
-const CHANGES_PER_TURN = 512;
-
-function* write(table: LmdbTable, works: readonly CatalogWork[]): Generator<number> {
-  for (const [at, { key, value }] of works.flatMap(({ changes }) => changes).entries()) {
+function* write(table: LmdbTable, changes: readonly CatalogEntry[]): Generator<number> {
+  for (const [at, { key, value }] of changes.entries()) {
     if (at > 0 && at % CHANGES_PER_TURN === 0) yield 0;
     if (value === undefined) table.remove(key);
     else table.put(key, value);

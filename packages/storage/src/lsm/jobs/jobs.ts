@@ -1,5 +1,5 @@
 /** The background work on table files. Jobs and their results are plain data, so they can pass between threads. */
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
 import type { TableFiles } from '../ports.ts';
 import { EntryCursor, TOMBSTONE } from '../table/entries.ts';
 import type { TableIdentity } from '../table/format.ts';

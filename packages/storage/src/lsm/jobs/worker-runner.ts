@@ -8,8 +8,12 @@ export class WorkerRunner implements JobRunner {
 
   /** `directory` holds the table files. */
   constructor(directory: string) {
-    this.#worker = new Worker(new URL(`worker${extname(import.meta.url)}`, import.meta.url), {
+    this.#worker = new Worker(new URL(`state-worker${extname(import.meta.url)}`, import.meta.url), {
       workerData: directory,
+      // A worker refuses some options of the process. The conditions select the sources in a checkout.
+      execArgv: process.execArgv.filter((option) => option.startsWith('--conditions=')),
+      // The default code range would reserve far more address space.
+      resourceLimits: { maxYoungGenerationSizeMb: 8, codeRangeSizeMb: 32 },
     });
     this.#worker.unref();
   }

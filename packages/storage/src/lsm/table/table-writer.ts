@@ -1,6 +1,6 @@
 import { assert, keyAfter } from '@flotilla/base';
+import type { KeyRange } from '../../key-range.ts';
 import { keyBytesMax } from '../../limits.ts';
-import type { KeyRange } from '../../state/key-ranges.ts';
 import { sharedBytes } from '../keys.ts';
 import type { TableFiles, WritableFile } from '../ports.ts';
 import type { TableShape } from '../tuning.ts';

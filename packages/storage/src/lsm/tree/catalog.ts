@@ -15,7 +15,7 @@ import {
   Xxh64,
 } from '@flotilla/base';
 import { BOUND_BYTES_MAX } from '../keys.ts';
-import type { CatalogEntry, CatalogStore } from '../ports.ts';
+import type { CatalogEntry, CommitCatalog } from '../ports.ts';
 import type { TableInfo } from '../table/format.ts';
 import type { Run, Slice, Version } from './version.ts';
 
@@ -26,30 +26,53 @@ const HASH_BYTES = 8;
 
 const hasher = new Xxh64();
 
+interface Contents {
+  readonly version: Version;
+  readonly lastNumber: number;
+  readonly sum: bigint;
+}
+
+export function emptyCatalog(): CatalogEntry[] {
+  return [{ key: ROOT_KEY, value: encodeRoot(0, 0n) }];
+}
+
+/** Verifies the entries as a whole. Throws `CorruptionError`. */
+export function decodeCatalog(entries: readonly CatalogEntry[]): Contents {
+  const root = entries.find(({ key }) => equalBytes(key, ROOT_KEY))?.value;
+  if (root === undefined) throw corrupt('its root entry is missing');
+  if (!equalBytes(hashOf(root.subarray(0, -HASH_BYTES)), root.subarray(-HASH_BYTES)))
+    throw corrupt('its root entry has a wrong checksum');
+  const from = new Reader(root);
+  const format = from.u8();
+  if (format !== FORMAT)
+    throw new NewerFormatError(`the state has catalog format ${format}: a newer version wrote it`, {
+      format,
+    });
+  const slices = entries.filter(({ value }) => value !== root);
+  const values = slices.map(({ key, value }) => {
+    if (value === undefined || !equalBytes(key, hashOf(value)))
+      throw corrupt('an entry has a wrong checksum');
+    return value;
+  });
+  const lastNumber = from.u53();
+  const sum = BigInt.asUintN(64, sumOf(slices));
+  if (!equalBytes(root, encodeRoot(lastNumber, sum))) throw corrupt('an entry is missing or out of date');
+  return { version: decodeVersion(values), lastNumber, sum };
+}
+
 export class Catalog {
   #version: Version;
-  #lastNumber = 0;
-  #sum = 0n;
-  readonly #store: CatalogStore;
+  #lastNumber: number;
+  #sum: bigint;
+  readonly #commit: CommitCatalog;
 
-  /** Reads and verifies the whole catalog. Throws `CorruptionError`. */
-  constructor(store: CatalogStore) {
-    this.#store = store;
-    let root: Uint8Array | undefined;
-    const values: Uint8Array[] = [];
-    for (const { key, value } of store.read()) {
-      if (equalBytes(key, ROOT_KEY)) root = value;
-      else if (value !== undefined && equalBytes(key, hashOf(value))) values.push(value);
-      else throw corrupt('an entry has a wrong checksum');
-    }
-    if (root === undefined) throw corrupt('its root entry is missing');
-    this.#checkRoot(root, values);
-    this.#version = decodeVersion(values);
-  }
-
-  /** Writes an empty catalog to an empty store. */
-  static create(store: CatalogStore, done: (failure: Error | undefined) => void): void {
-    store.commit([{ key: ROOT_KEY, value: encodeRoot(0, 0n) }], done);
+  /** Throws `CorruptionError`. */
+  constructor(entries: readonly CatalogEntry[], commit: CommitCatalog) {
+    const { version, lastNumber, sum } = decodeCatalog(entries);
+    this.#version = version;
+    this.#lastNumber = lastNumber;
+    this.#sum = sum;
+    this.#commit = commit;
   }
 
   /** As of the last commit. */
@@ -70,28 +93,13 @@ export class Catalog {
     }));
     const added = missingFrom(this.#version, next).map((value) => ({ key: hashOf(value), value }));
     this.#sum = BigInt.asUintN(64, this.#sum - sumOf(removed) + sumOf(added));
-    this.#store.commit(
+    this.#commit(
       [...removed, ...added, { key: ROOT_KEY, value: encodeRoot(this.#lastNumber, this.#sum) }],
       (failure) => {
         if (failure === undefined) this.#version = next;
         done(failure);
       },
     );
-  }
-
-  #checkRoot(root: Uint8Array, values: readonly Uint8Array[]): void {
-    if (!equalBytes(hashOf(root.subarray(0, -HASH_BYTES)), root.subarray(-HASH_BYTES)))
-      throw corrupt('its root entry has a wrong checksum');
-    const from = new Reader(root);
-    const format = from.u8();
-    if (format !== FORMAT)
-      throw new NewerFormatError(`the state has catalog format ${format}: a newer version wrote it`, {
-        format,
-      });
-    this.#lastNumber = from.u53();
-    this.#sum = BigInt.asUintN(64, sumOf(values.map((value) => ({ key: hashOf(value), value }))));
-    if (!equalBytes(root, encodeRoot(this.#lastNumber, this.#sum)))
-      throw corrupt('an entry is missing or out of date');
   }
 }
 

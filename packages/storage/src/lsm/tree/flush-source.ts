@@ -1,5 +1,5 @@
 import { NO_ITEM } from '../../memtable/key-index.ts';
-import type { TableWrite } from '../../memtable/table-state-store.ts';
+import type { Flush } from '../../memtable/table-state-store.ts';
 import { ENTRY_HEADER_BYTES_MAX, putEntry } from '../table/entries.ts';
 
 /** With larger values, a turn copies fewer keys. */
@@ -7,17 +7,17 @@ const BYTES_PER_KEY_MAX = 1_024;
 
 /** Copies a sealed memtable into the input of write jobs, a bounded number of keys at a time. */
 export class FlushSource {
-  readonly #memtable: TableWrite['table'];
+  readonly #memtable: Flush['table'];
   readonly #tableBytes: number;
   readonly #next: () => number;
   #item: number;
   #buffer = new Uint8Array(0);
   #end = 0;
 
-  constructor(memtable: TableWrite['table'], tableBytes: number) {
+  constructor(memtable: Flush['table'], tableBytes: number) {
     this.#memtable = memtable;
     this.#tableBytes = tableBytes;
-    this.#next = memtable.remaining();
+    this.#next = memtable.walk(undefined, false);
     this.#item = this.#next();
   }
 

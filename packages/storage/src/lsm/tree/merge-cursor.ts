@@ -1,4 +1,4 @@
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
 import { compareKeys } from '../keys.ts';
 import type { TableEntry } from '../table/entries.ts';
 import type { TableReaders } from '../table/table-reader.ts';

@@ -1,4 +1,4 @@
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.ts';
 import type { LsmTuning } from '../tuning.ts';
 import { needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';

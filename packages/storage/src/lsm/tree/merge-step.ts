@@ -1,5 +1,5 @@
 import { compareBytes } from '@flotilla/base';
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
 import { higherKey, isEmptyRange, lowerKey } from '../keys.ts';
 import { bytesOf, firstEndingAbove, overlapping, type Run, type Slice } from './version.ts';
 

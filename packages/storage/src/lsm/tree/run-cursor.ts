@@ -1,5 +1,5 @@
 import { CorruptionError, compareBytes, Scratch } from '@flotilla/base';
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, compareKeys, intersection, isEmptyRange } from '../keys.ts';
 import type { BlockIndex } from '../table/block-index.ts';
 import { EntryCursor } from '../table/entries.ts';

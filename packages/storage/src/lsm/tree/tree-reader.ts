@@ -1,5 +1,5 @@
 import { CorruptionError, compareBytes, keyAfter, Scratch } from '@flotilla/base';
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, compareKeys, higherKey, isEmptyRange, lowerKey } from '../keys.ts';
 import { filterHash, mayContain } from '../table/bloom-filter.ts';
 import { EntryCursor, TOMBSTONE, valueOfEntry } from '../table/entries.ts';

@@ -1,7 +1,7 @@
 import { assert } from '@flotilla/base';
 import type { LogSink, Random, TimerId, Timers } from '@flotilla/ports';
-import type { TableWrite } from '../../memtable/table-state-store.ts';
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
+import type { Flush } from '../../memtable/table-state-store.ts';
 import type { Job, JobResult, JobRunner } from '../jobs/jobs.ts';
 import { BOUND_BYTES_MAX, isEmptyRange } from '../keys.ts';
 import type { TableIdentity } from '../table/format.ts';
@@ -31,12 +31,10 @@ export interface TreeOptions {
   readonly readers: TableReaders;
   readonly runner: JobRunner;
   readonly timers: Timers;
-  readonly random: Random;
+  readonly random: Pick<Random, 'u32'>;
   readonly log: LogSink;
   readonly tuning: LsmTuning;
 }
-
-type Flush = Pick<TableWrite, 'table' | 'done'>;
 
 /**
  * Performs every change of the durable state: flushes, merge steps, releases and the removal of files.
@@ -52,6 +50,7 @@ export class Tree {
   readonly #merges: MergeQueue;
   readonly #flushes: Flush[] = [];
   readonly #releases: KeyRange[] = [];
+  readonly #corruptRanges: KeyRange[] = [];
   readonly #pinned: Version[] = [];
   /** Table files that may exist. */
   readonly #files: Set<number>;
@@ -95,6 +94,12 @@ export class Tree {
   release(from: Uint8Array, to: Uint8Array): void {
     const range = { from: from.slice(0, BOUND_BYTES_MAX), to: to.slice(0, BOUND_BYTES_MAX) };
     if (!isEmptyRange(range)) this.#releases.push(range);
+    this.#wake();
+  }
+
+  /** Makes all reads of a range fail until it is released, before any flush that has not begun. */
+  markCorrupt(range: KeyRange): void {
+    this.#corruptRanges.push(range);
     this.#wake();
   }
 
@@ -142,7 +147,7 @@ export class Tree {
   #next(): void {
     if (this.#failure !== undefined) {
       while (this.#flushes.length > 0) this.#flushes.shift()?.done(this.#failure);
-    } else if (this.#release() || this.#removeFiles() || this.#flushOrMerge()) return;
+    } else if (this.#release() || this.#markCorrupt() || this.#removeFiles() || this.#flushOrMerge()) return;
     this.#isBusy = this.isClosing;
     this.#closed?.();
   }
@@ -151,6 +156,18 @@ export class Tree {
     if (this.#releases.length === 0) return false;
     this.#restartIdleTimer();
     this.#apply(this.#releases.splice(0).map((range) => ({ runs: ALL_RUNS, range, slices: [] })));
+    return true;
+  }
+
+  #markCorrupt(): boolean {
+    const ranges = this.#corruptRanges.splice(0).filter((range) => !isEmptyRange(range));
+    const [first] = ranges;
+    if (first === undefined) return false;
+    const id = this.#options.catalog.nextNumber();
+    const runs = { newest: id, oldest: id };
+    const edits = ranges.map((range) => ({ runs, range, slices: [corruptSlice(range)] }));
+    const start: Version = [{ id, slices: [corruptSlice(first)] }, ...this.version];
+    this.#commit(edits.reduce((version, edit) => edited(version, edit, () => undefined), start));
     return true;
   }
 

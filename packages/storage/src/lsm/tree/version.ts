@@ -7,7 +7,7 @@
  * list is valid after every step, so an interrupted merge needs no recovery.
  */
 import { compareBytes } from '@flotilla/base';
-import type { KeyRange } from '../../state/key-ranges.ts';
+import type { KeyRange } from '../../key-range.ts';
 import type { TableInfo } from '../table/format.ts';
 import type { Extent, WrittenTable } from '../table/table-writer.ts';
 

@@ -4,8 +4,8 @@ import { Commit } from '../btree/commit.ts';
 import { TreeCursor } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
 import type { Tree } from '../btree/tree.ts';
+import type { KeyRange } from '../key-range.ts';
 import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
-import type { KeyRange } from './key-ranges.ts';
 import { decodeAhead } from './state-format.ts';
 
 export const stateTables = ['meta', 'records', 'tails'] as const;

@@ -9,7 +9,7 @@ import { corruptRecord } from './state-format.ts';
 import type { StateVersion } from './state-version.ts';
 
 /** All keys of one replica share a prefix of this length: group, incarnation and generation. */
-const REPLICA_PREFIX_BYTES = 16;
+export const REPLICA_PREFIX_BYTES = 16;
 
 type Side = 'below' | 'above';
 

@@ -1,0 +1,229 @@
+/**
+ * Finds, creates or converts the state of a locked data directory.
+ *
+ * Versions 0.1.0 and 0.2.0 keep the state in `state/data.mdb`, and this version in `state/tables`. The identity file alone
+ * decides which counts. A conversion in either direction first completes the other form and then replaces that file, so
+ * after a crash one form is whole, and the other is discarded.
+ */
+import { existsSync, mkdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Hasher, LogSink, Timers } from '@flotilla/ports';
+import { LmdbEnvironment } from '../lmdb/environment.ts';
+import { StoredLmdbState } from '../lmdb-state/stored-state.ts';
+import { writeLmdbState } from '../lmdb-state/write-state.ts';
+import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
+import { initializeCatalog, readCatalog } from '../lsm/disk/lmdb-catalog.ts';
+import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
+import type { Stored } from '../memtable/table-stack.ts';
+import { notConverted } from './errors.ts';
+import { type IdentityFile, writeIdentity } from './identity.ts';
+import {
+  type CheckedEnvironment,
+  LMDB_STATE,
+  openEnvironment,
+  openOrExplain,
+  TABLES,
+  writeSentinel,
+} from './sentinel.ts';
+import { syncDirectory } from './sync-directory.ts';
+
+const COMMIT_BYTES = 16 * 1024 * 1024;
+const PROGRESS_MS = 5_000;
+
+export interface OpenStateOptions {
+  readonly timers: Timers;
+  readonly hasher: Hasher;
+  readonly log?: LogSink | undefined;
+}
+
+/** Throws `DataDirectoryError` unless the state exists where it must, belongs to the identity and can be opened. */
+export async function checkState(path: string, file: IdentityFile | undefined): Promise<void> {
+  if (file?.state === 'established') {
+    await withEnvironment(path, file.hasLmdbState === true ? LMDB_STATE : TABLES, file, () => {});
+    return;
+  }
+  // A directory that is not established must not have commits in either form.
+  for (const name of [LMDB_STATE, TABLES] as const)
+    if (existsSync(join(path, name, 'data.mdb'))) await withEnvironment(path, name, file, () => {});
+}
+
+/** Returns the environment of the catalog, and adds it to `opened`. The log must have been converted. */
+export async function openState(
+  path: string,
+  file: IdentityFile,
+  options: OpenStateOptions,
+  opened: LmdbEnvironment[],
+): Promise<CheckedEnvironment> {
+  const { identity, state } = file;
+  if (file.hasLmdbState === true) {
+    await removeTables(path);
+    if (state === 'established') await convertToTables(path, file, options);
+    await writeIdentity(path, { identity, state });
+  }
+  await removeLmdbState(path);
+  return state === 'established'
+    ? openEnvironment(path, TABLES, file, opened)
+    : createTables(path, file, opened);
+}
+
+/** Calls `use` with the state in whichever form counts, and changes nothing. */
+export function withStoredState<T>(
+  path: string,
+  file: IdentityFile,
+  hasher: Hasher,
+  use: (stored: Stored) => Promise<T>,
+): Promise<T> {
+  if (file.state !== 'established')
+    return checkState(path, file).then(() => use({ get: () => undefined, walk: () => {} }));
+  if (file.hasLmdbState === true)
+    return withEnvironment(path, LMDB_STATE, file, (environment) =>
+      use(storedLmdbState(path, environment, hasher)),
+    );
+  return withEnvironment(path, TABLES, file, async (environment) => {
+    const tables = openOrExplain(
+      path,
+      TABLES,
+      () => new StoppedTables(environment.path, readCatalog(environment.pages())),
+    );
+    try {
+      return await use(tables);
+    } finally {
+      tables.close();
+    }
+  });
+}
+
+/** Returns the new identity file. */
+export async function convertToLmdbState(
+  path: string,
+  file: IdentityFile,
+  hasher: Hasher,
+  onProgress?: (bytes: number) => void,
+): Promise<IdentityFile> {
+  const former = { ...file, hasLmdbState: true };
+  await withStoredState(path, file, hasher, async (stored) => {
+    if (file.state !== 'established') return;
+    await removeLmdbState(path);
+    try {
+      const environment = new LmdbEnvironment(join(path, LMDB_STATE));
+      try {
+        await writeLmdbState(environment, hasher, stored, onProgress);
+        await writeSentinel({ environment, meta: environment.table('meta') }, former);
+      } finally {
+        await environment.close();
+      }
+    } catch (error) {
+      const failure = await notConverted(path, 'state', error);
+      await removeLmdbState(path);
+      throw failure;
+    }
+  });
+  await writeIdentity(path, former);
+  return former;
+}
+
+export async function removeTables(path: string): Promise<void> {
+  await rm(join(path, TABLES), { recursive: true, force: true });
+}
+
+async function removeLmdbState(path: string): Promise<void> {
+  // `compaction` holds the unfinished copy of a compaction.
+  for (const name of ['data.mdb', 'lock.mdb', 'compaction'])
+    await rm(join(path, LMDB_STATE, name), { recursive: true, force: true });
+}
+
+async function createTables(
+  path: string,
+  file: IdentityFile,
+  opened: LmdbEnvironment[],
+): Promise<CheckedEnvironment> {
+  mkdirSync(join(path, TABLES), { recursive: true, mode: 0o700 });
+  const checked = openEnvironment(path, TABLES, { ...file, state: 'establishing' }, opened);
+  await initializeCatalog(checked.environment);
+  for (const directory of [join(path, LMDB_STATE), path]) await syncDirectory(directory);
+  return checked;
+}
+
+function convertToTables(path: string, file: IdentityFile, options: OpenStateOptions): Promise<void> {
+  return withEnvironment(path, LMDB_STATE, file, async (environment) => {
+    const source = storedLmdbState(path, environment, options.hasher);
+    const opened: LmdbEnvironment[] = [];
+    try {
+      const target = await createTables(path, file, opened);
+      await writeSentinel(target, { identity: file.identity, state: 'established' });
+      await copyRecords(source, opened.pop() as LmdbEnvironment, options);
+    } catch (error) {
+      const failure = await notConverted(path, 'state', error);
+      await opened.pop()?.close();
+      await removeTables(path);
+      throw failure;
+    }
+  });
+}
+
+/** Closes the environment. */
+async function copyRecords(
+  source: StoredLmdbState,
+  environment: LmdbEnvironment,
+  { timers, log }: OpenStateOptions,
+): Promise<void> {
+  // A running store waits for disk space, but a conversion gives up.
+  const jobFailure = Promise.withResolvers<never>();
+  jobFailure.promise.catch(() => {});
+  const store = new DiskStateStore(environment, {
+    timers,
+    log: { log: (_level, _event, { why }) => jobFailure.reject(why) },
+  });
+  const commit = (): Promise<void> =>
+    Promise.race([
+      jobFailure.promise,
+      new Promise<void>((resolve, reject) =>
+        store.commit((failure) => (failure ? reject(failure) : resolve()), 'soon'),
+      ),
+    ]);
+  try {
+    const total = source.recordCount;
+    log?.log('info', 'state-conversion-started', { total });
+    let [records, corrupt, bytes] = [0, 0, 0];
+    let loggedAtMs = performance.now();
+    for (const item of source.items()) {
+      if ('corrupt' in item) {
+        store.markCorrupt(item.corrupt);
+        corrupt++;
+        continue;
+      }
+      store.put(item.key, item.value);
+      records++;
+      bytes += item.key.length + item.value.length;
+      if (bytes < COMMIT_BYTES) continue;
+      bytes = 0;
+      await commit();
+      if (performance.now() - loggedAtMs < PROGRESS_MS) continue;
+      loggedAtMs = performance.now();
+      log?.log('info', 'state-conversion-progress', { records, total });
+    }
+    await commit();
+    log?.log(corrupt === 0 ? 'info' : 'warn', 'state-converted', { records, corrupt });
+  } finally {
+    await store.close();
+  }
+}
+
+function storedLmdbState(path: string, environment: LmdbEnvironment, hasher: Hasher): StoredLmdbState {
+  return openOrExplain(path, LMDB_STATE, () => new StoredLmdbState(environment.pages(), hasher));
+}
+
+async function withEnvironment<T>(
+  path: string,
+  name: typeof LMDB_STATE | typeof TABLES,
+  file: IdentityFile | undefined,
+  use: (environment: LmdbEnvironment) => Promise<T> | T,
+): Promise<T> {
+  const opened: LmdbEnvironment[] = [];
+  try {
+    return await use(openEnvironment(path, name, file, opened).environment);
+  } finally {
+    for (const environment of opened) await environment.close();
+  }
+}

@@ -1,0 +1,87 @@
+import { randomInt } from 'node:crypto';
+import type { Hasher, LogSink, StateCompactor, Timers } from '@flotilla/ports';
+import { flushLimits } from '../../limits.ts';
+import type { LmdbEnvironment } from '../../lmdb/environment.ts';
+import { fixedStateSizes, type StateSizes } from '../../memory-budget.ts';
+import { WorkerRunner } from '../jobs/worker-runner.ts';
+import { LsmStateStore } from '../lsm-state-store.ts';
+import { Catalog } from '../tree/catalog.ts';
+import { defaultLsmTuning, type LsmTuning } from '../tuning.ts';
+import { DirectoryFiles } from './directory-files.ts';
+import { LmdbCatalog, readCatalog } from './lmdb-catalog.ts';
+
+export interface DiskStateOptions {
+  readonly timers: Timers;
+  /** @deprecated Has no effect. */
+  readonly hasher?: Hasher;
+  /** Receives failed jobs and corrupt tables. */
+  readonly log?: LogSink | undefined;
+  /** While this returns false, a commit fails an assertion. */
+  readonly ready?: () => boolean;
+  /** Returns the free space in the file system. Unlimited by default. */
+  readonly vacantBytes?: () => number;
+  readonly paceMs?: number;
+  readonly sizes?: StateSizes | undefined;
+  readonly tuning?: LsmTuning | undefined;
+}
+
+/** The state of all replicas in a directory, which holds the tables and the LMDB environment of their catalog. */
+export class DiskStateStore extends LsmStateStore {
+  readonly environment: LmdbEnvironment;
+  readonly compactor: StateCompactor;
+  readonly #catalog: LmdbCatalog;
+  readonly #runner: WorkerRunner;
+
+  /** Takes over the environment, unless it throws `CorruptionError` for a corrupt catalog. */
+  constructor(environment: LmdbEnvironment, options: DiskStateOptions) {
+    const { timers, vacantBytes = () => Number.POSITIVE_INFINITY } = options;
+    const entries = readCatalog(environment.pages());
+    const files = new DirectoryFiles(environment.path);
+    const catalog = new Catalog(entries, (changes, done) => store.commit(changes, done));
+    const store = new LmdbCatalog(environment, timers);
+    const runner = new WorkerRunner(environment.path);
+    super({
+      files,
+      catalog,
+      runner,
+      // The last flush must also proceed during a shutdown, when the store's timers have stopped.
+      timers: {
+        set: (ms, callback) => timers.set(ms, callback),
+        clear: (id) => timers.clear(id),
+        soon: setImmediate,
+      },
+      random: { u32: () => randomInt(2 ** 32) },
+      log: options.log ?? { log: () => {} },
+      tuning: options.tuning ?? defaultLsmTuning,
+      sizes: options.sizes ?? fixedStateSizes,
+      paceMs: options.paceMs ?? flushLimits.paceMs,
+      ready: options.ready,
+    });
+    this.environment = environment;
+    this.#catalog = store;
+    this.#runner = runner;
+    this.compactor = {
+      usage: () => {
+        const { tableBytes, excessBytes } = this.stats();
+        return {
+          fileBytes: tableBytes,
+          freeBytes: Math.min(excessBytes, tableBytes),
+          roomBytes: vacantBytes(),
+        };
+      },
+      compact: (_onProgress, done) => this.mergeAll(() => done(undefined)),
+    };
+  }
+
+  /** @deprecated Returns 0, because merges return unused space to the file system. */
+  reusableBytes(): number {
+    return 0;
+  }
+
+  /** Writes what was committed and then closes the files; what is not committed is dropped. */
+  async close(): Promise<void> {
+    await new Promise<void>((resolve) => this.stop(resolve));
+    await this.#runner.close();
+    await this.#catalog.close();
+  }
+}
