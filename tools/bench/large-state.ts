@@ -173,7 +173,7 @@ function report(figures: Readonly<Record<string, number>>): void {
   printLine(
     JSON.stringify({
       bench: 'large-state',
-      engine: options.engine,
+
       keys: keyCount,
       ...Object.fromEntries(rounded),
     }),

@@ -33,6 +33,7 @@ import { BatchApplier, writeRestoring } from './commands/batch.ts';
 import { isWellFormedBatch } from './commands/batch-validation.ts';
 import { Executor } from './commands/executor.ts';
 import { MergedScan } from './commands/merged-scan.ts';
+import { Prefetcher } from './commands/prefetcher.ts';
 import { executeRead, type ReadContext } from './commands/shard-reads.ts';
 import { timeEntry } from './entries.ts';
 import { MoveApplier } from './moves/applier.ts';
@@ -99,6 +100,7 @@ export class DataGroup {
   readonly reservations: ReservationGate;
   readonly polls: PollReader;
   readonly backups: BackupTable;
+  readonly prefetcher: Prefetcher;
   readonly #gid: number;
   readonly #store: StateStore;
   readonly #shards: ShardTable;
@@ -140,6 +142,7 @@ export class DataGroup {
     this.#shardHead = keys.head(GROUP_SHARD, 0, GroupKind.shard);
     this.#shards = new ShardTable(options.shardCount, keys);
     this.#lookup = new ShardLookup(options.gid, this.#shards);
+    this.prefetcher = new Prefetcher(store, this.#lookup);
     const executor = new Executor(store, this.#records);
     const systemItems = new SystemItems(store, hasher, this.#changes);
     this.#systemItems = systemItems;

@@ -58,6 +58,13 @@ export interface StateStore extends StateView {
   readonly isCongested?: boolean;
   /** True while all pending commits are deliberately deferred rather than waiting for the disk. */
   readonly isGathering?: boolean;
+  /** True while lookups often wait for the disk, so that `prefetch` is worth its cost. */
+  readonly isCold?: boolean;
+  /**
+   * Hints that these keys will be looked up, and loads what that needs without blocking. Returns true if it will call
+   * `done` later, and false if there is nothing to wait for. No result depends on it. The store retains the keys.
+   */
+  prefetch?(keys: readonly Uint8Array[], done: () => void): boolean;
   /** Opens a view of all that is durable now. At most two at a time; undefined if that many are open. */
   snapshot(): StateSnapshot | undefined;
   /**

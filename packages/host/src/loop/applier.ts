@@ -54,6 +54,8 @@ export class Applier {
   readonly #queue = new Set<Replica>();
   /** Followers that join the queue after the next log commit has been acknowledged. */
   readonly #held = new Set<Replica>();
+  /** Messages whose records are being prefetched. A replica leaves the queue until its next message is loaded. */
+  readonly #loading = new WeakSet<Message>();
   /** Replicas whose state machine has cached changes to write back. */
   readonly #unwritten = new Set<Replica>();
   /** Replicas that applied entries since the last state commit, and the size of those entries. */
@@ -110,6 +112,13 @@ export class Applier {
   /** Queues committed entries from the Raft core. */
   enqueue(replica: Replica, message: Message): void {
     replica.applyQueue.push(message);
+    const loaded = (): void => {
+      this.#loading.delete(message);
+      if (replica.applyQueue[0] !== message) return;
+      this.add(replica);
+      this.#resume();
+    };
+    if (replica.machine.prefetcher?.entries(message.entries, loaded) === true) this.#loading.add(message);
     this.add(replica);
   }
 
@@ -193,6 +202,7 @@ export class Applier {
       if (bytes >= this.#tuning.applyBytesPerTurn || (bytes > 0 && (isOne || isOver()))) break;
       // Round robin: an unfinished replica goes last next time.
       this.#queue.delete(replica);
+      if (this.#loading.has(replica.applyQueue[0] as Message)) continue;
       this.#queue.add(replica);
       this.#guard(replica, () => {
         bytes += this.#applyOne(replica, () => isOver() || this.#rare.take('apply-in-parts'));

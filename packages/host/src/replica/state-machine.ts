@@ -1,4 +1,4 @@
-import type { GroupName, Writer } from '@flotilla/base';
+import type { Entry, GroupName, Writer } from '@flotilla/base';
 
 /**
  * A replicated state machine. All its data is in the state store under its prefix; anything in memory is a
@@ -17,6 +17,8 @@ export interface GroupMachine {
   durable(index: number): void;
   /** Whether work is waiting for the next call of `durable`. */
   readonly awaitsDurable?: boolean;
+  /** `entries` loads what applying them will read. It returns true if it will call `done`, which apply then waits for. */
+  readonly prefetcher?: { entries(entries: readonly Entry[], done: () => void): boolean };
 }
 
 export type MachineFactory = (group: GroupName, prefix: Uint8Array) => GroupMachine;

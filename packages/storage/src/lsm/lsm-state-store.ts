@@ -4,9 +4,10 @@ import type { KeyRange } from '../key-range.ts';
 import { storageTuning } from '../limits.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import { type Flush, type StateFile, TableStateStore } from '../memtable/table-state-store.ts';
-import type { TableFiles } from './ports.ts';
+import type { PageCache, TableFiles } from './ports.ts';
 import { TableReaders } from './table/table-reader.ts';
 import { excessBytes } from './tree/merge-policy.ts';
+import { Prefetcher } from './tree/prefetcher.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
 import { TreeReader } from './tree/tree-reader.ts';
 import { TreeSnapshot } from './tree/tree-snapshot.ts';
@@ -14,6 +15,8 @@ import { tablesOf } from './tree/version.ts';
 
 export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly files: TableFiles;
+  /** Without it, nothing is prefetched. */
+  readonly pageCache?: PageCache | undefined;
   readonly sizes: StateSizes;
   /** The default interval between the starts of two flushes. */
   readonly paceMs: number;
@@ -33,11 +36,22 @@ export interface LsmStats {
 /** The state of all replicas: memtables over a log-structured merge tree. It uses only ports. */
 export class LsmStateStore extends TableStateStore {
   readonly #file: TreeFile;
+  readonly #pageCache: PageCache | undefined;
 
   constructor(options: LsmOptions) {
     const file = new TreeFile(options);
     super(file, options.timers, options.paceMs, options.sizes);
     this.#file = file;
+    this.#pageCache = options.pageCache;
+  }
+
+  get isCold(): boolean {
+    return this.#file.tree.version.length > 0 && this.#pageCache?.isCold === true;
+  }
+
+  prefetch(keys: readonly Uint8Array[], done: () => void): boolean {
+    const stored = keys.filter((key) => !this.tables.has(key));
+    return this.#file.prefetcher?.add(stored, done) ?? false;
   }
 
   /** For a conversion: makes all reads of a range fail until it is released. Durable with the next commit. */
@@ -72,6 +86,7 @@ export class LsmStateStore extends TableStateStore {
 
 class TreeFile implements StateFile {
   readonly tree: Tree;
+  readonly prefetcher: Prefetcher | undefined;
   readonly #options: LsmOptions;
   readonly #readers: TableReaders;
   readonly #reader: TreeReader;
@@ -87,6 +102,8 @@ class TreeFile implements StateFile {
       openFilesMax: tuning.openFilesMax,
     });
     this.tree = new Tree({ ...options, files: files.list(), readers: this.#readers });
+    this.prefetcher =
+      options.pageCache && new Prefetcher(this.tree, this.#readers, options.pageCache, options.timers);
     this.#reader = new TreeReader(this.#readers, (range) => this.tree.mergeRange(range));
   }
 
@@ -136,6 +153,7 @@ class TreeFile implements StateFile {
 
   close(done: () => void): void {
     for (const snapshot of this.#snapshots) snapshot.close();
+    this.prefetcher?.close();
     this.tree.close(() => {
       this.#readers.close();
       done();

@@ -24,6 +24,22 @@ export interface TableFiles {
   syncDirectory(): void;
 }
 
+export interface BlockPlace {
+  /** Of the table. */
+  readonly number: number;
+  readonly offset: number;
+  readonly bytes: number;
+}
+
+/** The cache through which table files are read. */
+export interface PageCache {
+  /** True while reads often miss it. */
+  readonly isCold: boolean;
+  readonly parallelLoadsMax: number;
+  /** Calls `done` later, once the block is cached or cannot be. */
+  load(block: BlockPlace, done: () => void): void;
+}
+
 export interface CatalogEntry {
   readonly key: Uint8Array;
   /** Undefined removes the entry. */

@@ -3,6 +3,7 @@ import type { LogSink, StateView, Timers } from '@flotilla/ports';
 import type { StateSizes } from '../memory-budget.ts';
 import { LsmStateStore } from './lsm-state-store.ts';
 import { MemoryDisk } from './memory-disk.ts';
+import type { PageCache } from './ports.ts';
 import { defaultLsmTuning, type LsmTuning } from './tuning.ts';
 
 /** Helpers of the engine's tests. Not exported by the package. */
@@ -63,6 +64,8 @@ export class Rig {
   readonly disk: MemoryDisk;
   readonly events: string[] = [];
   store: LsmStateStore;
+  /** Read at each start. */
+  pageCache: PageCache | undefined;
   readonly #random: Prng;
   readonly #tuning: LsmTuning;
   readonly #sizes: StateSizes;
@@ -133,6 +136,7 @@ export class Rig {
       files: disk,
       catalog: disk.openCatalog(),
       runner: disk,
+      pageCache: this.pageCache,
       timers,
       random: this.#random,
       log,

@@ -63,6 +63,14 @@ export class TableStack {
     return value;
   }
 
+  /** Whether `get` would answer without the disk. */
+  has(key: Uint8Array): boolean {
+    const packed = this.#key.set(key);
+    return (
+      this.#cache.get(packed) !== 'miss' || this.#pending.some((table) => table.find(packed) !== NO_ITEM)
+    );
+  }
+
   /** Like `get`, but bypasses the cache. */
   peek(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
     return this.#find(key, this.#key.set(key), stored);

@@ -135,7 +135,7 @@ export class TableStateStore implements StateStore {
     return this.#memtables.sealedCount === 0;
   }
 
-  protected get tables(): Pick<TableStack, 'peek' | 'scan'> {
+  protected get tables(): Pick<TableStack, 'has' | 'peek' | 'scan'> {
     return this.#memtables;
   }
 

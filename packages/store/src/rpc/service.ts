@@ -9,6 +9,7 @@ import {
   FrameKind,
   isSupportedFormat,
   limits,
+  type ReadHead,
   ReadLevel,
   readReadHead,
   readWriteHead,
@@ -282,6 +283,23 @@ export class RpcService implements BatchOwner {
     const now = this.#options.now();
     const bytesMax = this.#hitsFailpoint('read-page-cut') ? 0 : RESULT_BYTES_SOFT;
     const work = new ClientReadBatch(this, replica, connection, { head, body, at: from.at, bytesMax }, now);
+    const loaded = (): void => {
+      if (this.#options.host.replica(head.gid) === replica) this.#serve(replica, work, connection, head);
+      else work.refused({ kind: 'not-leader' });
+      this.flush();
+    };
+    const { machine } = replica;
+    const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
+    if (
+      isServedHere &&
+      machine instanceof DataGroup &&
+      machine.prefetcher.reads(body, from.at, head.count, loaded)
+    )
+      return;
+    this.#serve(replica, work, connection, head);
+  }
+
+  #serve(replica: Replica, work: ClientReadBatch, connection: ClientConnection, head: ReadHead): void {
     if (head.level === ReadLevel.stale) {
       this.#readStale(replica, work, connection, head.request, head.maxAgeMs);
     } else if (head.level === ReadLevel.linearizable && !replica.isLeader) {

@@ -26,7 +26,7 @@ export class DirectoryFiles implements TableFiles {
   }
 
   open(number: number): ReadableFile {
-    const fd = openSync(this.#pathOf(number), 'r');
+    const fd = openSync(tablePath(this.#directory, number), 'r');
     return {
       read: (into, offset) => {
         // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
@@ -40,7 +40,7 @@ export class DirectoryFiles implements TableFiles {
   }
 
   create(number: number): WritableFile {
-    const fd = openSync(this.#pathOf(number), 'w', 0o600);
+    const fd = openSync(tablePath(this.#directory, number), 'w', 0o600);
     return {
       append: (bytes) => writeFileSync(fd, bytes),
       sync: () => fdatasyncSync(fd),
@@ -49,7 +49,7 @@ export class DirectoryFiles implements TableFiles {
   }
 
   remove(number: number): void {
-    rmSync(this.#pathOf(number), { force: true });
+    rmSync(tablePath(this.#directory, number), { force: true });
   }
 
   syncDirectory(): void {
@@ -60,8 +60,8 @@ export class DirectoryFiles implements TableFiles {
       closeSync(fd);
     }
   }
+}
 
-  #pathOf(number: number): string {
-    return join(this.#directory, `${String(number).padStart(10, '0')}.table`);
-  }
+export function tablePath(directory: string, number: number): string {
+  return join(directory, `${String(number).padStart(10, '0')}.table`);
 }

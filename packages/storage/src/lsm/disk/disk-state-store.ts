@@ -9,6 +9,7 @@ import { Catalog } from '../tree/catalog.ts';
 import { defaultLsmTuning, type LsmTuning } from '../tuning.ts';
 import { DirectoryFiles } from './directory-files.ts';
 import { LmdbCatalog, readCatalog } from './lmdb-catalog.ts';
+import { SystemPageCache } from './system-page-cache.ts';
 
 export interface DiskStateOptions {
   readonly timers: Timers;
@@ -44,6 +45,7 @@ export class DiskStateStore extends LsmStateStore {
       files,
       catalog,
       runner,
+      pageCache: new SystemPageCache(environment.path),
       // The last flush must also proceed during a shutdown, when the store's timers have stopped.
       timers: {
         set: (ms, callback) => timers.set(ms, callback),

@@ -1,7 +1,7 @@
 import { CorruptionError, type Scratch } from '@flotilla/base';
-import type { ReadableFile, TableFiles } from '../ports.ts';
+import type { BlockPlace, ReadableFile, TableFiles } from '../ports.ts';
 import { BlockIndex } from './block-index.ts';
-import { FILTER_LINE_BYTES } from './bloom-filter.ts';
+import { FILTER_LINE_BYTES, filterHash, mayContain } from './bloom-filter.ts';
 import { type CacheEntry, ClockCache } from './clock-cache.ts';
 import { isIntactBlock, malformed, type TableInfo } from './format.ts';
 
@@ -100,6 +100,26 @@ export class TableReader {
     const bytes = section.bytesOf(at);
     if (!fillsCache || bytes > CACHED_BLOCK_BYTES_MAX) return this.#read(scratch.take(bytes), offset);
     return keep(this.#shared.blocks, this.#blocks, offset, bytes, this.#read(new Uint8Array(bytes), offset));
+  }
+
+  /**
+   * Yields each block that a lookup would read from the file, before reading it itself. Returns whether the table may
+   * have the key.
+   */
+  *uncachedBlocksOf(key: Uint8Array): Generator<BlockPlace, boolean> {
+    const { number, footerAt, bytes } = this.#info;
+    if (!this.#indexes.has(footerAt)) yield { number, offset: footerAt, bytes: bytes - footerAt };
+    const footer = this.footer();
+    const sectionAt = footer.find(key, false);
+    if (sectionAt === footer.count) return false;
+    if (!this.#indexes.has(footer.offsetOf(sectionAt)))
+      yield { number, offset: footer.offsetOf(sectionAt), bytes: footer.bytesOf(sectionAt) };
+    const section = this.section(footer, sectionAt);
+    const at = section.find(key, false);
+    if (at === section.count || !mayContain(section.filter, filterHash(key, key.length))) return false;
+    if (!this.#blocks.has(section.offsetOf(at)))
+      yield { number, offset: section.offsetOf(at), bytes: section.bytesOf(at) };
+    return true;
   }
 
   /** Where the block that covers `key` begins, or the end of the blocks. */

@@ -1,0 +1,86 @@
+import { expect, test, vi } from 'vitest';
+import type { BlockPlace } from '../ports.ts';
+import { bytes, Rig } from '../test-harness.ts';
+
+const keyOf = (at: number) => `k${1_000 + at}`;
+const keys = Array.from({ length: 40 }, (_, at) => keyOf(7 * at));
+
+/** A restarted store with two runs, whose loads complete when the test says so. */
+function coldStore() {
+  const rig = new Rig(
+    1,
+    { idleMs: 1e9, excessMax: 100 },
+    { memtableBytes: 1 << 20, indexCacheBytes: 1 << 20 },
+  );
+  const loads: (() => void)[] = [];
+  const loaded = new Set<string>();
+  const load = ({ number, offset }: BlockPlace, done: () => void) =>
+    void loads.push(() => {
+      loaded.add(`${number}/${offset}`);
+      done();
+    });
+  rig.pageCache = { isCold: true, parallelLoadsMax: 3, load };
+  rig.write(Array.from({ length: 300 }, (_, at) => [keyOf(at), 'old']));
+  rig.write(Array.from({ length: 30 }, (_, at) => [keyOf(14 * at), 'new']));
+  rig.reopen();
+  const misses: string[] = [];
+  const open = rig.disk.open.bind(rig.disk);
+  vi.spyOn(rig.disk, 'open').mockImplementation((number) => {
+    const file = open(number);
+    const read: typeof file.read = (into, offset) => {
+      if (!loaded.has(`${number}/${offset}`)) misses.push(`${number}/${offset}`);
+      return file.read(into, offset);
+    };
+    return { ...file, read };
+  });
+  const finishLoads = () => {
+    while (loads.length > 0) {
+      expect(loads.length).toBeLessThanOrEqual(3);
+      loads.shift()?.();
+    }
+    rig.time.advance(0);
+  };
+  return { rig, loads, misses, finishLoads };
+}
+
+test('after a prefetch, lookups read only blocks that were loaded', () => {
+  const { rig, loads, misses, finishLoads } = coldStore();
+  const done = vi.fn();
+  expect(rig.store.prefetch(keys.map(bytes), done)).toBe(true);
+  rig.time.advance(100);
+  expect([loads.length, done.mock.calls.length]).toEqual([3, 0]);
+  finishLoads();
+  expect(done).toHaveBeenCalledOnce();
+  expect(keys.map((key) => rig.get(key))).toEqual(keys.map((_, at) => (at % 2 === 0 ? 'new' : 'old')));
+  expect(misses).toEqual([]);
+  expect(rig.store.prefetch(keys.slice(0, 1).map(bytes), done), 'the record is cached').toBe(false);
+});
+
+test('a key in a memtable needs no prefetch', () => {
+  const { rig } = coldStore();
+  rig.store.put(bytes(keyOf(1)), bytes('x'));
+  expect(rig.store.prefetch([bytes(keyOf(1))], () => {})).toBe(false);
+});
+
+test('a prefetch ends once, even if the disk hangs', () => {
+  const { rig, finishLoads } = coldStore();
+  const done = vi.fn();
+  for (const part of [keys.slice(0, 20), keys.slice(20)]) rig.store.prefetch(part.map(bytes), done);
+  rig.time.advance(5_001);
+  expect(done).toHaveBeenCalledTimes(2);
+  finishLoads();
+  expect(done).toHaveBeenCalledTimes(2);
+});
+
+test.each<[string, (rig: Rig) => void]>([
+  ['is corrupt', (rig) => rig.disk.list().map((number) => rig.disk.contentsOf(number).fill(1))],
+  ['is replaced by a merge', (rig) => rig.mergeAll()],
+])('a prefetch ends if a table %s', (_, change) => {
+  const { rig, finishLoads } = coldStore();
+  const done = vi.fn();
+  rig.store.prefetch(keys.map(bytes), done);
+  change(rig);
+  finishLoads();
+  expect(done).toHaveBeenCalledOnce();
+  rig.reopen(() => expect(rig.disk.openFiles).toBe(0));
+});
