@@ -14,6 +14,7 @@ export type { StateCheck } from './state-check.ts';
 export type {
   CompactionFailure,
   CompactionProgress,
+  MergeStats,
   StateCompactor,
   StateFileUsage,
 } from './state-compactor.ts';

@@ -1,20 +1,37 @@
 export interface StateFileUsage {
+  /** The size of all current tables. */
   readonly fileBytes: number;
-  /** The part of the file that is in free pages. */
+  /** An upper estimate of the part that a compaction would free. */
   readonly freeBytes: number;
-  /** The largest copy that the file system has room for. */
+  /** The free space in the file system. */
   readonly roomBytes: number;
 }
 
+/** The shape of the stored state, and the background work on it since the start. */
+export interface MergeStats {
+  readonly runs: number;
+  readonly tables: number;
+  readonly corruptRanges: number;
+  /** What the merges in progress have yet to read. */
+  readonly debtBytes: number;
+  /** There are so many runs that flushes mostly wait for merges. */
+  readonly isBehind: boolean;
+  /** The size of the tables written. */
+  readonly flushedBytes: number;
+  readonly mergedBytes: number;
+  /** Failed attempts. The store repeats them. */
+  readonly failures: { readonly flush: number; readonly merge: number; readonly remove: number };
+  /** Empty before the first failure. */
+  readonly lastFailure: string;
+}
+
 export interface CompactionProgress {
-  /**
-   * `waiting`: for the deletion of unused key ranges. `releasing`: the copy is in use, and open snapshots still read the
-   * former file.
-   */
+  /** `waiting`: for a flush. `copying`: the merge. `releasing`: open snapshots still read the replaced tables. */
   readonly phase: 'waiting' | 'copying' | 'releasing';
-  /** Stored items. Concurrent writes change the total. */
+  /** Bytes of the tables to merge. */
   readonly done: number;
   readonly total: number;
+  /** Bytes that merges have written meanwhile. */
   readonly copiedBytes: number;
 }
 
@@ -24,12 +41,15 @@ export interface CompactionFailure {
   readonly message: string;
 }
 
-/** Returns the free pages of the state file to the file system. Reads, commits and open snapshots are unaffected. */
+/** Returns the space of obsolete records to the file system. Reads, commits and open snapshots are unaffected. */
 export interface StateCompactor {
   usage(): StateFileUsage;
-  /** Compacts what is durable. One call at a time. No data is lost by a failure or a crash. */
+  /** Compacts what is committed. One call at a time. No data is lost by a failure or a crash. */
   compact(
     onProgress: (progress: CompactionProgress) => void,
     done: (failure: CompactionFailure | undefined) => void,
   ): void;
+  /** Whether an idle store compacts itself, which it does by default. Merges that writes and scans need always run. */
+  setAutomatic?(isOn: boolean): void;
+  stats?(): MergeStats;
 }

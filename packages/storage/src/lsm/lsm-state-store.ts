@@ -1,17 +1,18 @@
 import { assert } from '@flotilla/base';
-import type { StateSnapshot } from '@flotilla/ports';
+import type { StateCompactor, StateSnapshot } from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 import { storageTuning } from '../limits.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import { type Flush, type StateFile, TableStateStore } from '../memtable/table-state-store.ts';
+import { TreeCompactor } from './compactor.ts';
+import { JobMeter } from './jobs/job-meter.ts';
 import type { PageCache, TableFiles } from './ports.ts';
 import { TableReaders } from './table/table-reader.ts';
-import { excessBytes } from './tree/merge-policy.ts';
 import { Prefetcher } from './tree/prefetcher.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
 import { TreeReader } from './tree/tree-reader.ts';
 import { TreeSnapshot } from './tree/tree-snapshot.ts';
-import { tablesOf } from './tree/version.ts';
+import { type LsmStats, statsOf } from './tree/version-stats.ts';
 
 export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly files: TableFiles;
@@ -22,27 +23,29 @@ export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly paceMs: number;
   /** While this returns false, a commit fails an assertion. */
   readonly ready?: (() => boolean) | undefined;
-}
-
-export interface LsmStats {
-  readonly runs: number;
-  readonly tables: number;
-  readonly tableBytes: number;
-  /** An upper estimate of what a full merge would free. */
-  readonly excessBytes: number;
-  readonly corruptRanges: number;
+  /** Returns the free space in the file system. Unlimited by default. */
+  readonly vacantBytes?: (() => number) | undefined;
 }
 
 /** The state of all replicas: memtables over a log-structured merge tree. It uses only ports. */
 export class LsmStateStore extends TableStateStore {
   readonly #file: TreeFile;
+  readonly #compactor: TreeCompactor;
   readonly #pageCache: PageCache | undefined;
 
   constructor(options: LsmOptions) {
-    const file = new TreeFile(options);
+    const jobs = new JobMeter(options.runner);
+    const file = new TreeFile({ ...options, runner: jobs });
     super(file, options.timers, options.paceMs, options.sizes);
     this.#file = file;
     this.#pageCache = options.pageCache;
+    const { timers, tuning, vacantBytes = () => Number.POSITIVE_INFINITY } = options;
+    const whenDurable = (done: () => void): void => this.whenDurable(done);
+    this.#compactor = new TreeCompactor({ tree: file.tree, jobs, timers, tuning, vacantBytes, whenDurable });
+  }
+
+  get compactor(): StateCompactor {
+    return this.#compactor;
   }
 
   get isCold(): boolean {
@@ -65,22 +68,14 @@ export class LsmStateStore extends TableStateStore {
   }
 
   stats(): LsmStats {
-    const { version } = this.#file.tree;
-    const tables = [...tablesOf([version]).values()];
-    return {
-      runs: version.length,
-      tables: tables.length,
-      tableBytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
-      excessBytes: excessBytes(version),
-      corruptRanges: version.flatMap(({ slices }) => slices).filter(({ table }) => table === undefined)
-        .length,
-    };
+    return statsOf(this.#file.tree.version);
   }
 
   /** Writes what was committed; what is not committed is dropped. */
   stop(done: () => void): void {
     this.flush();
     this.#file.close(done);
+    this.#compactor.check();
   }
 }
 

@@ -139,6 +139,13 @@ export class TableStateStore implements StateStore {
     return this.#memtables;
   }
 
+  /** Flushes the commits so far without delay, and leaves the open transaction open. */
+  protected whenDurable(done: Flush['done']): void {
+    this.#pendingCommits.push(done);
+    this.#pace.committed(0, 'soon');
+    this.#flushIfDue();
+  }
+
   /** Starts the final flush. */
   protected flush(): void {
     if (this.#pendingCommits.length > 0) this.#flush();

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { Hasher, LogSink, StateCompactor, Timers } from '@flotilla/ports';
+import type { Hasher, LogSink, Timers } from '@flotilla/ports';
 import { flushLimits } from '../../limits.ts';
 import type { LmdbEnvironment } from '../../lmdb/environment.ts';
 import { fixedStateSizes, type StateSizes } from '../../memory-budget.ts';
@@ -29,13 +29,12 @@ export interface DiskStateOptions {
 /** The state of all replicas in a directory, which holds the tables and the LMDB environment of their catalog. */
 export class DiskStateStore extends LsmStateStore {
   readonly environment: LmdbEnvironment;
-  readonly compactor: StateCompactor;
   readonly #catalog: LmdbCatalog;
   readonly #runner: WorkerRunner;
 
   /** Takes over the environment, unless it throws `CorruptionError` for a corrupt catalog. */
   constructor(environment: LmdbEnvironment, options: DiskStateOptions) {
-    const { timers, vacantBytes = () => Number.POSITIVE_INFINITY } = options;
+    const { timers } = options;
     const entries = readCatalog(environment.pages());
     const files = new DirectoryFiles(environment.path);
     const catalog = new Catalog(entries, (changes, done) => store.commit(changes, done));
@@ -58,21 +57,11 @@ export class DiskStateStore extends LsmStateStore {
       sizes: options.sizes ?? fixedStateSizes,
       paceMs: options.paceMs ?? flushLimits.paceMs,
       ready: options.ready,
+      vacantBytes: options.vacantBytes,
     });
     this.environment = environment;
     this.#catalog = store;
     this.#runner = runner;
-    this.compactor = {
-      usage: () => {
-        const { tableBytes, excessBytes } = this.stats();
-        return {
-          fileBytes: tableBytes,
-          freeBytes: Math.min(excessBytes, tableBytes),
-          roomBytes: vacantBytes(),
-        };
-      },
-      compact: (_onProgress, done) => this.mergeAll(() => done(undefined)),
-    };
   }
 
   /** @deprecated Returns 0, because merges return unused space to the file system. */

@@ -42,7 +42,7 @@ export function runsToMerge(
   isIdle: boolean,
   tuning: LsmTuning,
 ): RunSpan | undefined {
-  const { mergeWidth, runsMax, smallRunBytes } = tuning;
+  const { mergeWidth, smallRunBytes } = tuning;
   if (isIdle) {
     const newer = runs.filter((run) => run !== version.at(-1));
     return newer.length > 1 ? spanOf(newer) : undefined;
@@ -55,8 +55,11 @@ export function runsToMerge(
     if (end - first >= mergeWidth) return spanOf(runs.slice(first, end));
   }
   // Near the limit, the run count must fall even if no sizes are similar.
-  const isCrowded = version.length > runsMax - mergeWidth && runs.length > 1;
-  return isCrowded ? spanOf(runs.slice(0, mergeWidth)) : undefined;
+  return isCrowded(version, tuning) && runs.length > 1 ? spanOf(runs.slice(0, mergeWidth)) : undefined;
+}
+
+export function isCrowded(version: Version, { runsMax, mergeWidth }: LsmTuning): boolean {
+  return version.length > runsMax - mergeWidth;
 }
 
 /** The merge steps that must precede a flush of this size, as long as there are any to do. */

@@ -3,7 +3,7 @@ import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.t
 import type { LsmTuning } from '../tuning.ts';
 import { needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
 import { type MergeStep, nextStep } from './merge-step.ts';
-import { type Run, type RunSpan, runsIn, type Version } from './version.ts';
+import { bytesOf, overlapping, type Run, type RunSpan, runsIn, type Version } from './version.ts';
 
 /** Scans ask again for a range that did not fit. */
 const RANGE_MERGES_MAX = 8;
@@ -15,6 +15,12 @@ interface Merge {
   readonly kind: 'tier' | 'full' | 'range';
   remaining: KeyRange;
   readonly done?: () => void;
+}
+
+export interface FullMerge {
+  remainingBytes(version: Version): number;
+  /** The steps so far remain in effect. */
+  cancel(): void;
 }
 
 export interface PlannedStep extends MergeStep {
@@ -35,10 +41,21 @@ export class MergeQueue {
   }
 
   /** Merges all runs of the version, and then calls `done`. */
-  addFull(version: Version, done: () => void): void {
+  addFull(version: Version, done: () => void): FullMerge {
     this.#merges = this.#merges.filter((merge) => merge.done !== undefined);
     const runs = version.length === 0 ? { newest: 0, oldest: 0 } : spanOf(version);
-    this.#merges.push({ runs, kind: 'full', remaining: ALL_KEYS, done });
+    const merge: Merge = { runs, kind: 'full', remaining: ALL_KEYS, done };
+    this.#merges.push(merge);
+    return {
+      remainingBytes: (current) => remainingBytes(merge, current),
+      cancel: () => {
+        this.#merges = this.#merges.filter((other) => other !== merge);
+      },
+    };
+  }
+
+  debtBytes(version: Version): number {
+    return this.#merges.reduce((sum, merge) => sum + remainingBytes(merge, version), 0);
   }
 
   addRange(version: Version, { from, to }: KeyRange): void {
@@ -85,4 +102,9 @@ export class MergeQueue {
     const runs = runsToMerge(free, version, isIdle, this.#tuning);
     if (runs !== undefined) this.#merges.push({ runs, kind: 'tier', remaining: ALL_KEYS });
   }
+}
+
+function remainingBytes({ runs, remaining }: Merge, version: Version): number {
+  if (isEmptyRange(remaining)) return 0;
+  return runsIn(version, runs).reduce((sum, { slices }) => sum + bytesOf(overlapping(slices, remaining)), 0);
 }

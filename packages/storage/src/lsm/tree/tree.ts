@@ -10,7 +10,7 @@ import type { LsmTuning } from '../tuning.ts';
 import type { Catalog } from './catalog.ts';
 import { FlushSource } from './flush-source.ts';
 import { stepsBeforeFlush } from './merge-policy.ts';
-import { MergeQueue, type PlannedStep } from './merge-queue.ts';
+import { type FullMerge, MergeQueue, type PlannedStep } from './merge-queue.ts';
 import {
   ALL_RUNS,
   corruptSlice,
@@ -59,6 +59,7 @@ export class Tree {
   /** The kind of the last job if it failed. Other work then goes first, because it may free space. */
   #failedJob: Job['kind'] | undefined;
   #isIdle = false;
+  #allowsIdleMerges = true;
   #idleTimer: TimerId | undefined;
   #retryTimer: TimerId | undefined;
   #failure: Error | undefined;
@@ -109,9 +110,25 @@ export class Tree {
   }
 
   /** Merges the current runs into one. `done` is not called if the tree fails or closes first. */
-  mergeAll(done: () => void): void {
-    this.#merges.addFull(this.version, () => this.#options.timers.soon(done));
+  mergeAll(done: () => void): FullMerge {
     this.#wake();
+    return this.#merges.addFull(this.version, () => this.#options.timers.soon(done));
+  }
+
+  /** Affects only merges that have not begun. */
+  allowIdleMerges(isAllowed: boolean): void {
+    if (isAllowed && !this.#allowsIdleMerges) this.#wake();
+    this.#allowsIdleMerges = isAllowed;
+  }
+
+  get debtBytes(): number {
+    return this.#merges.debtBytes(this.version);
+  }
+
+  /** The files that may exist although the current version does not name them. */
+  unusedFiles(): number[] {
+    const live = tablesOf([this.version]);
+    return [...this.#files].filter((number) => !live.has(number));
   }
 
   /** Keeps the files of the current version until the returned function is called, which must happen once. */
@@ -148,6 +165,11 @@ export class Tree {
     if (this.#failure !== undefined) {
       while (this.#flushes.length > 0) this.#flushes.shift()?.done(this.#failure);
     } else if (this.#release() || this.#markCorrupt() || this.#removeFiles() || this.#flushOrMerge()) return;
+    else if (this.#failedJob === 'remove' && !this.isClosing) {
+      // No other work is waiting, so the removal can be repeated.
+      this.#failedJob = undefined;
+      if (this.#removeFiles()) return;
+    }
     this.#isBusy = this.isClosing;
     this.#closed?.();
   }
@@ -186,7 +208,8 @@ export class Tree {
   #flushOrMerge(): boolean {
     const [flush] = this.#flushes;
     const mustWait = flush === undefined || this.#stepsSinceFlush < this.#stepsBefore(flush);
-    const step = mustWait && !this.isClosing ? this.#merges.next(this.version, this.#isIdle) : undefined;
+    const isIdle = this.#isIdle && this.#allowsIdleMerges;
+    const step = mustWait && !this.isClosing ? this.#merges.next(this.version, isIdle) : undefined;
     if (step !== undefined) this.#merge(step);
     else if (flush !== undefined)
       this.#write(flush, new FlushSource(flush.table, this.#options.tuning.tableBytes), []);

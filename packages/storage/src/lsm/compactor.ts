@@ -1,0 +1,167 @@
+import { assert, plural } from '@flotilla/base';
+import type {
+  CompactionFailure,
+  CompactionProgress,
+  MergeStats,
+  StateCompactor,
+  StateFileUsage,
+  TimerId,
+  Timers,
+} from '@flotilla/ports';
+import type { JobMeter } from './jobs/job-meter.ts';
+import { isCrowded } from './tree/merge-policy.ts';
+import type { FullMerge } from './tree/merge-queue.ts';
+import type { Tree } from './tree/tree.ts';
+import { statsOf } from './tree/version-stats.ts';
+import type { LsmTuning } from './tuning.ts';
+
+const POLL_MS = 50;
+/** Node.js begins the message of a failed system call with its code. */
+const NO_SPACE = /^(ENOSPC|EDQUOT)\b/;
+
+export interface CompactorOptions {
+  readonly tree: Tree;
+  readonly jobs: JobMeter;
+  readonly timers: Timers;
+  readonly tuning: LsmTuning;
+  /** Calls back once all commits are durable and the tree has their releases, or once the store has failed. */
+  readonly whenDurable: (done: () => void) => void;
+  readonly vacantBytes: () => number;
+}
+
+interface Compaction {
+  readonly onProgress: (progress: CompactionProgress) => void;
+  readonly done: (failure: CompactionFailure | undefined) => void;
+  readonly formerFailure: JobMeter['lastFailure'];
+  readonly formerMergedBytes: number;
+  timer?: TimerId;
+  merge?: FullMerge;
+  total: number;
+  /** Set when the merge has ended: the replaced tables whose files still exist. */
+  replaced?: readonly number[];
+}
+
+/**
+ * Flushes, merges all runs into one, and waits until the replaced files are gone (decision 77).
+ *
+ * The tree repeats a failed job until it succeeds. An operator needs an answer, so any failed job ends the compaction.
+ */
+export class TreeCompactor implements StateCompactor {
+  readonly #options: CompactorOptions;
+  #running: Compaction | undefined;
+
+  constructor(options: CompactorOptions) {
+    this.#options = options;
+  }
+
+  usage(): StateFileUsage {
+    const { tree, vacantBytes } = this.#options;
+    const { tableBytes, excessBytes } = statsOf(tree.version);
+    return { fileBytes: tableBytes, freeBytes: excessBytes, roomBytes: vacantBytes() };
+  }
+
+  stats(): MergeStats {
+    const { tree, jobs, tuning } = this.#options;
+    const { runs, tables, corruptRanges } = statsOf(tree.version);
+    return {
+      runs,
+      tables,
+      corruptRanges,
+      debtBytes: tree.debtBytes,
+      isBehind: isCrowded(tree.version, tuning),
+      flushedBytes: jobs.writtenBytes.flush,
+      mergedBytes: jobs.writtenBytes.merge,
+      failures: { ...jobs.failures },
+      lastFailure: jobs.lastFailure?.message ?? '',
+    };
+  }
+
+  setAutomatic(isOn: boolean): void {
+    this.#options.tree.allowIdleMerges(isOn);
+  }
+
+  compact(onProgress: Compaction['onProgress'], done: Compaction['done']): void {
+    assert(this.#running === undefined, 'a compaction is already running');
+    const { jobs, whenDurable } = this.#options;
+    const former = { formerFailure: jobs.lastFailure, formerMergedBytes: jobs.writtenBytes.merge };
+    const run: Compaction = { onProgress, done, ...former, total: 0 };
+    this.#running = run;
+    this.#poll(run);
+    if (this.#running === run) whenDurable(() => this.#running === run && this.#merge(run));
+  }
+
+  /** Ends a compaction that cannot continue, without waiting for its timer. */
+  check(): void {
+    if (this.#running !== undefined) this.#poll(this.#running);
+  }
+
+  #merge(run: Compaction): void {
+    const { tree } = this.#options;
+    run.merge = tree.mergeAll(() => {
+      run.replaced = tree.unusedFiles();
+      if (this.#running === run) this.#poll(run);
+    });
+    run.total = run.merge.remainingBytes(tree.version);
+    this.#poll(run);
+  }
+
+  #poll(run: Compaction): void {
+    const { tree, timers } = this.#options;
+    if (run.timer !== undefined) timers.clear(run.timer);
+    if (run.replaced !== undefined) {
+      const unused = new Set(tree.unusedFiles());
+      run.replaced = run.replaced.filter((number) => unused.has(number));
+    }
+    const failure = this.#failure(run);
+    if (failure === undefined) {
+      run.timer = timers.set(POLL_MS, () => this.#poll(run));
+      run.onProgress(this.#progress(run));
+      if (run.replaced?.length !== 0 || this.#running !== run) return;
+      timers.clear(run.timer);
+    }
+    run.merge?.cancel();
+    this.#running = undefined;
+    run.done(failure ?? this.#corruption());
+  }
+
+  #progress({ merge, total, replaced, formerMergedBytes }: Compaction): CompactionProgress {
+    const { tree, jobs } = this.#options;
+    if (merge === undefined) return { phase: 'waiting', done: 0, total, copiedBytes: 0 };
+    const copiedBytes = jobs.writtenBytes.merge - formerMergedBytes;
+    if (replaced !== undefined) return { phase: 'releasing', done: total, total, copiedBytes };
+    return {
+      phase: 'copying',
+      done: Math.max(0, total - merge.remainingBytes(tree.version)),
+      total,
+      copiedBytes,
+    };
+  }
+
+  #failure({ formerFailure }: Compaction): CompactionFailure | undefined {
+    const { tree, jobs } = this.#options;
+    if (tree.isClosing)
+      return { kind: 'compaction-failed', message: 'it is shutting down. Compact it again once it is up' };
+    if (tree.hasFailed)
+      return {
+        kind: 'compaction-failed',
+        message: 'its state can no longer be written. Check its log and its disk',
+      };
+    if (jobs.lastFailure === undefined || jobs.lastFailure === formerFailure) return undefined;
+    const { message } = jobs.lastFailure;
+    if (!NO_SPACE.test(message))
+      return { kind: 'compaction-failed', message: `${message}. Check its disk, and try again` };
+    return {
+      kind: 'no-space',
+      message:
+        'its disk has no room for a new table. Enlarge the volume, remove other files or move shards to other ' +
+        'stores, and try again',
+    };
+  }
+
+  #corruption(): CompactionFailure | undefined {
+    const { corruptRanges } = statsOf(this.#options.tree.version);
+    if (corruptRanges === 0) return undefined;
+    const what = `corrupt tables made ${plural(corruptRanges, 'key range')} unreadable`;
+    return { kind: 'corrupt', message: `${what}. All else was merged: run flotilla verify` };
+  }
+}
