@@ -18,7 +18,7 @@ export interface LoadSample {
   readonly hour: number;
   /** Used space of the file system, including other programs' files. */
   readonly diskBytes: number;
-  /** Used pages of the state file. */
+  /** The size of the state's tables. */
   readonly stateBytes: number;
   /** Reads and writes per second in the groups that the store led. A large operation counts as several. */
   readonly work: number;

@@ -13,13 +13,15 @@ const SHARDS_MIN = 64;
 const SHARDS_MAX = 4_096;
 const SHARDS_PER_GROUP = 10;
 const BENCH_KEY_BYTES = 16;
-/** Key prefix 28, record header and checksums 29, LMDB node 10. */
-const RECORD_OVERHEAD_BYTES = 67;
-/** The worst case for inserts: a page split leaves two halves. */
-const PAGE_FILL = 0.5;
+/** Record header and hash 25, lengths 4, index and filter 3. Neighbouring keys share their prefix. */
+const RECORD_OVERHEAD_BYTES = 32;
+/** A full merge begins when newer runs reach a third of the oldest, and writes continue during it. */
+const UNMERGED_FACTOR = 1.7;
 const LOG_AND_RESERVE_BYTES = 2 * GIB;
-/** The largest state that one checkpoint can rewrite with a budget of 1 GiB. */
-const SMALL_STATE_BYTES = 158 * MIB;
+/** The part of `--memory` that the process and the largest memtables take. */
+const BASE_MEMORY_BYTES = 656 * MIB;
+/** Indexes and filters take 3 bytes per record, a third more with newer runs, and get half of the remaining budget. */
+const MEMORY_PER_RECORD_BYTES = 8;
 /** The default of `--memory`, as a share of a container's limit. */
 const BUDGET_SHARE = 0.75;
 
@@ -70,9 +72,10 @@ export function sizeCluster(wanted: Requirements, measurements: readonly Measure
   const stores = show(storeCount(groups, replicas));
   const shards = show(shardCount(groups, wanted));
   const groupBytes = wanted.dataBytes / groups;
-  const stateBytes = show(stateSize(groupBytes, BENCH_KEY_BYTES + (byReads[0] ?? defaultSetup).valueBytes));
+  const recordBytes = BENCH_KEY_BYTES + (byReads[0] ?? defaultSetup).valueBytes;
+  const stateBytes = show(stateSize(groupBytes, recordBytes));
   const diskBytes = show(diskSize(stateBytes));
-  const memoryBytes = show(memorySize(stateBytes));
+  const memoryBytes = show(memorySize(Math.ceil(groupBytes / recordBytes)));
   const warnings = measurements.flatMap((each) => [...each.warnings, ...sizeWarnings(each, groupBytes)]);
   if (wanted.reads > 0 && byReads.at(-1)?.readPercent !== 100)
     warnings.push('reads are probably cheaper than assumed: add a result of bench --workload get');
@@ -163,24 +166,22 @@ function shardCount(groups: number, { dataBytes }: Requirements): Step {
 }
 
 function stateSize(groupBytes: number, recordBytes: number): Step {
-  const value = Math.ceil((groupBytes * (1 + RECORD_OVERHEAD_BYTES / recordBytes)) / PAGE_FILL);
+  const value = Math.ceil(groupBytes * (1 + RECORD_OVERHEAD_BYTES / recordBytes));
   const overhead = `(1 + ${RECORD_OVERHEAD_BYTES} B overhead / ${formatBytes(recordBytes)} per record)`;
-  const arithmetic = `${formatBytes(groupBytes)} per group x ${overhead} / ${100 * PAGE_FILL}% page fill`;
+  const arithmetic = `${formatBytes(groupBytes)} per group x ${overhead}`;
   return { name: 'state file', value, unit: 'bytes', arithmetic };
 }
 
 function diskSize(stateBytes: number): Step {
-  const value = GIB * Math.ceil((2 * stateBytes + LOG_AND_RESERVE_BYTES) / GIB);
-  const arithmetic = `${formatBytes(stateBytes)} x 2 for compaction + ${formatBytes(LOG_AND_RESERVE_BYTES)} for log and reserves`;
+  const value = GIB * Math.ceil((UNMERGED_FACTOR * stateBytes + LOG_AND_RESERVE_BYTES) / GIB);
+  const arithmetic = `${formatBytes(stateBytes)} x ${UNMERGED_FACTOR} for unmerged runs + ${formatBytes(LOG_AND_RESERVE_BYTES)} for log and reserves`;
   return { name: 'disk', value, unit: 'bytes', arithmetic };
 }
 
-function memorySize(stateBytes: number): Step {
-  const isSmall = stateBytes <= SMALL_STATE_BYTES;
-  // A store does not use a larger budget than the second.
-  const budget = isSmall ? GIB : 2.5 * GIB;
-  const why = `for a state file ${isSmall ? 'up to' : 'above'} ${formatBytes(SMALL_STATE_BYTES)}`;
-  const arithmetic = `${formatBytes(budget)} of --memory ${why} / ${100 * BUDGET_SHARE}%`;
+function memorySize(records: number): Step {
+  const budget = Math.max(GIB, BASE_MEMORY_BYTES + MEMORY_PER_RECORD_BYTES * records);
+  const terms = `${formatBytes(BASE_MEMORY_BYTES)} + ${MEMORY_PER_RECORD_BYTES} B x ${plural(records, 'record')}`;
+  const arithmetic = `max(1 GiB, ${terms}) of --memory / ${100 * BUDGET_SHARE}%`;
   return { name: 'memory', value: GIB * Math.ceil(budget / BUDGET_SHARE / GIB), unit: 'bytes', arithmetic };
 }
 

@@ -10,7 +10,7 @@ import type { StoreReport } from '../admin/status/report.ts';
 
 type Reports = ReadonlyMap<StoreId, StoreReport>;
 
-/** Bytes of state file per byte of keys and values, allowing for headers and half-empty pages. */
+/** Bytes on disk per byte of keys and values, allowing for headers and for records that await a merge. */
 const STORED_PER_BYTE = 3;
 
 /** Returns why a doubling should not start now. */

@@ -48,7 +48,7 @@ test('samples hold hourly means, and continue after a restart', () => {
   expect(machine.stored[0]).toEqual({
     hour: START_HOUR,
     diskBytes: 300,
-    stateBytes: 50,
+    stateBytes: 80,
     work: 20,
     utilization: 0.25,
   });

@@ -94,12 +94,12 @@ export class LoadRecorder {
 
   #current(): LoadSample {
     const { clock, disk, stateCompactor, busyMs } = this.#options;
-    const { fileBytes = 0, freeBytes = 0 } = stateCompactor?.usage() ?? {};
     const { hour, startMs, startBusyMs, workSum, workCount } = this.#open;
     return {
       hour,
       diskBytes: Math.max(0, disk.totalBytes() - disk.freeBytes()),
-      stateBytes: fileBytes - freeBytes,
+      // The estimate of the obsolete part is not subtracted, because it includes new records.
+      stateBytes: stateCompactor?.usage().fileBytes ?? 0,
       work: workSum / Math.max(1, workCount),
       utilization: Math.min(1, (busyMs() - startBusyMs) / Math.max(PERIOD_MS, clock.monoMs() - startMs)),
     };
