@@ -22,6 +22,20 @@ tests:
               summary: Log commits on s1 take 460ms, which delays all writes
               runbook: docs/runbooks/disk-slow.md
 
+  - name: flushes that keep failing are an alert, and a short fault is none
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_state_job_failures_total{instance="s1", kind="flush"}', values: 0+60x20 }
+      - { series: 'flotilla_state_job_failures_total{instance="s2", kind="merge"}', values: 0 0 0 30x17 }
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: FlotillaStateJobsFail
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: s1 }
+            exp_annotations:
+              summary: "Flushes or merges on s1 keep failing: its writes will stall"
+              runbook: docs/runbooks/state-jobs-fail.md
+
   - name: writers that are sent away are an alert, unless a follower sends them to the leader
     interval: 1m
     input_series:

@@ -67,6 +67,15 @@ groups:
           summary: "Log commits on {{ $labels.instance }} take {{ $value | humanizeDuration }}, which delays all writes"
           runbook: docs/runbooks/disk-slow.md
 
+      - alert: FlotillaStateJobsFail
+        # `for` exceeds the window, so a short fault never fires.
+        expr: sum by (namespace, job, instance) (increase(flotilla_state_job_failures_total[3m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Flushes or merges on {{ $labels.instance }} keep failing: its writes will stall"
+          runbook: docs/runbooks/state-jobs-fail.md
+
       - alert: FlotillaWritesRefused
         # Excludes routine redirects from followers and from stores without a usable replica.
         expr: sum by (namespace, job, instance, reason) (rate(flotilla_writes_refused_total{reason!~"not-leader|no-group"}[5m])) > 1

@@ -1,20 +1,34 @@
-import { existsSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect, type Db } from '@flotilla/client';
+import { type CompactProgress, connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Fleet } from './harness/fleet.ts';
 import { removeDirectories } from './harness/resources.ts';
-import { health, until } from './harness/waits.ts';
+import { health } from './harness/waits.ts';
 
 const VALUE_BYTES = 50_000;
-const KEPT = 200;
+const KEPT = 320;
 let fleet: Fleet;
 let db: Db;
 /** Acknowledged writes of `whileWriting`. */
 let written = 0;
 
-const statePath = (store: string, name: string): string => join(fleet.data(store), 'state', name);
-const diskBytes = (store: string): number => statSync(statePath(store, 'data.mdb')).blocks * 512;
+const tablesPath = (store: string): string => join(fleet.data(store), 'state', 'tables');
+const diskBytes = (store: string): number =>
+  readdirSync(tablesPath(store))
+    .filter((name) => name.endsWith('.table'))
+    .map((name) => statSync(join(tablesPath(store), name), { throwIfNoEntry: false })?.size ?? 0)
+    .reduce((sum, bytes) => sum + bytes, 0);
+
+async function metric(store: string, name: string): Promise<number> {
+  const page = await (await fetch(`http://${fleet.address(store)}/metrics`)).text();
+  return Number(
+    page
+      .split('\n')
+      .find((line) => line.startsWith(`flotilla_${name} `))
+      ?.split(' ')[1],
+  );
+}
 
 beforeAll(async () => {
   fleet = await Fleet.bootstrap({ stores: 3, shards: 4 });
@@ -22,12 +36,14 @@ beforeAll(async () => {
   await db.admin.join({ 1: ['s1', 's2', 's3'] });
   await db.admin.policy({ autoCompact: false });
   const value = new Uint8Array(VALUE_BYTES).fill(7);
-  for (let at = 0; at < KEPT; at += 10) {
-    const keys = Array.from({ length: 40 }, (_, more) => `${more < 10 ? 'kept' : 'mistake'}/${at}/${more}`);
+  for (let at = 0; at < KEPT; at += 32) {
+    const keys = Array.from({ length: 40 }, (_, more) => `${more < 32 ? 'kept' : 'mistake'}/${at}/${more}`);
     await Promise.all(keys.map((key) => db.put(key, value)));
   }
-  // Verification writes a checkpoint on every store.
+  // Verification waits until every store has all records.
   await db.admin.verify();
+  for (const store of ['s2', 's3']) await db.admin.compact(store);
+  // A store does not merge by itself for a fifth of its data.
   await db.deleteRange({ prefix: 'mistake/' });
 });
 
@@ -53,38 +69,40 @@ async function expectAllRecordsOn(store: string): Promise<void> {
   expect([await db.count({ prefix: 'kept/' }), await db.count({ prefix: 'new/' })]).toEqual([KEPT, written]);
 }
 
-test('compact shrinks the state file during writes, and a kill afterwards loses nothing', async () => {
+test('compact shrinks the state during writes, and a kill afterwards loses nothing', async () => {
   await db.admin.transferLeader(1, 's2');
   const before = diskBytes('s2');
   const { code, out } = await whileWriting(fleet.run(['compact', 's2', '--json']));
   expect(code).toBe(0);
   const { store, bytesBefore, bytesAfter } = JSON.parse(out);
   expect(store).toBe('s2');
-  expect(bytesAfter).toBeLessThan(bytesBefore / 2);
-  expect(diskBytes('s2')).toBeLessThan(before / 2);
+  expect(bytesAfter).toBeLessThan(0.85 * bytesBefore);
+  expect(diskBytes('s2')).toBeLessThan(0.85 * before);
+  expect(await metric('s2', 'compactions_total{result="done"}')).toBe(2);
+  expect(await metric('s2', 'state_merged_bytes_total')).toBeGreaterThan(KEPT * VALUE_BYTES);
+  expect(await metric('s2', 'state_job_failures_total{kind="merge"}')).toBe(0);
   await fleet.kill('s2');
   await fleet.revive('s2');
   await expectAllRecordsOn('s2');
 });
 
-test('a kill during the copy loses nothing, and the store can be compacted again', async () => {
-  const copy = statePath('s3', 'compaction');
-  const formerFile = statSync(statePath('s3', 'data.mdb')).ino;
-  // A copy that ends between two polls moves the kill to just after the switch.
-  const hasStarted = (): boolean =>
-    existsSync(copy) || statSync(statePath('s3', 'data.mdb')).ino !== formerFile;
-  const killed = until('the copy to start', () => hasStarted() || undefined).then(() => fleet.kill('s3'));
-  await whileWriting(Promise.all([fleet.run(['compact', 's3']), killed]));
+test('a kill during the merge loses nothing, and the store can be compacted again', async () => {
+  let killed: Promise<void> | undefined;
+  // A merge that ends between two polls moves the kill to just after it.
+  const onProgress = ({ phase }: CompactProgress): void => {
+    if (phase !== 'waiting') killed ??= fleet.kill('s3');
+  };
+  await whileWriting(Promise.allSettled([db.admin.compact('s3', { onProgress })]));
+  expect(killed).toBeDefined();
+  await killed;
   expect(await fleet.run(['compact', 's3'])).toMatchObject({
     code: 1,
     err: expect.stringContaining('store s3 is down'),
   });
   await fleet.revive('s3');
-  expect(existsSync(copy)).toBe(false);
   await expectAllRecordsOn('s3');
-  expect((await fleet.run(['compact', 's3'])).out).toMatch(
-    /^compacted the state file of s3 from .+ to .+ MiB/,
-  );
+  expect((await fleet.run(['compact', 's3'])).out).toMatch(/^compacted the state of s3 from .+ to .+ MiB/);
+  expect(diskBytes('s3')).toBeLessThan(1.05 * KEPT * VALUE_BYTES);
 });
 
 test('compact refuses an unknown store and a dry run', async () => {

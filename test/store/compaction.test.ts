@@ -1,6 +1,6 @@
 import { must } from '@flotilla/base';
-import type { CompactionFailure, StateCompactor, StateFileUsage } from '@flotilla/ports';
-import type { AdminReply, ChangeResult } from '@flotilla/wire';
+import type { CompactionFailure, MergeStats, StateCompactor, StateFileUsage } from '@flotilla/ports';
+import type { AdminReply, ChangeResult, ClusterStatus, StatusProblem } from '@flotilla/wire';
 import { entryFormats } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { Bench } from './bench.ts';
@@ -9,14 +9,35 @@ import { sendAdmin } from './membership.ts';
 const MIB = 2 ** 20;
 const MINUTE_MS = 60_000;
 
-/** A file with 10 MiB of data, whose compaction ends when the test says so. */
-class FakeFile implements StateCompactor {
+/** A state with 10 MiB of data, whose compaction ends when the test says so. */
+class FakeState implements StateCompactor {
   freeBytes = 0;
   starts = 0;
+  isAutomatic: boolean | undefined;
+  isBehind = false;
+  failures = 0;
   #done: ((failure: CompactionFailure | undefined) => void) | undefined;
 
   usage(): StateFileUsage {
     return { fileBytes: 10 * MIB + this.freeBytes, freeBytes: this.freeBytes, roomBytes: 1e12 };
+  }
+
+  setAutomatic(isOn: boolean): void {
+    this.isAutomatic = isOn;
+  }
+
+  stats(): MergeStats {
+    return {
+      runs: 18,
+      tables: 40,
+      corruptRanges: 0,
+      debtBytes: 900 * MIB,
+      isBehind: this.isBehind,
+      flushedBytes: 0,
+      mergedBytes: 0,
+      failures: { flush: 0, merge: this.failures, remove: 0 },
+      lastFailure: 'EIO',
+    };
   }
 
   compact(...[onProgress, done]: Parameters<StateCompactor['compact']>): void {
@@ -33,12 +54,12 @@ class FakeFile implements StateCompactor {
 }
 
 let bench: Bench;
-const file = (id: string): FakeFile => bench.store(id).compactor as FakeFile;
-const starts = (): number[] => bench.stores.map(({ id }) => file(id).starts);
+const state = (id: string): FakeState => bench.store(id).compactor as FakeState;
+const starts = (): number[] => bench.stores.map(({ id }) => state(id).starts);
 
 function start(formatMax: number = entryFormats.max): void {
   bench = new Bench();
-  for (const store of bench.stores) Object.assign(store, { compactor: new FakeFile(), formatMax });
+  for (const store of bench.stores) Object.assign(store, { compactor: new FakeState(), formatMax });
   bench.serving();
 }
 beforeEach(() => start());
@@ -58,20 +79,20 @@ function send(method: string, ...requests: readonly object[]): AdminReply[] {
 }
 
 function compact(store: string): number {
-  const before = file(store).starts;
+  const before = state(store).starts;
   const reply = sendAdmin(bench, 'compact', { store });
-  bench.until(() => file(store).starts > before);
+  bench.until(() => state(store).starts > before);
   return reply.ok ? (reply.result as ChangeResult).configNumber : 0;
 }
 
 test('a compaction reports its progress and result, and a repeated request follows it', () => {
-  file('s2').freeBytes = 5 * MIB;
+  state('s2').freeBytes = 5 * MIB;
   const id = compact('s2');
   expect(send('compaction', { store: 's2', id })).toMatchObject([
     { result: { phase: 'copying', done: 1, total: 4 } },
   ]);
   expect(send('compact', { store: 's2' })).toMatchObject([{ result: { configNumber: id, changed: false } }]);
-  file('s2').finish();
+  state('s2').finish();
   compact('s2');
   expect(send('compaction', { store: 's2', id })).toMatchObject([
     { result: { phase: 'done', bytesBefore: 15 * MIB, bytesAfter: 10 * MIB } },
@@ -102,7 +123,7 @@ test("the controller's next leader waits for a running compaction too", () => {
   expect(send('compact', { store: second })).toMatchObject([
     { code: 'compaction-running', message: expect.stringContaining(`store ${first} is compacting`) },
   ]);
-  file(first).finish();
+  state(first).finish();
   compact(second);
 });
 
@@ -115,7 +136,6 @@ test('a store that crashes while compacting blocks no other store', () => {
 });
 
 test('a restart does not repeat a compaction, but a request does', () => {
-  file('s3').freeBytes = 500 * MIB;
   const id = compact('s3');
   bench.store('s3').crash();
   bench.store('s3').start();
@@ -131,52 +151,66 @@ test('an unknown store and a cluster of format 1 are refused', () => {
   expect(send('compact', { store: 's1' })).toMatchObject([{ code: 'upgrade-not-finalized' }]);
 });
 
-test('stores are compacted automatically, one after the other, with the reason in the config', () => {
-  file('s1').freeBytes = 100 * MIB;
-  file('s3').freeBytes = 190 * MIB;
+test('the controller orders no compaction by itself, however much a store could free', () => {
+  state('s1').freeBytes = 5_000 * MIB;
   bench.run(2 * MINUTE_MS);
-  expect(starts()).toEqual([0, 0, 1]);
-  expect(bench.store('s1').node.config).toMatchObject({
-    cause: 'compact the state file of store s3: 190 of its 200 MiB were free',
-    author: expect.stringMatching(/^store s\d, by policy$/),
-  });
-  file('s3').finish();
-  bench.run(MINUTE_MS);
-  expect(starts()).toEqual([1, 0, 1]);
+  expect(starts()).toEqual([0, 0, 0]);
 });
 
 test.each([
   [{ maintenance: true }, { maintenance: false }],
   [{ autoCompact: false }, { autoCompact: true }],
 ])('the policy %o suspends only automatic compaction', (suspend, resume) => {
+  const allAre = (isOn: boolean) => () => bench.stores.every(({ id }) => state(id).isAutomatic === isOn);
+  bench.until(allAre(true));
   sendAdmin(bench, 'policy', suspend);
-  file('s1').freeBytes = 100 * MIB;
-  bench.run(MINUTE_MS);
+  bench.until(allAre(false));
   compact('s2');
-  file('s2').finish();
-  expect(starts()).toEqual([0, 1, 0]);
   sendAdmin(bench, 'policy', resume);
-  bench.run(MINUTE_MS);
-  expect(starts()).toEqual([1, 1, 0]);
+  bench.until(allAre(true));
+  expect(starts()).toEqual([0, 1, 0]);
 });
 
-test('an automatic compaction leaves the space that the store needs to accept writes', () => {
-  file('s1').freeBytes = 100 * MIB;
-  bench.store('s1').freeBytes = 266 * MIB - 1;
-  bench.run(MINUTE_MS);
-  expect(starts()).toEqual([0, 0, 0]);
-  bench.store('s1').freeBytes++;
-  bench.run(MINUTE_MS);
-  expect(starts()).toEqual([1, 0, 0]);
-});
-
-test('a failure is reported, and suspends automatic compaction of that store', () => {
-  file('s1').freeBytes = 100 * MIB;
+test('a failure is reported', () => {
   const id = compact('s1');
-  file('s1').finish({ kind: 'no-space', message: 'the disk is full' });
+  state('s1').finish({ kind: 'no-space', message: 'the disk is full' });
   expect(send('compaction', { store: 's1', id })).toMatchObject([
-    { code: 'no-space', message: 'store s1 could not compact its state file: the disk is full' },
+    { code: 'no-space', message: 'store s1 could not compact its state: the disk is full' },
   ]);
-  bench.run(MINUTE_MS);
-  expect(starts()).toEqual([1, 0, 0]);
+});
+
+function findings(): StatusProblem[] {
+  const reply = sendAdmin(bench, 'status', { after: '' });
+  return (reply.ok ? (reply.result as ClusterStatus).problems : []).filter(({ what }) => /merge/.test(what));
+}
+
+test('jobs that keep failing are a warning until they stop, and a short fault is none', () => {
+  const fail = (seconds: number): void => {
+    for (let second = 0; second < seconds; second++) {
+      state('s2').failures++;
+      bench.run(1_000);
+    }
+  };
+  fail(2);
+  bench.run(2_000);
+  expect(findings()).toEqual([]);
+  fail(3);
+  expect(findings()).toMatchObject([
+    { severity: 'warning', what: 'the flushes or merges of store s2 keep failing', evidence: 'EIO' },
+  ]);
+  bench.run(16_000);
+  expect(findings()).toEqual([]);
+});
+
+test('merge debt is a finding only when it has lasted for a minute', () => {
+  const behind = (isBehind: boolean, ms: number): StatusProblem[] => {
+    state('s3').isBehind = isBehind;
+    bench.run(ms);
+    return findings();
+  };
+  expect([behind(true, 50_000), behind(false, 2_000), behind(true, 50_000)]).toEqual([[], [], []]);
+  expect(behind(true, 15_000)).toMatchObject([
+    { severity: 'advice', evidence: 'its state has 18 sorted runs, and merges have yet to read 900 MiB' },
+  ]);
+  expect(behind(false, 3_000)).toEqual([]);
 });

@@ -347,7 +347,7 @@ export class Admin {
   }
 
   /**
-   * Shrinks a store's state file while it serves, or follows the compaction that it is already running. The timeout
+   * Merges a store's tables while it serves, or follows the compaction that it is already running. The timeout
    * applies to each poll, not to the whole run. After an abort the store finishes the compaction. Rejects with a
    * `RefusedError` if the store is down or lacks disk space, or if another store is compacting.
    */

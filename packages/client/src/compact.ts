@@ -9,7 +9,7 @@ export interface CompactOptions extends CallOptions {
 
 export interface CompactResult {
   readonly store: string;
-  /** The size of the state file. */
+  /** The size of the state on disk. */
   readonly bytesBefore: number;
   readonly bytesAfter: number;
 }

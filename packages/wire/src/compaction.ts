@@ -9,10 +9,11 @@ export type CompactionParams = {
 };
 
 const phases = [
-  /** For a checkpoint and for the deletion of unused key ranges. */
+  /** For a flush. */
   'waiting',
+  /** The merge. */
   'copying',
-  /** The copy is in use, and open snapshots still read the former file. */
+  /** Open snapshots still read the replaced tables. */
   'releasing',
   'done',
 ] as const;
@@ -20,11 +21,11 @@ const phases = [
 /** The progress of one compaction. A failed one is answered with an error. */
 export type CompactionStatus = {
   readonly phase: (typeof phases)[number];
-  /** Stored items. Concurrent writes change the total. */
+  /** Only their ratio has a meaning: the unit depends on the store's version. */
   readonly done: number;
   readonly total: number;
   readonly copiedBytes: number;
-  /** The size of the state file. `bytesAfter` is 0 until the phase is `done`. */
+  /** The size of the state on disk. `bytesAfter` is 0 until the phase is `done`. */
   readonly bytesBefore: number;
   readonly bytesAfter: number;
 };

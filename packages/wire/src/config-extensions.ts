@@ -152,7 +152,7 @@ const groupFields: FieldTable<{ readonly learners?: readonly Learners[] }> = {
 
 /** An absent setting is off. */
 export interface PolicyExtensions {
-  /** Compact a store's state file when most of it is free. */
+  /** Idle stores compact their state. */
   readonly autoCompact?: boolean;
   /** How long a store may be down before its replicas are rebuilt on other stores; 0 turns self-repair off. */
   readonly replaceAfterMs?: number;

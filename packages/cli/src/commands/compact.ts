@@ -5,7 +5,7 @@ import { Progress } from '../text/progress.ts';
 
 export const compactCommand: CommandSpec = {
   usage: 'compact <store>',
-  summary: "return the free space in a store's state file to the file system, while the store serves",
+  summary: "merge a store's tables now to free the space of old records, while the store serves",
   examples: ['compact s1', 'compact s1 --json'],
   async run(context, args) {
     const { output } = context;
@@ -29,7 +29,7 @@ export const compactCommand: CommandSpec = {
     if (output.json) await output.value(result);
     else
       await output.line(
-        `compacted the state file of ${store} from ${formatBytes(bytesBefore)} to ${formatBytes(bytesAfter)}`,
+        `compacted the state of ${store} from ${formatBytes(bytesBefore)} to ${formatBytes(bytesAfter)}`,
       );
   },
 };

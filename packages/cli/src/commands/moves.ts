@@ -120,7 +120,7 @@ const policy: CommandSpec = {
       .option('--auto <switch>', 'automatic rebalancing: on or off')
       .option('--move-rate <rate>', 'maximum bytes per second copied to each store, or unlimited')
       .option('--moves-per-store <n>', 'maximum concurrent moves to each store')
-      .option('--auto-compact <switch>', 'automatic compaction of state files: on or off')
+      .option('--auto-compact <switch>', 'automatic compaction of idle stores: on or off')
       .option('--replace-after <time>', 'rebuild the replicas of a store that is down for this long, or off');
   },
   async run(context, _args, options) {

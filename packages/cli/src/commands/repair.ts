@@ -27,7 +27,7 @@ export const maintenance: CommandSpec = {
 
 export const actions: CommandSpec = {
   usage: 'actions',
-  summary: 'list automatic repairs, rebuilds, rebalancing and compactions with their reasons, oldest first',
+  summary: 'list automatic repairs, rebuilds and rebalancing with their reasons, oldest first',
   examples: ['actions', 'actions --json'],
   async run(context) {
     const { output } = context;

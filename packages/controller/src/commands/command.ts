@@ -158,7 +158,7 @@ export interface ChangeAuthCommand {
   readonly change: AuthChange;
 }
 
-/** Tells a store to compact its state file. Since format 2. */
+/** Tells a store to compact its state. Since format 2. */
 export interface CompactCommand {
   readonly kind: 'compact';
   readonly store: StoreId;
@@ -166,7 +166,7 @@ export interface CompactCommand {
   readonly addressVersion: number;
   /** The ID of the latest compaction, which the leader has found to be over; 0 if there was none. */
   readonly after: number;
-  /** The reason for an automatic compaction; undefined for an operator's. */
+  /** The reason for an automatic compaction, which only a leader of version 0.2.0 proposes. */
   readonly usage: { readonly fileBytes: number; readonly freeBytes: number } | undefined;
 }
 

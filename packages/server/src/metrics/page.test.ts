@@ -14,6 +14,6 @@ test('names follow the rules of Prometheus: one prefix, base units, the unit las
     expect(name).not.toMatch(/_(ms|millis|kb|mb|count)(_|$)/);
     expect(name.endsWith('_total')).toBe(kind === 'counter');
     if (kind === 'histogram') expect(name).toMatch(/_seconds$/);
-    expect(label ?? 'none').toMatch(/^(none|peer|reason|basis|state|result|direction|group)$/);
+    expect(label ?? 'none').toMatch(/^(none|peer|reason|basis|state|result|direction|group|kind)$/);
   }
 });

@@ -1,5 +1,5 @@
 import type { LinkTimingStats } from '@flotilla/host';
-import type { DiskSpace, PeerStatus } from '@flotilla/ports';
+import type { DiskSpace, MergeStats, PeerStatus } from '@flotilla/ports';
 import type { StoreStats } from '@flotilla/store';
 import type { Traffic } from '@flotilla/transport';
 import { moveStates } from '@flotilla/wire';
@@ -57,6 +57,11 @@ function byPeer(numberOf: (peer: PeerStatus) => number | undefined): Read {
       const number = numberOf(peer);
       return number === undefined ? [] : [[peer.storeId, number] as const];
     });
+}
+
+/** No series if the state is not on a disk. */
+function ofMerges(read: (merges: MergeStats) => Reading): Read {
+  return ({ stats }) => (stats.compaction?.merges === undefined ? [] : read(stats.compaction.merges));
 }
 
 function inSeconds(ms: number | undefined): number | undefined {
@@ -426,27 +431,57 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.moves.pauseMs,
     ],
   ]),
-  area('Compaction', [
-    ['state_file_bytes', 'Size of the state file.', ({ stats }) => stats.compaction?.fileBytes ?? 0],
+  area('State', [
+    ['state_file_bytes', 'Size of the tables of the state.', ({ stats }) => stats.compaction?.fileBytes ?? 0],
     [
       'state_file_free_bytes',
-      'Free pages in the state file, which a compaction returns to the file system.',
+      'Upper estimate of what a compaction would free; includes new records that are not yet merged.',
       ({ stats }) => stats.compaction?.freeBytes ?? 0,
     ],
+    ['state_tables', 'Table files of the state.', ofMerges(({ tables }) => tables)],
+    ['state_runs', 'Sorted runs of the state; a lookup may consult each.', ofMerges(({ runs }) => runs)],
+    [
+      'state_merge_debt_bytes',
+      'Bytes that the merges in progress have yet to read.',
+      ofMerges(({ debtBytes }) => debtBytes),
+    ],
+    [
+      'state_flushed_bytes_total',
+      'Bytes of tables written by flushes.',
+      ofMerges(({ flushedBytes }) => flushedBytes),
+    ],
+    [
+      'state_merged_bytes_total',
+      'Bytes of tables written by merges.',
+      ofMerges(({ mergedBytes }) => mergedBytes),
+    ],
+    [
+      'state_job_failures_total',
+      'Failed attempts to flush, to merge or to remove tables. The store repeats them.',
+      ofMerges(({ failures }) => Object.entries(failures)),
+      'kind',
+    ],
+    [
+      'state_corrupt_ranges',
+      'Key ranges that are recorded as corrupt, until their replicas are rebuilt.',
+      ofMerges(({ corruptRanges }) => corruptRanges),
+    ],
+  ]),
+  area('Compaction', [
     [
       'compacting',
-      '1 while this store compacts its state file.',
+      '1 while this store runs a compaction requested with `flotilla compact`.',
       ({ stats }) => Number(stats.compaction?.isRunning === true),
     ],
     [
       'compactions_total',
-      'Compactions of the state file, by result.',
+      'Requested compactions, by result.',
       ({ stats }) => Object.entries(stats.compaction?.results ?? {}),
       'result',
     ],
     [
       'compaction_reclaimed_bytes_total',
-      'Bytes by which compactions have shrunk the state file.',
+      'Bytes by which requested compactions have shrunk the state.',
       ({ stats }) => stats.compaction?.reclaimedBytes ?? 0,
     ],
   ]),

@@ -97,13 +97,13 @@ export interface AdminRouterOptions {
  * Forwarding is bounded in hops and time.
  */
 export class AdminRouter {
-  readonly compactions: CompactionAdmin;
   readonly auth: AuthAdmin;
   readonly #options: AdminRouterOptions;
   readonly #relay: Relay;
   readonly #survey: Survey;
   readonly #changes: Changes;
   readonly #upgrades: UpgradeAdmin;
+  readonly #compactions: CompactionAdmin;
   #lastStatus: (StatusSurvey & { readonly atMs: number }) | undefined;
   #lastMoves: (MovesSurvey & { readonly atMs: number }) | undefined;
 
@@ -122,7 +122,7 @@ export class AdminRouter {
       execute: (request, author, reply) => this.#handle(request, author, 0, reply),
     });
     this.#upgrades = new UpgradeAdmin({ ...options, survey: this.#survey, changes: this.#changes });
-    this.compactions = new CompactionAdmin({
+    this.#compactions = new CompactionAdmin({
       ...options,
       survey: this.#survey,
       relay: this.#relay,
@@ -184,7 +184,7 @@ export class AdminRouter {
       } else if (value.internal === 'formats') {
         reply(this.#upgrades.report(value.raiseTo));
       } else if (value.internal === 'compaction') {
-        reply(this.compactions.report());
+        reply(this.#compactions.report());
       } else if (value.internal === 'auth') {
         reply(this.auth.report());
       } else if (value.internal === 'digests') {
@@ -289,10 +289,10 @@ export class AdminRouter {
         this.#sampleKeys(request, author, hops, reply);
         return;
       case 'compact':
-        this.compactions.start(request.params.store, author, hops, reply);
+        this.#compactions.start(request.params.store, author, hops, reply);
         return;
       case 'compaction':
-        this.compactions.progress(request.params, hops, reply);
+        this.#compactions.progress(request.params, hops, reply);
         return;
       case 'whoami':
       case 'authPolicy':

@@ -16,20 +16,15 @@ import type { Survey } from '../admin/survey.ts';
 import type { CompactionDriver } from './compaction-driver.ts';
 import {
   type CompactionReports,
-  chooseStore,
   compactingStore,
-  mayCompactAutomatically,
-} from './compaction-plan.ts';
-import { decodeCompactionReport, encodeCompactionReport } from './compaction-report.ts';
-
-/** The interval between two searches for a store to compact automatically. */
-const PERIOD_MS = 30_000;
+  decodeCompactionReport,
+  encodeCompactionReport,
+} from './compaction-report.ts';
 
 export interface CompactionAdminOptions {
   readonly storeId: StoreId;
   readonly host: Host;
   readonly links: PeerLinks;
-  readonly now: () => number;
   readonly config: () => ClusterConfig;
   readonly compaction: CompactionDriver;
   readonly survey: Survey;
@@ -37,29 +32,12 @@ export interface CompactionAdminOptions {
   readonly changes: Changes;
 }
 
-/** Starts compactions, one at a time, on the controller's leader (decision 77). */
+/** Starts the compactions that operators request, one at a time, on the controller's leader (decision 77). */
 export class CompactionAdmin {
   readonly #options: CompactionAdminOptions;
-  #nextAtMs: number;
 
   constructor(options: CompactionAdminOptions) {
     this.#options = options;
-    this.#nextAtMs = options.now() + PERIOD_MS;
-  }
-
-  /** Starts an automatic compaction if one is due. */
-  tick(): void {
-    const { storeId, now, config, changes } = this.#options;
-    if (now() < this.#nextAtMs) return;
-    this.#nextAtMs = now() + PERIOD_MS;
-    if (!this.#isLeader || !mayCompactAutomatically(config())) return;
-    this.#survey((reports) => {
-      const store = chooseStore(config(), reports);
-      if (store === undefined || this.#isSilent(this.#latest?.storeId, reports)) return;
-      const { fileBytes, freeBytes } = must(reports.get(store), 'the report of the chosen store');
-      const command = this.#command(store, reports, { fileBytes, freeBytes });
-      changes.compact(command, `store ${storeId}, by policy`, () => {});
-    });
   }
 
   start(store: StoreId, author: string, hops: number, reply: Respond): void {
@@ -72,7 +50,7 @@ export class CompactionAdmin {
       this.#survey((reports) => {
         const answer = this.#answerWithoutStart(store, reports);
         if (answer !== undefined) reply(answer);
-        else changes.compact(this.#command(store, reports, undefined), author, reply);
+        else changes.compact(this.#command(store, reports), author, reply);
       });
     }
   }
@@ -127,9 +105,9 @@ export class CompactionAdmin {
     return storeId !== undefined && !reports.has(storeId) && this.#options.links.isUp(storeId);
   }
 
-  #command(store: StoreId, reports: CompactionReports, usage: CompactCommand['usage']): CompactCommand {
+  #command(store: StoreId, reports: CompactionReports): CompactCommand {
     const { addressVersion } = must(reports.get(store), 'the report of the store to compact');
-    return { kind: 'compact', store, addressVersion, after: this.#latest?.id ?? 0, usage };
+    return { kind: 'compact', store, addressVersion, after: this.#latest?.id ?? 0, usage: undefined };
   }
 
   #survey(done: (reports: CompactionReports) => void): void {

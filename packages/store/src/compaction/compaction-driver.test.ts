@@ -1,17 +1,17 @@
 import { VirtualTime } from '@flotilla/base';
-import type { CompactionFailure, StateCompactor } from '@flotilla/ports';
+import type { StateCompactor } from '@flotilla/ports';
 import type { AdminReply } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import type { StoreContext } from '../node/context.ts';
 import { CompactionDriver } from './compaction-driver.ts';
 
 /** A store whose compactions end at once. */
-function storeWith(outcome: CompactionFailure | undefined) {
+function instantStore() {
   const time = new VirtualTime();
   const compaction = { id: 0, storeId: 's1', addressVersion: 1 };
   const stateCompactor: StateCompactor = {
     usage: () => ({ fileBytes: 0, freeBytes: 0, roomBytes: 0 }),
-    compact: (_onProgress, done) => done(outcome),
+    compact: (_onProgress, done) => done(undefined),
   };
   const context = {
     storeId: 's1',
@@ -19,12 +19,10 @@ function storeWith(outcome: CompactionFailure | undefined) {
     ports: {
       stateCompactor,
       stateStore: { commit: (done: () => void) => done() },
-      disk: { freeBytes: () => 0 },
     },
     timers: time,
     log: { log: () => {} },
-    now: () => time.monoMs(),
-    config: () => ({ number: compaction.id, extensions: { compaction } }),
+    config: () => ({ number: compaction.id, policy: {}, extensions: { compaction } }),
     isStopped: () => false,
   };
   const driver = new CompactionDriver(context as unknown as StoreContext, () => {});
@@ -35,17 +33,8 @@ function storeWith(outcome: CompactionFailure | undefined) {
   return { time, driver, compact };
 }
 
-test('a failure counts as recent for an hour', () => {
-  const { time, driver, compact } = storeWith({ kind: 'corrupt', message: '' });
-  compact();
-  time.advance(3_599_999);
-  expect(driver.report()).toMatchObject({ endedId: 1, hasFailedRecently: true });
-  time.advance(1);
-  expect(driver.report().hasFailedRecently).toBe(false);
-});
-
 test('the last eight results are kept', () => {
-  const { time, driver, compact } = storeWith(undefined);
+  const { time, driver, compact } = instantStore();
   for (let count = 0; count < 9; count++) compact();
   const replies: AdminReply[] = [];
   for (const id of [1, 2]) driver.progress(id, (reply) => replies.splice(id - 1, 0, reply));

@@ -1,5 +1,5 @@
-import { hostTuning } from '@flotilla/host';
-import type { CompactionFailure, StateCompactor } from '@flotilla/ports';
+import { allowsAutoCompaction } from '@flotilla/controller';
+import type { CompactionFailure, MergeStats, StateCompactor } from '@flotilla/ports';
 import type { AdminReply, CompactionStatus } from '@flotilla/wire';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { StoreContext } from '../node/context.ts';
@@ -7,8 +7,6 @@ import type { CompactionReport } from './compaction-report.ts';
 
 /** The reply about an unfinished compaction is delayed by this much, which paces the caller's polling. */
 const REPLY_DELAY_MS = 100;
-/** How long a failure suspends the automatic compaction of this store. */
-const RETRY_MS = 3_600_000;
 /** Results that are kept for callers that poll late. */
 const RESULTS_MAX = 8;
 
@@ -33,9 +31,10 @@ export interface CompactionStats {
   readonly isRunning: boolean;
   readonly results: { readonly done: number; readonly failed: number };
   readonly reclaimedBytes: number;
+  readonly merges?: MergeStats | undefined;
 }
 
-/** Runs the compactions that the config assigns to this process, and answers requests for their progress. */
+/** Applies the compaction policy, runs the compactions that the config assigns to this process, and reports progress. */
 export class CompactionDriver {
   readonly #context: StoreContext;
   readonly #compactor: StateCompactor;
@@ -45,7 +44,6 @@ export class CompactionDriver {
   readonly #counts = { done: 0, failed: 0 };
   #running: { readonly id: number; status: CompactionStatus } | undefined;
   #endedId = 0;
-  #failedAtMs = Number.NEGATIVE_INFINITY;
   #reclaimedBytes = 0;
 
   constructor(context: StoreContext, commitFailed: (cause: Error) => void) {
@@ -55,36 +53,31 @@ export class CompactionDriver {
   }
 
   tick(): void {
-    const { config, storeId, options, now } = this.#context;
-    const latest = config().extensions?.compaction;
+    const { config, storeId, options } = this.#context;
+    const { policy, extensions } = config();
+    this.#compactor.setAutomatic?.(allowsAutoCompaction(policy));
+    const latest = extensions?.compaction;
     if (latest?.storeId !== storeId || latest.id <= this.#endedId || this.#running !== undefined) return;
-    if (latest.addressVersion === options.addressVersion) {
-      this.#start(latest.id);
-      return;
-    }
+    if (latest.addressVersion === options.addressVersion) this.#start(latest.id);
     // It was meant for an earlier process, and may be what ended that process.
-    this.#endedId = latest.id;
-    this.#failedAtMs = now();
+    else this.#endedId = latest.id;
   }
 
   report(): CompactionReport {
-    const { ports, options, now } = this.#context;
-    const usage = this.#compactor.usage();
-    const spareBytes = ports.disk.freeBytes() - (options.tuning?.diskFullBytes ?? hostTuning.diskFullBytes);
-    return {
-      ...usage,
-      roomBytes: Math.max(0, Math.min(usage.roomBytes, spareBytes)),
-      addressVersion: options.addressVersion,
-      isRunning: this.#running !== undefined,
-      endedId: this.#endedId,
-      hasFailedRecently: now() - this.#failedAtMs < RETRY_MS,
-    };
+    const { addressVersion } = this.#context.options;
+    return { addressVersion, isRunning: this.#running !== undefined, endedId: this.#endedId };
   }
 
   stats(): CompactionStats {
     const { fileBytes, freeBytes } = this.#compactor.usage();
-    const isRunning = this.#running !== undefined;
-    return { fileBytes, freeBytes, isRunning, results: this.#counts, reclaimedBytes: this.#reclaimedBytes };
+    return {
+      fileBytes,
+      freeBytes,
+      isRunning: this.#running !== undefined,
+      results: this.#counts,
+      reclaimedBytes: this.#reclaimedBytes,
+      merges: this.#compactor.stats?.(),
+    };
   }
 
   progress(id: number, reply: Respond): void {
@@ -105,24 +98,25 @@ export class CompactionDriver {
 
   #start(id: number): void {
     const { ports, log, isStopped } = this.#context;
-    const run = { id, status: notStarted };
+    const run = { id, status: { ...notStarted, bytesBefore: this.#compactor.usage().fileBytes } };
     this.#running = run;
     log.log('info', 'compaction-started', { id });
-    // A deletion frees its pages only in a checkpoint.
+    // The compactor waits for this commit. Unlike the commit, it reports a flush that finds no room.
     ports.stateStore.commit((cause) => {
-      if (isStopped()) return;
-      if (cause !== undefined) return this.#commitFailed(cause);
-      run.status = { ...run.status, bytesBefore: this.#compactor.usage().fileBytes };
-      this.#compactor.compact(
-        (progress) => {
-          run.status = { ...run.status, ...progress };
-        },
-        (problem) => {
-          if (isStopped()) return;
-          this.#end(id, problem === undefined ? this.#succeeded(id, run.status) : this.#failed(id, problem));
-        },
-      );
+      if (cause !== undefined && !isStopped()) this.#commitFailed(cause);
     }, 'soon');
+    this.#compactor.compact(
+      (progress) => {
+        // The flush adds to the size.
+        const { fileBytes } = this.#compactor.usage();
+        const bytesBefore = run.status.phase === 'waiting' ? fileBytes : run.status.bytesBefore;
+        run.status = { ...run.status, ...progress, bytesBefore };
+      },
+      (problem) => {
+        if (isStopped()) return;
+        this.#end(id, problem === undefined ? this.#succeeded(id, run.status) : this.#failed(id, problem));
+      },
+    );
   }
 
   #succeeded(id: number, status: CompactionStatus): AdminReply {
@@ -130,17 +124,15 @@ export class CompactionDriver {
     const bytesAfter = this.#compactor.usage().fileBytes;
     this.#counts.done++;
     this.#reclaimedBytes += Math.max(0, bytesBefore - bytesAfter);
-    this.#failedAtMs = Number.NEGATIVE_INFINITY;
     this.#context.log.log('info', 'compaction-done', { id, bytesBefore, bytesAfter });
     return success({ ...status, phase: 'done', bytesAfter } satisfies CompactionStatus);
   }
 
   #failed(id: number, { kind, message }: CompactionFailure): AdminReply {
-    const { log, now, storeId } = this.#context;
+    const { log, storeId } = this.#context;
     this.#counts.failed++;
-    this.#failedAtMs = now();
     log.log('warn', 'compaction-failed', { id, kind, message });
-    return failure(kind, `store ${storeId} could not compact its state file: ${message}`);
+    return failure(kind, `store ${storeId} could not compact its state: ${message}`);
   }
 
   #end(id: number, result: AdminReply): void {

@@ -10,6 +10,7 @@ import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Authorizer } from '../auth/authorizer.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
+import { MergeMonitor } from '../compaction/merge-monitor.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
@@ -63,6 +64,7 @@ export class StoreComponents {
   readonly forwarding: Forwarding;
   readonly integrity: Integrity;
   readonly compaction: CompactionDriver;
+  readonly merges: MergeMonitor;
 
   readonly peers: PeerSelector;
   readonly bootstrapper: Bootstrapper;
@@ -138,6 +140,7 @@ export class StoreComponents {
       commitFailed,
     });
     this.compaction = new CompactionDriver(context, commitFailed);
+    this.merges = new MergeMonitor(context);
 
     // Membership and placement
     this.peers = new PeerSelector(context);
@@ -182,6 +185,7 @@ export class StoreComponents {
       readMs: () => this.service.stats.readMs,
       conditions: [
         () => this.integrity.conditions(),
+        () => this.merges.conditions(),
         () => this.upgrades.conditions(),
         () => this.repair.conditions(),
         () => this.splits.conditions(),

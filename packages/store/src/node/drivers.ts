@@ -39,7 +39,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     integrity,
     components.repair,
     components.compaction,
-    ...(context.ports.stateCompactor === undefined ? [] : [admin.compactions]),
+    components.merges,
     components.expiry,
     components.waitingReads,
     components.relay,

@@ -1,0 +1,65 @@
+import { formatBytes, plural } from '@flotilla/base';
+import type { MergeStats } from '@flotilla/ports';
+import type { StatusProblem } from '@flotilla/wire';
+import type { StoreContext } from '../node/context.ts';
+
+const SAMPLE_MS = 1_000;
+/** A failed job is repeated every second. Failures are lasting if this many recent samples had one. */
+const FAILING_SAMPLES = 3;
+const RECENT_MS = 15_000;
+/** A burst of writes may leave many runs for a moment. */
+const BEHIND_MS = 60_000;
+
+/** Reports flushes and merges that keep failing, and merges that stay behind the writes. */
+export class MergeMonitor {
+  readonly #context: Pick<StoreContext, 'storeId' | 'ports' | 'now'>;
+  #stats: MergeStats | undefined;
+  #nextAtMs = 0;
+  #failures = 0;
+  #failedAtMs: number[] = [];
+  #behindSinceMs: number | undefined;
+
+  constructor(context: Pick<StoreContext, 'storeId' | 'ports' | 'now'>) {
+    this.#context = context;
+  }
+
+  tick(): void {
+    const nowMs = this.#context.now();
+    if (nowMs < this.#nextAtMs) return;
+    this.#nextAtMs = nowMs + SAMPLE_MS;
+    this.#stats = this.#context.ports.stateCompactor?.stats?.();
+    if (this.#stats === undefined) return;
+    const { flush, merge, remove } = this.#stats.failures;
+    this.#failedAtMs = this.#failedAtMs.filter((atMs) => nowMs - atMs < RECENT_MS);
+    if (flush + merge + remove > this.#failures) this.#failedAtMs.push(nowMs);
+    this.#failures = flush + merge + remove;
+    this.#behindSinceMs = this.#stats.isBehind ? (this.#behindSinceMs ?? nowMs) : undefined;
+  }
+
+  conditions(): StatusProblem[] {
+    const { storeId, now } = this.#context;
+    if (this.#stats === undefined) return [];
+    const { runs, debtBytes, lastFailure } = this.#stats;
+    if (this.#failedAtMs.length >= FAILING_SAMPLES) {
+      return [
+        {
+          severity: 'warning',
+          what: `the flushes or merges of store ${storeId} keep failing`,
+          evidence: lastFailure,
+          next: 'free space on its disk or repair the disk; the store repeats them and recovers automatically',
+          command: '',
+        },
+      ];
+    }
+    if (this.#behindSinceMs === undefined || now() - this.#behindSinceMs < BEHIND_MS) return [];
+    return [
+      {
+        severity: 'advice',
+        what: `store ${storeId} has merge debt, which slows its writes`,
+        evidence: `its state has ${plural(runs, 'sorted run')}, and merges have yet to read ${formatBytes(debtBytes)}`,
+        next: 'reduce the write rate, move shards to other groups, or give it a faster disk and a spare CPU core',
+        command: 'iostat -x 1',
+      },
+    ];
+  }
+}
