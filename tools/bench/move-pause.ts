@@ -9,7 +9,7 @@
 // pages and delete the old copy. That period is reported separately and excluded from the baseline.
 import { must } from '../../packages/base/src/index.ts';
 import type { Db } from '../../packages/client/src/index.ts';
-import { flushLimits, storageTuning } from '../../packages/storage/src/limits.ts';
+import { flushLimits } from '../../packages/storage/src/limits.ts';
 import { shardOfKey, tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import {
@@ -86,13 +86,8 @@ function p99(observed: readonly Observed[]): number {
   return spreadOf(observed.flatMap(({ latenciesMs }) => latenciesMs)).p99;
 }
 
-/** Time for the slowest store to complete a checkpoint. */
-const CHECKPOINT_MS = 1.25 * flushLimits.paceMs;
-
-/** Estimates the time to delete `records` records at `keys` per transaction. */
-function removalMs(records: number, keys: number): number {
-  return 1.5 * Math.ceil(records / keys) * storageTuning.releaseDelayMs;
-}
+/** Time for the slowest store to complete a flush. */
+const FLUSH_MS = 1.25 * flushLimits.paceMs;
 
 /** The observations from all periods of one kind. */
 class Phase {
@@ -129,27 +124,22 @@ async function measure(db: Db, load: Load, size: string, count: number) {
   const records = await fill(db, size, bytesOf(size), bytesOf(options['value-bytes']));
   // Virtual disks stall intermittently after large writes. Such stalls in the baseline would hide the cost of
   // a move.
-  await pause(CHECKPOINT_MS + performance.now() - filledFrom);
+  await pause(FLUSH_MS + performance.now() - filledFrom);
   const quietMs = Math.max(QUIET_MS_MIN, (Number(options['quiet-seconds']) * 1_000) / count);
-  const [quiet, during, after, later] = [new Phase(), new Phase(), new Phase(), new Phase()];
-  const shortestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMax);
-  const longestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMin);
+  const [quiet, during, after] = [new Phase(), new Phase(), new Phase()];
   const moves: MoveResult[] = [];
   for (let at = 0; at < count; at++) {
     // Sample the baseline between moves, because disk and machine speed vary over time.
     await quiet.watch(load, () => pause(quietMs));
     moves.push(await during.watch(load, () => moveShard(db)));
-    await after.watch(load, () => pause(CHECKPOINT_MS + shortestRemovalMs));
-    // Measured separately: the deletion may have finished, so including this period would understate its
-    // cost.
-    await later.watch(load, () => pause(longestRemovalMs - shortestRemovalMs));
+    // The source releases its copy after a flush.
+    await after.watch(load, () => pause(2 * FLUSH_MS));
   }
   await empty(db, size);
   const othersP99 = {
     quietMs: p99(quiet.others),
     movingMs: p99(during.others),
     afterMs: p99(after.others),
-    laterMs: p99(later.others),
   };
   return {
     size,
@@ -162,7 +152,7 @@ async function measure(db: Db, load: Load, size: string, count: number) {
     pauseMs: spreadOf(moves.map(({ pauseMs }) => pauseMs)),
     tookMs: spreadOf(moves.map(({ tookMs }) => tookMs)),
     othersP99: { ...othersP99, ratio: times(othersP99.movingMs, othersP99.quietMs) },
-    lost: lost([quiet, during, after, later].flatMap(({ moving, others }) => [...moving, ...others])),
+    lost: lost([quiet, during, after].flatMap(({ moving, others }) => [...moving, ...others])),
   };
 }
 

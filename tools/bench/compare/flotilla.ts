@@ -71,7 +71,7 @@ async function spreadGroups(db: Db, stores: number, groups: number): Promise<voi
     await db.admin.transferLeader(group + 1, ids[group % REPLICAS] as string);
 }
 
-/** Writes every key of the load once. Ascending order dirties the fewest pages. */
+/** Writes every key of the load once. */
 export async function fill(db: Db, { keys, valueBytes }: Load): Promise<void> {
   const value = randomBytes(valueBytes, seededRandom(7));
   let next = 0;

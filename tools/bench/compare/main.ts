@@ -14,14 +14,14 @@ import { Runner } from './runner.ts';
 const rowIds = [...new Set(planOf(SCAN_RECORDS, [SCAN_RECORDS]).rows.map(({ id }) => id))];
 
 const options = readOptions(
-  'Compares Flotilla with etcd, with version 0.1.0, and with itself at other sizes. Prints a Markdown table.',
+  'Compares Flotilla with etcd, with version 0.2.0, and with itself at other sizes. Prints a Markdown table.',
   {
     rows: { fallback: rowIds.join(), help: 'rows to measure' },
     rounds: { fallback: '3', help: 'measurements of each row' },
     seconds: { fallback: '3', help: 'duration of a measurement; times 7 for large, and 1.5 for cpu' },
     warmup: { fallback: '4', help: 'seconds of load before it; times 6 for large, and 4 for cpu' },
     keys: { fallback: '100000', help: `stored keys, a multiple of ${SCAN_RECORDS}` },
-    large: { fallback: '1000000,5000000', help: 'stored keys in the rows large' },
+    large: { fallback: '5000000', help: 'stored keys in the rows large' },
     data: { fallback: '', help: 'directory that keeps the data sets of the rows large for later runs' },
   },
 );

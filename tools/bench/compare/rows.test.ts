@@ -18,9 +18,9 @@ test('selected rows measure a shared reference once', () => {
     '256 shards: scan x 16',
   ]);
   expect(measured('large')).toEqual([
-    '1,000 keys: put x 512',
-    '2,000 keys: put x 512',
-    '3,000 keys: put x 512',
+    'Flotilla with 1,000 keys: put x 512',
+    'Flotilla with 2,000 keys: put x 512',
+    'Flotilla with 3,000 keys: put x 512',
   ]);
 });
 

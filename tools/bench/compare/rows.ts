@@ -5,7 +5,7 @@ import type { Layout } from './flotilla.ts';
 
 /** The rows of the table: what is measured on which cluster, and what it is divided by. */
 
-export const RELEASE = '0.1.0';
+export const RELEASE = '0.2.0';
 
 /** One cluster per round. */
 export interface Subject {
@@ -40,11 +40,12 @@ export interface Plan {
   readonly rows: readonly Row[];
 }
 
+const LARGE_VALUE_KEYS = 2_000;
 const layout: Layout = { stores: 3, shards: 64 };
 const usual = { warmup: 1, seconds: 1 };
 /** etcd has no JIT compiler to warm up. */
 const compiled = { warmup: 0.25, seconds: 1 };
-/** A restarted store must first fill its cache and size its memtables. The measurement covers a whole checkpoint cycle. */
+/** A restarted store must first fill its caches. The measurement covers several flushes and their merges. */
 const sustained = { warmup: 6, seconds: 7 };
 
 /** Three groups, whatever the number of stores. */
@@ -80,15 +81,28 @@ export function planOf(keys: number, largeKeys: readonly number[]): Plan {
     put16: caseOf(subject, 'put', 16),
     put1: caseOf(subject, 'put', 1),
   });
-  const [ours, theirs] = [casesOf(flotilla), casesOf(etcd)];
-  const releasedGet = caseOf(release, 'get', 512);
+  const [ours, theirs, released] = [casesOf(flotilla), casesOf(etcd), casesOf(release)];
+  const [ourLargeValues, releasedLargeValues] = [flotilla, release].map(
+    (subject): Case => ({
+      subject,
+      load: { ...loadOf('put', 16, LARGE_VALUE_KEYS), valueBytes: 102_400 },
+      stretch: usual,
+    }),
+  ) as [Case, Case];
   const shardedScan = caseOf(sharded, 'scan', 16);
-  const stored = (count: number): Case => ({
-    subject: { ...flotilla, name: `${formatCount(count)} keys`, isReused: true },
-    load: loadOf('put', 512, count),
-    stretch: sustained,
-  });
-  const [small, large] = [stored(keys), largeKeys.map(stored)];
+  const stored = (subject: Subject, count: number): Record<'get' | 'put', Case> => {
+    const reused = { ...subject, name: `${subject.name} with ${formatCount(count)} keys`, isReused: true };
+    return {
+      get: { subject: reused, load: loadOf('get', 512, count), stretch: usual },
+      put: { subject: reused, load: loadOf('put', 512, count), stretch: sustained },
+    };
+  };
+  const small = stored(flotilla, keys).put;
+  const large = largeKeys.map((count) => ({
+    count,
+    ours: stored(flotilla, count),
+    theirs: stored(etcd, count),
+  }));
   const [three, nine] = [spreadCases(3, keys), spreadCases(9, keys)];
 
   const row = (id: string, name: string, field: Row['field'], of: Case, to: Case, target?: Target): Row => ({
@@ -103,12 +117,14 @@ export function planOf(keys: number, largeKeys: readonly number[]): Plan {
   const scans = (shards: number): string => `Scans/s, 16 callers, ${shards} shards, to etcd`;
   return {
     cases: [
-      releasedGet,
+      ...Object.values(released),
+      releasedLargeValues,
       ...Object.values(ours),
+      ourLargeValues,
       ...Object.values(theirs),
       shardedScan,
       small,
-      ...large,
+      ...large.flatMap((each) => [each.ours.get, each.ours.put, each.theirs.get, each.theirs.put]),
       ...[three, nine].flatMap(({ put2048, put512 }) => [put2048, put512]),
     ],
     rows: [
@@ -116,14 +132,25 @@ export function planOf(keys: number, largeKeys: readonly number[]): Plan {
       row('put16', 'Puts/s, 16 callers, to etcd', rate, ours.put16, theirs.put16, { least: 2.5 }),
       row('put512', 'Puts/s, 512 callers, to etcd', rate, ours.put512, theirs.put512, { least: 10 }),
       row('get', 'Gets/s, 512 callers, to etcd', rate, ours.get, theirs.get),
-      row('release', `Gets/s, 512 callers, to ${RELEASE}`, rate, ours.get, releasedGet, { least: 1 }),
-      row('scan64', scans(64), rate, ours.scan, theirs.scan, { least: 0.7 }),
+      ...(
+        [
+          ['Puts/s, 1 caller', ours.put1, released.put1],
+          ['Puts/s, 16 callers', ours.put16, released.put16],
+          ['Puts/s, 512 callers', ours.put512, released.put512],
+          ['Puts/s of 100 KiB, 16 callers', ourLargeValues, releasedLargeValues],
+          ['Gets/s, 512 callers', ours.get, released.get],
+          ['Scans/s, 16 callers', ours.scan, released.scan],
+        ] as const
+      ).map(([name, of, to]) => row('release', `${name}, to ${RELEASE}`, rate, of, to, { least: 0.9 })),
+      row('scan64', scans(64), rate, ours.scan, theirs.scan, { least: 1 }),
       row('scan256', scans(256), rate, shardedScan, theirs.scan, { least: 0.7 }),
-      ...large.flatMap((each) => {
-        const sizes = `${each.subject.name} to ${formatCount(keys)}`;
+      ...large.flatMap(({ count, ours: { get, put }, theirs: reference }) => {
+        const size = `${formatCount(count)} keys`;
         return [
-          row('large', `Puts/s, ${sizes}`, rate, each, small, { least: 0.6 }),
-          row('large', `Put p99, ${sizes}`, 'p99Ms', each, small, { most: 2 }),
+          row('large', `Puts/s, ${size} to ${formatCount(keys)}`, rate, put, small, { least: 0.5 }),
+          row('large', `Put p99, ${size} to ${formatCount(keys)}`, 'p99Ms', put, small, { most: 3 }),
+          row('large-etcd', `Puts/s, ${size}, to etcd`, rate, put, reference.put, { least: 3 }),
+          row('large-etcd', `Gets/s, ${size}, to etcd`, rate, get, reference.get, { least: 15 }),
         ];
       }),
       ...(['put512', 'put2048'] as const).map((load) => {

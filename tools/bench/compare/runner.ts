@@ -4,7 +4,7 @@ import { finished } from 'node:stream/promises';
 import { type Checkout, workingTree } from '../../../test/compat/checkout.ts';
 import { installRelease } from '../../../test/compat/releases.ts';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { startEtcd } from '../etcd/cluster.ts';
+import { type EtcdCluster, startEtcd } from '../etcd/cluster.ts';
 import { EtcdDriver } from '../etcd/driver.ts';
 import type { Load, Timing } from '../load.ts';
 import { progress } from '../program.ts';
@@ -16,8 +16,13 @@ type Measure = (load: Load, timing: Timing) => Promise<Found>;
 
 /** The kernel may have evicted a data set from the page cache while other clusters ran. */
 async function cacheStateFiles(directory: string): Promise<void> {
-  for (const file of globSync('**/data.mdb', { cwd: directory }))
+  for (const file of globSync(['**/*.table', '**/snap/db'], { cwd: directory }))
     await finished(createReadStream(join(directory, file), { highWaterMark: 1_048_576 }).resume());
+}
+
+async function withEtcd(directory: string, use: (cluster: EtcdCluster) => Promise<void>): Promise<void> {
+  const cluster = await startEtcd(directory);
+  await use(cluster).finally(() => cluster.stop());
 }
 
 /** Runs rounds of cases, with one cluster at a time. */
@@ -45,12 +50,14 @@ export class Runner {
       this.#release = installRelease(RELEASE);
     }
     for (const { subject, load } of this.#cases) {
-      const directory = this.#dataSetOf(load);
+      const directory = this.#dataSetOf(subject, load);
       const marker = join(directory, 'loaded');
       if (subject.isReused !== true || existsSync(marker)) continue;
       progress(`loading ${subject.name}`);
       mkdirSync(directory, { recursive: true });
-      await withCluster(workingTree, directory, subject.layout, ({ db }) => fill(db, load));
+      if (subject.system === 'etcd')
+        await withEtcd(directory, (cluster) => (this.#driver as EtcdDriver).fill(cluster, load));
+      else await withCluster(workingTree, directory, subject.layout, ({ db }) => fill(db, load));
       writeFileSync(marker, '');
     }
   }
@@ -75,28 +82,28 @@ export class Runner {
     return round;
   }
 
-  #dataSetOf({ keys }: Load): string {
-    return join(this.#dataDirectory, `${keys}-keys`);
+  #dataSetOf({ system }: Subject, { keys }: Load): string {
+    return join(this.#dataDirectory, `${system}-${keys}-keys`);
   }
 
   /** Starts the subject's cluster with every key of `data` stored. */
   async #withSubject(subject: Subject, data: Load, use: (run: Measure) => Promise<void>): Promise<void> {
-    if (subject.system === 'etcd') {
-      const driver = this.#driver as EtcdDriver;
-      const cluster = await startEtcd();
-      await driver.fill(cluster, data);
-      await use((load, timing) => driver.measure(cluster, load, timing));
-      await cluster.stop();
-      return;
-    }
     const { isReused = false, system, layout } = subject;
-    const checkout = system === 'release' ? (this.#release as Checkout) : workingTree;
-    const directory = isReused ? this.#dataSetOf(data) : temporaryDirectory();
+    const directory = isReused ? this.#dataSetOf(subject, data) : temporaryDirectory();
     if (isReused) await cacheStateFiles(directory);
-    await withCluster(checkout, directory, layout, async (cluster) => {
-      if (!isReused) await fill(cluster.db, data);
-      await use((load, timing) => measure(cluster, load, timing));
-    });
+    if (system === 'etcd') {
+      const driver = this.#driver as EtcdDriver;
+      await withEtcd(directory, async (cluster) => {
+        if (!isReused) await driver.fill(cluster, data);
+        await use((load, timing) => driver.measure(cluster, load, timing));
+      });
+    } else {
+      const checkout = system === 'release' ? (this.#release as Checkout) : workingTree;
+      await withCluster(checkout, directory, layout, async (cluster) => {
+        if (!isReused) await fill(cluster.db, data);
+        await use((load, timing) => measure(cluster, load, timing));
+      });
+    }
     if (!isReused) rmSync(directory, { recursive: true });
   }
 }

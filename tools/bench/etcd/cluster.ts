@@ -1,8 +1,10 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts, temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { Running } from '../../../test/process/harness/running.ts';
 
 const MEMBERS = [0, 1, 2];
+const QUOTA_BYTES = 8 * 2 ** 30;
 
 export interface EtcdCluster {
   /** Client URLs. */
@@ -11,16 +13,26 @@ export interface EtcdCluster {
   stop(): Promise<unknown>;
 }
 
-/** Starts three members with default settings on loopback. Does not wait for a leader. */
-export async function startEtcd(): Promise<EtcdCluster> {
-  const port = await freePorts(2 * MEMBERS.length);
+/** Starts three members on loopback, with default settings but a larger quota. Does not wait for a leader. */
+export async function startEtcd(directory: string = temporaryDirectory()): Promise<EtcdCluster> {
+  // The members store each other's addresses, so a restart needs the same ports.
+  const portFile = join(directory, 'first-port');
+  if (!existsSync(portFile)) writeFileSync(portFile, `${await freePorts(2 * MEMBERS.length)}`);
+  const port = Number(readFileSync(portFile, 'utf8'));
   const client = (at: number): string => `http://127.0.0.1:${port + at}`;
   const peer = (at: number): string => `http://127.0.0.1:${port + MEMBERS.length + at}`;
   const members = MEMBERS.map((at) => `m${at}=${peer(at)}`).join(',');
   const servers = MEMBERS.map((at) => {
     const urls = ['--listen-client-urls', client(at), '--advertise-client-urls', client(at)];
     const peers = ['--listen-peer-urls', peer(at), '--initial-advertise-peer-urls', peer(at)];
-    const place = ['--name', `m${at}`, '--data-dir', join(temporaryDirectory(), 'etcd')];
+    const place = [
+      '--name',
+      `m${at}`,
+      '--data-dir',
+      join(directory, `m${at}`),
+      '--quota-backend-bytes',
+      `${QUOTA_BYTES}`,
+    ];
     return new Running([...place, ...urls, ...peers, '--initial-cluster', members], { file: 'etcd' });
   });
   return {
