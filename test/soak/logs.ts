@@ -1,7 +1,7 @@
 import type { Deployment } from './deployment.ts';
 
 /** Warnings that ordinary use must never cause. */
-const FORBIDDEN_WARNINGS = /^data-directory-|clock/;
+const FORBIDDEN_WARNINGS = /^data-directory-|^state-|clock/;
 
 export interface LogSummary {
   readonly errors: readonly string[];

@@ -41,6 +41,29 @@ async function backup(context: Context): Promise<void> {
   await deployment.flotilla('backup', 'prune', 'backups', '--keep', '2');
 }
 
+/** Writes enough for several flushes and merges. The records are deleted again, so their space must return. */
+async function bulkChurn({ db, random, scale }: Context): Promise<void> {
+  const keys = Array.from({ length: 500 * scale }, (_, at) => `soak/bulk/${at}`);
+  for (let pass = 0; pass < 2; pass++) {
+    const tag = random.below(1e9);
+    const textOf = (key: string): string => `${key} ${tag} `.padEnd(8_192, 'x');
+    await db.putMany(keys.map((key) => [key, textOf(key)] as const));
+    await sleep(5_000);
+    assert.deepEqual(
+      (await db.getMany(keys)).map((record) => record?.text()),
+      keys.map(textOf),
+    );
+  }
+  await db.deleteRange({ prefix: 'soak/bulk/' });
+  assert.equal(await db.count({ prefix: 'soak/bulk/' }), 0);
+}
+
+function compact(context: Context): Promise<void> {
+  return duringWrites(context, () =>
+    context.deployment.flotilla('compact', `s${1 + context.random.below(3)}`),
+  );
+}
+
 function joinAndLeave(context: Context): Promise<void> {
   return duringWrites(context, async () => {
     await context.deployment.flotilla('join', '2', '--stores', 's2,s3,s4', '--wait');
@@ -81,6 +104,8 @@ export async function backupAndDoubling(context: Context): Promise<void> {
 export const operatorActivities: Readonly<Record<string, Activity>> = {
   load,
   benchmark,
+  'bulk writes and deletes': bulkChurn,
+  compact,
   backup,
   'join and leave': joinAndLeave,
   restart,

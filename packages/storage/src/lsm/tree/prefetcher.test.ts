@@ -53,13 +53,13 @@ test('after a prefetch, lookups read only blocks that were loaded', () => {
   expect(done).toHaveBeenCalledOnce();
   expect(keys.map((key) => rig.get(key))).toEqual(keys.map((_, at) => (at % 2 === 0 ? 'new' : 'old')));
   expect(misses).toEqual([]);
-  expect(rig.store.prefetch(keys.slice(0, 1).map(bytes), done), 'the record is cached').toBe(false);
 });
 
-test('a key in a memtable needs no prefetch', () => {
+test('a key in a memtable or the record cache needs no prefetch', () => {
   const { rig } = coldStore();
   rig.store.put(bytes(keyOf(1)), bytes('x'));
-  expect(rig.store.prefetch([bytes(keyOf(1))], () => {})).toBe(false);
+  rig.get(keyOf(2));
+  expect(rig.store.prefetch([keyOf(1), keyOf(2)].map(bytes), () => {})).toBe(false);
 });
 
 test('a prefetch ends once, even if the disk hangs', () => {
