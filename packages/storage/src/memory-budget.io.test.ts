@@ -1,13 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { checkpointLimits } from './limits.ts';
 import {
   ALLOCATION_FACTOR,
-  fitSizes,
-  fixedStateSizes,
   PROCESS_BYTES,
   type StateSizes,
   stateSizesOf,
+  WORKER_BYTES,
 } from './memory-budget.ts';
 
 const MIB = 2 ** 20;
@@ -16,33 +14,18 @@ function bufferBytesOf({ memtableBytes, cacheBytes }: StateSizes): number {
   return ALLOCATION_FACTOR * (2 * memtableBytes + cacheBytes);
 }
 
-test.each([512, 960, 1_457, 1_458, 1_536, 2_048, 3_072, 65_536])(
-  'the parts of %i MiB stay within it',
-  (mebibytes) => {
-    const sizes = stateSizesOf(mebibytes * MIB);
-    // Every page splits, until LMDB writes dirty pages early.
-    const dirtyBytes = 4_096 * Math.min(2 * sizes.checkpointPages, 131_072);
-    const bufferBytes = bufferBytesOf(sizes) + sizes.leafCacheBytes;
-    expect(PROCESS_BYTES + dirtyBytes + bufferBytes).toBeLessThanOrEqual(mebibytes * MIB);
-    expect(Math.min(sizes.memtableBytes, sizes.cacheBytes)).toBeGreaterThan(15 * MIB);
-    expect(sizes.checkpointPages).toBeGreaterThan(checkpointLimits.putsMin);
-  },
-);
-
-test('a checkpoint copies fewer pages if they are larger', () => {
-  expect(fitSizes(stateSizesOf(2_048 * MIB), 16_384, Number.POSITIVE_INFINITY).checkpointPages).toBe(
-    checkpointLimits.putsMax / 4,
-  );
-});
-
-test('an address space limit keeps the buffers at their fixed sizes', () => {
-  expect(fitSizes(stateSizesOf(2_048 * MIB), 4_096, 8_192 * MIB)).toEqual(fixedStateSizes);
+test.each([512, 960, 1_536, 3_072, 65_536])('the parts of %i MiB stay within it', (mebibytes) => {
+  const sizes = stateSizesOf(mebibytes * MIB);
+  const { memtableBytes, cacheBytes, leafCacheBytes, indexCacheBytes = 0 } = sizes;
+  const stateBytes = bufferBytesOf(sizes) + leafCacheBytes + indexCacheBytes;
+  expect(PROCESS_BYTES + WORKER_BYTES + stateBytes).toBeLessThanOrEqual(mebibytes * MIB);
+  expect(Math.min(memtableBytes, cacheBytes, leafCacheBytes, indexCacheBytes)).toBeGreaterThan(8 * MIB);
 });
 
 /** Prints the largest growth of live memory while a store fills its memtables three times. */
 const FILL = `
   import { putU32Big, VirtualTime } from '@flotilla/base';
-  import { checkpointLimits } from './limits.ts';
+  import { flushLimits } from './limits.ts';
   import { TableStateStore } from './memtable/table-state-store.ts';
 
   const { sizes, keyBytes, valueBytes } = JSON.parse(process.argv[1]);
@@ -57,12 +40,10 @@ const FILL = `
   const file = {
     get: () => value,
     write: (write) => writes.push(write),
-    orphans: () => [],
     assertOpen() {},
-    extent: { pages: 4_000, pageBytes: 4_096, vacantBytes: Infinity },
   };
   const before = liveBytes();
-  const store = new TableStateStore(file, new VirtualTime(), checkpointLimits.paceMs, sizes);
+  const store = new TableStateStore(file, new VirtualTime(), flushLimits.paceMs, sizes);
   let peakBytes = 0;
   for (let round = 0, number = 0; round < 3; round++) {
     while (!store.isCongested) {

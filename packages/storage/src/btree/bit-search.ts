@@ -1,4 +1,4 @@
-export function flipBit(bytes: Uint8Array, bit: number): void {
+function flipBit(bytes: Uint8Array, bit: number): void {
   bytes[bit >> 3] = (bytes[bit >> 3] as number) ^ (1 << (bit & 7));
 }
 

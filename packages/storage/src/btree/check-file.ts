@@ -6,7 +6,7 @@ import { TreeCursor } from './cursor.ts';
 import { META_PAGES } from './page.ts';
 import { PageFile } from './page-file.ts';
 
-/** Recovery reads the whole log anyway. The large tables of the state are checked page by page as they are used. */
+/** A start reads the whole log and catalog anyway. The records of an LMDB state are checked page by page as they are read. */
 const tablesOf = {
   log: { eager: ['meta', 'replicas', 'hard', 'runs'], lazy: [] },
   'state/tables': { eager: ['meta', 'catalog'], lazy: [] },

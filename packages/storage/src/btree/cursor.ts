@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, Scratch, viewOf } from '@flotilla/base';
+import { Scratch, viewOf } from '@flotilla/base';
 import { type OverflowReference, PAGE_HEADER_BYTES, Page, PageField, PageKind, u64At } from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';
 import { SearchKey } from './search-key.ts';
@@ -12,15 +12,13 @@ export interface CursorOptions {
   readonly branchSlots?: number;
   /** Cached leaves; 1 by default. */
   readonly leafSlots?: number;
-  /** Also checks the key order of every page. A write depends on it; a read depends only on the keys next to it. */
+  /** Also checks the key order of every page. LMDB depends on it; a read here depends only on the keys next to it. */
   readonly isStrict?: boolean;
-  /** Called for an invalid leaf. Returns true if it has changed the page so that `isValid` holds. */
-  readonly repairLeaf?: (page: Page, isValid: () => boolean) => boolean;
 }
 
 /** A cached page, identified by the pointer through which it was loaded and checked. */
 class Slot extends Page {
-  epoch = 0;
+  isLoaded = false;
   loadedNumber = 0;
   parent = 0;
   parentIndex = 0;
@@ -40,8 +38,7 @@ export class TreeCursor {
   readonly #indexes: number[] = [];
   readonly #overflow = new Scratch();
   readonly #target: SearchKey;
-  #tree: Tree;
-  #epoch = 1;
+  readonly #tree: Tree;
   /** Valid levels of `#path`. */
   #levels = 0;
 
@@ -50,13 +47,6 @@ export class TreeCursor {
     this.#tree = tree;
     this.#options = options;
     this.#target = new SearchKey(file.pageBytes);
-  }
-
-  /** Continues with another commit and drops the cached pages. */
-  reset(tree: Tree): void {
-    this.#tree = tree;
-    this.#epoch++;
-    this.#levels = 0;
   }
 
   /** The page to which the result of `next` or `previous` refers. Valid until the cursor moves. */
@@ -132,34 +122,6 @@ export class TreeCursor {
     return this.#isInOrder(this.#tree.depth - 1);
   }
 
-  /** The lowest key beyond the page at which the last move ended or failed; undefined at the end of the tree. */
-  keyAfterPage(): Uint8Array | undefined {
-    for (let level = Math.min(this.#levels, this.#tree.depth - 1) - 1; level >= 0; level--) {
-      const next = this.#index(level) + 1;
-      if (next < this.#page(level).count) return this.#page(level).key(next).slice();
-    }
-    return undefined;
-  }
-
-  /** Keys that lead to the siblings, up to `reach` away, of each page on the path that is not in `seen`. Adds to `seen`. */
-  siblingKeys(reach: number, seen: Set<number>): Uint8Array[] {
-    const keys: Uint8Array[] = [];
-    if (seen.has(this.leaf.number)) return keys;
-    let lowest = EMPTY_BYTES;
-    for (let level = 0; level < this.#tree.depth - 1; level++) {
-      const parent = this.#page(level);
-      const own = this.#index(level);
-      if (!seen.has(parent.child(own))) {
-        seen.add(parent.child(own));
-        for (let index = Math.max(0, own - reach); index <= own + reach && index < parent.count; index++) {
-          keys.push((index === 0 ? lowest : parent.key(index)).slice());
-        }
-      }
-      if (own > 0) lowest = parent.key(own);
-    }
-    return keys;
-  }
-
   #readOverflow({ number, transaction, pages }: OverflowReference, valueBytes: number): Uint8Array {
     this.#tree.pages.check(number, pages);
     const bytes = this.#overflow.take(PAGE_HEADER_BYTES + valueBytes);
@@ -216,14 +178,14 @@ export class TreeCursor {
     const slot = this.#slotOf(this.#tree.depth - 1 - level, number);
     this.#path[level] = slot;
     if (
-      slot.epoch !== this.#epoch ||
+      !slot.isLoaded ||
       slot.parent !== parent ||
       slot.parentIndex !== parentIndex ||
       slot.loadedNumber !== number
     ) {
-      slot.epoch = 0;
+      slot.isLoaded = false;
       this.#load(level, number);
-      slot.epoch = this.#epoch;
+      slot.isLoaded = true;
       slot.loadedNumber = number;
       slot.parent = parent;
       slot.parentIndex = parentIndex;
@@ -248,10 +210,7 @@ export class TreeCursor {
     this.#file.read(number, page.bytes);
     page.verified.fill(0);
     const problem = this.#problem(level, number);
-    if (problem === undefined) return;
-    const isValid = (): boolean => this.#problem(level, number) === undefined;
-    if (level === this.#tree.depth - 1 && this.#options.repairLeaf?.(page, isValid) === true) return;
-    throw corruptPage(number, problem);
+    if (problem !== undefined) throw corruptPage(number, problem);
   }
 
   #problem(level: number, number: number): string | undefined {

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { EMPTY_BYTES, Prng } from '@flotilla/base';
+import type { Transaction } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
-import { LmdbEnvironment, type LmdbTransaction } from '../lmdb/environment.ts';
+import { LmdbEnvironment } from '../lmdb/environment.ts';
 import { storedRange } from '../lmdb/range.ts';
 import { temporaryDirectory } from '../lmdb/test-harness.ts';
 import { Commit } from './commit.ts';
@@ -31,7 +32,7 @@ test.each(['batch', 'transaction'] as const)(
         else table.put(key, zeros.subarray(0, random.below(random.chance(0.03) ? zeros.length : 2_500)));
       }
     };
-    let reader: LmdbTransaction | undefined;
+    let reader: Transaction | undefined;
     for (let round = 0; round < 300; round++) {
       // An open reader makes the free list span many records.
       if (round % 50 === 10) reader = table.useReadTransaction();
@@ -40,7 +41,7 @@ test.each(['batch', 'transaction'] as const)(
       else {
         await environment.transaction(function* () {
           write();
-          yield 0;
+          yield;
         });
       }
       environment.refresh();

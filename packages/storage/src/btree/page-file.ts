@@ -1,8 +1,8 @@
-import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { assert, CorruptionError } from '@flotilla/base';
 import { type MetaPages, readMetaPages } from '../lmdb/meta-pages.ts';
 
-/** Direct access to the pages of an LMDB data file. Unlike a memory map, it cannot crash the process. */
+/** Reads the pages of an LMDB data file. Unlike a memory map, it cannot crash the process. */
 export class PageFile {
   readonly pageBytes: number;
   readonly #descriptor: number;
@@ -40,11 +40,6 @@ export class PageFile {
       throw readError(number, cause);
     }
     if (bytes < into.length) throw corruptPage(number, 'lies beyond the end of the file');
-  }
-
-  /** Becomes durable with the next commit. */
-  writeByte(number: number, at: number, value: number): void {
-    writeSync(this.#descriptor, Uint8Array.of(value), 0, 1, number * this.pageBytes + at);
   }
 
   close(): void {

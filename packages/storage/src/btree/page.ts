@@ -170,16 +170,6 @@ export class Page {
     return this.view.getUint32(node, true) + this.#u16(node + NODE_FLAGS_AT) * 2 ** 32;
   }
 
-  /** Index of the node that contains the byte; undefined for the header, the pointers and free space. */
-  nodeContaining(at: number): number | undefined {
-    let found: number | undefined;
-    for (let index = 0; index < this.count; index++) {
-      const node = this.#nodeAt(index);
-      if (node <= at && (found === undefined || node > this.#nodeAt(found))) found = index;
-    }
-    return found;
-  }
-
   /** Bytes that follow the key of a leaf node; -1 if the node is invalid. */
   #dataBytes(node: number, dataAt: number, holdsTables: boolean): number {
     const flags = this.#u16(node + NODE_FLAGS_AT);

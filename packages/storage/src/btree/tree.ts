@@ -10,8 +10,6 @@ export interface Tree {
   /** 0 if the tree is empty. */
   readonly depth: number;
   readonly entries: number;
-  /** Branch, leaf and overflow pages. Not checked, so fit only for estimates. */
-  readonly pageCount: number;
   readonly pages: LivePages;
 }
 
@@ -19,9 +17,6 @@ export const TREE_RECORD_BYTES = 48;
 const TreeField = {
   flags: 4,
   depth: 6,
-  branchPages: 8,
-  leafPages: 16,
-  overflowPages: 24,
   entries: 32,
   root: 40,
 } as const;
@@ -50,11 +45,7 @@ export function decodeTree(
   if (!hasValidFlags || depth > DEPTH_MAX || isEmpty !== (depth === 0) || isEmpty !== (entries === 0)) {
     throw corruptPage(source, 'has an invalid table descriptor');
   }
-  const pageCount =
-    u64At(view, at + TreeField.branchPages) +
-    u64At(view, at + TreeField.leafPages) +
-    u64At(view, at + TreeField.overflowPages);
-  return { role, root: rootAt(view, at), depth, entries, pageCount, pages };
+  return { role, root: rootAt(view, at), depth, entries, pages };
 }
 
 /** The pages that a commit may refer to. A freed page keeps its old contents, valid checksums included. */

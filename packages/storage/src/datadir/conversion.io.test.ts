@@ -101,13 +101,13 @@ test('a rollback and a new conversion preserve all logs, the identity and the co
   );
   const before = await contents();
   // A format 1 binary refuses any higher number.
-  expect(identityFile()).toMatchObject({ formatVersion: 2, activeFormat: 1 });
+  expect(identityFile()).toMatchObject({ formatVersion: 3, activeFormat: 1 });
   expect(await rollBackDirectory(path)).toBe(true);
   expect(identityFile().formatVersion).toBe(1);
   expect(logFolders()).toEqual(['log']);
   expect(await rollBackDirectory(path)).toBe(false);
   expect(isDeepStrictEqual(await contents(), before)).toBe(true);
-  expect(identityFile()).toMatchObject({ formatVersion: 2, activeFormat: 1 });
+  expect(identityFile()).toMatchObject({ formatVersion: 3, activeFormat: 1 });
   expect(logFolders()).toEqual(['wal']);
 });
 
@@ -224,14 +224,14 @@ test('a rollback refuses a folder without a store, a running store and a finaliz
   expect(logFolders()).toEqual(['wal']);
 });
 
-test('a rollback names the oldest version that opens the directory, and converts nothing at format 2', async () => {
+test('a rollback names the oldest version that opens the directory, and keeps the log at format 2', async () => {
   await fill();
   expect(await rollbackVersion(path)).toBe('0.1.0');
   await withDirectory(async (directory) => {
     await directory.raiseFormat(2);
     await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
   });
-  expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([false, '0.2.0']);
+  expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([true, '0.2.0']);
   expect(identityFile()).toMatchObject({ formatVersion: 2, activeFormat: 2 });
   expect(logFolders()).toEqual(['wal']);
 });

@@ -13,13 +13,12 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { freeSpaceLimits } from '../limits.ts';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
 import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
 import { changeSegment, openLog } from '../wal/test-harness.ts';
 import { type DataDirectory, type DirectoryExpectations, openDataDirectory } from './data-directory.ts';
 import { DataLock } from './data-lock.ts';
-import { networkFileSystem, refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
+import { networkFileSystem, refuseNetworkFileSystem } from './disk-space.ts';
 import { DataDirectoryError } from './errors.ts';
 import { STORAGE_FORMAT_VERSION, writeIdentity } from './identity.ts';
 
@@ -141,7 +140,7 @@ test.each(['wal', 'state'])(
 
 test.each([
   ['wal/0000000001.wal', 'other-incarnation', /two data directories were mixed/],
-  ['state/data.mdb', 'sentinel-missing', /lost, zeroed or replaced/],
+  ['state/tables/data.mdb', 'sentinel-missing', /lost, zeroed or replaced/],
 ])('a directory whose %s was replaced by an empty one is refused', async (file, expected, message) => {
   await established();
   const other = temporaryDirectory();
@@ -154,12 +153,12 @@ test.each([
   other.remove();
 });
 
-test.each([0, 1])('a state file whose meta page %i was zeroed is refused', async (page) => {
+test.each([0, 1])('a catalog file whose meta page %i was zeroed is refused', async (page) => {
   await established();
-  const environment = new LmdbEnvironment(join(path, 'state'));
+  const environment = new LmdbEnvironment(join(path, 'state/tables'));
   const pageBytes = environment.pageBytes();
   await environment.close();
-  const file = join(path, 'state', 'data.mdb');
+  const file = join(path, 'state/tables/data.mdb');
   writeFileSync(file, readFileSync(file).fill(0, page * pageBytes, (page + 1) * pageBytes));
   const refused = await problem(open());
   expect(refused.problem).toBe('unreadable');
@@ -326,28 +325,6 @@ test('network file systems are refused by name', () => {
   expect(networkFileSystem(0x6969)).toBe('NFS');
   expect(networkFileSystem(0xef53)).toBeUndefined();
   expect(() => refuseNetworkFileSystem('/data', 0xff534d42)).toThrow(/CIFS.*local disk/s);
-});
-
-test('freed pages count as free space beyond the reserve for transactions', async () => {
-  const environment = new LmdbEnvironment(join(temporary.path, 'state'));
-  const table = environment.table('records');
-  const bytes = 32 * 1024 * 1024;
-  await environment.batch(() => {
-    for (let at = 0; at < 32; at++) void table.put(new Uint8Array([at]), new Uint8Array(bytes / 32));
-  });
-  const before = environment.idleBytes();
-  await environment.batch(() => {
-    for (let at = 0; at < 32; at++) void table.remove(new Uint8Array([at]));
-  });
-  expect(environment.idleBytes() - before).toBeGreaterThan(bytes * 0.9);
-  await environment.close();
-
-  const free = [0, freeSpaceLimits.neededBytes, freeSpaceLimits.neededBytes + 5e9].map((idleBytes) => {
-    const disk = new SampledDiskSpace(temporary.path, () => idleBytes);
-    disk.close();
-    return disk.freeBytes() - disk.vacantBytes();
-  });
-  expect(free).toEqual([0, 0, 5e9]);
 });
 
 test('disk space is known immediately after opening', async () => {

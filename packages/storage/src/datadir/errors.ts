@@ -1,4 +1,5 @@
 import { CorruptionError, FlotillaError, REBUILD_ADVICE } from '@flotilla/base';
+import { causeOf } from '../lmdb/commit-error.ts';
 
 export type DataDirectoryProblem =
   | 'in-use'
@@ -63,9 +64,7 @@ export async function notConverted(
   part: 'log' | 'state',
   error: unknown,
 ): Promise<DataDirectoryError> {
-  // LMDB delivers the cause of a failed commit in a second promise, which must be handled.
-  const { commitError } = error as { readonly commitError?: Promise<never> };
-  const cause = (await commitError?.catch((reason: unknown) => reason)) ?? error;
+  const cause = await causeOf(error);
   const advice =
     cause instanceof CorruptionError
       ? 'Start the version that last ran on this directory; version 0.1.0 first needs flotilla upgrade rollback. Run ' +

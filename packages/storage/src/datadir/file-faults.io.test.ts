@@ -36,7 +36,7 @@ async function established(): Promise<DataDirectory> {
 
 describe.each([
   ['log', 'wal/0000000001.wal'],
-  ['state', 'state/data.mdb'],
+  ['state', 'state/tables/data.mdb'],
 ])('the %s file', (name, fileName) => {
   const file = (): string => join(path, fileName);
 
@@ -116,14 +116,17 @@ test.each<[string, (file: string) => void]>([
   ['was deleted', (file) => rmSync(file)],
   // Byte 18 is the kind of the first meta page.
   ['is corrupt', (file) => writeFileSync(file, readFileSync(file).fill(0, 18, 19), { flag: 'r+' })],
-])('close completes with stopped timers if the state file %s', async (problem, inject) => {
+])('close completes with stopped timers if the catalog file %s', async (problem, inject) => {
   const directory = await openDataDirectory(path, { storeId: 's1' }, { timers: new VirtualTime() });
   await directory.establish('c-1');
   const commit = (): Promise<Error | undefined> =>
-    new Promise((resolve) => directory.stateStore.commit(resolve));
+    new Promise((resolve) => {
+      directory.stateStore.put(Uint8Array.of(1), Uint8Array.of(2));
+      directory.stateStore.commit(resolve);
+    });
   await commit();
   const pending = commit();
-  inject(join(path, 'state', 'data.mdb'));
+  inject(join(path, 'state/tables/data.mdb'));
   await directory.close();
   expect((await pending)?.message).toContain(problem);
 });

@@ -28,10 +28,6 @@ export class RecordReader implements Stored {
     this.#limit = new SearchKey(file.pageBytes);
   }
 
-  reset(version: StateVersion): void {
-    this.#records.reset(version);
-  }
-
   get(key: Uint8Array): Uint8Array | undefined {
     const cursor = this.#cursor;
     if (cursor.seek(key)) return required(key, this.#records.value(cursor.next(), key));

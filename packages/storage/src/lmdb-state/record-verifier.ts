@@ -26,12 +26,6 @@ export class RecordVerifier {
     this.#hasher = hasher;
   }
 
-  reset(version: StateVersion): void {
-    this.cursor.reset(version.records);
-    this.#tails.reset(version.tails);
-    this.#largeRecords.clear();
-  }
-
   /** The value, valid until the next call; undefined if the record is corrupt. `key`: the stored key. */
   value(index: number, key: Uint8Array = this.cursor.leaf.key(index)): Uint8Array | undefined {
     try {

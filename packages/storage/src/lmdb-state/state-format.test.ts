@@ -6,7 +6,7 @@ test('a corruption error gives the location but not the user key', () => {
   const hasher = new Xxh64();
   const place = Uint8Array.from({ length: 27 }, (_, at) => at);
   const key = Uint8Array.of(...place, ...utf8Encode('secret'));
-  const stored = encodeState((bytes) => new Uint8Array(bytes), hasher, key, utf8Encode('value'));
+  const stored = encodeState(hasher, key, utf8Encode('value'));
   expect(decodeState(hasher, key, stored)).toEqual(utf8Encode('value'));
   stored[6] = 0;
   let failure: unknown;

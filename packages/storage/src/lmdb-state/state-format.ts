@@ -1,4 +1,4 @@
-import { CorruptionError, EMPTY_BYTES, hexEncode, Reader, Writer } from '@flotilla/base';
+import { CorruptionError, EMPTY_BYTES, hexEncode, Reader } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 
@@ -13,13 +13,8 @@ export const SUM_BYTES = 4;
  */
 const REPORTED_KEY_BYTES = 20;
 
-export function encodeState(
-  take: (bytes: number) => Uint8Array,
-  hasher: Hasher,
-  key: Uint8Array,
-  value: Uint8Array,
-): Uint8Array {
-  const bytes = take(SUM_BYTES + value.length);
+export function encodeState(hasher: Hasher, key: Uint8Array, value: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(SUM_BYTES + value.length);
   const sum = checksum(hasher, key, hasher.hash(value));
   bytes[0] = sum;
   bytes[1] = sum >>> 8;
@@ -45,18 +40,10 @@ export function corruptRecord(key: Uint8Array): CorruptionError {
   );
 }
 
-/** The ranges that are written ahead of a checkpoint, as a value without a key: each bound after its length (u16). */
-export function encodeAhead(hasher: Hasher, ranges: readonly KeyRange[]): Uint8Array {
-  if (ranges.length === 0) return EMPTY_BYTES;
-  const out = new Writer(256);
-  for (const bound of ranges.flatMap(({ from, to }) => [from, to])) {
-    out.u16(bound.length);
-    out.raw(bound);
-  }
-  return encodeState((bytes) => new Uint8Array(bytes), hasher, EMPTY_BYTES, out.take());
-}
-
-/** The bounds are views. Throws `CorruptionError`. */
+/**
+ * The ranges that were written ahead of a checkpoint, stored as a value without a key: each bound after its length (u16).
+ * The bounds are views. Throws `CorruptionError`.
+ */
 export function decodeAhead(hasher: Hasher, note: Uint8Array): readonly KeyRange[] {
   if (note.length === 0) return [];
   const bounds = verifiedState(hasher, EMPTY_BYTES, note);

@@ -9,14 +9,12 @@ import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
 import { decodeAhead } from './state-format.ts';
 
 export const stateTables = ['meta', 'records', 'tails'] as const;
-export type StateTable = (typeof stateTables)[number];
 
-/** The state file as of one commit. LMDB leaves its pages intact during the next commit, and while a read transaction pins it. */
+/** The state file as of its last commit. */
 export interface StateVersion {
-  readonly meta: Tree;
   readonly records: Tree;
   readonly tails: Tree;
-  /** Ranges that were written ahead of the next checkpoint. */
+  /** Ranges that were written ahead of a checkpoint that did not complete. */
   readonly ahead: readonly KeyRange[];
 }
 
@@ -29,5 +27,5 @@ export function readStateVersion(file: PageFile, hasher: Hasher): StateVersion {
   if (stored === undefined && records.depth > 0) {
     throw new CorruptionError('the data file is corrupt: the record of the last commit is missing');
   }
-  return { meta, records, tails: commit.table('tails'), ahead: decodeAhead(hasher, noteOf(stored)) };
+  return { records, tails: commit.table('tails'), ahead: decodeAhead(hasher, noteOf(stored)) };
 }

@@ -2,27 +2,15 @@ import { EMPTY_BYTES, Scratch } from '@flotilla/base';
 import { PAGE_HEADER_BYTES } from '../btree/page.ts';
 
 /**
- * LMDB gives a large value whole pages. Values of 4, 8 or 16 KiB, which are common, reach a few bytes into one more page
- * with their headers. Such a value is split: its head fills its pages exactly, and its tail lies under the same key in a
- * separate table (decision 59). Only its length marks a head; the checksum of the value covers both parts.
+ * LMDB gives a large value whole pages. Versions 0.1.0 and 0.2.0 split a value that reaches a little into one more page:
+ * its head fills its pages exactly, and its tail lies under the same key in a separate table. Only its length marks a
+ * head; the checksum of the value covers both parts.
  */
 
-/**
- * For larger values, saving one page is not worth a second lookup and a copy per read. Part of the disk
- * format.
- */
+/** Larger values are never split. */
 const HEAD_PAGES_MAX = 4;
-/** Tails share pages, which may be half empty: only a short one costs much less than a page of its own. */
+/** A tail takes at most this part of a page. */
 const TAILS_PER_PAGE = 4;
-
-/** Where a stored value of this length is split; its length if it has no tail. */
-export function headBytesOf(storedBytes: number, pageBytes: number): number {
-  const tailBytes = (PAGE_HEADER_BYTES + storedBytes) % pageBytes;
-  const headBytes = storedBytes - tailBytes;
-  return tailBytes <= pageBytes / TAILS_PER_PAGE && fillsPages(headBytes, pageBytes)
-    ? headBytes
-    : storedBytes;
-}
 
 function fillsPages(bytes: number, pageBytes: number): boolean {
   const pages = (PAGE_HEADER_BYTES + bytes) / pageBytes;

@@ -22,7 +22,7 @@ export async function writeLmdbState(
     const page: [Uint8Array, Uint8Array][] = [];
     let bytes = 0;
     source.walk(from, undefined, false, (key, read) => {
-      const stored = encodeState((length) => new Uint8Array(length), hasher, key, read());
+      const stored = encodeState(hasher, key, read());
       page.push([key.slice(), stored]);
       bytes += key.length + stored.length;
       return bytes < TRANSACTION_BYTES;

@@ -3,16 +3,15 @@ import type { LmdbTable } from './environment.ts';
 
 /**
  * Key of the record that every transaction writes: in the main table for the LMDB log, in `meta` for the state.
- * The value is the transaction number (big-endian float64) and a note that applies until the next
- * transaction. Part of the disk format.
+ * The value is the transaction number (big-endian float64) and, in the state file of earlier
+ * versions, a note that applies until the next transaction. Part of the disk format.
  */
 export const COMMIT_KEY: Uint8Array = new TextEncoder().encode('commit');
 const COUNTER_BYTES = 8;
 
-export function putCommit(table: LmdbTable, counter: number, note: Uint8Array = EMPTY_BYTES): void {
-  const bytes = new Uint8Array(COUNTER_BYTES + note.length);
+export function putCommit(table: LmdbTable, counter: number): void {
+  const bytes = new Uint8Array(COUNTER_BYTES);
   viewOf(bytes).setFloat64(0, counter);
-  bytes.set(note, COUNTER_BYTES);
   table.put(COMMIT_KEY, bytes);
 }
 

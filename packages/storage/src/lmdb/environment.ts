@@ -1,10 +1,9 @@
 import { statSync } from 'node:fs';
-import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
 import { checkFileLength } from '../btree/check-file.ts';
-import { META_PAGES } from '../btree/page.ts';
 import { PageFile } from '../btree/page-file.ts';
 import { FileGuard } from './file-guard.ts';
 import { describeFlags } from './flags.ts';
@@ -16,31 +15,22 @@ export interface LmdbTable extends Omit<lmdb.Database<Uint8Array, Uint8Array>, '
   remove(key: Uint8Array): void;
 }
 
-export type LmdbTransaction = lmdb.Transaction;
-
-interface PageCounts {
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-}
-
 /**
  * One LMDB environment, opened under rule L1: a commit is visible only after it is durable, an unflushed meta
  * page is never trusted, and values are stored without encoding, compression or caching.
  */
 export class LmdbEnvironment {
+  readonly path: string;
   readonly file: FileGuard;
   readonly #root: lmdb.RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables = new Map<string, LmdbTable>();
-  #path: string;
   /** A lower bound: LMDB grows the map by itself. */
   #mapBytes: number;
   #pages: PageFile | undefined;
-  #idleBytes = 0;
 
   /** `pageBytes` applies only to a new file, and defaults to the page size of the machine. */
   constructor(path: string, pageBytes?: number) {
-    this.#path = path;
+    this.path = path;
     const data = join(path, 'data.mdb');
     const isNew = (statSync(data, { throwIfNoEntry: false })?.size ?? 0) === 0;
     this.#mapBytes = initialMapBytes(path, isNew ? 0 : checkFileLength(data));
@@ -58,10 +48,6 @@ export class LmdbEnvironment {
       () => `LMDB at ${path} runs with ${wrong.join(', ')}: commits could be lost (rule L1)`,
     );
     this.file = new FileGuard(data);
-  }
-
-  get path(): string {
-    return this.#path;
   }
 
   /** Set if the next transaction may exceed this fraction of the map, and a larger map would not fit the address space. */
@@ -90,42 +76,6 @@ export class LmdbEnvironment {
     return table;
   }
 
-  /** `table` creates a missing table too, but blocks the event loop until that is durable. */
-  async createTables(names: readonly string[]): Promise<void> {
-    try {
-      await this.#root.transaction(() => {
-        for (const name of names) this.table(name);
-      });
-    } catch (error) {
-      // LMDB delivers the cause in another promise, which must be handled.
-      (error as { readonly commitError?: Promise<unknown> }).commitError?.catch(() => {});
-      throw error;
-    }
-    this.refresh();
-  }
-
-  /**
-   * Atomically replaces the data file of `former`, which stays readable until it is closed. Neither environment may be
-   * writing. The caller must sync the directory.
-   */
-  async renameOver(former: LmdbEnvironment): Promise<void> {
-    const fault = former.file.check() ?? this.file.check();
-    if (fault !== undefined) throw fault;
-    const data = join(former.path, 'data.mdb');
-    former.file.suspend();
-    this.file.suspend();
-    try {
-      // The lock file holds nothing that outlives the process.
-      await rename(join(this.path, 'lock.mdb'), join(former.path, 'lock.mdb'));
-      await rename(join(this.path, 'data.mdb'), data);
-    } catch (error) {
-      former.file.resume(data);
-      throw error;
-    }
-    this.#path = former.path;
-    this.file.resume(data);
-  }
-
   /** The flags that are in effect, as LMDB itself reports them. */
   flags(): { readonly value: number; readonly wrong: readonly string[] } {
     const inside = this.#root as unknown as { readonly env: { readonly address: number } };
@@ -141,11 +91,10 @@ export class LmdbEnvironment {
   }
 
   /**
-   * Runs the puts of `write` as one transaction that stays open across turns of the event loop. The generator
-   * yields the length of each pause in ms, or 0 for one turn. LMDB reads during a pause see the puts so far.
-   * No other write may run concurrently.
+   * Runs the puts of `write` as one transaction that stays open across turns of the event loop. Each `yield`
+   * pauses it for one turn. No other write may run concurrently.
    */
-  async transaction(write: () => Generator<number>): Promise<boolean> {
+  async transaction(write: () => Generator<void>): Promise<void> {
     const { env } = this.#root as unknown as { readonly env: { abortTxn(): void; resumeWriting(): void } };
     // An exiting process waits for LMDB's writer thread, which waits for this transaction. Without the abort,
     // a fatal error would leave the process hanging with its lock and connections.
@@ -157,18 +106,16 @@ export class LmdbEnvironment {
     await this.#root.childTransaction(async () => {
       process.once('exit', abort);
       try {
-        const steps = write();
-        for (let step = steps.next(); step.done !== true; step = steps.next()) await pause(step.value);
+        for (const _ of write()) await setImmediate();
       } finally {
         process.off('exit', abort);
       }
     });
-    return true;
   }
 
   /** Reads the data file without LMDB. Closed with the environment. */
   pages(): PageFile {
-    this.#pages ??= new PageFile(join(this.path, 'data.mdb'), this.pageBytes(), 'r+');
+    this.#pages ??= new PageFile(join(this.path, 'data.mdb'), this.pageBytes(), 'r');
     return this.#pages;
   }
 
@@ -185,24 +132,6 @@ export class LmdbEnvironment {
     return (lastPageNumber + 1) * pageSize;
   }
 
-  /** Returns the bytes in free pages, which LMDB mostly reuses before it grows the file. */
-  idleBytes(): number {
-    // Statistics are read through the map, which raises SIGBUS if the file was truncated or cannot be read.
-    if ((this.file.check() ?? this.file.checkError) !== undefined) return this.#idleBytes;
-    const { root, free, pageSize } = this.#root.getStats() as {
-      readonly root: PageCounts;
-      readonly free: PageCounts;
-      readonly pageSize: number;
-    };
-    const trees = [root, free, ...[...this.#tables.values()].map((table) => table.getStats() as PageCounts)];
-    const pages = trees.reduce(
-      (sum, tree) => sum + tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages,
-      META_PAGES,
-    );
-    this.#idleBytes = Math.max(0, this.usedBytes() - pages * pageSize);
-    return this.#idleBytes;
-  }
-
   /** Makes later reads see all durable commits. */
   refresh(): void {
     this.#root.resetReadTxn();
@@ -213,10 +142,6 @@ export class LmdbEnvironment {
     this.file.close();
     return this.#root.close();
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => void (ms === 0 ? setImmediate(resolve) : setTimeout(resolve, ms)));
 }
 
 export const tableOptions = {
@@ -243,7 +168,7 @@ const fixedOptions = {
   useWritemap: false,
   noMemInit: false,
   noSubdir: false,
-  // `LmdbWriter` does the batching. With this option LMDB wraps each batch in its own and drops that promise,
-  // so a failed commit would be an unhandled rejection.
+  // With this option LMDB wraps each batch in its own and drops that promise, so a failed commit would be an
+  // unhandled rejection.
   eventTurnBatching: false,
 } as const;

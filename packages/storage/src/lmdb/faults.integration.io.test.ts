@@ -38,12 +38,14 @@ const logWriter = `
 
 const stateWriter = `
   const { openState } = await import(${harness});
-  const store = openState(process.argv[1]);
+  const store = await openState(process.argv[1]);
   let round = 0;
   const commit = (bytes, done) => {
     const mine = ++round;
-    // Two keys that must never differ, and one that grows the file.
-    for (const key of [[1], [2], [3, mine >> 8, mine & 255]])
+    // Two keys that must never differ, and keys of new owners, whose slices grow the catalog.
+    const owned = Array.from({ length: 20 }, (_, at) => [3, mine >> 8, mine & 255, at, ...new Array(1_800).fill(1)]);
+    for (const key of owned) store.put(new Uint8Array(key), new Uint8Array(1));
+    for (const key of [[1], [2]])
       store.put(new Uint8Array(key), new Uint8Array(new Float64Array([mine, ...new Array(bytes >> 3).fill(0)]).buffer));
     store.commit((failure) => done(failure, mine));
   };
@@ -52,7 +54,7 @@ const stateWriter = `
 const untilFailure = `
   let acked = 0;
   let failures = 0;
-  const again = () => commit(20_000, (failure, mine) => {
+  const again = () => commit(5_000, (failure, mine) => {
     if (failure === undefined && failures > 0) console.log('a commit succeeded after a failure');
     if (failure === undefined) acked = mine;
     else failures++;
@@ -62,13 +64,13 @@ const untilFailure = `
   again(); again(); again();
 `;
 
-function runUntilDiskFails(writer: string): { acked: number; message: string } {
+function runUntilDiskFails(writer: string, fileKibMax: number): { acked: number; message: string } {
   // Only the soft limit, in blocks of 1 KiB, and only for this child.
   const { stdout, status, stderr } = spawnSync(
     'bash',
     [
       '-c',
-      'ulimit -f 3000; exec "$@"',
+      `ulimit -f ${fileKibMax}; exec "$@"`,
       'limited',
       process.execPath,
       ...nodeArguments,
@@ -84,7 +86,7 @@ function runUntilDiskFails(writer: string): { acked: number; message: string } {
 }
 
 test('after a failed log commit all later ones fail, and acknowledged ones survive', async () => {
-  const { acked, message } = runUntilDiskFails(logWriter);
+  const { acked, message } = runUntilDiskFails(logWriter, 3_000);
   expect(acked).toBeGreaterThan(20);
   expect(message).toMatch(/commit \d+ to .*wal failed: Error: EFBIG/);
   const store = await openLog(join(directory.path, 'wal'));
@@ -96,10 +98,11 @@ test('after a failed log commit all later ones fail, and acknowledged ones survi
   await store.close();
 });
 
-test('a failed state commit leaves no partial writes, and all later ones fail', async () => {
-  const { acked } = runUntilDiskFails(stateWriter);
+test('a failed catalog commit leaves no partial writes, and all later ones fail', async () => {
+  const { acked, message } = runUntilDiskFails(stateWriter, 400);
   expect(acked).toBeGreaterThan(10);
-  const store = openState(directory.path);
+  expect(message).toMatch(/commit \d+ to .*state failed/);
+  const store = await openState(directory.path);
   const round = (key: number[]): number | undefined => {
     const value = store.get(new Uint8Array(key));
     return value && new DataView(value.buffer, value.byteOffset).getFloat64(0, true);
@@ -116,7 +119,7 @@ test('acknowledged commits of log and state survive kill -9 under load', async (
     const report = (what) => (failure, mine) => { process.stdout.write(what + mine + '\\n'); };
     const keep = (what, next) => () => next(700, (failure, mine) => { report(what)(failure, mine); keep(what, next)(); });
     {
-      ${stateWriter.replaceAll('store', 'stateStore').replaceAll('openStateStore', 'openState')}
+      ${stateWriter.replaceAll('store', 'stateStore')}
       for (let count = 0; count < 4; count++) { keep('L', log)(); keep('S', commit)(); }
     }
   `;
@@ -155,7 +158,7 @@ test('acknowledged commits of log and state survive kill -9 under load', async (
       Array.from({ length: last }, (_, at) => (at + 1) % 256),
     );
     await store.close();
-    const state = openState(directory.path);
+    const state = await openState(directory.path);
     const value = (key: number[]): number => {
       const bytes = state.get(new Uint8Array(key)) ?? new Uint8Array(8);
       return new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0, true);
@@ -177,9 +180,8 @@ test('the environment runs with exactly the flags of rule L1', async () => {
   expect(describeFlags(0x800 | 0x10_0000 | 0x1_0000).wrong).toEqual(['noSync', 'mapAsync']);
 });
 
-test('a commit is not visible in the file before it is durable', async () => {
-  // With overlappingSync readers see a commit before its sync; another environment object would notice.
-  const store = openState(directory.path);
+test('a commit is not visible to a snapshot before it is durable', async () => {
+  const store = await openState(directory.path);
   store.put(new Uint8Array([1]), new Uint8Array([1]));
   const order: string[] = [];
   await new Promise<void>((resolve) => {
@@ -195,14 +197,14 @@ test('a commit is not visible in the file before it is durable', async () => {
   await store.close();
 });
 
-test('the process can exit during a state transaction, which is rolled back', async () => {
+test('the process can exit during a catalog transaction, which is rolled back', async () => {
   const script = `
     ${stateWriter}
-    for (let at = 0; at < 60_000; at++)
-      store.put(new Uint8Array([9, at >> 16, (at >> 8) & 255, at & 255]), new Uint8Array(8));
+    for (let at = 0; at < 10_000; at++)
+      store.put(new Uint8Array([9, at >> 8, at & 255, ...new Array(14).fill(0)]), new Uint8Array(8));
     store.commit(() => process.exit(1));
     let turns = 0;
-    // Each state slice takes a turn: after some of them the transaction is open.
+    // Every key has its own owner and catalog entry, so the transaction stays open for many turns.
     const look = () => (process.listenerCount('exit') > 0 && ++turns > 3 ? process.exit(70) : setImmediate(look));
     look();
   `;
@@ -212,7 +214,21 @@ test('the process can exit during a state transaction, which is rolled back', as
     killSignal: 'SIGKILL',
   });
   expect(status, stderr).toBe(70);
-  const store = openState(directory.path);
-  expect(store.get(new Uint8Array([9, 0, 0, 0]))).toBeUndefined();
+  const store = await openState(directory.path);
+  expect(store.stats().tables).toBe(0);
   await store.close();
+});
+
+test('a transaction that throws after a pause is rolled back', async () => {
+  const environment = new LmdbEnvironment(directory.path);
+  const table = environment.table('records');
+  const broken = environment.transaction(function* () {
+    table.put(new Uint8Array([1]), new Uint8Array([1]));
+    yield;
+    throw new Error('a defect');
+  });
+  await expect(broken).rejects.toThrow('a defect');
+  environment.refresh();
+  expect(table.get(new Uint8Array([1]))).toBeUndefined();
+  await environment.close();
 });

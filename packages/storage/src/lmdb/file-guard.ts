@@ -1,5 +1,5 @@
 import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { dirname, relative, resolve } from 'node:path';
 import { rootAt } from '../btree/tree.ts';
 import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
 import { FileVerdict } from '../datadir/file-verdict.ts';
@@ -10,7 +10,7 @@ import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from './meta-pag
  * file still succeed, but a restart would not find them. The guard never touches the memory map.
  */
 export class FileGuard {
-  #path: string;
+  readonly #path: string;
   readonly #fd: number;
   readonly #opened: BigIntStats;
   readonly #pageNumber = new Uint8Array(8);
@@ -19,7 +19,6 @@ export class FileGuard {
   #transactionId = 0;
   #usedBytes = 0;
   #isClosed = false;
-  #isSuspended = false;
 
   constructor(path: string) {
     this.#path = resolve(path);
@@ -48,24 +47,13 @@ export class FileGuard {
     return this.#check(true);
   }
 
-  /** Suspends the checks while this process renames or replaces the file. */
-  suspend(): void {
-    this.#isSuspended = true;
-  }
-
-  /** Resumes the checks, and expects the file at this path. */
-  resume(path: string): void {
-    this.#path = resolve(path);
-    this.#isSuspended = false;
-  }
-
   close(): void {
     if (!this.#isClosed) closeSync(this.#fd);
     this.#isClosed = true;
   }
 
   #check(recordsCommit: boolean): DataDirectoryError | undefined {
-    if (this.#isClosed || this.#isSuspended) return this.#verdict.fault;
+    if (this.#isClosed) return this.#verdict.fault;
     return this.#verdict.check([
       () => this.#faultOf(this.#pathChange()),
       () => this.#faultOf(this.#sizeChange() ?? this.#contentChange(recordsCommit)),
@@ -106,8 +94,8 @@ export class FileGuard {
 
   #faultOf(change: string | undefined): DataDirectoryError | undefined {
     if (change === undefined) return undefined;
-    const environment = basename(dirname(this.#path));
-    const directory = dirname(dirname(this.#path));
-    return changedWhileOpen(directory, environment, 'data.mdb', change);
+    // Only the catalog, which lies two folders below the data directory, stays open while a store runs.
+    const directory = resolve(this.#path, '../../..');
+    return changedWhileOpen(directory, relative(directory, dirname(this.#path)), 'data.mdb', change);
   }
 }

@@ -44,11 +44,11 @@ test('a map grows under an open cursor and a pending transaction', async () => {
   vi.mocked(initialMapBytes).mockReturnValueOnce(MIB);
   const environment = new LmdbEnvironment(directory.path);
   const table = environment.table('records');
-  const fill = (bytes: number, byte: number): Promise<boolean> =>
+  const fill = (bytes: number, byte: number): Promise<void> =>
     environment.transaction(function* () {
       for (let at = 1; at <= 100; at++) {
         table.put(Uint8Array.of(at), Buffer.alloc(bytes, byte));
-        yield 0;
+        yield;
       }
     });
   await fill(1_000, 1);
@@ -65,7 +65,7 @@ test('a map grows under an open cursor and a pending transaction', async () => {
 
 test('a commit fails with the cause if the map may have to grow and cannot', async () => {
   vi.mocked(initialMapBytes).mockReturnValueOnce(MIB);
-  const store = openState(directory.path);
+  const store = await openState(directory.path);
   const commit = (key: number): Promise<Error | undefined> => {
     store.put(Uint8Array.of(key), Uint8Array.of(1));
     return new Promise((resolve) => store.commit(resolve));

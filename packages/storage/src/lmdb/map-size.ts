@@ -13,7 +13,7 @@ const UNLIMITED_HEADROOM_BYTES = 64 * 1024 * MIB;
 const LIMITED_HEADROOM_BYTES = 1024 * MIB;
 /** Left unmapped for the heap, buffers and thread stacks. */
 const RESERVED_BYTES = 512 * MIB;
-/** Bounds on the existing pages that one transaction copies and the new pages that it fills: see `checkpointLimits`. */
+/** Bounds on the existing pages that one transaction copies and the new pages that it fills. */
 const COPIED_BYTES_MAX = 512 * MIB;
 const ADDED_BYTES_MAX = 128 * MIB;
 
@@ -32,7 +32,7 @@ export function initialMapBytes(
   const minimum = bytesAfterTransaction(usedBytes + ADDED_BYTES_MAX / 2);
   const fault = mapFault(path, minimum, space);
   if (fault !== undefined) throw fault;
-  // Leaves space for a second map: a compacted copy, or an LMDB log that is being converted.
+  // Leaves space for a second map: that of a file that is being converted.
   const share = (space.freeBytes - RESERVED_BYTES - minimum) / 4;
   const headroom = Math.min(share, Math.max(usedBytes, LIMITED_HEADROOM_BYTES));
   return minimum + Math.floor(headroom / MIB) * MIB;

@@ -1,5 +1,6 @@
 import { close, fstatSync, ftruncate, openSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 /** Target for the space after the last used page. */
 const TARGET_BYTES = 8 * 1024 * 1024;
@@ -15,35 +16,28 @@ const FILE_BYTES_MAX = 2 ** 50;
 export class Preallocator {
   readonly #fd: number;
   readonly #usedBytes: () => number;
-  readonly #isReady: () => boolean;
   #disabled = false;
-  #closed = false;
 
-  constructor(path: string, usedBytes: () => number, isReady: () => boolean) {
+  constructor(path: string, usedBytes: () => number) {
     this.#fd = openSync(join(path, 'data.mdb'), 'r+');
     this.#usedBytes = usedBytes;
-    this.#isReady = isReady;
-  }
-
-  isDue(): boolean {
-    if (this.#disabled || this.#closed) return false;
-    const ahead = fstatSync(this.#fd).size - this.#usedBytes();
-    // Only a corrupt meta page exceeds the lower bound; the next transaction fails on it.
-    return ahead >= -FILE_BYTES_MAX && ahead < TARGET_BYTES && this.#isReady();
   }
 
   /** A failure disables preallocation; LMDB then grows the file. */
-  grow(done: () => void): void {
-    const from = Math.max(fstatSync(this.#fd).size, this.#usedBytes());
-    ftruncate(this.#fd, from + TARGET_BYTES, (failure) => {
-      if (failure !== null) this.#disabled = true;
-      done();
-    });
+  async growIfDue(): Promise<void> {
+    if (this.#disabled) return;
+    const { size } = fstatSync(this.#fd);
+    const ahead = size - this.#usedBytes();
+    // Only a corrupt meta page exceeds the lower bound; the next transaction fails on it.
+    if (ahead < -FILE_BYTES_MAX || ahead >= TARGET_BYTES) return;
+    try {
+      await promisify(ftruncate)(this.#fd, Math.max(size, this.#usedBytes()) + TARGET_BYTES);
+    } catch {
+      this.#disabled = true;
+    }
   }
 
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
     close(this.#fd);
   }
 }

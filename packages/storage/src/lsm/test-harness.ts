@@ -69,9 +69,11 @@ export class Rig {
   readonly #random: Prng;
   readonly #tuning: LsmTuning;
   readonly #sizes: StateSizes;
+  readonly #paceMs: number;
   #start = 0;
 
-  constructor(seed = 1, tuning: Partial<LsmTuning> = {}, sizes: Partial<StateSizes> = {}) {
+  constructor(seed = 1, tuning: Partial<LsmTuning> = {}, sizes: Partial<StateSizes> = {}, paceMs = 20) {
+    this.#paceMs = paceMs;
     this.#random = new Prng(seed);
     this.#tuning = { ...tinyTuning, ...tuning };
     this.#sizes = { ...tinySizes, ...sizes };
@@ -141,6 +143,6 @@ export class Rig {
       random: this.#random,
       log,
     };
-    return new LsmStateStore({ ...world, tuning: this.#tuning, sizes: this.#sizes, paceMs: 20 });
+    return new LsmStateStore({ ...world, tuning: this.#tuning, sizes: this.#sizes, paceMs: this.#paceMs });
   }
 }

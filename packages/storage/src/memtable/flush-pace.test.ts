@@ -1,34 +1,19 @@
 import { VirtualTime } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { checkpointLimits } from '../limits.ts';
-import { CheckpointPace, type PacedTable } from './checkpoint-pace.ts';
+import { flushLimits } from '../limits.ts';
+import { FlushPace } from './flush-pace.ts';
 
-const { paceMs, busyBytesMin, savedBytesMin, writtenBytesMax } = checkpointLimits;
+const { paceMs, busyBytesMin, writtenBytesMax } = flushLimits;
 const steady = Array.from({ length: 100 }, () => busyBytesMin);
 
-function tableOf(bytes: number): PacedTable {
-  return { bytes: () => bytes, isSharingPages: () => false, writtenBytesMax: () => writtenBytesMax };
-}
-
 test.each([
-  ['with few overwrites wait for one interval', steady, busyBytesMin - savedBytesMin + 1, 1],
-  ['with overwrites at a low rate wait for one interval', [busyBytesMin - 1], 0, 1],
-  [
-    'with overwrites are deferred until an interval has little traffic',
-    [busyBytesMin, busyBytesMin, 1],
-    0,
-    3,
-  ],
-  [
-    'with continuous overwrites are deferred until the replay limit',
-    steady,
-    busyBytesMin - savedBytesMin,
-    writtenBytesMax / busyBytesMin - 1,
-  ],
-  ['that reach the replay limit do not wait', [writtenBytesMax], 0, 0],
-])('writes %s', (_, bytesOfEachPace, heldBytes, paces) => {
+  ['at a low rate wait for one interval', [busyBytesMin - 1], 1],
+  ['are deferred until an interval has little traffic', [busyBytesMin, busyBytesMin, 1], 3],
+  ['at a high rate are deferred until the replay limit', steady, writtenBytesMax / busyBytesMin - 1],
+  ['that reach the replay limit do not wait', [writtenBytesMax], 0],
+])('writes %s', (_, bytesOfEachPace, paces) => {
   const time = new VirtualTime();
-  const pace = new CheckpointPace(time, paceMs, tableOf(heldBytes), () => {});
+  const pace = new FlushPace(time, paceMs, () => {});
   pace.begun();
   let waited = 0;
   for (const bytes of bytesOfEachPace) {
@@ -43,7 +28,7 @@ test.each([
 
 test('a timely commit is due at the end of its interval, and the next memtable is deferred again', () => {
   const time = new VirtualTime();
-  const pace = new CheckpointPace(time, paceMs, tableOf(0), () => {});
+  const pace = new FlushPace(time, paceMs, () => {});
   const dues = (['timely', 'relaxed'] as const).flatMap((urgency) => {
     pace.begun();
     pace.committed(1, urgency);

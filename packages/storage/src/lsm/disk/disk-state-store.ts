@@ -38,7 +38,7 @@ export class DiskStateStore extends LsmStateStore {
     const entries = readCatalog(environment.pages());
     const files = new DirectoryFiles(environment.path);
     const catalog = new Catalog(entries, (changes, done) => store.commit(changes, done));
-    const store = new LmdbCatalog(environment, timers);
+    const store = new LmdbCatalog(environment);
     const runner = new WorkerRunner(environment.path);
     super({
       files,

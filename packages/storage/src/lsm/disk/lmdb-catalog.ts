@@ -1,18 +1,13 @@
-import type { Timers } from '@flotilla/ports';
 import { Commit } from '../../btree/commit.ts';
 import { TreeCursor } from '../../btree/cursor.ts';
 import type { PageFile } from '../../btree/page-file.ts';
 import type { LmdbEnvironment, LmdbTable } from '../../lmdb/environment.ts';
-import { LmdbWriter, type WriterWork } from '../../lmdb/writer.ts';
+import { LmdbWriter } from '../../lmdb/writer.ts';
 import type { CatalogEntry } from '../ports.ts';
 import { emptyCatalog } from '../tree/catalog.ts';
 
 const TABLE = 'catalog';
 const CHANGES_PER_TURN = 512;
-
-interface CatalogWork extends WriterWork {
-  readonly changes: readonly CatalogEntry[];
-}
 
 /** Reads the entries without LMDB, which would crash on a corrupt page. Throws `CorruptionError`. */
 export function readCatalog(file: PageFile): CatalogEntry[] {
@@ -32,39 +27,29 @@ export async function initializeCatalog(environment: LmdbEnvironment): Promise<v
 /** The catalog in an LMDB environment, which it closes. */
 export class LmdbCatalog {
   readonly #environment: LmdbEnvironment;
-  readonly #writer: LmdbWriter<CatalogWork>;
+  readonly #table: LmdbTable;
+  readonly #writer: LmdbWriter;
 
-  constructor(environment: LmdbEnvironment, timers: Timers) {
+  constructor(environment: LmdbEnvironment) {
     this.#environment = environment;
-    const table = environment.table(TABLE);
-    this.#writer = new LmdbWriter<CatalogWork>(
-      environment,
-      environment.table('meta'),
-      {
-        write: (works) =>
-          write(
-            table,
-            works.flatMap(({ changes }) => changes),
-          ),
-        writeBackground: () => undefined,
-      },
-      { timers, limits: { bytesMax: 0, putsMax: 0 }, ready: undefined },
-    );
+    this.#table = environment.table(TABLE);
+    this.#writer = new LmdbWriter(environment, environment.table('meta'));
   }
 
   commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
-    this.#writer.submit({ changes, done, bytes: 0, puts: changes.length });
+    void this.#writer.commit(() => write(this.#table, changes)).then(done);
   }
 
-  async close(): Promise<void> {
-    await this.#writer.close();
-    await this.#environment.close();
+  /** No commit may be running. */
+  close(): Promise<void> {
+    this.#writer.close();
+    return this.#environment.close();
   }
 }
 
-function* write(table: LmdbTable, changes: readonly CatalogEntry[]): Generator<number> {
+function* write(table: LmdbTable, changes: readonly CatalogEntry[]): Generator<void> {
   for (const [at, { key, value }] of changes.entries()) {
-    if (at > 0 && at % CHANGES_PER_TURN === 0) yield 0;
+    if (at > 0 && at % CHANGES_PER_TURN === 0) yield;
     if (value === undefined) table.remove(key);
     else table.put(key, value);
   }

@@ -1,55 +1,50 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CorruptionError, Prng } from '@flotilla/base';
+import { Prng } from '@flotilla/base';
 import { stateStoreContract } from '@flotilla/ports/contract';
 import { expect, onTestFinished, test } from 'vitest';
-import { pause, realTimers, temporaryDirectory } from '../../lmdb/test-harness.ts';
-import { bytes, recordsOf, tinySizes, tinyTuning } from '../test-harness.ts';
-import { defaultLsmTuning } from '../tuning.ts';
-import { createDirectoryState, openDirectoryState } from './directory-state.ts';
-
-const open = (path: string, tuning = defaultLsmTuning) =>
-  openDirectoryState(path, {
-    timers: realTimers,
-    random: new Prng(1),
-    log: { log: () => {} },
-    tuning,
-    sizes: { ...tinySizes, memtableBytes: 1 << 20 },
-    paceMs: 0,
-  });
+import { openDataDirectory } from '../../datadir/data-directory.ts';
+import { DataDirectoryError } from '../../datadir/errors.ts';
+import { openState, pause, realTimers, temporaryDirectory } from '../../lmdb/test-harness.ts';
+import { bytes, recordsOf, tinySizes } from '../test-harness.ts';
 
 stateStoreContract('sorted tables in a directory', async () => {
   const directory = temporaryDirectory();
-  const path = join(directory.path, 'state');
-  await createDirectoryState(path, realTimers);
-  let state = await open(path);
+  const open = () => openState(directory.path, { sizes: { ...tinySizes, memtableBytes: 1 << 20 } });
+  let store = await open();
   return {
     get store() {
-      return state.store;
+      return store;
     },
     advance: () => pause(),
     reopen: async () => {
-      await state.close();
-      state = await open(path);
+      await store.close();
+      store = await open();
     },
     close: async () => {
-      await state.close();
+      await store.close();
       directory.remove();
     },
   };
 });
+
+/** `path` is the folder of the tables. */
+const open = (path: string) =>
+  openDataDirectory(join(path, '../..'), { storeId: 's1' }, { timers: realTimers });
 
 const records = Array.from({ length: 300 }, (_, at): [string, string] => [`k${1_000 + at}`, `value ${at}`]);
 
 async function filledDirectory(): Promise<string> {
   const directory = temporaryDirectory();
   onTestFinished(() => directory.remove());
-  const path = join(directory.path, 'state');
-  await createDirectoryState(path, realTimers);
-  const { store, close } = await open(path, tinyTuning);
-  for (const [key, value] of records) store.put(bytes(key), bytes(value));
-  await new Promise((resolve) => store.commit(resolve, 'soon'));
-  await close();
+  const path = join(directory.path, 'state', 'tables');
+  const data = await open(path);
+  await data.establish('c');
+  for (const [at, [key, value]] of records.entries()) {
+    data.stateStore.put(bytes(key), bytes(value));
+    if (at % 100 === 99) await new Promise((resolve) => data.stateStore.commit(resolve, 'soon'));
+  }
+  await data.close();
   return path;
 }
 
@@ -66,9 +61,9 @@ test('a lost or emptied catalog is an error, and the tables stay', async () => {
   const tables = () => readdirSync(path).filter((name) => name.endsWith('.table'));
   const before = tables();
   writeFileSync(join(path, 'data.mdb'), '');
-  await expect(open(path)).rejects.toThrow('the catalog of the state is corrupt');
+  await expect(open(path)).rejects.toThrow('is truncated');
   rmSync(join(path, 'data.mdb'));
-  await expect(open(path)).rejects.toThrow('ENOENT');
+  await expect(open(path)).rejects.toThrow('its file was lost');
   expect(tables()).toEqual(before);
 });
 
@@ -76,19 +71,19 @@ test('a flipped bit in the catalog file is reported or has no effect', async () 
   const path = await filledDirectory();
   const file = join(path, 'data.mdb');
   const whole = readFileSync(file);
-  const used = [...whole.subarray(0, 1 << 16).entries()].filter(([, byte]) => byte !== 0).map(([at]) => at);
+  const used = [...whole.subarray(0, 1 << 18).entries()].filter(([, byte]) => byte !== 0).map(([at]) => at);
   const random = new Prng(1);
   let reported = 0;
   for (let flip = 0; flip < 40; flip++) {
-    const changed = Buffer.from(whole.subarray(0, 1 << 16));
+    const changed = Buffer.from(whole.subarray(0, 1 << 18));
     const at = used[random.below(used.length)] as number;
     changed.writeUInt8(changed.readUInt8(at) ^ (1 << random.below(8)), at);
     writeFileSync(file, changed);
     const state = await open(path).catch((error) => error);
-    if (state instanceof CorruptionError) reported++;
+    if (state instanceof DataDirectoryError) reported++;
     else {
-      expect(state, `byte ${at}`).toHaveProperty('store');
-      expect(recordsOf(state.store), `byte ${at}`).toEqual(records);
+      expect(state, `byte ${at}`).toHaveProperty('stateStore');
+      expect(recordsOf(state.stateStore), `byte ${at}`).toEqual(records);
       await state.close();
     }
   }
