@@ -160,7 +160,6 @@ export class DataGroup {
       format: () => this.#format,
     });
     const restores = new RestoreApplier({
-      store,
       hasher,
       shardCount: options.shardCount,
       records: this.#records,

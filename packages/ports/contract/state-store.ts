@@ -378,8 +378,6 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
               for (const at of [...model.keys()]) if (at >= low && at < high) model.delete(at);
             }
           }
-          // Hints, most of them false.
-          harness.store.filled?.(bytes(key()), bytes(key()), 2 ** random.below(12));
           if (random.chance(0.4)) {
             pending++;
             committed = new Map(model);

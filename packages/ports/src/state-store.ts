@@ -27,7 +27,7 @@ export interface StateSnapshot extends StateView {
 }
 
 /**
- * `relaxed` (the default) may be deferred for a minute or more, so that many writes share a page. `timely` is
+ * `relaxed` (the default) may be deferred for a minute or more, so that one flush covers many writes. `timely` is
  * deferred for seconds at most, because background work depends on it. `soon` has a waiting caller.
  */
 export type CommitUrgency = 'soon' | 'timely' | 'relaxed';
@@ -39,11 +39,7 @@ export interface StateStore extends StateView {
   delete(key: Uint8Array): void;
   /** Removes [from, to) as one write. For bounded ranges; unbounded ones go through `release`. */
   deleteRange(from: Uint8Array, to: Uint8Array): void;
-  /**
-   * Hints that [from, to) was empty and that the open transaction has written about `bytes` there. Such keys
-   * fill whole pages, so the store may write them early and incrementally. Even a wrong hint does not affect
-   * reads, snapshots or recovery. The store retains `from` and `to`.
-   */
+  /** @deprecated Nothing calls it. */
   filled?(from: Uint8Array, to: Uint8Array, bytes: number): void;
   /**
    * Registers the single hook that runs at the end of every transaction, so that changes cached by its owner
@@ -68,7 +64,7 @@ export interface StateStore extends StateView {
   /** Opens a view of all that is durable now. At most two at a time; undefined if that many are open. */
   snapshot(): StateSnapshot | undefined;
   /**
-   * Deletes an unused key range incrementally in the background. This is not transactional, so the owner of
+   * Deletes an unused key range in the background. This is not transactional, so the owner of
    * the range must repeat the call after a restart. The store retains `from` and `to`.
    */
   release(from: Uint8Array, to: Uint8Array): void;

@@ -19,21 +19,14 @@ export interface StorageTuning {
    * megabytes.
    */
   readonly entryCacheMs: number;
-  /**
-   * Keys per background removal transaction, and the delay between two. Their syncs delay those of the log.
-   */
+  /** Keys that `MemoryStateStore` removes from a released range at once, and the delay between two such steps. */
   readonly releaseKeysMax: number;
   readonly releaseDelayMs: number;
-  /**
-   * Large or uncached records are expensive to remove. Beyond this many keys, a transaction ends after
-   * `releaseSlices` time slices.
-   */
+  /** @deprecated Has no effect. */
   readonly releaseKeysMin: number;
+  /** @deprecated Has no effect. */
   readonly releaseSlices: number;
-  /**
-   * Below this much free disk space `releaseSlices` does not apply, so that removal keeps up with abandoned
-   * snapshots.
-   */
+  /** @deprecated Has no effect. */
   readonly releaseVacantBytesMin: number;
   readonly snapshotsMax: number;
   /** A snapshot is closed if it is not read for this long. */
@@ -68,7 +61,7 @@ export const storageTuning: StorageTuning = {
   diskSampleMs: 200,
 };
 
-/** LMDB takes keys of up to 1,978 bytes. A user key of 1 KiB and its prefix stay well below. */
+/** A rollback needs keys that LMDB takes, of up to 1,978 bytes. A user key of 1 KiB and its prefix stay well below. */
 export const keyBytesMax = 1_900;
 
 /** Live runs are moved out of the oldest segment while the log exceeds this multiple of them and the spare segments. */

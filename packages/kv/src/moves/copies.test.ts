@@ -52,22 +52,6 @@ function remove(rig: Rig, name: string): void {
 }
 
 describe('a page', () => {
-  test('reports its record range to the store, contiguous with the previous page', () => {
-    const move = begun();
-    for (let at = 0; at < 5; at++) move.source.put(key(at), 'x'.repeat(100_000));
-    const { store } = move.target;
-    const reported: { from: Uint8Array; to: Uint8Array; records: number }[] = [];
-    const filled = (from: Uint8Array, to: Uint8Array): void => {
-      let records = 0;
-      store.scan(from, to, () => ++records > 0);
-      reported.push({ from, to, records });
-    };
-    Object.assign(store, { filled });
-    while (!move.staging.isComplete) move.importPage();
-    expect(reported.map(({ records }) => records)).toEqual([2, 2, 1]);
-    expect(reported.slice(1).map(({ from }) => from)).toEqual(reported.slice(0, -1).map(({ to }) => to));
-  });
-
   test('holds records in key order, then session rows', () => {
     const move = begun();
     for (const name of ['b', 'a', 'c']) move.source.put(name, 'x');

@@ -1,7 +1,5 @@
 import { compareBytes } from '@flotilla/base';
 import { ItemKind } from '@flotilla/wire';
-import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import type { Shard } from '../shards/shard.ts';
 
 /**
  * A cursor identifies the next item to copy: kind u8 · name. Records come first in key order, then session
@@ -25,10 +23,4 @@ export function compareToCursor(kind: ItemKind, name: Uint8Array, cursor: Uint8A
   const at = cursor[0];
   if (at === undefined) return 1;
   return kind === at ? compareBytes(name, cursor.subarray(1)) : kind - at;
-}
-
-/** Returns the lower bound of the record keys at or after the cursor. */
-export function recordKeyAt({ recordHead }: Shard, cursor: Uint8Array): Uint8Array {
-  const isPastRecords = (cursor[0] ?? ItemKind.record) > ItemKind.record;
-  return isPastRecords ? kindPrefixEnd(recordHead) : keyUnder(recordHead, cursor.subarray(1));
 }

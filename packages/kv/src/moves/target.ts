@@ -20,7 +20,7 @@ import type { RecordTable } from '../records/record-table.ts';
 import { subtractStoredRow } from '../sessions/session-row.ts';
 import { type Shard, ShardState, type Staging } from '../shards/shard.ts';
 import { subtractSystemItem } from '../system/system-items.ts';
-import { compareToCursor, cursorEnd, recordKeyAt } from './cursor.ts';
+import { compareToCursor, cursorEnd } from './cursor.ts';
 import { isLiveKind, itemHead, itemRevision, liveKindOf } from './item-kinds.ts';
 import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
 
@@ -90,8 +90,6 @@ export class MoveTarget {
     }
     const next = page.isLast ? cursorEnd(this.#format()) : page.next.slice();
     shard.moveCursor(next, page.isLast);
-    if (items[0]?.kind !== ItemKind.record) return;
-    this.#store.filled?.(recordKeyAt(shard, page.cursor), recordKeyAt(shard, next), page.items.length);
   }
 
   importDelta(shard: Shard, step: ImportDelta): MoveOutcome {

@@ -1,5 +1,5 @@
 import { compareBytes, DecodeError, EMPTY_BYTES, type Writer } from '@flotilla/base';
-import type { Hasher, StateStore } from '@flotilla/ports';
+import type { Hasher } from '@flotilla/ports';
 import {
   decodeRestoreCommand,
   encodeRestoreState,
@@ -15,7 +15,6 @@ import {
   writeRefused,
   writeWait,
 } from '@flotilla/wire';
-import { keyUnder } from '../records/keys.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { SystemItems } from '../system/system-items.ts';
@@ -38,7 +37,6 @@ const MARKED: Wait = { status: Status.throttled, retryAfterMs: 500 };
 const ITEM_WORK = 1024;
 
 export interface RestoreApplierOptions {
-  readonly store: StateStore;
   readonly hasher: Hasher;
   /** At depth 0. */
   readonly shardCount: number;
@@ -136,8 +134,7 @@ export class RestoreApplier {
   #load(shard: Shard, command: Step<typeof RestoreStep.load>, marker: RestoreMarker): Wait | undefined {
     if (command.position > shard.recordCount) return OUT_OF_ORDER;
     const fresh = command.records.slice(shard.recordCount - command.position);
-    const [first] = fresh;
-    if (first === undefined) return undefined;
+    if (fresh.length === 0) return undefined;
     // A move finds changes by their revision, so it would miss records with old versions.
     if (shard.openExport !== undefined) return COPY_OPEN;
     let { lastKey } = marker;
@@ -149,9 +146,8 @@ export class RestoreApplier {
       this.#checkPlacement(shard, key);
       lastKey = key;
     }
-    const { records, store, items } = this.#options;
+    const { records, items } = this.#options;
     for (const record of fresh) records.insert(shard, record, record.value as Uint8Array);
-    store.filled?.(keyUnder(shard.recordHead, first.key), keyUnder(shard.recordHead, lastKey), this.#work);
     this.#work += fresh.length * ITEM_WORK;
     writeMarker(items, shard, { ...marker, lastKey });
     return undefined;

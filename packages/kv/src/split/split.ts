@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { DigestSum, ItemKind, type LiveItemKind, shardOf } from '@flotilla/wire';
-import { compareToCursor, cursorAt, cursorEnd, recordKeyAt } from '../moves/cursor.ts';
+import { compareToCursor, cursorAt, cursorEnd } from '../moves/cursor.ts';
 import { itemHead } from '../moves/item-kinds.ts';
 import { getU32 } from '../records/fields.ts';
 import { expiryKey, keyUnder, kindPrefixEnd } from '../records/keys.ts';
@@ -46,16 +46,12 @@ export class Split {
 
   /** Copies the next items. Session rows must be flushed first. */
   copy(store: StateStore, hasher: Hasher, parent: Shard, bytesMax: number): void {
-    const { lower, upper, cursor } = this;
-    const { items, next, bytes } = readItems(store, parent, cursor, bytesMax);
+    const { items, next, bytes } = readItems(store, parent, this.cursor, bytesMax);
     for (const item of items) {
       for (const half of this.#halvesOf(hasher, item)) this.#add(store, half, item);
     }
     this.cursor = next;
     this.progressBytes += bytes + items.length * ITEM_WEIGHT;
-    if (items[0]?.kind !== ItemKind.record) return;
-    for (const half of [lower, upper])
-      store.filled?.(recordKeyAt(half, cursor), recordKeyAt(half, next), bytes >> 1);
   }
 
   /** Repeats a write of the parent. The bytes must not be borrowed from the store. */

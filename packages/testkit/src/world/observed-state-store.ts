@@ -66,10 +66,6 @@ export class ObservedStateStore implements StateStore {
     this.#inner.deleteRange(from, to);
   }
 
-  filled(from: Uint8Array, to: Uint8Array, bytes: number): void {
-    this.#inner.filled?.(from, to, bytes);
-  }
-
   beforeCommit(writeBack: () => void): void {
     this.#writeBack = writeBack;
   }
