@@ -15,13 +15,10 @@ export interface Dataset {
   readonly records: ReadonlyMap<string, unknown>;
 }
 
-/** The Debian package index if it is present beside the repository, otherwise generated records. */
-export function openDataset(): Dataset {
-  let file = join(workingTree.root, '..', 'shared', 'data', 'debian-packages.jsonl');
-  if (!existsSync(file)) {
-    console.log(`${file} is absent: using ${GENERATED_RECORDS} generated records`);
-    file = generate();
-  }
+/** Without a count, the Debian package index if it is present beside the repository. Otherwise generated records. */
+export function openDataset(count?: number): Dataset {
+  const index = join(workingTree.root, '..', 'shared', 'data', 'debian-packages.jsonl');
+  const file = count === undefined && existsSync(index) ? index : generate(count ?? GENERATED_RECORDS);
   const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
   return {
     file,
@@ -50,10 +47,11 @@ export async function verifyDataset(db: Db, { records }: Dataset): Promise<void>
   assert.deepEqual(scanned.sort(), keys);
 }
 
-function generate(): string {
+function generate(count: number): string {
+  console.log(`using ${count} generated records`);
   const file = join(temporaryDirectory(), 'generated.jsonl');
-  const lines = Array.from({ length: GENERATED_RECORDS }, (_, index) =>
-    JSON.stringify({ key: PREFIX + index, value: { index, summary: `record ${index} `.repeat(index % 50) } }),
+  const lines = Array.from({ length: count }, (_, index) =>
+    JSON.stringify({ key: PREFIX + index, value: { index, summary: `record ${index} `.repeat(index % 20) } }),
   );
   writeFileSync(file, `${lines.join('\n')}\n`);
   return file;

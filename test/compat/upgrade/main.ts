@@ -1,7 +1,8 @@
 // Upgrades a cluster from each release to the working tree under load: `npm run test:long -- upgrade`.
-// With versions as arguments, it upgrades only from those.
+// With versions as arguments, it upgrades only from those. `--keys N` generates a dataset of that size.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { removeDirectories } from '../../process/harness/resources.ts';
 import { endAll } from '../../process/harness/running.ts';
 import { type Checkout, workingTree } from '../checkout.ts';
@@ -19,7 +20,11 @@ import {
   rollBack,
 } from './operations.ts';
 
-const SCENARIO_TIMEOUT_MS = 900_000;
+const { values, positionals: named } = parseArgs({ options: { keys: { type: 'string' } }, allowPositionals: true });
+const keys = values.keys === undefined ? undefined : Number(values.keys);
+assert(keys === undefined || (Number.isSafeInteger(keys) && keys > 0), '--keys takes a positive integer');
+
+const SCENARIO_TIMEOUT_MS = 900_000 + 3 * (keys ?? 0);
 
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 
@@ -33,7 +38,7 @@ async function expectUpgradeState(cluster: MixedCluster, state: string, stores =
 }
 
 async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise<void> {
-  const dataset = openDataset();
+  const dataset = openDataset(keys);
   progress(`load ${dataset.file} into a cluster of ${release.name}`);
   await cluster.bootstrap(release);
   await release.output([...cluster.command('load'), dataset.file]);
@@ -140,7 +145,6 @@ async function timeout(): Promise<never> {
 }
 
 try {
-  const named = process.argv.slice(2);
   const releases = (named.length > 0 ? named : recordedReleases()).map((name) => installRelease(name));
   const runs = releases.flatMap((release) =>
     [rollingUpgrade, oldClientOnNewCluster].map((scenario) => ({ release, scenario })),

@@ -1,6 +1,7 @@
 import { resolveDataPath } from '@flotilla/server/texts';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
 import { finalizeUpgrade } from '../upgrade/finalize.ts';
 import { upgradeHeadline, upgradeLines } from '../upgrade/text.ts';
 
@@ -22,7 +23,8 @@ async function rollBack({ output }: Context, directory: string): Promise<void> {
   const path = resolveDataPath(directory);
   const oldestVersion = await rollbackVersion(path);
   if (!output.json) output.note(`Preparing ${path} for version ${oldestVersion}.`);
-  const converted = await rollBackDirectory(path);
+  const progress = new LoggedProgress(output, 'converting');
+  const converted = await rollBackDirectory(path, (records, total) => progress.update(records, total, records)).finally(() => progress.clear());
   if (output.json) await output.value({ directory: path, converted, oldestVersion });
   else
     await output.line(

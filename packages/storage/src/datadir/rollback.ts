@@ -16,7 +16,7 @@ import {
 } from './identity.ts';
 import { lmdbLogPath, readOwnLog, refuseUsedLog, removeLmdbLog, segmentedLogPath } from './log-directory.ts';
 import { writeSentinel } from './sentinel.ts';
-import { convertToLmdbState, removeTables } from './state-directory.ts';
+import { type ConversionProgress, checkState, convertToLmdbState, removeTables } from './state-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 /** The earlier version that introduced each storage format. A directory of any other format cannot be rolled back. */
@@ -32,20 +32,22 @@ export async function rollbackVersion(path: string): Promise<string> {
  * and in format 1 also the log. Each conversion takes effect when the identity file is replaced. Returns false if there
  * was nothing to convert.
  */
-export async function rollBackDirectory(path: string): Promise<boolean> {
+export async function rollBackDirectory(path: string, onProgress: ConversionProgress = () => {}): Promise<boolean> {
   // Taking the lock creates files, so first make sure that this is a data directory.
   await planRollback(path);
   const lock = await DataLock.take(path);
   try {
     const { file: found } = await planRollback(path);
     const hasher = new Xxh64();
-    const file = found.hasLmdbState === true ? found : await convertToLmdbState(path, found, hasher);
+    // Under an outdated identity file, the form that does not count could be the only data.
+    await checkState(path, ifInitialized(found));
+    if (found.state !== 'established') await refuseUsedLog(path, ifInitialized(found), hasher);
+    const file = found.hasLmdbState === true ? found : await convertToLmdbState(path, found, hasher, onProgress);
     await removeTables(path);
     if (file.hasLmdbLog === true || file.identity.formatVersion > INITIAL_STORAGE_FORMAT)
       return file !== found;
     const former = { ...file, hasLmdbLog: true };
     if (file.state === 'established') await convertSegmentedLog(path, former, hasher);
-    else await refuseUsedLog(path, ifInitialized(file), hasher);
     await writeIdentity(path, former);
     await rm(segmentedLogPath(path), { recursive: true, force: true });
     return true;

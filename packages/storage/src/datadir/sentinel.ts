@@ -16,7 +16,7 @@ export const TABLES = 'state/tables';
 type EnvironmentName = 'log' | typeof LMDB_STATE | typeof TABLES;
 
 /** Independent of the kernel's page size, which can be 64 KiB. Applies only to a new file. */
-const PAGE_BYTES = 4_096;
+export const PAGE_BYTES = 4_096;
 
 export const SENTINEL_KEY: Uint8Array = new TextEncoder().encode('sentinel');
 

@@ -16,13 +16,15 @@ import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import { initializeCatalog, readCatalog } from '../lsm/disk/lmdb-catalog.ts';
 import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import type { Stored } from '../memtable/table-stack.ts';
-import { notConverted } from './errors.ts';
-import { type IdentityFile, writeIdentity } from './identity.ts';
+import type { StateSizes } from '../memory-budget.ts';
+import { DataDirectoryError, notConverted } from './errors.ts';
+import { type IdentityFile, ifInitialized, readIdentity, writeIdentity } from './identity.ts';
 import {
   type CheckedEnvironment,
   LMDB_STATE,
   openEnvironment,
   openOrExplain,
+  PAGE_BYTES,
   TABLES,
   writeSentinel,
 } from './sentinel.ts';
@@ -31,7 +33,13 @@ import { syncDirectory } from './sync-directory.ts';
 const COMMIT_BYTES = 16 * 1024 * 1024;
 const PROGRESS_MS = 5_000;
 
+/** `total` can be an overestimate. */
+export type ConversionProgress = (records: number, total: number) => void;
+
+type StoredState = Stored & { readonly recordCount: number };
+
 export interface OpenStateOptions {
+  readonly stateSizes?: StateSizes | undefined;
   readonly timers: Timers;
   readonly hasher: Hasher;
   readonly log?: LogSink | undefined;
@@ -58,8 +66,7 @@ export async function openState(
   const { identity, state } = file;
   if (file.hasLmdbState === true) {
     await removeTables(path);
-    if (state === 'established') await convertToTables(path, file, options);
-    await writeIdentity(path, { identity, state });
+    await convert(path, { identity, state }, () => convertToTables(path, file, options));
   }
   await removeLmdbState(path);
   return state === 'established'
@@ -72,10 +79,10 @@ export function withStoredState<T>(
   path: string,
   file: IdentityFile,
   hasher: Hasher,
-  use: (stored: Stored) => Promise<T>,
+  use: (stored: StoredState) => Promise<T>,
 ): Promise<T> {
   if (file.state !== 'established')
-    return checkState(path, file).then(() => use({ get: () => undefined, walk: () => {} }));
+    return checkState(path, ifInitialized(file)).then(() => use({ get: () => undefined, walk: () => {}, recordCount: 0 }));
   if (file.hasLmdbState === true)
     return withEnvironment(path, LMDB_STATE, file, (environment) =>
       use(storedLmdbState(path, environment, hasher)),
@@ -94,33 +101,42 @@ export function withStoredState<T>(
   });
 }
 
-/** Returns the new identity file. */
+/** Returns the new identity file. `checkState` must have passed. */
 export async function convertToLmdbState(
   path: string,
   file: IdentityFile,
   hasher: Hasher,
-  onProgress?: (bytes: number) => void,
+  onProgress: ConversionProgress,
 ): Promise<IdentityFile> {
   const former = { ...file, hasLmdbState: true };
-  await withStoredState(path, file, hasher, async (stored) => {
-    if (file.state !== 'established') return;
-    await removeLmdbState(path);
-    try {
-      const environment = new LmdbEnvironment(join(path, LMDB_STATE));
+  await removeLmdbState(path);
+  await convert(path, former, () =>
+    withStoredState(path, file, hasher, async (stored) => {
+      const environment = new LmdbEnvironment(join(path, LMDB_STATE), PAGE_BYTES);
       try {
-        await writeLmdbState(environment, hasher, stored, onProgress);
+        await writeLmdbState(environment, hasher, stored, (records) => onProgress(records, stored.recordCount));
         await writeSentinel({ environment, meta: environment.table('meta') }, former);
       } finally {
         await environment.close();
       }
-    } catch (error) {
-      const failure = await notConverted(path, 'state', error);
-      await removeLmdbState(path);
-      throw failure;
-    }
-  });
-  await writeIdentity(path, former);
+    }),
+  );
   return former;
+}
+
+/** Calls `write` for the form that `target` names if there is a state, and then makes that form count. */
+async function convert(path: string, target: IdentityFile, write: () => Promise<void>): Promise<void> {
+  const isToLmdb = target.hasLmdbState === true;
+  try {
+    if (target.state === 'established') await write();
+    await writeIdentity(path, target);
+  } catch (error) {
+    const failure = error instanceof DataDirectoryError ? error : await notConverted(path, 'state', error);
+    // If only the last sync failed, a crash could leave either identity file, so both forms must stay.
+    if ((await readIdentity(path))?.hasLmdbState !== isToLmdb)
+      await (isToLmdb ? removeLmdbState(path) : removeTables(path));
+    throw failure;
+  }
 }
 
 export async function removeTables(path: string): Promise<void> {
@@ -153,11 +169,8 @@ function convertToTables(path: string, file: IdentityFile, options: OpenStateOpt
       const target = await createTables(path, file, opened);
       await writeSentinel(target, { identity: file.identity, state: 'established' });
       await copyRecords(source, opened.pop() as LmdbEnvironment, options);
-    } catch (error) {
-      const failure = await notConverted(path, 'state', error);
+    } finally {
       await opened.pop()?.close();
-      await removeTables(path);
-      throw failure;
     }
   });
 }
@@ -166,7 +179,7 @@ function convertToTables(path: string, file: IdentityFile, options: OpenStateOpt
 async function copyRecords(
   source: StoredLmdbState,
   environment: LmdbEnvironment,
-  { timers, log }: OpenStateOptions,
+  { timers, log, stateSizes }: OpenStateOptions,
 ): Promise<void> {
   // A running store waits for disk space, but a conversion gives up.
   const jobFailure = Promise.withResolvers<never>();
@@ -174,6 +187,7 @@ async function copyRecords(
   const store = new DiskStateStore(environment, {
     timers,
     log: { log: (_level, _event, { why }) => jobFailure.reject(why) },
+    sizes: stateSizes,
   });
   const commit = (): Promise<void> =>
     Promise.race([

@@ -6,18 +6,19 @@ import type { Stored } from '../memtable/table-stack.ts';
 import { encodeState } from './state-format.ts';
 import { stateTables } from './state-version.ts';
 
-const TRANSACTION_BYTES = 16 * 1024 * 1024;
+const TRANSACTION_BYTES = 8 * 1024 * 1024;
 
 /** Fills an empty environment with a state file that versions 0.1.0 and 0.2.0 open. */
 export async function writeLmdbState(
   environment: LmdbEnvironment,
   hasher: Hasher,
   source: Pick<Stored, 'walk'>,
-  onProgress: (bytes: number) => void = () => {},
+  onProgress: (records: number) => void = () => {},
 ): Promise<void> {
   for (const name of stateTables) environment.table(name);
   const records = environment.table('records');
   let from: Uint8Array | undefined = EMPTY_BYTES;
+  let count = 0;
   for (let counter = 1; from !== undefined; counter++) {
     const page: [Uint8Array, Uint8Array][] = [];
     let bytes = 0;
@@ -27,12 +28,16 @@ export async function writeLmdbState(
       bytes += key.length + stored.length;
       return bytes < TRANSACTION_BYTES;
     });
+    // LMDB would crash if its map could not grow.
+    const fault = environment.file.checkBetweenCommits() ?? environment.growthFault();
+    if (fault !== undefined) throw fault;
     const isDurable = await environment.batch(() => {
       for (const [key, stored] of page) records.put(key, stored);
       putCommit(environment.table('meta'), counter);
     });
     assert(isDurable, () => `${environment.path}: the records were not stored`);
-    onProgress(bytes);
+    count += page.length;
+    onProgress(count);
     const last = page.at(-1);
     from = last === undefined || bytes < TRANSACTION_BYTES ? undefined : keyAfter(last[0]);
   }
