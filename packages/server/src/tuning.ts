@@ -29,9 +29,8 @@ export function hostTuningOf(
 
 /** Lets apply continue while one full memtable is written and the next one fills. */
 export function applyTuningOf({ memtableBytes }: StateSizes): Partial<HostTuning> {
-  const { replayBytesMax, stateBytesPendingMax } = hostTuning;
+  const { stateBytesPendingMax } = hostTuning;
   return {
-    replayBytesMax: Math.max(replayBytesMax, 2 * memtableBytes),
     stateBytesPendingMax: Math.max(stateBytesPendingMax, 2 * memtableBytes),
   };
 }
