@@ -20,7 +20,10 @@ import {
   rollBack,
 } from './operations.ts';
 
-const { values, positionals: named } = parseArgs({ options: { keys: { type: 'string' } }, allowPositionals: true });
+const { values, positionals: named } = parseArgs({
+  options: { keys: { type: 'string' } },
+  allowPositionals: true,
+});
 const keys = values.keys === undefined ? undefined : Number(values.keys);
 assert(keys === undefined || (Number.isSafeInteger(keys) && keys > 0), '--keys takes a positive integer');
 

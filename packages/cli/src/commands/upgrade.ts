@@ -24,7 +24,9 @@ async function rollBack({ output }: Context, directory: string): Promise<void> {
   const oldestVersion = await rollbackVersion(path);
   if (!output.json) output.note(`Preparing ${path} for version ${oldestVersion}.`);
   const progress = new LoggedProgress(output, 'converting');
-  const converted = await rollBackDirectory(path, (records, total) => progress.update(records, total, records)).finally(() => progress.clear());
+  const converted = await rollBackDirectory(path, (records, total) =>
+    progress.update(records, total, records),
+  ).finally(() => progress.clear());
   if (output.json) await output.value({ directory: path, converted, oldestVersion });
   else
     await output.line(

@@ -44,7 +44,13 @@ beforeEach(() => {
 afterEach(() => temporary.remove());
 
 function childArguments(options: { direction: Direction; lastStep?: number; killer?: string }): string[] {
-  return ['--conditions=flotilla-source', '--input-type=module', '-e', CHILD, JSON.stringify({ path, ...options })];
+  return [
+    '--conditions=flotilla-source',
+    '--input-type=module',
+    '-e',
+    CHILD,
+    JSON.stringify({ path, ...options }),
+  ];
 }
 
 /** Leaves the directory in the form that the direction converts. */
@@ -63,7 +69,9 @@ test.each(directions)('a %s that runs out of space changes no file', async (dire
   const limited = ['-c', 'ulimit -f 1024; exec "$@"', 'limited', process.execPath];
   const { status, stderr } = spawnSync('bash', [...limited, ...childArguments({ direction })], spawnOptions);
   expect(status, stderr).toBe(1);
-  expect(stderr).toMatch(/could not be converted: .*The data is unchanged.*space for a second copy of the state/);
+  expect(stderr).toMatch(
+    /could not be converted: .*The data is unchanged.*space for a second copy of the state/,
+  );
   expect(filesOf(path)).toEqual(before);
 });
 
@@ -80,7 +88,7 @@ test.each(directions)(
     let killsWithBothForms = 0;
     for (let round = 0; round < KILLS; round++) {
       await prepare(direction);
-      const lastStep = 1 + Math.floor(((round * steps + random.below(steps)) / KILLS));
+      const lastStep = 1 + Math.floor((round * steps + random.below(steps)) / KILLS);
       const killer = random.chance(0.5) ? 'self' : 'parent';
       const child = spawn(process.execPath, childArguments({ direction, lastStep, killer }), spawnOptions);
       const delayMs = random.below(30);

@@ -32,7 +32,10 @@ export async function rollbackVersion(path: string): Promise<string> {
  * and in format 1 also the log. Each conversion takes effect when the identity file is replaced. Returns false if there
  * was nothing to convert.
  */
-export async function rollBackDirectory(path: string, onProgress: ConversionProgress = () => {}): Promise<boolean> {
+export async function rollBackDirectory(
+  path: string,
+  onProgress: ConversionProgress = () => {},
+): Promise<boolean> {
   // Taking the lock creates files, so first make sure that this is a data directory.
   await planRollback(path);
   const lock = await DataLock.take(path);
@@ -42,7 +45,8 @@ export async function rollBackDirectory(path: string, onProgress: ConversionProg
     // Under an outdated identity file, the form that does not count could be the only data.
     await checkState(path, ifInitialized(found));
     if (found.state !== 'established') await refuseUsedLog(path, ifInitialized(found), hasher);
-    const file = found.hasLmdbState === true ? found : await convertToLmdbState(path, found, hasher, onProgress);
+    const file =
+      found.hasLmdbState === true ? found : await convertToLmdbState(path, found, hasher, onProgress);
     await removeTables(path);
     if (file.hasLmdbLog === true || file.identity.formatVersion > INITIAL_STORAGE_FORMAT)
       return file !== found;

@@ -21,7 +21,8 @@ afterEach(() => {
 const start = (): Promise<void> => withDirectory(path, () => {});
 const forms = (): string[] => ['data.mdb', 'tables'].filter((name) => existsSync(join(path, 'state', name)));
 /** What the released versions compare with the newest format that they support. */
-const formatVersion = (): unknown => JSON.parse(readFileSync(join(path, 'identity.json'), 'utf8')).formatVersion;
+const formatVersion = (): unknown =>
+  JSON.parse(readFileSync(join(path, 'identity.json'), 'utf8')).formatVersion;
 
 function changeFile(name: string, change: (bytes: Buffer) => void): void {
   const bytes = readFileSync(join(path, name));
@@ -37,7 +38,10 @@ test.each([1, 2])('a state of format %i is converted in both directions, with pr
   expect(await rollBackDirectory(path, onProgress)).toBe(true);
   expect([formatVersion(), forms(), await contentsOf(path)]).toEqual([format, ['data.mdb'], before]);
   expect(onProgress.mock.calls.length).toBeGreaterThan(1);
-  expect(onProgress).toHaveBeenLastCalledWith(records, expect.toSatisfy((total) => total >= records));
+  expect(onProgress).toHaveBeenLastCalledWith(
+    records,
+    expect.toSatisfy((total) => total >= records),
+  );
   expect(await rollBackDirectory(path)).toBe(false);
 
   let nowMs = 0;
@@ -52,36 +56,42 @@ test.each([1, 2])('a state of format %i is converted in both directions, with pr
   expect([formatVersion(), forms(), await contentsOf(path)]).toEqual([3, ['tables'], before]);
 });
 
-test.each(['blank', 'establishing'] as const)('a directory that is %s can go back and forth', async (state) => {
-  const incarnation = await withDirectory(path, (directory) => directory.incarnation);
-  const { identity } = must(await readIdentity(path), 'an identity');
-  await writeIdentity(path, { identity: { ...identity, clusterId: state === 'blank' ? '' : 'c' }, state });
-  expect(await rollBackDirectory(path)).toBe(true);
-  expect([formatVersion(), forms()]).toEqual([1, []]);
-  // The earlier version has started on it, and has created an empty state file.
-  mkdirSync(join(path, 'state'), { recursive: true });
-  await changeValues(join(path, 'state'), 'records', (value) => value);
-  await withDirectory(path, async (directory) => {
-    expect(directory.identity?.clusterId).toBe(state === 'blank' ? undefined : 'c');
-    if (state === 'blank') await directory.establish('c');
-  });
-  expect(await withDirectory(path, (directory) => directory.identity?.incarnation)).toBe(incarnation);
-  expect([formatVersion(), forms()]).toEqual([3, ['tables']]);
-});
+test.each(['blank', 'establishing'] as const)(
+  'a directory that is %s can go back and forth',
+  async (state) => {
+    const incarnation = await withDirectory(path, (directory) => directory.incarnation);
+    const { identity } = must(await readIdentity(path), 'an identity');
+    await writeIdentity(path, { identity: { ...identity, clusterId: state === 'blank' ? '' : 'c' }, state });
+    expect(await rollBackDirectory(path)).toBe(true);
+    expect([formatVersion(), forms()]).toEqual([1, []]);
+    // The earlier version has started on it, and has created an empty state file.
+    mkdirSync(join(path, 'state'), { recursive: true });
+    await changeValues(join(path, 'state'), 'records', (value) => value);
+    await withDirectory(path, async (directory) => {
+      expect(directory.identity?.clusterId).toBe(state === 'blank' ? undefined : 'c');
+      if (state === 'blank') await directory.establish('c');
+    });
+    expect(await withDirectory(path, (directory) => directory.identity?.incarnation)).toBe(incarnation);
+    expect([formatVersion(), forms()]).toEqual([3, ['tables']]);
+  },
+);
 
 test.each([
   ['initialization', { state: 'blank' }, 'identity-missing'],
   ['the first commit', { state: 'establishing' }, 'identity-missing'],
   ['the conversion', { state: 'established', hasLmdbState: true }, 'sentinel-missing'],
-] as const)('an identity file from before %s is refused, and no data is removed', async (_, fields, problem) => {
-  await fill(path, 2, 10);
-  const { identity } = must(await readIdentity(path), 'an identity');
-  await writeIdentity(path, { identity, ...fields });
-  const before = filesOf(path);
-  await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem });
-  await expect(start()).rejects.toMatchObject({ problem });
-  expect(filesOf(path)).toEqual(before);
-});
+] as const)(
+  'an identity file from before %s is refused, and no data is removed',
+  async (_, fields, problem) => {
+    await fill(path, 2, 10);
+    const { identity } = must(await readIdentity(path), 'an identity');
+    await writeIdentity(path, { identity, ...fields });
+    const before = filesOf(path);
+    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem });
+    await expect(start()).rejects.toMatchObject({ problem });
+    expect(filesOf(path)).toEqual(before);
+  },
+);
 
 test('tables that an interrupted rollback left are not used after the earlier version has run', async () => {
   await fill(path, 2, 10);
@@ -93,24 +103,29 @@ test('tables that an interrupted rollback left are not used after the earlier ve
   expect(await withDirectory(path, ({ stateStore }) => stateStore.get(keyOf(1, 0)))).toBeUndefined();
 });
 
-test.each(['start', 'rollback'])('a %s that cannot replace the identity file removes its copy', async (step) => {
-  await fill(path, 2, 10);
-  if (step === 'start') await rollBackDirectory(path);
-  const before = filesOf(path);
-  // Writes to /dev/full fail with ENOSPC.
-  symlinkSync('/dev/full', join(path, 'identity.json.tmp'));
-  await expect(step === 'start' ? start() : rollBackDirectory(path)).rejects.toThrow(
-    /could not be converted: .*ENOSPC.*The data is unchanged/,
-  );
-  rmSync(join(path, 'identity.json.tmp'), { force: true });
-  expect(filesOf(path)).toEqual(before);
-});
+test.each(['start', 'rollback'])(
+  'a %s that cannot replace the identity file removes its copy',
+  async (step) => {
+    await fill(path, 2, 10);
+    if (step === 'start') await rollBackDirectory(path);
+    const before = filesOf(path);
+    // Writes to /dev/full fail with ENOSPC.
+    symlinkSync('/dev/full', join(path, 'identity.json.tmp'));
+    await expect(step === 'start' ? start() : rollBackDirectory(path)).rejects.toThrow(
+      /could not be converted: .*ENOSPC.*The data is unchanged/,
+    );
+    rmSync(join(path, 'identity.json.tmp'), { force: true });
+    expect(filesOf(path)).toEqual(before);
+  },
+);
 
 describe('corruption in the state file', () => {
   let intact: string[];
   const digests = (replicas: readonly number[]): Promise<string[]> =>
     withDirectory(path, ({ stateStore }) =>
-      replicas.map((replica) => digestOf(stateStore, keyOf(replica, 0), keyOf(replica + 1, 0).subarray(0, 16))),
+      replicas.map((replica) =>
+        digestOf(stateStore, keyOf(replica, 0), keyOf(replica + 1, 0).subarray(0, 16)),
+      ),
     );
   const flipValue = (which: number): Promise<void> =>
     changeValues(join(path, 'state'), 'records', (value, at) => (at === which ? flipped(value, 3) : value));
@@ -154,7 +169,9 @@ describe('corruption in the state file', () => {
       bytes.fill(0, at - (at % 4096), at - (at % 4096) + 24);
     });
     const before = filesOf(path);
-    await expect(start()).rejects.toThrow(/could not be converted: .*page \d+.*Start the version that last ran/);
+    await expect(start()).rejects.toThrow(
+      /could not be converted: .*page \d+.*Start the version that last ran/,
+    );
     expect(filesOf(path)).toEqual(before);
   });
 });

@@ -15,8 +15,8 @@ import { writeLmdbState } from '../lmdb-state/write-state.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import { initializeCatalog, readCatalog } from '../lsm/disk/lmdb-catalog.ts';
 import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
-import type { Stored } from '../memtable/table-stack.ts';
 import type { StateSizes } from '../memory-budget.ts';
+import type { Stored } from '../memtable/table-stack.ts';
 import { DataDirectoryError, notConverted } from './errors.ts';
 import { type IdentityFile, ifInitialized, readIdentity, writeIdentity } from './identity.ts';
 import {
@@ -82,7 +82,9 @@ export function withStoredState<T>(
   use: (stored: StoredState) => Promise<T>,
 ): Promise<T> {
   if (file.state !== 'established')
-    return checkState(path, ifInitialized(file)).then(() => use({ get: () => undefined, walk: () => {}, recordCount: 0 }));
+    return checkState(path, ifInitialized(file)).then(() =>
+      use({ get: () => undefined, walk: () => {}, recordCount: 0 }),
+    );
   if (file.hasLmdbState === true)
     return withEnvironment(path, LMDB_STATE, file, (environment) =>
       use(storedLmdbState(path, environment, hasher)),
@@ -114,7 +116,9 @@ export async function convertToLmdbState(
     withStoredState(path, file, hasher, async (stored) => {
       const environment = new LmdbEnvironment(join(path, LMDB_STATE), PAGE_BYTES);
       try {
-        await writeLmdbState(environment, hasher, stored, (records) => onProgress(records, stored.recordCount));
+        await writeLmdbState(environment, hasher, stored, (records) =>
+          onProgress(records, stored.recordCount),
+        );
         await writeSentinel({ environment, meta: environment.table('meta') }, former);
       } finally {
         await environment.close();

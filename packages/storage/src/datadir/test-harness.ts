@@ -72,6 +72,11 @@ export function filesOf(path: string): Record<string, string> {
   return Object.fromEntries(
     names
       .filter((name) => !name.includes('lock') && statSync(join(path, name)).isFile())
-      .map((name) => [name, createHash('sha1').update(readFileSync(join(path, name))).digest('hex')]),
+      .map((name) => [
+        name,
+        createHash('sha1')
+          .update(readFileSync(join(path, name)))
+          .digest('hex'),
+      ]),
   );
 }

@@ -54,7 +54,7 @@ const stateWriter = `
 const untilFailure = `
   let acked = 0;
   let failures = 0;
-  const again = () => commit(5_000, (failure, mine) => {
+  const again = () => commit(20_000, (failure, mine) => {
     if (failure === undefined && failures > 0) console.log('a commit succeeded after a failure');
     if (failure === undefined) acked = mine;
     else failures++;
