@@ -1,6 +1,6 @@
 import { CorruptionError, Prng } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
-import { bytes, Rig, recordsOf } from './test-harness.ts';
+import { bytes, Rig, recordsOf, textOf } from './test-harness.ts';
 
 const OWNERS = ['a', 'c', 'e'];
 const keysOf = (owner: string) => Array.from({ length: 40 }, (_, at) => `${owner}${100 + at}`);
@@ -105,6 +105,25 @@ test('a bad data block affects only the keys that it covers', () => {
   expect(allKeys.filter((key) => orCorrupt(() => rig.get(key)) === 'corrupt')).toEqual(
     keysOf('a').slice(0, 5),
   );
+});
+
+test.each([false, true])('a scan fails only when it reaches a corrupt range (reverse: %s)', (reverse) => {
+  const rig = new Rig(1, { excessMax: 100, mergeWidth: 9, runsMax: 99, idleMs: 1e9 });
+  rig.write([['c1', 'lost']]);
+  const [damaged] = rig.disk.list() as [number];
+  rig.write(['a1', 'a2', 'e1', 'e2'].map((key) => [key, 'intact']));
+  rig.reopen(() => rig.disk.flipBit(damaged, 0, 0));
+  const reached = reverse ? ['e2', 'e1'] : ['a1', 'a2'];
+  const check = (): void => {
+    expect(recordsOf(rig.store, { reverse, limit: 2 }).map(([key]) => key)).toEqual(reached);
+    const visited: string[] = [];
+    const visit = (key: Uint8Array): boolean => visited.push(textOf(key)) > 0;
+    expect(() => rig.store.scan(bytes(''), undefined, visit, { reverse })).toThrow(CorruptionError);
+    expect(visited).toEqual(reached);
+  };
+  check();
+  rig.mergeAll();
+  check();
 });
 
 test('the file of another table is not accepted', () => {

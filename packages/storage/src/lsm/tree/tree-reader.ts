@@ -52,37 +52,47 @@ export class TreeReader {
     return undefined;
   }
 
-  /** Visits the records until `visit` returns false. `to` undefined: to the end. */
+  /** Visits the records until `visit` returns false, and returns whether it did. `to` undefined: to the end. */
   scan(
     version: Version,
     from: Uint8Array,
     to: Uint8Array | undefined,
     isReverse: boolean,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
-  ): void {
+  ): boolean {
     const range = { from, to: to ?? ALL_KEYS.to };
-    if (isEmptyRange(range)) return;
+    if (isEmptyRange(range)) return false;
     const cursor = this.#cursor;
     let tombstones = 0;
-    let stoppedAt: Uint8Array | undefined;
-    for (let entry = cursor.open(version, range, isReverse); entry !== undefined; entry = cursor.next()) {
-      if (entry.valueLength === TOMBSTONE) {
-        tombstones++;
-        continue;
+    let key: Uint8Array | undefined;
+    let isStopped = false;
+    try {
+      for (let entry = cursor.open(version, range, isReverse); entry !== undefined; entry = cursor.next()) {
+        if (entry.valueLength === TOMBSTONE) {
+          tombstones++;
+          continue;
+        }
+        key = this.#key.take(entry.keyLength);
+        for (let at = 0; at < key.length; at++) key[at] = entry.key[at] as number;
+        isStopped = !visit(key, valueOfEntry(entry) as Uint8Array);
+        if (isStopped) break;
       }
-      const key = this.#key.take(entry.keyLength);
-      for (let at = 0; at < key.length; at++) key[at] = entry.key[at] as number;
-      if (visit(key, valueOfEntry(entry) as Uint8Array)) continue;
-      stoppedAt = key;
-      break;
+    } catch (cause) {
+      // A run is read ahead of the others, so the visitor may stop before it reaches the corrupt range.
+      const rest =
+        cause instanceof CorruptRangeError ? before(cause.range, range, key, isReverse) : undefined;
+      if (rest !== undefined && this.scan(version, rest.from, rest.to, isReverse, visit)) return true;
+      throw cause;
     }
     const slice = this.#charge(tombstones);
-    if (slice === undefined) return;
+    if (slice === undefined) return isStopped;
+    const stoppedAt = isStopped ? key : undefined;
     if (stoppedAt !== undefined && isReverse) range.from = stoppedAt;
     else if (stoppedAt !== undefined) range.to = keyAfter(stoppedAt);
     // The skipped entries can lie beyond the slice. The caller may reuse the arrays of its bounds.
     const low = Uint8Array.from(lowerKey(slice.from, range.from));
     this.#onCostlyRange?.({ from: low, to: Uint8Array.from(higherKey(slice.to, range.to)) });
+    return isStopped;
   }
 
   #find(reader: TableReader, key: Uint8Array, hash: number): boolean {
@@ -105,4 +115,18 @@ export class TreeReader {
     this.#costs.set(slice, isDue ? 0 : cost);
     return isDue ? slice : undefined;
   }
+}
+
+/** The keys of a scan between the last one visited and a corrupt range. Undefined if that does not shorten the scan. */
+function before(
+  corrupt: KeyRange,
+  { from, to }: KeyRange,
+  visited: Uint8Array | undefined,
+  isReverse: boolean,
+): KeyRange | undefined {
+  if (isReverse)
+    return compareBytes(corrupt.to, from) > 0 ? { from: corrupt.to, to: visited?.slice() ?? to } : undefined;
+  return compareBytes(corrupt.from, to) < 0
+    ? { from: visited === undefined ? from : keyAfter(visited), to: corrupt.from }
+    : undefined;
 }
