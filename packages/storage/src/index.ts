@@ -22,10 +22,13 @@ export {
   DiskStateStore,
   DiskStateStore as LmdbStateStore,
 } from './lsm/disk/disk-state-store.ts';
+export { MemoryDisk } from './lsm/memory-disk.ts';
 export type { MemoryWorld } from './memory/commits.ts';
 export { MemoryLogStore } from './memory/log-store.ts';
+export { type MemoryLsmOptions, MemoryLsmStore } from './memory/lsm-store.ts';
 export { MemoryStateStore, type StateCopy } from './memory/state-store.ts';
 export { MemoryTableStore } from './memory/table-store.ts';
+export { MemoryTableView } from './memory/table-view.ts';
 export { type StateSizes, stateSizesOf } from './memory-budget.ts';
 export type { StoredLog, StoredRun } from './stored-log.ts';
 export type { SegmentedLogOptions } from './wal/segmented-log-store.ts';

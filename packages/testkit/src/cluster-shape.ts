@@ -17,7 +17,7 @@ export interface Shape {
   readonly logKeepBytes: number;
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
-  /** Memtable checkpoint interval. If unset, every state commit goes to disk. */
+  /** The flush interval of the state engine. If unset, a plain map replaces the engine. */
   readonly checkpointMs?: number | undefined;
   /** If set, the cluster starts at an older format, and an operator tries to finalize from this time under load on. */
   readonly finalizeAtMs?: number | undefined;
@@ -82,8 +82,8 @@ const OPERATOR_PAUSES_MS = [400, 2_000, 6_000] as const;
 /** Half of the clusters copy slowly, so that many events occur during a move. */
 const COPIES_BYTES = [0, 20_000, 4_000, 1_000] as const;
 /**
- * Most clusters use memtables, at the production checkpoint interval or at shorter ones that expose more checkpoints
- * to faults. The rest write directly to the simulated disk, which also detects callers that retain a borrowed value.
+ * Most clusters run the state engine, at the production flush interval or at shorter ones that expose more flushes
+ * to faults. The rest write directly to a plain map, which also detects callers that retain a borrowed value.
  */
 const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 

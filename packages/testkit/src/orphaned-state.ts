@@ -46,18 +46,23 @@ function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Gen
   }
 }
 
-/** Finds keys of removed replicas, of transactions, and of shard copies that no shard record references. */
-function* storedLeftovers({ state, log, node, losses }: SimStore, config: ClusterConfig): Generator<string> {
+/** Finds unused tables, and keys of removed replicas, of transactions, and of shard copies that no shard record references. */
+function* storedLeftovers(store: SimStore, config: ClusterConfig): Generator<string> {
+  const { state, stateDisk, log, node, losses } = store;
   const stored = new Map<string, number>();
   const named = new Set<string>();
   const lost = log
     .replicas()
     .filter(({ group, raftId, removed }) => !removed && losses.hasLost(group, raftId));
+  const isLost = (key: Uint8Array): boolean => {
+    const replica = replicaOf(key);
+    return replica !== undefined && lost.some((record) => sameGroup(record.group, replica.group));
+  };
+  yield* stateDisk.leftovers(isLost);
   state.scan(new Uint8Array(0), undefined, (key, value) => {
     const replica = replicaOf(key);
-    if (replica === undefined) return true;
+    if (replica === undefined || isLost(key)) return true;
     const { group, generation } = replica;
-    if (lost.some((record) => sameGroup(record.group, group))) return true;
     const name = `group ${groupNameText(group)}`;
     const isConfigured = [config.controller, ...config.groups].some((each) => sameGroup(each, group));
     if (!isConfigured || node?.host.replica(group.gid)?.generation !== generation) {

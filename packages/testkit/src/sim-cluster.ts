@@ -21,6 +21,7 @@ export interface ClusterOptions {
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: SimStoreOptions['integrityTuning'];
   readonly checkpointMs?: number | undefined;
+  readonly hasTinyTables?: SimStoreOptions['hasTinyTables'];
   readonly sabotage?: DiskSabotage | undefined;
   readonly regions?: RegionLayout | undefined;
   /** Default: true. */
@@ -77,6 +78,7 @@ export class SimCluster {
         integrityTuning: options.integrityTuning,
         onApplied: (store, replica, entry, changes) => this.entries.applied(store, replica, entry, changes),
         checkpointMs: options.checkpointMs,
+        hasTinyTables: options.hasTinyTables,
         sabotage: options.sabotage,
         disk: diskOf(0.5 + random.unit()),
         clockRate: 1 + (random.unit() - 0.5) * (options.clockDrift === false ? 0 : CLOCK_RATE_SPREAD),

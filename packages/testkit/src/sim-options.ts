@@ -30,7 +30,7 @@ const usage = `usage: ${simCommand} [options]
   --callers N   callers of each client, one operation in flight each (default ${CALLERS})
   --think MS    mean pause of a caller between a response and its next call (default: from the seed)
   --burst N     calls that a caller begins in one turn (default: from the seed, per client)
-  --tables MS   memtable checkpoint interval (production: 4000), or off for no memtables (default: from the seed)
+  --tables MS   flush interval of the state engine (production: 4000), or off for a plain map (default: from the seed)
   --faults a,b  only these kinds: ${faultKinds.join(', ')}
   --workers N   threads that share the seeds (default: one for each 50 seeds, at most the cores, at most 8)
   --all         continue after a seed fails

@@ -82,8 +82,8 @@ export interface SimulationOptions {
   /** Percentage of seeds with read replicas and incremental snapshots. Default: 0. */
   readonly learnersPercent?: number;
   /**
-   * Memtable checkpoint interval. With `off`, every commit goes directly to disk. Default: derived from the
-   * seed.
+   * The flush interval of the state engine. With `off`, a plain map replaces the engine. Default: derived from
+   * the seed.
    */
   readonly checkpointMs?: number | 'off';
   /** Restricts faults to these kinds. Default: a random subset of all kinds. */
@@ -233,6 +233,7 @@ class Simulation {
     const { shape } = this.#schedule;
     this.#cluster = new SimCluster(options.seed, {
       ...shape,
+      hasTinyTables: true,
       regions: regionsOf(shape, options.clients),
       tuning: { logKeepBytes: shape.logKeepBytes, incrementalSnapshots: shape.learnersMax !== undefined },
       sabotage: isDiskSabotage(options.sabotage) ? options.sabotage : undefined,

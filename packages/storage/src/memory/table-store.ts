@@ -7,7 +7,11 @@ import type { MemoryStateStore } from './state-store.ts';
 /** Small, so that faults hit partly written flushes. */
 const SLICE_KEYS = 16;
 
-/** The production memtables over a simulated disk. A crash loses the memtables and keeps the disk. */
+/**
+ * The production memtables over a simulated disk. A crash loses the memtables and keeps the disk.
+ *
+ * @deprecated Use `MemoryLsmStore`, which runs the whole engine.
+ */
 export class MemoryTableStore extends TableStateStore {
   /** Like {@link MemoryStateStore.raw}: ignores corruption, and its results may be retained. */
   readonly raw: StateView;

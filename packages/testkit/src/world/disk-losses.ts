@@ -1,6 +1,7 @@
-import { type GroupName, groupNameText } from '@flotilla/base';
+import { type GroupName, groupNameText, sameGroup } from '@flotilla/base';
 import type { LogSink, ReplicaRecord } from '@flotilla/ports';
-import type { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
+import type { MemoryLogStore } from '@flotilla/storage';
+import type { StateDisk } from './state-disks/state-disk.ts';
 import { replicaOf } from './state-keys.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -14,6 +15,7 @@ export class DiskLosses {
   readonly #raftIds = new Map<string, number>();
   /** The highest Raft ID of each group that has already stopped. */
   readonly #ended = new Map<string, number>();
+  #hasCorruptState = false;
 
   hasLost(group: GroupName, raftId: number): boolean {
     return raftId <= (this.#raftIds.get(groupNameText(group)) ?? 0);
@@ -32,7 +34,12 @@ export class DiskLosses {
    * Corrupts an entry or a value of a replica that has not stopped. A store that is down detects log
    * corruption when it opens the log; a running store detects it when it reads the entry.
    */
-  flipBit(log: MemoryLogStore, state: MemoryStateStore, choice: number, isRunning: boolean): boolean {
+  flipBit(
+    log: MemoryLogStore,
+    state: Pick<StateDisk, 'raw' | 'corrupt'>,
+    choice: number,
+    isRunning: boolean,
+  ): boolean {
     const damaged = new Set(log.damaged().map(groupNameText));
     const left = log.replicas().filter(({ group, raftId, removed }) => {
       const name = groupNameText(group);
@@ -55,8 +62,21 @@ export class DiskLosses {
       return true;
     });
     const key = keys[choice % Math.max(1, keys.length)];
-    if (key !== undefined) state.corrupt(key);
-    return key !== undefined;
+    if (key === undefined) return false;
+    this.#hasCorruptState = true;
+    state.corrupt(key, (others) => this.#loseOwners(left, others));
+    return true;
+  }
+
+  /** Marks the replicas that hold the keys as affected. Returns false instead if a key belongs to none of them. */
+  #loseOwners(records: readonly ReplicaRecord[], keys: readonly Uint8Array[]): boolean {
+    const owners = keys.flatMap((key) => {
+      const replica = replicaOf(key);
+      return records.find(({ group }) => replica !== undefined && sameGroup(group, replica.group)) ?? [];
+    });
+    if (owners.length < keys.length) return false;
+    for (const record of owners) this.#lose(record);
+    return true;
   }
 
   /** Wraps a log sink so that expected failures of affected replicas are warnings instead of errors. */
@@ -65,7 +85,9 @@ export class DiskLosses {
       log: (level, event, fields) => {
         const isLoss =
           event === 'replica-quarantined' || (event === 'integrity-finding' && fields.kind === 'corrupt');
-        const isExpected = isLoss && this.#ends(log, String(fields.group));
+        const isExpected = isLoss
+          ? this.#ends(log, String(fields.group))
+          : event === 'state-table-corrupt' && this.#hasCorruptState;
         sink.log(isExpected ? 'warn' : level, event, fields);
       },
     };

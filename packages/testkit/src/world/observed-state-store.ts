@@ -1,36 +1,49 @@
+import { CorruptionError } from '@flotilla/base';
 import type { CommitUrgency, StateSnapshot, StateStore } from '@flotilla/ports';
-import type { MemoryStateStore } from '@flotilla/storage';
+import { CheckFailure } from '../checkers/failure.ts';
 import { type ProcessGate, ReadFailure } from './process-gate.ts';
 import type { RecordChanges } from './record-changes.ts';
 import { StateDigests } from './state-digests.ts';
+import type { OpenState } from './state-disks/state-disk.ts';
 import type { StoreWatch } from './store-watch.ts';
 
 const NOTHING = new Uint8Array(0);
 
-/** Digests use the raw view, so that only the store under test encounters injected corruption. */
-type Inner = StateStore & Pick<MemoryStateStore, 'raw'>;
-
 /** A state store that maintains digests of its contents and reports every commit to the checker. */
 export class ObservedStateStore implements StateStore {
   readonly #changes: RecordChanges | undefined;
-  readonly #inner: Inner;
+  readonly #inner: OpenState;
   readonly #watch: StoreWatch;
   readonly #gate: ProcessGate;
   readonly #digests = new StateDigests();
   #failsNextRead = false;
   #writeBack: (() => void) | undefined;
 
-  constructor(inner: Inner, watch: StoreWatch, gate: ProcessGate, changes?: RecordChanges) {
+  constructor(inner: OpenState, watch: StoreWatch, gate: ProcessGate, changes?: RecordChanges) {
     this.#changes = changes;
     this.#inner = inner;
     this.#watch = watch;
     this.#gate = gate;
-    // After a restart, rebuild the digests from the surviving state.
-    inner.raw.scan(NOTHING, undefined, (key, value) => {
-      this.#digests.change(key.slice(), undefined, value);
-      return true;
-    });
+    this.#digestSurvivingState();
     watch.stateOpened(this.#digests);
+  }
+
+  #digestSurvivingState(): void {
+    this.#noteLosses();
+    try {
+      this.#inner.raw.scan(NOTHING, undefined, (key, value) => {
+        this.#digests.change(key.slice(), undefined, value);
+        return true;
+      });
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+      throw new CheckFailure('durability', `committed state did not survive a restart: ${cause.message}`);
+    }
+  }
+
+  /** Called before the raw view is read. */
+  #noteLosses(): void {
+    for (const { from } of this.#inner.corruptRanges ?? []) this.#digests.lose(from);
   }
 
   failNextRead(): void {
@@ -52,12 +65,14 @@ export class ObservedStateStore implements StateStore {
   }
 
   #observe(key: Uint8Array, value: Uint8Array | undefined): void {
+    this.#noteLosses();
     const former = this.#inner.raw.get(key);
     this.#digests.change(key, former, value);
     this.#changes?.written(key, former !== undefined, value);
   }
 
   deleteRange(from: Uint8Array, to: Uint8Array): void {
+    this.#noteLosses();
     this.#inner.raw.scan(from, to, (key, value) => {
       this.#digests.change(key.slice(), value, undefined);
       return true;
@@ -80,6 +95,14 @@ export class ObservedStateStore implements StateStore {
 
   get isGathering(): boolean {
     return this.#inner.isGathering === true;
+  }
+
+  get isCold(): boolean {
+    return this.#inner.isCold === true;
+  }
+
+  prefetch(keys: readonly Uint8Array[], done: () => void): boolean {
+    return this.#inner.prefetch?.(keys, done) === true;
   }
 
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void {

@@ -1,13 +1,7 @@
 import { type Entry, EntryKind, hexEncode, type Prng } from '@flotilla/base';
 import type { HostTuning, Replica } from '@flotilla/host';
 import type { LogStore, StateView } from '@flotilla/ports';
-import {
-  MemoryLogStore,
-  MemoryStateStore,
-  MemoryTableStore,
-  type MemoryWorld,
-  type StateCopy,
-} from '@flotilla/storage';
+import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
 import { type IntegrityTuning, type MoveTuning, StoreNode } from '@flotilla/store';
 import { type MemoryNetwork, MsgpackControlCodec, PeerMesh, RunLengthCompressor } from '@flotilla/transport';
 import { type AddressEntry, entryFormats, type Lineage } from '@flotilla/wire';
@@ -24,6 +18,9 @@ import { ObservedStateStore } from './observed-state-store.ts';
 import { ProcessGate } from './process-gate.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
 import type { SimWorld } from './sim-world.ts';
+import { PlainDisk } from './state-disks/plain-disk.ts';
+import type { StateDisk } from './state-disks/state-disk.ts';
+import { drawTinyTables, TableDisk } from './state-disks/table-disk.ts';
 import { StoreWatch } from './store-watch.ts';
 
 /** Latency of a disk, which holds both the log store and the state store. */
@@ -48,8 +45,10 @@ export interface SimStoreOptions {
   /** Defaults to frequent checks. */
   readonly integrityTuning?: Partial<IntegrityTuning> | undefined;
   readonly disk: DiskQuality;
-  /** Memtable checkpoint interval. If undefined, every state commit goes to disk. */
+  /** The flush interval of the production state engine. If undefined, every commit goes to a plain map. */
   readonly checkpointMs?: number | undefined;
+  /** Runs the engine at tiny sizes from the seed, and lets some of its writes fail. Default: the sizes of production. */
+  readonly hasTinyTables?: boolean | undefined;
   readonly clockRate: number;
   readonly wallOffsetMs: number;
   readonly sabotage?: DiskSabotage | undefined;
@@ -98,13 +97,14 @@ export class SimStore {
   readonly #options: SimStoreOptions;
   readonly #random: Prng;
   readonly #diskRandom: Prng;
+  readonly #tableRandom: Prng;
   readonly losses: DiskLosses = new DiskLosses();
   readonly #incarnations: Prng;
   #incarnation: string;
   readonly #disk: MemoryWorld;
   #clock: NodeClock;
   #log: MemoryLogStore;
-  #state: MemoryStateStore;
+  #state: StateDisk;
   /** Metadata files of the data directory, modelled as immediately durable. */
   #clusterId: string | undefined;
   #addressBook: readonly AddressEntry[] = [];
@@ -112,7 +112,7 @@ export class SimStore {
   #process: ProcessRun | undefined;
   #starts = 0;
   #stalled = false;
-  #copy: StateCopy | undefined;
+  #copy: StateDisk | undefined;
 
   constructor(world: SimWorld, id: string, options: SimStoreOptions) {
     this.#world = world;
@@ -121,6 +121,7 @@ export class SimStore {
     this.#options = options;
     this.#random = world.random.fork(`store ${id}`);
     this.#diskRandom = this.#random.fork('disk');
+    this.#tableRandom = this.#random.fork('tables');
     this.#incarnations = this.#random.fork('incarnation');
     this.#incarnation = this.#newIncarnation();
     this.#clock = this.#bootClock(world.time.wallMs() + options.wallOffsetMs);
@@ -131,7 +132,7 @@ export class SimStore {
       rare: world.rare.of(`disk ${id}`),
     };
     this.#log = new MemoryLogStore(this.#disk);
-    this.#state = new MemoryStateStore(this.#disk);
+    this.#state = this.#emptyState();
   }
 
   get isRunning(): boolean {
@@ -149,6 +150,10 @@ export class SimStore {
   /** The currently applied state, ignoring injected corruption. */
   get state(): StateView {
     return this.#process?.state ?? this.#state.raw;
+  }
+
+  get stateDisk(): Pick<StateDisk, 'leftovers'> {
+    return this.#state;
   }
 
   get incarnation(): string {
@@ -218,15 +223,14 @@ export class SimStore {
       random: random.fork('frames'),
       timers: world.time,
     });
-    const { sabotage, checkpointMs } = this.#options;
+    const { sabotage } = this.#options;
     const logStore = new ObservedLogStore(
       this.#log,
       watch,
       gate,
       sabotage === 'disk-lies' ? timers : undefined,
     );
-    const state =
-      checkpointMs === undefined ? this.#state : new MemoryTableStore(this.#state, timers, checkpointMs);
+    const state = this.#state.open({ timers, gate, log });
     const changes = world.recordListeners.length === 0 ? undefined : new RecordChanges();
     const stateStore = new ObservedStateStore(state, watch, gate, changes);
     const node = new StoreNode(
@@ -316,7 +320,7 @@ export class SimStore {
     this.crashes++;
     this.#end(false);
     this.#log = this.#log.crash();
-    this.#state = this.#state.crash();
+    this.#state.crash();
     this.#applyStall();
     // Sabotage: the data is gone, and the store claims to be the same incarnation.
     if (this.#options.sabotage === 'disk-blank') this.#wipe();
@@ -328,9 +332,8 @@ export class SimStore {
     if (this.#process === undefined) return false;
     this.powerCuts++;
     this.#end(true);
-    const keep = (pending: number): number => this.#diskRandom.below(pending + 1);
-    this.#log = this.#log.powerCut(keep);
-    this.#state = this.#state.powerCut(keep);
+    this.#log = this.#log.powerCut((pending) => this.#diskRandom.below(pending + 1));
+    this.#state.powerCut();
     this.#clock = this.#bootClock(this.#clock.wallMs());
     this.#applyStall();
     return true;
@@ -356,13 +359,13 @@ export class SimStore {
       lineage: this.lineage,
       storageFormat: this.storageFormat,
       log: this.#log.copyTo(disk),
-      state: new MemoryStateStore(disk).rolledBackTo(this.#state.copy()),
+      state: this.#state.copyTo(disk),
     };
   }
 
   /** Keeps a copy of the state, for {@link rollBack}. */
   copyState(): boolean {
-    this.#copy = this.#state.copy();
+    this.#copy = this.#state.copyTo(this.#disk);
     return true;
   }
 
@@ -371,7 +374,7 @@ export class SimStore {
     if (this.#copy === undefined) return false;
     this.powerCut();
     this.losses.loseAll(this.#log);
-    this.#state = this.#state.rolledBackTo(this.#copy);
+    this.#state = this.#copy;
     this.#copy = undefined;
     this.#applyStall();
     return true;
@@ -441,9 +444,16 @@ export class SimStore {
     return hexEncode(Uint8Array.from({ length: 8 }, () => this.#incarnations.below(256)));
   }
 
+  #emptyState(): StateDisk {
+    const { checkpointMs: paceMs, hasTinyTables } = this.#options;
+    if (paceMs === undefined) return new PlainDisk(this.#disk, this.#diskRandom);
+    const sizes = hasTinyTables === true ? drawTinyTables(this.#tableRandom) : {};
+    return new TableDisk(this.#disk, this.#tableRandom, { ...sizes, paceMs });
+  }
+
   #wipe(): void {
     this.#log = new MemoryLogStore(this.#disk);
-    this.#state = new MemoryStateStore(this.#disk);
+    this.#state = this.#emptyState();
     this.#clusterId = undefined;
     this.#lineageFile = new SimLineageFile();
     this.storageFormat = entryFormats.min;

@@ -149,7 +149,8 @@ export class StoreWatch {
   }
 
   #compare(watch: ReplicaWatch, state: Generation): void {
-    if (state.appliedIndex === undefined || state.appliedIndex === 0 || state.isBroken) return;
+    if (state.appliedIndex === undefined || state.appliedIndex === 0 || state.isBroken || state.isLost)
+      return;
     const { high, low } = state.digest();
     watch.group.isAt(watch, state.appliedIndex, high, low);
     for (const { shard, names, sum } of state.takeContents()) {

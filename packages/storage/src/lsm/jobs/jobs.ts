@@ -13,6 +13,7 @@ import { withReadAhead } from './read-ahead.ts';
 
 /** A merge whose output stays small ends after reading this many tables' worth of entries. */
 const INPUT_TABLES_MAX = 2;
+const READ_AHEAD_BLOCKS = 64;
 const mergeReaderLimits = { indexCacheBytes: 0, blockCacheBytes: 0, openFilesMax: 32 };
 
 interface Output {
@@ -93,8 +94,8 @@ function copyEntries({ entries }: WriteJob, writer: TableWriter): void {
 
 /** Returns the first key that was not merged, if there is one. */
 function mergeEntries(files: TableFiles, job: MergeJob, writer: TableWriter): Uint8Array | undefined {
-  const { tableBytes } = job.shape;
-  const readers = new TableReaders(withReadAhead(files), mergeReaderLimits);
+  const { tableBytes, blockBytes } = job.shape;
+  const readers = new TableReaders(withReadAhead(files, READ_AHEAD_BLOCKS * blockBytes), mergeReaderLimits);
   try {
     const cursor = new MergeCursor(readers, false);
     let readBytes = 0;

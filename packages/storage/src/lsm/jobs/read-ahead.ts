@@ -1,25 +1,24 @@
 import type { ReadableFile, TableFiles } from '../ports.ts';
 
-const WINDOW_BYTES = 256 * 1024;
-
 /** Serves consecutive small reads from one large one. */
-export function withReadAhead(files: TableFiles): Pick<TableFiles, 'open'> {
-  return { open: (number) => new ReadAheadFile(files.open(number)) };
+export function withReadAhead(files: TableFiles, windowBytes: number): Pick<TableFiles, 'open'> {
+  return { open: (number) => new ReadAheadFile(files.open(number), windowBytes) };
 }
 
 class ReadAheadFile implements ReadableFile {
   readonly #file: ReadableFile;
-  readonly #window = new Uint8Array(WINDOW_BYTES);
+  readonly #window: Uint8Array;
   #start = 0;
   #end = 0;
 
-  constructor(file: ReadableFile) {
+  constructor(file: ReadableFile, windowBytes: number) {
     this.#file = file;
+    this.#window = new Uint8Array(windowBytes);
   }
 
   read(into: Uint8Array, offset: number): number {
     const isInWindow = (): boolean => offset >= this.#start && offset + into.length <= this.#end;
-    if (!isInWindow() && into.length < WINDOW_BYTES) this.#fill(offset);
+    if (!isInWindow() && into.length < this.#window.length) this.#fill(offset);
     if (!isInWindow()) return this.#file.read(into, offset);
     into.set(this.#window.subarray(offset - this.#start, offset - this.#start + into.length));
     return into.length;

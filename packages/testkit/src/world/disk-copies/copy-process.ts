@@ -1,11 +1,12 @@
 import type { LogSink } from '@flotilla/ports';
-import { type MemoryLogStore, type MemoryStateStore, MemoryTableStore } from '@flotilla/storage';
+import type { MemoryLogStore } from '@flotilla/storage';
 import { StoreNode, type StoreOptions } from '@flotilla/store';
 import { MsgpackControlCodec, PeerMesh, RunLengthCompressor } from '@flotilla/transport';
 import { type AddressEntry, entryFormats, type Lineage } from '@flotilla/wire';
 import { NodeClock, NodeTimers } from '../node-clock.ts';
 import { ProcessGate } from '../process-gate.ts';
 import type { SimWorld } from '../sim-world.ts';
+import type { StateDisk } from '../state-disks/state-disk.ts';
 import { SimLineageFile } from './sim-lineage-file.ts';
 
 /** An atomic snapshot of everything durable on a store's disk. It can be started once. */
@@ -15,11 +16,10 @@ export interface DiskImage {
   readonly lineage: Lineage | undefined;
   readonly storageFormat: number;
   readonly log: MemoryLogStore;
-  readonly state: MemoryStateStore;
+  readonly state: StateDisk;
 }
 
 const DISK_BYTES = 1e12;
-const CHECKPOINT_MS = 1_000;
 
 /**
  * Runs a store on an image, and returns the function that kills it. The checkers do not observe it, because
@@ -74,7 +74,7 @@ export function startCopy(
       random: random.fork('store'),
       hasher,
       logStore: image.log,
-      stateStore: new MemoryTableStore(image.state, timers, CHECKPOINT_MS),
+      stateStore: image.state.open({ timers, gate, log }),
       links: mesh,
       disk: { freeBytes: () => DISK_BYTES, vacantBytes: () => DISK_BYTES, totalBytes: () => DISK_BYTES },
       log,
