@@ -7,6 +7,7 @@ import { searchOrder } from './system/seeds.ts';
 const sample = [
   'answers-before-the-commit',
   'log-dropped-beyond-the-durable-state',
+  'table-not-synced',
   'read-at-whatever-is-applied',
   'doubt-forgotten',
   'session-row-removed-early',

@@ -145,20 +145,6 @@ const rows: readonly Row[] = [
     ),
   ],
   [
-    'written-ahead-for-good',
-    'a record modified after an early write is written again with its checkpoint',
-    ['durability', 'state-machine safety', 'shard content'],
-    { ...checkpoints, movesMs: 400, groups: 3 },
-    table(
-      '      this.#keep(item, 0, UNWRITTEN);',
-      `      this.#keep(item, 0, UNWRITTEN);
-    } else if (keys.field(item, Field.transaction) === AHEAD) {
-      keys.setField(item, Field.cell, cell);
-      keys.setField(item, Field.length, value === undefined ? DELETED : value.length);
-      return;`,
-    ),
-  ],
-  [
     'state-given-up-before-the-tombstone',
     'the state of a removed replica is deleted only after its tombstone is durable',
     ['no error', 'durability'],

@@ -14,6 +14,7 @@ import { progress } from './progress.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
+import { stateEngine } from './state-engine.ts';
 import { transactions } from './transactions.ts';
 import { upgrades } from './upgrades.ts';
 import { watches } from './watches.ts';
@@ -23,6 +24,7 @@ export type { Sabotage } from './sabotage.ts';
 /** All sabotages of the system. */
 export const sabotages: readonly Sabotage[] = [
   ...durability,
+  ...stateEngine,
   ...leases,
   ...sessions,
   ...moves,

@@ -1,0 +1,61 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, sabotagesOf } from './sabotage.ts';
+import { moving, still } from './worlds.ts';
+
+const tree = changeOf('storage/lsm/tree/tree.ts');
+const writer = changeOf('storage/lsm/table/table-writer.ts');
+
+const powerCuts = { ...still, checkpointMs: 300, faults: ['power-cut'] } as const;
+const releases = { ...moving, checkpointMs: 300, faults: [] } as const;
+
+const rows: readonly Row[] = [
+  [
+    'table-not-synced',
+    'a table is durable before the catalog names it',
+    ['durability'],
+    powerCuts,
+    writer('this.#writeBlocks().sync();', 'this.#writeBlocks();'),
+  ],
+  [
+    'table-directory-not-synced',
+    'the name of a table is durable before the catalog names it',
+    ['durability'],
+    powerCuts,
+    writer('    this.#files.syncDirectory();\n', ''),
+  ],
+  [
+    'table-removed-under-a-snapshot',
+    'a table is kept while an open snapshot names it',
+    ['no error'],
+    { ...still, checkpointMs: 50, faults: [] },
+    tree('[this.version, ...this.#pinned]', '[this.version]'),
+  ],
+  [
+    'table-merge-drops-a-corrupt-range',
+    'a merge records the range of a corrupt block as corrupt',
+    ['gives no wrong answer before or after a merge'],
+    { test: 'packages/storage/src/lsm/corruption.test.ts' },
+    tree('slices: [corruptSlice(result.range)]', 'slices: []'),
+  ],
+  [
+    'table-release-skips-the-oldest-run',
+    'a release removes its range from every run',
+    ['liveness'],
+    releases,
+    tree('runs: ALL_RUNS,', 'runs: { ...ALL_RUNS, oldest: (this.version.at(-1)?.id ?? 0) + 1 },'),
+  ],
+  [
+    'table-files-left-after-a-release',
+    'the file of a table is removed when a release drops its last slice',
+    ['liveness'],
+    releases,
+    tree(
+      '    if (this.#releases.length === 0) return false;',
+      `    if (this.#releases.length === 0) return false;
+    for (const number of tablesOf([this.version]).keys()) this.#files.delete(number);`,
+    ),
+  ],
+];
+
+/** The commit point, corruption and removal in the state engine. */
+export const stateEngine = sabotagesOf(rows);
