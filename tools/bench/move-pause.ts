@@ -178,8 +178,7 @@ await withCluster(async (db) => {
       `${size}, ${count} moves of ${tookMs.median} ms: gap median ${gapMs.median} p99 ${gapMs.p99} max ${gapMs.max} ms ` +
         `(without a move ${quietGapMs}); pause median ${pauseMs.median} p99 ${pauseMs.p99} max ${pauseMs.max} ms; ` +
         `p99 of other shards ${othersP99.quietMs} -> ${othersP99.movingMs} ms (x ${othersP99.ratio}), ` +
-        `then ${othersP99.afterMs} ms (x ${times(othersP99.afterMs, othersP99.quietMs)}), ` +
-        `later ${othersP99.laterMs} ms (x ${times(othersP99.laterMs, othersP99.quietMs)}); ${found.lost} writes failed`,
+        `then ${othersP99.afterMs} ms (x ${times(othersP99.afterMs, othersP99.quietMs)}); ${found.lost} writes failed`,
     );
     printLine(`  pauses: ${found.pausesMs.join(' ')} ms; longest gap ${found.longestGap}`);
   }
