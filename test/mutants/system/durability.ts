@@ -138,7 +138,7 @@ const rows: readonly Row[] = [
     'checkpoint-answered-as-it-begins',
     'a state commit is durable when its checkpoint is',
     ['durability'],
-    checkpoints,
+    { ...checkpoints, faults: ['disk', 'stall', 'crash', 'power-cut'] },
     tables(
       '    this.#pace.begun();',
       '    for (const done of commits.splice(0)) done(undefined);\n    this.#pace.begun();',
