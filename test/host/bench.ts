@@ -76,8 +76,7 @@ export class BenchStore {
   wallOffsetMs = 0;
   monoOffsetMs = 0;
   freeBytes = 100 * GIB;
-  /** Reusable space inside the state file, in addition to `freeBytes`. */
-  idleBytes = 0;
+  isDiskExhausted = false;
   turns = 0;
   readonly fatal: string[] = [];
   readonly events: string[] = [];
@@ -125,9 +124,10 @@ export class BenchStore {
         stateStore: state,
         links: wires.attach(this.id, this.incarnation, timers),
         disk: {
-          freeBytes: () => this.freeBytes + this.idleBytes,
+          freeBytes: () => this.freeBytes,
           vacantBytes: () => this.freeBytes,
           totalBytes: () => 200 * GIB,
+          isExhausted: () => this.isDiskExhausted,
         },
         log: { log: (_level, event, fields) => this.events.push(`${event} ${JSON.stringify(fields)}`) },
       },

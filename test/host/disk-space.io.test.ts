@@ -10,50 +10,52 @@ import { Bench, type BenchStore } from './bench.ts';
 const MIB = 1024 * 1024;
 const GROUP = { gid: 1, incarnation: 1 };
 
-/**
- * Returns the reported free space, given the space available in the file system and reusable in the state
- * file.
- */
-function freeBytes(availableMiB: number, idleMiB: number, sizes: Partial<fs.StatsFs> = {}): number {
+/** Returns the reported free space, given the space available in the file system. */
+function freeBytes(availableMiB: number, sizes: Partial<fs.StatsFs> = {}): number {
   const sample = { bavail: availableMiB, blocks: 10_000, bsize: MIB, ...sizes };
   const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue(sample as fs.StatsFs);
   syncBuiltinESMExports();
-  const disk = new SampledDiskSpace('data', () => idleMiB * MIB);
+  const disk = new SampledDiskSpace('data');
   disk.close();
   statfs.mockRestore();
   syncBuiltinESMExports();
   return disk.freeBytes();
 }
 
-/** Returns the file system's available space at which the reported free space first falls below `bytes`. */
-function availableMiBBelow(bytes: number, idleMiB: number): number {
-  let availableMiB = 1_024;
-  while (freeBytes(availableMiB, idleMiB) >= bytes) availableMiB--;
-  return availableMiB;
-}
-
 test('free space does not depend on the preferred transfer size', () => {
-  expect(freeBytes(1_000, 0, { frsize: MIB, bsize: 256 * MIB })).toBe(freeBytes(1_000, 0));
+  expect(freeBytes(1_000, { frsize: MIB, bsize: 256 * MIB })).toBe(freeBytes(1_000));
 });
 
-test('a follower with a full disk accepts entries and snapshots again once its state is emptied', () => {
+test('a follower stops accepting entries with 256 MiB left, and accepts them again once there is space', () => {
   const bench = new Bench(3).withLeader();
   const [follower] = bench.followers() as [BenchStore];
-  // Entries that are already applied still get written.
-  const leftMiB = availableMiBBelow(hostTuning.diskReserveBytes, 0) - 64;
-  follower.freeBytes = freeBytes(leftMiB, 0);
+  follower.freeBytes = freeBytes(255);
   bench.write('large');
   bench.run(1_000);
   expect(follower.log.span(GROUP).last).toBe(bench.leader().log.span(GROUP).last - 1);
 
-  follower.freeBytes = freeBytes(leftMiB, 5_000);
+  follower.freeBytes = freeBytes(256);
   bench.run(10_000);
   expect(follower.lines()).toEqual(['large']);
-  expect(follower.freeBytes).toBeGreaterThan(hostTuning.diskLowBytes);
 });
 
-test('despite reusable state space, a store rejects writes first, then appends, before its disk fills', () => {
-  const reserveMiB = availableMiBBelow(hostTuning.diskReserveBytes, 5_000);
-  expect(reserveMiB).toBe(hostTuning.diskReserveBytes / MIB - 1);
-  expect(availableMiBBelow(hostTuning.diskFullBytes, 5_000)).toBe(reserveMiB + 32);
+test.each(['log', 'state'] as const)('stores outlast minutes of waiting for space for the %s', (part) => {
+  const bench = new Bench(3).withLeader();
+  const leader = bench.leader();
+  const stores = [leader, ...bench.followers()];
+  for (const store of stores) store[part].stall();
+  leader.propose('a');
+  bench.run(100);
+  for (const store of stores) Object.assign(store, { freeBytes: 0, isDiskExhausted: true });
+  bench.run(2 * hostTuning.stateStuckMs);
+  expect(bench.leader()).toBe(leader);
+  expect(leader.events.filter((event) => event.includes('disk'))).toEqual(['disk-exhausted {}']);
+
+  for (const store of stores) Object.assign(store, { freeBytes: 1e12, isDiskExhausted: false });
+  bench.run(1_000);
+  for (const store of stores) store[part].resume();
+  bench.run(2_000);
+  bench.write('b');
+  expect(bench.settle()).toEqual(['a', 'b']);
+  expect(stores.flatMap(({ fatal }) => fatal)).toEqual([]);
 });

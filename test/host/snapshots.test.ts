@@ -146,7 +146,6 @@ describe('a snapshot', () => {
     const { bench, away } = withLaggingFollower(10, 100_000, { ...tuning, snapshotSilenceMs: 60_000 });
     const leader = bench.leader();
     leader.freeBytes = freeBytes;
-    leader.idleBytes = 1e12;
     away.start();
     bench.until(() => count(leader, 'snapshot-send') === 1);
     away.pause();

@@ -75,6 +75,11 @@ describe('admission', () => {
 
   test('accepts proposals that free space while the disk is full', () => {
     expect(checkAdmission(replica(), proposal(1, true), { ...store, room: full })).toBeUndefined();
+    const disk = { freeBytes: () => 0, isExhausted: () => true };
+    const exhausted = new FreeSpace(disk, {} as PeerLinks, hostTuning, () => 0);
+    expect(checkAdmission(replica(), proposal(1, true), { ...store, room: exhausted })).toMatchObject({
+      shortage: 'disk-full',
+    });
   });
 
   test('rejects a proposal if no quorum has free space, even if the leader has', () => {

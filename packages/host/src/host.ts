@@ -166,6 +166,11 @@ export class Host {
     return this.#components.disks.isFull;
   }
 
+  /** Whether the reserve of the disk is used up too, so that commits may wait for space. */
+  get isDiskExhausted(): boolean {
+    return this.#components.disks.isExhausted;
+  }
+
   /** Whether the disk of this store, or of another member of the group, is full. Read replicas do not count. */
   hasFullDisk({ members, membership }: Replica): boolean {
     const { disks } = this.#components;

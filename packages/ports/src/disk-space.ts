@@ -1,8 +1,10 @@
 /** Free space of the file system under the data directory, sampled by its owner at least twice a second. */
 export interface DiskSpace {
-  /** Space available for data, including free pages inside the state file. */
+  /** Space available for data, excluding the store's reserve. */
   freeBytes(): number;
-  /** Space available for any file, excluding the log reserve. */
+  /** @deprecated Use `freeBytes`. */
   vacantBytes(): number;
   totalBytes(): number;
+  /** Whether the reserve is used up as well. Commits then wait for space instead of failing. */
+  isExhausted?(): boolean;
 }

@@ -32,8 +32,8 @@ export interface StorageTuning {
   /** A snapshot is closed if it is not read for this long. */
   readonly snapshotIdleMsMax: number;
   /**
-   * A snapshot is closed before its pinned pages reduce free space below this. It may always pin
-   * `snapshotSpareBytes`.
+   * Below this much free space, merges start sooner, and a snapshot is closed once it keeps more than
+   * `snapshotSpareBytes` of replaced tables.
    */
   readonly snapshotVacantBytesMin: number;
   readonly snapshotSpareBytes: number;
@@ -78,7 +78,7 @@ export const logLimits: {
   /** After one to two such intervals without a write, an empty frame confirms the last one. */
   readonly confirmMs: number;
   readonly space: LogSpace;
-  /** Applies below `preallocationFreeBytesMin`, and fits `freeSpaceLimits.logReserveBytes`. */
+  /** Applies below `logSpareFreeBytesMin`, and fits `reserveLimits.bytesMax`. */
   readonly lowSpace: LogSpace;
 } = {
   frameBytesMax: 4 * mebibyte,
@@ -122,26 +122,30 @@ export const tombstoneRangeLimits: { readonly strideKeys: number; readonly range
   rangesMax: 4_096,
 };
 
-/** Below this much free space, new log segments are sparse. */
-export const preallocationFreeBytesMin: number = 1024 * mebibyte;
+/** Below this much free space, the log frees its segments sooner. */
+export const logSpareFreeBytesMin: number = 1024 * mebibyte;
 
-export const freeSpaceLimits: {
-  /** Free pages of the state file that are reserved for copy-on-write and do not count as free space. */
-  readonly neededBytes: number;
-  /**
-   * Below this much file system space, free pages add nothing, so that a store reports low space before it
-   * rejects replicated data.
-   */
-  readonly availableBytesMin: number;
-  /**
-   * File system space reserved for the log. The state must stop growing well above `availableBytesMin`, or
-   * deleting records would not let the store recover (decision 6).
-   */
-  readonly logReserveBytes: number;
+/** The space that a store keeps for writes that free space (decision 6). */
+export const reserveLimits: {
+  /** Does not count as free space. It covers the tables of a merge step and the growth of the log. */
+  readonly bytesMax: number;
+  /** The reserve file of an empty store, and the unit of its size. */
+  readonly bytesMin: number;
+  /** The file grows by at most this much per second. */
+  readonly stepBytes: number;
+  /** Neither deletes nor tables may use the last bytes, so that elections and restarts still succeed. */
+  readonly lastBytes: number;
+  /** Freed in addition to the size of a write, for the file system's own records. */
+  readonly slackBytes: number;
+  /** Made available before a store starts. */
+  readonly startBytes: number;
 } = {
-  neededBytes: 512 * mebibyte,
-  availableBytesMin: 160 * mebibyte,
-  logReserveBytes: 128 * mebibyte,
+  bytesMax: 128 * mebibyte,
+  bytesMin: 2 * mebibyte,
+  stepBytes: 4 * mebibyte,
+  lastBytes: mebibyte,
+  slackBytes: 64 * 1024,
+  startBytes: 256 * 1024,
 };
 
 /**

@@ -110,6 +110,12 @@ describe('a process', () => {
     expect(health.livenessFailures()).toEqual(['a log commit has been waiting for the disk for 10 s']);
   });
 
+  test('is alive while a log commit waits for disk space', () => {
+    const figures = () => ({ logPendingMs: 600_000 });
+    const host = { watch: () => () => [], figures, isDiskExhausted: true } as unknown as Host;
+    expect(new Health(host, () => now).livenessFailures()).toEqual([]);
+  });
+
   test('fails liveness when its store stops ticking', () => {
     now += 10_001;
     expect(health.livenessFailures()).toEqual(['the event loop of this store has been stalled for 10 s']);

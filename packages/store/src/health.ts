@@ -102,8 +102,8 @@ export class Health {
     if (stalledMs > DISK_MS)
       reasons.push(`the event loop of this store has been stalled for ${formatRoundedDuration(stalledMs)}`);
     // Ignore state commits: a large checkpoint can take longer on a healthy disk, and would recur after a
-    // restart.
-    if (logPendingMs > DISK_MS)
+    // restart. A restart does not help a commit that waits for space either.
+    if (logPendingMs > DISK_MS && !this.#host.isDiskExhausted)
       reasons.push(`a log commit has been waiting for the disk for ${formatRoundedDuration(logPendingMs)}`);
     return reasons;
   }

@@ -13,12 +13,17 @@ import { ConditionBroadcast } from './condition-broadcast.ts';
 export class FreeSpace {
   /** Which peers are short of space. */
   readonly shortage: ConditionBroadcast;
-  readonly #disk: Pick<DiskSpace, 'freeBytes'>;
+  readonly #disk: Pick<DiskSpace, 'freeBytes' | 'isExhausted'>;
   readonly #links: PeerLinks;
   readonly #tuning: HostTuning;
   #wasShort = false;
 
-  constructor(disk: Pick<DiskSpace, 'freeBytes'>, links: PeerLinks, tuning: HostTuning, now: () => number) {
+  constructor(
+    disk: Pick<DiskSpace, 'freeBytes' | 'isExhausted'>,
+    links: PeerLinks,
+    tuning: HostTuning,
+    now: () => number,
+  ) {
     this.shortage = new ConditionBroadcast(links, now, FrameKind.diskShort, FrameKind.diskRoom);
     this.#disk = disk;
     this.#links = links;
@@ -30,6 +35,11 @@ export class FreeSpace {
     const { diskFullBytes } = this.#tuning;
     this.#wasShort = this.#disk.freeBytes() < (this.#wasShort ? 1.25 * diskFullBytes : diskFullBytes);
     return this.#wasShort;
+  }
+
+  /** Whether this store rejects even the entries that free space. An entry that waits for space would delay elections. */
+  get isExhausted(): boolean {
+    return this.#disk.isExhausted?.() === true;
   }
 
   /** Whether a quorum has space for new data, assuming that this leader has. */

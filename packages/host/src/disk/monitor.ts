@@ -23,6 +23,7 @@ export class DiskMonitor {
   readonly #deps: Dependencies;
   readonly #waits: DiskWaitTimes;
   readonly #slowState: ConditionBroadcast;
+  #wasExhausted = false;
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
@@ -32,6 +33,10 @@ export class DiskMonitor {
 
   get isFull(): boolean {
     return this.#deps.space.isShort;
+  }
+
+  get isExhausted(): boolean {
+    return this.#deps.space.isExhausted;
   }
 
   /** Whether the peer reports a full disk. */
@@ -73,11 +78,15 @@ export class DiskMonitor {
   tick(now: number): string | undefined {
     const { committer, applier, log } = this.#deps;
     const wasSlow = this.isStateSlow;
-    this.#waits.tick(
-      now,
-      { log: committer.pendingMs(now), state: applier.pendingMs(now) },
-      applier.hasCapacity,
-    );
+    const { isExhausted } = this;
+    if (isExhausted && !this.#wasExhausted) log.log('error', 'disk-exhausted', {});
+    if (this.#wasExhausted && !isExhausted) log.log('info', 'disk-exhausted-over', {});
+    this.#wasExhausted = isExhausted;
+    // A commit that waits for space is not stuck, and a restart would not help it.
+    const waits = isExhausted
+      ? { log: 0, state: 0 }
+      : { log: committer.pendingMs(now), state: applier.pendingMs(now) };
+    this.#waits.tick(now, waits, applier.hasCapacity);
     const { whyStuck, isStateSlow } = this.#waits;
     if (whyStuck !== undefined) return whyStuck;
     if (isStateSlow && !wasSlow) log.log('warn', 'slow-state', {});

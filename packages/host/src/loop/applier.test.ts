@@ -11,7 +11,7 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
   return new Applier({
     logStore: {} as LogStore,
     stateStore,
-    disk: { vacantBytes: () => 1e12 },
+    disk: { freeBytes: () => 1e12 },
     tuning: hostTuning,
     committer: { hasJustTaken: () => false } as unknown as Committer,
     guard: (_replica, work) => work(),

@@ -40,7 +40,7 @@ export class Applier {
   readonly syncMs: Histogram = new Histogram();
   readonly #logStore: LogStore;
   readonly #stateStore: StateStore;
-  readonly #disk: Pick<DiskSpace, 'vacantBytes'>;
+  readonly #disk: Pick<DiskSpace, 'freeBytes'>;
   readonly #tuning: HostTuning;
   readonly #committer: Committer;
   readonly #guard: (replica: Replica, work: () => void) => void;
@@ -78,7 +78,7 @@ export class Applier {
   constructor(options: {
     readonly logStore: LogStore;
     readonly stateStore: StateStore;
-    readonly disk: Pick<DiskSpace, 'vacantBytes'>;
+    readonly disk: Pick<DiskSpace, 'freeBytes'>;
     readonly tuning: HostTuning;
     readonly committer: Committer;
     /** See `ReplicaRunner.guard`. */
@@ -362,7 +362,7 @@ export class Applier {
    */
   #retentionBytes({ retention }: Replica): number {
     const { logHoldBytes, diskFullBytes } = this.#tuning;
-    return Math.min(logHoldBytes + retention.largestSnapshotBytes, this.#disk.vacantBytes() - diskFullBytes);
+    return Math.min(logHoldBytes + retention.largestSnapshotBytes, this.#disk.freeBytes() - diskFullBytes);
   }
 
   /**

@@ -13,7 +13,7 @@ export function checkAdmission(
   replica: Replica,
   proposal: Pick<Proposal, 'data' | 'spares'>,
   store: {
-    readonly room: Pick<FreeSpace, 'isShort' | 'hasQuorum'>;
+    readonly room: Pick<FreeSpace, 'isShort' | 'isExhausted' | 'hasQuorum'>;
     readonly budgetBytes: number;
     readonly isApplyBehind: boolean;
     readonly tuning: HostTuning;
@@ -24,6 +24,12 @@ export function checkAdmission(
   const { gid } = replica.group;
   const bytes = proposal.data.length;
   if (replica.broken !== undefined || !replica.isLeader) return { kind: 'not-leader' };
+  if (room.isExhausted)
+    return overloaded(
+      'disk-full',
+      'the disk of the leader has no space even for deletes: add disk space',
+      1000,
+    );
   if ((room.isShort || !room.hasQuorum(replica)) && !proposal.spares()) {
     const whose = room.isShort ? 'the disk of the leader is' : 'the disks of most replicas are';
     return overloaded('disk-full', `${whose} full: delete data or add disk space`, 1000);

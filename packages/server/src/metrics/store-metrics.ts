@@ -378,7 +378,7 @@ export const metricAreas: readonly MetricArea[] = [
   area('Disk', [
     [
       'disk_free_bytes',
-      'Free disk space, including reusable space in the data files, minus a 128 MiB log reserve.',
+      'Free disk space, minus a reserve of 128 MiB for the log and for merges.',
       ({ disk }) => disk.freeBytes(),
     ],
     [

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { assert, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
-import { preallocationFreeBytesMin, statePaceMsOf } from '../limits.ts';
+import { statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import type { StateSizes } from '../memory-budget.ts';
@@ -10,7 +10,8 @@ import type { RecoveredLog } from '../wal/recovery.ts';
 import { SegmentedLogStore } from '../wal/segmented-log-store.ts';
 import { DataLock } from './data-lock.ts';
 import { DirectoryHealth } from './directory-health.ts';
-import { refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
+import { DiskReserve, makeRoomToStart } from './disk-reserve.ts';
+import { refuseNetworkFileSystem } from './disk-space.ts';
 import { DataDirectoryError } from './errors.ts';
 import {
   type IdentityFile,
@@ -22,7 +23,7 @@ import {
   type StoreIdentity,
   writeIdentity,
 } from './identity.ts';
-import { openLog, refuseUsedLog, segmentedLogPath } from './log-directory.ts';
+import { logSpaceOptions, openLog, refuseUsedLog, segmentedLogPath } from './log-directory.ts';
 import { type CheckedEnvironment, openOrExplain, TABLES, writeSentinel } from './sentinel.ts';
 import { checkState, openState } from './state-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
@@ -79,6 +80,7 @@ export async function openDataDirectory(
 ): Promise<DataDirectory> {
   await prepareDirectory(path);
   refuseNetworkFileSystem(path);
+  makeRoomToStart(path);
   const lock = await DataLock.take(path);
   const opened: LmdbEnvironment[] = [];
   try {
@@ -121,7 +123,7 @@ class OpenDirectory implements DataDirectory {
   readonly incarnation: string;
   readonly logStore: SegmentedLogStore;
   readonly stateStore: DiskStateStore;
-  readonly disk: SampledDiskSpace;
+  readonly disk: DiskReserve;
   readonly health: DirectoryHealth;
   identity: StoreIdentity | undefined;
   readonly #lock: DataLock;
@@ -145,14 +147,28 @@ class OpenDirectory implements DataDirectory {
     this.#state = state;
     this.#expectations = expectations;
     const { timers, hasher, segmentBytes } = options;
-    const common = { timers, hasher, ready: () => this.identity !== undefined };
-    const vacantBytes = (): number => this.disk.vacantBytes();
-    const mayGrow = (): boolean => vacantBytes() > preallocationFreeBytesMin;
+    const space = new DiskReserve(path);
+    this.disk = space;
+    const common = { timers, hasher, space, ready: () => this.identity !== undefined };
+    const vacantBytes = (): number => space.freeBytes();
     const paceMs = statePaceMsOf(expectations.storeId, hasher);
     const stateOptions = { ...common, log: options.log, vacantBytes, paceMs, sizes: options.stateSizes };
-    this.stateStore = openOrExplain(path, TABLES, () => new DiskStateStore(state.environment, stateOptions));
-    this.disk = new SampledDiskSpace(path, () => 0);
-    this.logStore = new SegmentedLogStore(segmentedLogPath(path), log, { ...common, mayGrow, segmentBytes });
+    try {
+      this.stateStore = openOrExplain(
+        path,
+        TABLES,
+        () => new DiskStateStore(state.environment, stateOptions),
+      );
+      const logOptions = { ...common, ...logSpaceOptions(space), segmentBytes };
+      this.logStore = new SegmentedLogStore(segmentedLogPath(path), log, logOptions);
+    } catch (error) {
+      space.close();
+      throw error;
+    }
+    space.start(
+      () => this.stateStore.stats().tableBytes,
+      () => this.stateStore.freeSpace(),
+    );
     this.health = new DirectoryHealth(
       path,
       this.incarnation,
@@ -201,6 +217,7 @@ class OpenDirectory implements DataDirectory {
 
   async close(): Promise<void> {
     this.disk.close();
+    await this.disk.settled();
     try {
       await this.logStore.close();
     } finally {

@@ -1,71 +1,67 @@
 import { type StatsFs, statfs, statfsSync } from 'node:fs';
 import type { DiskSpace } from '@flotilla/ports';
-import { freeSpaceLimits, storageTuning } from '../limits.ts';
+import { reserveLimits, storageTuning } from '../limits.ts';
 import { DataDirectoryError } from './errors.ts';
 
-/**
- * Samples the free space under a path, without keeping the process alive. LMDB does not shrink its files, so
- * reusable pages of the state file count as free; otherwise a full store could never recover.
- */
+/** Samples the free space under a path, without keeping the process alive. */
 export class SampledDiskSpace implements DiskSpace {
-  readonly #idleBytes: () => number;
-  #vacantBytes = 0;
-  #freeBytes = 0;
-  #totalBytes = 0;
-  #isClosed = false;
+  readonly #path: string;
+  #latest: StatsFs;
   readonly #timer: NodeJS.Timeout;
 
-  /** `idleBytes` returns the reusable space in the state file. */
-  constructor(path: string, idleBytes: () => number) {
-    this.#idleBytes = idleBytes;
-    this.#recordSample(statfsSync(path));
+  /** The second argument is deprecated and has no effect. */
+  constructor(path: string, _idleBytes?: () => number) {
+    this.#path = path;
+    this.#latest = statfsSync(path);
     this.#timer = setInterval(() => {
+      const former = this.#latest;
       statfs(path, (error, now) => {
         // Skip a failed sample; the next commit detects a failed disk.
-        if (error === null && !this.#isClosed) this.#recordSample(now);
+        if (error === null && this.#latest === former) this.#latest = now;
       });
     }, storageTuning.diskSampleMs).unref();
   }
 
   freeBytes(): number {
-    return this.#freeBytes;
+    return Math.max(0, this.usableBytes - reserveLimits.bytesMax);
   }
 
+  /** @deprecated Use `freeBytes`. */
   vacantBytes(): number {
-    return this.#vacantBytes;
+    return this.freeBytes();
   }
 
   totalBytes(): number {
-    return this.#totalBytes;
+    return this.#latest.blocks * blockBytesOf(this.#latest);
   }
 
   close(): void {
-    this.#isClosed = true;
     clearInterval(this.#timer);
   }
 
-  #reusableBytes(): number {
-    try {
-      return this.#idleBytes();
-    } catch {
-      // LMDB cannot count the pages of a corrupt file. Reads and checkpoints report the corruption.
-      return 0;
-    }
+  /** What the store can still write, including its reserve. */
+  protected get usableBytes(): number {
+    return availableBytesOf(this.#latest);
   }
 
-  #recordSample({ bavail, blocks, bsize, frsize }: StatsFs & { readonly frsize?: number }): void {
-    // Counts are in units of `frsize`, which older Node.js versions omit. On virtiofs, `bsize` is far larger.
-    const blockBytes = frsize || bsize;
-    const availableBytes = bavail * blockBytes;
-    const beyondLogBytes = availableBytes - freeSpaceLimits.logReserveBytes;
-    const idleBytes = Math.max(0, this.#reusableBytes() - freeSpaceLimits.neededBytes);
-    const usableBytes = Math.max(0, beyondLogBytes + idleBytes);
-    // The log is a separate file and cannot use the state file's free pages.
-    const isScarce = availableBytes < freeSpaceLimits.availableBytesMin;
-    this.#freeBytes = isScarce ? Math.min(availableBytes, usableBytes) : usableBytes;
-    this.#vacantBytes = Math.max(0, beyondLogBytes);
-    this.#totalBytes = blocks * blockBytes;
+  /** Takes a sample now, and returns the bytes that are available in the file system. */
+  protected sample(): number {
+    try {
+      this.#latest = statfsSync(this.#path);
+    } catch {
+      // The previous sample stays in use.
+    }
+    return availableBytesOf(this.#latest);
   }
+}
+
+export function availableBytesOf(stats: StatsFs): number {
+  return stats.bavail * blockBytesOf(stats);
+}
+
+/** Counts are in units of `frsize`, which older Node.js versions omit. On virtiofs, `bsize` is far larger. */
+function blockBytesOf({ bsize, frsize }: StatsFs & { readonly frsize?: number }): number {
+  return frsize || bsize;
 }
 
 /** Linux magic numbers of file systems whose locks or memory maps are not local. */

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CorruptionError } from '@flotilla/base';
-import type { Hasher, LogSink, Timers } from '@flotilla/ports';
-import { logLimits, preallocationFreeBytesMin } from '../limits.ts';
+import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
+import { logLimits, logSpareFreeBytesMin } from '../limits.ts';
 import { commitCounter } from '../lmdb/commit-record.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { recoverLmdbLogs } from '../lmdb-log/recovery.ts';
@@ -186,13 +186,11 @@ function writerOptions(
   options: OpenLogOptions,
 ): LogWriterOptions {
   const { timers, hasher, segmentBytes = logLimits.segmentBytes } = options;
-  const disk = new SampledDiskSpace(path, () => 0);
+  const disk = new SampledDiskSpace(path);
   disk.close();
-  return {
-    timers,
-    hasher,
-    incarnation,
-    segmentBytes,
-    mayGrow: () => disk.vacantBytes() > preallocationFreeBytesMin,
-  };
+  return { timers, hasher, incarnation, segmentBytes, ...logSpaceOptions(disk) };
+}
+
+export function logSpaceOptions(disk: DiskSpace): Pick<LogWriterOptions, 'mayGrow' | 'mayFill'> {
+  return { mayGrow: () => disk.freeBytes() > logSpareFreeBytesMin, mayFill: () => disk.freeBytes() > 0 };
 }

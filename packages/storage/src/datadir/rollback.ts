@@ -6,6 +6,7 @@ import { LmdbEnvironment } from '../lmdb/environment.ts';
 import { writeLmdbLogs } from '../lmdb-log/write-logs.ts';
 import { storedLogs } from '../wal/stored-logs.ts';
 import { DataLock } from './data-lock.ts';
+import { removeReserve } from './disk-reserve.ts';
 import { DataDirectoryError, notConverted } from './errors.ts';
 import {
   type IdentityFile,
@@ -48,6 +49,7 @@ export async function rollBackDirectory(
     const file =
       found.hasLmdbState === true ? found : await convertToLmdbState(path, found, hasher, onProgress);
     await removeTables(path);
+    await removeReserve(path);
     if (file.hasLmdbLog === true || file.identity.formatVersion > INITIAL_STORAGE_FORMAT)
       return file !== found;
     const former = { ...file, hasLmdbLog: true };

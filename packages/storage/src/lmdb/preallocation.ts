@@ -1,43 +1,37 @@
-import { close, fstatSync, ftruncate, openSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 
-/** Target for the space after the last used page. */
-const TARGET_BYTES = 8 * 1024 * 1024;
-/** Far above any real file, and below the offsets that Node.js rejects. */
-const FILE_BYTES_MAX = 2 ** 50;
+const zeros = new Uint8Array(32 * 1024);
+/** The pages of the commit record and of the free list. */
+const FIXED_BYTES = 64 * 1024;
+/** Pages may be half empty, and a value may take a page of its own. */
+const PAGE_OVERHEAD = 4;
 
 /**
- * Keeps a sparse hole after the used part of an LMDB file. It covers pages that LMDB allocated and freed
- * without writing; a file that ends before them appears truncated.
- *
- * The file grows only between transactions, so the new size cannot cut off pages.
+ * Allocates the space of a transaction before it begins, by appending zeros to the file. LMDB must not meet a full disk:
+ * it reports a short write as `EIO`, which is fatal. The zeros also cover pages that LMDB allocated and freed without
+ * writing; a file that ends before them appears truncated.
  */
 export class Preallocator {
   readonly #fd: number;
-  readonly #usedBytes: () => number;
-  #disabled = false;
 
-  constructor(path: string, usedBytes: () => number) {
+  constructor(path: string) {
     this.#fd = openSync(join(path, 'data.mdb'), 'r+');
-    this.#usedBytes = usedBytes;
   }
 
-  /** A failure disables preallocation; LMDB then grows the file. */
-  async growIfDue(): Promise<void> {
-    if (this.#disabled) return;
+  /** What the file lacks for a transaction that copies every used page and adds `addedBytes` of records. */
+  missingBytes(usedBytes: number, addedBytes: number): number {
     const { size } = fstatSync(this.#fd);
-    const ahead = size - this.#usedBytes();
-    // Only a corrupt meta page exceeds the lower bound; the next transaction fails on it.
-    if (ahead < -FILE_BYTES_MAX || ahead >= TARGET_BYTES) return;
-    try {
-      await promisify(ftruncate)(this.#fd, Math.max(size, this.#usedBytes()) + TARGET_BYTES);
-    } catch {
-      this.#disabled = true;
-    }
+    return Math.max(0, 2 * Math.min(usedBytes, size) + PAGE_OVERHEAD * addedBytes + FIXED_BYTES - size);
+  }
+
+  /** Only between transactions. What it has appended stays if it throws. */
+  append(bytes: number): void {
+    let { size } = fstatSync(this.#fd);
+    for (const end = size + bytes; size < end; ) size += writeSync(this.#fd, zeros, 0, zeros.length, size);
   }
 
   close(): void {
-    close(this.#fd);
+    closeSync(this.#fd);
   }
 }

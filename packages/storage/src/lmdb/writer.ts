@@ -2,7 +2,6 @@ import { assert } from '@flotilla/base';
 import { causeOf } from './commit-error.ts';
 import { commitCounter, putCommit } from './commit-record.ts';
 import type { LmdbEnvironment, LmdbTable } from './environment.ts';
-import { Preallocator } from './preallocation.ts';
 
 /**
  * Runs numbered transactions, one at a time. If LMDB queued them itself, one could succeed after an earlier one had
@@ -11,20 +10,18 @@ import { Preallocator } from './preallocation.ts';
 export class LmdbWriter {
   readonly #environment: LmdbEnvironment;
   readonly #commitTable: LmdbTable;
-  readonly #preallocator: Preallocator;
   #counter: number;
   #isReady = true;
 
   constructor(environment: LmdbEnvironment, commitTable: LmdbTable) {
     this.#environment = environment;
     this.#commitTable = commitTable;
-    this.#preallocator = new Preallocator(environment.path, () => environment.usedBytes());
     this.#counter = commitCounter(commitTable) ?? 0;
   }
 
   /** Runs `write` like `LmdbEnvironment.transaction`. Resolves to the failure, after which no commit may follow. */
   async commit(write: () => Generator<void>): Promise<Error | undefined> {
-    assert(this.#isReady, 'the previous commit is still running or has failed, or the writer is closed');
+    assert(this.#isReady, 'the previous commit is still running or has failed');
     this.#isReady = false;
     const { file } = this.#environment;
     const counter = this.#counter + 1;
@@ -36,12 +33,6 @@ export class LmdbWriter {
     return undefined;
   }
 
-  /** No commit may be running. */
-  close(): void {
-    this.#isReady = false;
-    this.#preallocator.close();
-  }
-
   async #run(counter: number, write: () => Generator<void>): Promise<Error | undefined> {
     const environment = this.#environment;
     const commitTable = this.#commitTable;
@@ -49,7 +40,6 @@ export class LmdbWriter {
     const fault = environment.file.check() ?? environment.growthFault();
     if (fault !== undefined) return fault;
     try {
-      await this.#preallocator.growIfDue();
       await environment.transaction(function* () {
         yield* write();
         putCommit(commitTable, counter);

@@ -67,6 +67,11 @@ export class LsmStateStore extends TableStateStore {
     this.#file.tree.mergeAll(done);
   }
 
+  /** To be called when disk space has become short. */
+  freeSpace(): void {
+    this.#file.tree.freeSpace();
+  }
+
   stats(): LsmStats {
     return statsOf(this.#file.tree.version);
   }
@@ -128,8 +133,8 @@ class TreeFile implements StateFile {
 
   snapshot(): StateSnapshot | undefined {
     if (this.#snapshots.size >= storageTuning.snapshotsMax) return undefined;
-    const unpin = this.tree.pin();
-    const snapshot = new TreeSnapshot(
+    const unpin = this.tree.pin(() => snapshot.evict());
+    const snapshot: TreeSnapshot = new TreeSnapshot(
       this.tree.version,
       new TreeReader(this.#readers),
       this.#options.timers,

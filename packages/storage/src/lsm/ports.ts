@@ -40,6 +40,17 @@ export interface PageCache {
   load(block: BlockPlace, done: () => void): void;
 }
 
+/** The free space of the disk that holds the tables. */
+export interface TableSpace {
+  /** Freeing space now matters more than saving writes. */
+  readonly isShort: boolean;
+  /** Draws on the store's reserve if necessary. Returns whether this many bytes are then available. */
+  provide(bytes: number): boolean;
+  /** The writer cannot proceed without more space. It repeats this call for as long as that is so. */
+  waits(writer: object): void;
+  resumed(writer: object): void;
+}
+
 export interface CatalogEntry {
   readonly key: Uint8Array;
   /** Undefined removes the entry. */

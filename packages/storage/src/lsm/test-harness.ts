@@ -3,7 +3,7 @@ import type { LogSink, StateView, Timers } from '@flotilla/ports';
 import type { StateSizes } from '../memory-budget.ts';
 import { LsmStateStore } from './lsm-state-store.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import type { PageCache } from './ports.ts';
+import type { PageCache, TableSpace } from './ports.ts';
 import { defaultLsmTuning, type LsmTuning } from './tuning.ts';
 
 /** Helpers of the engine's tests. Not exported by the package. */
@@ -70,9 +70,17 @@ export class Rig {
   readonly #tuning: LsmTuning;
   readonly #sizes: StateSizes;
   readonly #paceMs: number;
+  readonly #space: TableSpace | undefined;
   #start = 0;
 
-  constructor(seed = 1, tuning: Partial<LsmTuning> = {}, sizes: Partial<StateSizes> = {}, paceMs = 20) {
+  constructor(
+    seed = 1,
+    tuning: Partial<LsmTuning> = {},
+    sizes: Partial<StateSizes> = {},
+    paceMs = 20,
+    space?: TableSpace,
+  ) {
+    this.#space = space;
     this.#paceMs = paceMs;
     this.#random = new Prng(seed);
     this.#tuning = { ...tinyTuning, ...tuning };
@@ -142,6 +150,7 @@ export class Rig {
       timers,
       random: this.#random,
       log,
+      space: this.#space,
     };
     return new LsmStateStore({ ...world, tuning: this.#tuning, sizes: this.#sizes, paceMs: this.#paceMs });
   }

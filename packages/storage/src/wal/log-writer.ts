@@ -2,6 +2,7 @@ import { closeSync, fdatasync, fdatasyncSync, openSync, write, writeSync } from 
 import process from 'node:process';
 import { assert, must } from '@flotilla/base';
 import type { TimerId, Timers } from '@flotilla/ports';
+import type { SpaceRetry } from '../datadir/disk-reserve.ts';
 import { isResourceShortage } from '../datadir/errors.ts';
 import { logLimits } from '../limits.ts';
 import { BLOCK_BYTES, FrameEncoder, type FramePosition, type Placement } from './frame.ts';
@@ -25,6 +26,8 @@ export interface LogWork {
 
 export interface LogWriterOptions extends SegmentFilesOptions {
   readonly timers: Timers;
+  /** Without it, a commit fails on a full disk. */
+  readonly space?: SpaceRetry | undefined;
   /** Called before the file of a segment is recycled or deleted. */
   readonly onRelease?: (segment: number) => void;
 }
@@ -38,6 +41,8 @@ const IS_WRITE_DURABLE = process.platform === 'linux';
  * Appends frames with one synchronous write each, one at a time, and writes nothing after a failure. A frame
  * therefore proves that all earlier ones were durable. When the log goes idle or closes, an empty frame gives
  * that proof for the last one.
+ *
+ * A full disk is not a failure. The same frame is written again in full, to blocks that hold nothing else.
  */
 export class LogWriter {
   /** From the oldest that is needed to the active one. */
@@ -178,7 +183,7 @@ export class LogWriter {
         // Not a store timer, because those have stopped during a shutdown.
         else if (isResourceShortage(problem.cause) && this.isWritable)
           setTimeout(() => this.#run(), RETRY_MS);
-        else this.#fail([], problem);
+        else if (!this.#retries(problem.cause, BLOCK_BYTES, () => this.#run())) this.#fail([], problem);
       });
       return;
     }
@@ -196,18 +201,30 @@ export class LogWriter {
     };
     const { salt, end: offset } = this.active;
     this.#encoder.seal(frame, salt, offset, position);
+    this.#write(works, frame, offset, () => {
+      this.#isUnconfirmed = records.length > 0;
+      this.#durable(works, position, frame.length, placed);
+    });
+  }
+
+  #write(works: readonly LogWork[], frame: Uint8Array, offset: number, written: () => void): void {
     writeDurably(this.#file.fd, frame, offset, (cause) => {
       const fault = this.#guard.check([]);
-      this.#guard.watch(this.#file, frame, offset);
       if (fault !== undefined) this.#fail(works, fault);
       else if (cause === null) {
-        this.#isUnconfirmed = records.length > 0;
-        this.#durable(works, position, frame.length, placed);
+        this.#guard.watch(this.#file, frame, offset);
+        this.#options.space?.resumed(this);
+        written();
       } else {
         this.#eraseFailed(offset, frame.length);
-        this.#fail(works, this.#commitError(cause));
+        if (!this.#retries(cause, frame.length, () => this.#write(works, frame, offset, written)))
+          this.#fail(works, this.#commitError(cause));
       }
     });
+  }
+
+  #retries(cause: unknown, bytes: number, again: () => void): boolean {
+    return this.#options.space?.retry(this, cause, bytes, again) ?? false;
   }
 
   /** As many whole works as fit one frame, and at least one if there is any. */

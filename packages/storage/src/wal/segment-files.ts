@@ -25,6 +25,8 @@ export interface SegmentFilesOptions {
   readonly segmentBytes: number;
   /** Returns false while disk space is low. */
   readonly mayGrow: () => boolean;
+  /** While this returns false, new files stay sparse. Default: `mayGrow`. */
+  readonly mayFill?: (() => boolean) | undefined;
 }
 
 /**
@@ -123,7 +125,8 @@ export class SegmentFiles {
   }
 
   async #fill(file: FileHandle, bytes: number, isUrgent: () => boolean): Promise<void> {
-    for (let step = 0; step < bytes && this.#options.mayGrow() && !isUrgent(); step += STEP_BYTES) {
+    const { mayGrow, mayFill = mayGrow } = this.#options;
+    for (let step = 0; step < bytes && mayFill() && !isUrgent(); step += STEP_BYTES) {
       for (let at = step; at < Math.min(bytes, step + STEP_BYTES); at += zeros.length) {
         await file.write(zeros, 0, Math.min(zeros.length, bytes - at), at);
       }

@@ -1,5 +1,6 @@
 import { assert, type Entry, type GroupName, groupNameText, type HardState, must } from '@flotilla/base';
 import type { Hasher, LogStore, LogWrite, ReplicaRecord, TimerId, Timers } from '@flotilla/ports';
+import type { SpaceRetry } from '../datadir/disk-reserve.ts';
 import { GroupMap } from '../group-map.ts';
 import { logLimits, storageTuning } from '../limits.ts';
 import { unknownReplica } from '../replica-codec.ts';
@@ -21,8 +22,12 @@ export interface SegmentedLogOptions {
   readonly hasher: Hasher;
   /** While this returns false, a commit fails an assertion. */
   readonly ready?: () => boolean;
-  /** Returns false while disk space is low. New segments are then sparse, and old ones are freed sooner. */
+  /** Returns false while disk space is low. Old segments are then freed sooner. */
   readonly mayGrow?: () => boolean;
+  /** While this returns false, new segments are sparse. Default: `mayGrow`. */
+  readonly mayFill?: (() => boolean) | undefined;
+  /** Without it, a commit fails on a full disk. */
+  readonly space?: SpaceRetry | undefined;
   readonly cacheBytesMax?: number;
   /** A multiple of 4 KiB. */
   readonly segmentBytes?: number | undefined;
@@ -64,6 +69,8 @@ export class SegmentedLogStore implements LogStore {
       timers,
       hasher,
       mayGrow,
+      mayFill: options.mayFill,
+      space: options.space,
       segmentBytes,
       incarnation: must(recovered.segments[0], 'a segment').incarnation,
       onRelease: () => this.#reader.reserveDescriptor(),

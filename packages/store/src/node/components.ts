@@ -4,6 +4,7 @@ import { restoreConditions } from '../admin/findings/restore.ts';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { AdminRouter } from '../admin/router.ts';
+import { diskConditions } from '../admin/status/disk-conditions.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
 import { collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
@@ -184,6 +185,7 @@ export class StoreComponents {
       logClock: this.logClock,
       readMs: () => this.service.stats.readMs,
       conditions: [
+        () => diskConditions(options.storeId, ports.disk),
         () => this.integrity.conditions(),
         () => this.merges.conditions(),
         () => this.upgrades.conditions(),

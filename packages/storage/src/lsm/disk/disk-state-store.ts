@@ -1,10 +1,12 @@
 import { randomInt } from 'node:crypto';
 import type { Hasher, LogSink, Timers } from '@flotilla/ports';
+import type { SpaceRetry } from '../../datadir/disk-reserve.ts';
 import { flushLimits } from '../../limits.ts';
 import type { LmdbEnvironment } from '../../lmdb/environment.ts';
 import { fixedStateSizes, type StateSizes } from '../../memory-budget.ts';
 import { WorkerRunner } from '../jobs/worker-runner.ts';
 import { LsmStateStore } from '../lsm-state-store.ts';
+import type { TableSpace } from '../ports.ts';
 import { Catalog } from '../tree/catalog.ts';
 import { defaultLsmTuning, type LsmTuning } from '../tuning.ts';
 import { DirectoryFiles } from './directory-files.ts';
@@ -21,6 +23,8 @@ export interface DiskStateOptions {
   readonly ready?: () => boolean;
   /** Returns the free space in the file system. Unlimited by default. */
   readonly vacantBytes?: () => number;
+  /** Without it, a commit of the catalog fails on a full disk. */
+  readonly space?: (TableSpace & SpaceRetry) | undefined;
   readonly paceMs?: number;
   readonly sizes?: StateSizes | undefined;
   readonly tuning?: LsmTuning | undefined;
@@ -38,7 +42,7 @@ export class DiskStateStore extends LsmStateStore {
     const entries = readCatalog(environment.pages());
     const files = new DirectoryFiles(environment.path);
     const catalog = new Catalog(entries, (changes, done) => store.commit(changes, done));
-    const store = new LmdbCatalog(environment);
+    const store = new LmdbCatalog(environment, options.space);
     const runner = new WorkerRunner(environment.path);
     super({
       files,
@@ -58,6 +62,7 @@ export class DiskStateStore extends LsmStateStore {
       paceMs: options.paceMs ?? flushLimits.paceMs,
       ready: options.ready,
       vacantBytes: options.vacantBytes,
+      space: options.space,
     });
     this.environment = environment;
     this.#catalog = store;

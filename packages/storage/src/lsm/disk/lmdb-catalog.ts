@@ -1,7 +1,9 @@
 import { Commit } from '../../btree/commit.ts';
 import { TreeCursor } from '../../btree/cursor.ts';
 import type { PageFile } from '../../btree/page-file.ts';
+import type { SpaceRetry } from '../../datadir/disk-reserve.ts';
 import type { LmdbEnvironment, LmdbTable } from '../../lmdb/environment.ts';
+import { Preallocator } from '../../lmdb/preallocation.ts';
 import { LmdbWriter } from '../../lmdb/writer.ts';
 import type { CatalogEntry } from '../ports.ts';
 import { emptyCatalog } from '../tree/catalog.ts';
@@ -29,20 +31,42 @@ export class LmdbCatalog {
   readonly #environment: LmdbEnvironment;
   readonly #table: LmdbTable;
   readonly #writer: LmdbWriter;
+  readonly #preallocator: Preallocator;
+  readonly #space: SpaceRetry | undefined;
 
-  constructor(environment: LmdbEnvironment) {
+  constructor(environment: LmdbEnvironment, space?: SpaceRetry) {
     this.#environment = environment;
     this.#table = environment.table(TABLE);
     this.#writer = new LmdbWriter(environment, environment.table('meta'));
+    this.#preallocator = new Preallocator(environment.path);
+    this.#space = space;
   }
 
+  /** On a full disk, it waits for space before LMDB begins to write. */
   commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
+    const environment = this.#environment;
+    const addedBytes = changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+    let missing = 0;
+    try {
+      // The writer reports a changed file, which must not be extended.
+      if (environment.file.check() === undefined)
+        missing = this.#preallocator.missingBytes(environment.usedBytes(), addedBytes);
+      this.#preallocator.append(missing);
+    } catch (cause) {
+      if (this.#space?.retry(this, cause, missing, () => this.commit(changes, done)) !== true)
+        setImmediate(
+          done,
+          new Error(`the catalog in ${environment.path} cannot grow: ${String(cause)}`, { cause }),
+        );
+      return;
+    }
+    this.#space?.resumed(this);
     void this.#writer.commit(() => write(this.#table, changes)).then(done);
   }
 
   /** No commit may be running. */
   close(): Promise<void> {
-    this.#writer.close();
+    this.#preallocator.close();
     return this.#environment.close();
   }
 }

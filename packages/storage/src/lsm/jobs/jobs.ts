@@ -53,7 +53,7 @@ export type JobResult =
     }
   | { readonly kind: 'corrupt'; readonly range: KeyRange; readonly message: string }
   /** A system call failed, and the job can be repeated. */
-  | { readonly kind: 'failed'; readonly message: string };
+  | { readonly kind: 'failed'; readonly message: string; readonly isDiskFull?: boolean };
 
 export interface JobRunner {
   /** One job at a time. `done` is called later. The runner takes over the entries of a `WriteJob`. */
@@ -81,8 +81,13 @@ export function runJob(files: TableFiles, job: Job): JobResult {
         range: { from: error.range.from, to: error.range.to },
         message: error.message,
       };
-    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
-    return { kind: 'failed', message: (error as Error).message };
+    const { syscall, code, message } = error as NodeJS.ErrnoException;
+    if (syscall === undefined) throw error;
+    const isDiskFull = code === 'ENOSPC';
+    // The partial file holds the last free space, which the log may need.
+    if (isDiskFull && job.kind !== 'remove')
+      runJob(files, { kind: 'remove', numbers: [job.identity.number] });
+    return { kind: 'failed', message, isDiskFull };
   }
 }
 

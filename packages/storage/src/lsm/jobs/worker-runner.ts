@@ -11,7 +11,9 @@ export class WorkerRunner implements JobRunner {
     this.#worker = new Worker(new URL(`state-worker${extname(import.meta.url)}`, import.meta.url), {
       workerData: directory,
       // A worker refuses some options of the process. The conditions select the sources in a checkout.
-      execArgv: process.execArgv.filter((option) => option.startsWith('--conditions=')),
+      execArgv: process.execArgv.filter(
+        (option, at, all) => option.startsWith('--conditions') || all[at - 1] === '--conditions',
+      ),
       // The default code range would reserve far more address space.
       resourceLimits: { maxYoungGenerationSizeMb: 8, codeRangeSizeMb: 32 },
     });

@@ -27,6 +27,11 @@ export function excessBytes(version: Version): number {
   return fileBytes - bytesOf(oldest.slices) + (tombstones * fileBytes) / Math.max(1, records);
 }
 
+/** While disk space is short, even a small fraction of a large state is worth a full merge. */
+export function freesSpace(version: Version, { idleExcessMax, tableBytes }: LsmTuning): boolean {
+  return excessBytes(version) > Math.min(idleExcessMax * bytesOf(version.at(-1)?.slices ?? []), tableBytes);
+}
+
 export function needsFullMerge(version: Version, isIdle: boolean, tuning: LsmTuning): boolean {
   const bytes = bytesOf(version.at(-1)?.slices ?? []);
   const allowed = isIdle

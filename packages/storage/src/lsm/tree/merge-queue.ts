@@ -1,7 +1,7 @@
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.ts';
 import type { LsmTuning } from '../tuning.ts';
-import { needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
+import { freesSpace, needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
 import { type MergeStep, nextStep } from './merge-step.ts';
 import { bytesOf, overlapping, type Run, type RunSpan, runsIn, type Version } from './version.ts';
 
@@ -34,9 +34,11 @@ export interface PlannedStep extends MergeStep {
 /** The merges in progress. They take turns, so that a long one does not hold up the merging of new runs. */
 export class MergeQueue {
   readonly #tuning: LsmTuning;
+  readonly #isSpaceShort: () => boolean;
   #merges: Merge[] = [];
 
-  constructor(tuning: LsmTuning) {
+  constructor(tuning: LsmTuning, isSpaceShort: () => boolean) {
+    this.#isSpaceShort = isSpaceShort;
     this.#tuning = tuning;
   }
 
@@ -93,7 +95,10 @@ export class MergeQueue {
   }
 
   #addDue(version: Version, isIdle: boolean): void {
-    if (!this.#merges.some(({ kind }) => kind === 'full') && needsFullMerge(version, isIdle, this.#tuning)) {
+    const isDue = (): boolean =>
+      needsFullMerge(version, isIdle, this.#tuning) ||
+      (this.#isSpaceShort() && freesSpace(version, this.#tuning));
+    if (!this.#merges.some(({ kind }) => kind === 'full') && isDue()) {
       this.#merges = [{ runs: spanOf(version), kind: 'full', remaining: ALL_KEYS }];
       return;
     }

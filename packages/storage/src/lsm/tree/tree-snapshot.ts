@@ -34,6 +34,10 @@ export class TreeSnapshot implements StateSnapshot {
     this.#end('was closed');
   }
 
+  evict(): void {
+    this.#end('was closed to free disk space');
+  }
+
   #end(reason: string): void {
     if (this.#closeReason !== undefined) return;
     this.#closeReason = reason;

@@ -1,9 +1,11 @@
 import { assert } from '@flotilla/base';
 import type { LogSink, Random, TimerId, Timers } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
+import { storageTuning } from '../../limits.ts';
 import type { Flush } from '../../memtable/table-state-store.ts';
 import type { Job, JobResult, JobRunner } from '../jobs/jobs.ts';
 import { BOUND_BYTES_MAX, isEmptyRange } from '../keys.ts';
+import type { TableSpace } from '../ports.ts';
 import type { TableIdentity } from '../table/format.ts';
 import type { TableReaders } from '../table/table-reader.ts';
 import type { LsmTuning } from '../tuning.ts';
@@ -11,8 +13,10 @@ import type { Catalog } from './catalog.ts';
 import { FlushSource } from './flush-source.ts';
 import { stepsBeforeFlush } from './merge-policy.ts';
 import { type FullMerge, MergeQueue, type PlannedStep } from './merge-queue.ts';
+import { Pins } from './pins.ts';
 import {
   ALL_RUNS,
+  bytesOf,
   corruptSlice,
   type Edit,
   edited,
@@ -24,6 +28,9 @@ import {
   type Version,
 } from './version.ts';
 
+/** After a job has filled the disk, this many retries are skipped unless there is ample space for it. */
+const SKIPPED_RETRIES = 30;
+
 export interface TreeOptions {
   readonly catalog: Catalog;
   /** The table files that exist at startup. */
@@ -34,6 +41,8 @@ export interface TreeOptions {
   readonly random: Pick<Random, 'u32'>;
   readonly log: LogSink;
   readonly tuning: LsmTuning;
+  /** Without it, space is never short, and jobs are always tried. */
+  readonly space?: TableSpace | undefined;
 }
 
 /**
@@ -51,13 +60,14 @@ export class Tree {
   readonly #flushes: Flush[] = [];
   readonly #releases: KeyRange[] = [];
   readonly #corruptRanges: KeyRange[] = [];
-  readonly #pinned: Version[] = [];
+  readonly #pins = new Pins();
   /** Table files that may exist. */
   readonly #files: Set<number>;
   #isBusy = false;
   #stepsSinceFlush = 0;
   /** The kind of the last job if it failed. Other work then goes first, because it may free space. */
   #failedJob: Job['kind'] | undefined;
+  readonly #skippedRetries = { write: 0, merge: 0, remove: 0 };
   #isIdle = false;
   #allowsIdleMerges = true;
   #idleTimer: TimerId | undefined;
@@ -67,7 +77,7 @@ export class Tree {
 
   constructor(options: TreeOptions) {
     this.#options = options;
-    this.#merges = new MergeQueue(options.tuning);
+    this.#merges = new MergeQueue(options.tuning, () => options.space?.isShort === true);
     this.#files = new Set(options.files);
     this.#restartIdleTimer();
     this.#wake();
@@ -131,14 +141,18 @@ export class Tree {
     return [...this.#files].filter((number) => !live.has(number));
   }
 
-  /** Keeps the files of the current version until the returned function is called, which must happen once. */
-  pin(): () => void {
-    const { version } = this;
-    this.#pinned.push(version);
+  /** Keeps the files of the current version until the returned function is called. `evict` demands that call. */
+  pin(evict: () => void): () => void {
+    const remove = this.#pins.add(this.version, evict);
     return () => {
-      this.#pinned.splice(this.#pinned.indexOf(version), 1);
+      remove();
       this.#wake();
     };
+  }
+
+  /** Starts whatever has become due because disk space is short. */
+  freeSpace(): void {
+    this.#wake();
   }
 
   /** Completes the pending flushes and releases, without repeating a failed one, and abandons the merges. */
@@ -194,7 +208,9 @@ export class Tree {
   }
 
   #removeFiles(): boolean {
-    const live = tablesOf([this.version, ...this.#pinned]);
+    if (this.#options.space?.isShort === true)
+      this.#pins.limit(this.version, storageTuning.snapshotSpareBytes);
+    const live = tablesOf([this.version, ...this.#pins.versions]);
     const numbers = [...this.#files].filter((number) => !live.has(number));
     if (numbers.length === 0 || this.#failedJob === 'remove') return false;
     for (const number of numbers) this.#options.readers.forget(number);
@@ -211,9 +227,24 @@ export class Tree {
     const isIdle = this.#isIdle && this.#allowsIdleMerges;
     const step = mustWait && !this.isClosing ? this.#merges.next(this.version, isIdle) : undefined;
     if (step !== undefined) this.#merge(step);
-    else if (flush !== undefined)
-      this.#write(flush, new FlushSource(flush.table, this.#options.tuning.tableBytes), []);
+    else if (flush !== undefined) {
+      this.#stepsSinceFlush = 0;
+      if (this.#mayStart('write', flush.table.bytes))
+        this.#write(flush, new FlushSource(flush.table, this.#options.tuning.tableBytes), []);
+    }
     return step !== undefined || flush !== undefined;
+  }
+
+  /** `bytes` is the size of the input. The output may be far smaller, so a job that may not fit is still tried now and then. */
+  #mayStart(kind: 'write' | 'merge', bytes: number): boolean {
+    // A table also has an index, and its last entry may be large.
+    const margin = this.#skippedRetries[kind] === 0 ? 9 / 8 : 2;
+    if (bytes === 0 || this.#options.space?.provide(Math.ceil(margin * bytes)) !== false) return true;
+    this.#pins.limit(this.version, 0);
+    if (this.#skippedRetries[kind] === 0 || this.isClosing) return true;
+    this.#skippedRetries[kind]--;
+    this.#retryLater(kind, true);
+    return false;
   }
 
   #stepsBefore({ table }: Flush): number {
@@ -224,8 +255,8 @@ export class Tree {
 
   #write(flush: Flush, source: FlushSource, slices: readonly Slice[]): void {
     const { catalog, timers, tuning } = this.#options;
-    this.#stepsSinceFlush = 0;
     if (source.isDone) {
+      this.#options.space?.resumed(this);
       this.#restartIdleTimer();
       const added = slices.length === 0 ? undefined : { id: catalog.nextNumber(), slices };
       this.#commit(added === undefined ? this.version : [added, ...this.version], () => {
@@ -252,6 +283,8 @@ export class Tree {
     }
     const { log, tuning } = this.#options;
     const parts = inputs.map(({ slices }) => ({ slices: overlapping(slices, range) }));
+    const inputBytes = bytesOf(parts.flatMap(({ slices }) => slices));
+    if (!this.#mayStart('merge', Math.min(inputBytes, tuning.tableBytes))) return;
     const output = { identity: this.#newTable(), shape: tuning };
     this.#run({ kind: 'merge', inputs: parts, range, dropsTombstones, ...output }, (result) => {
       if (result.kind === 'corrupt') {
@@ -275,11 +308,12 @@ export class Tree {
 
   /** After a failure, the operation is abandoned and chosen again later. */
   #run(job: Job, done: (result: Exclude<JobResult, { kind: 'failed' }>) => void): void {
-    const { runner, timers, log, tuning } = this.#options;
+    const { runner, log } = this.#options;
     runner.run(job, (result) => {
       if (result.kind !== 'failed') {
         // Removing the partial file of a failed job says nothing about the next attempt.
         if (job.kind !== 'remove') this.#failedJob = undefined;
+        this.#skippedRetries[job.kind] = 0;
         done(result);
         return;
       }
@@ -291,10 +325,20 @@ export class Tree {
         this.#next();
         return;
       }
-      this.#retryTimer = timers.set(tuning.retryMs, () => {
-        this.#retryTimer = undefined;
-        this.#next();
-      });
+      if (result.isDiskFull === true) this.#skippedRetries[job.kind] = SKIPPED_RETRIES;
+      this.#retryLater(job.kind, result.isDiskFull === true);
+    });
+  }
+
+  #retryLater(kind: Job['kind'], isDiskFull: boolean): void {
+    const { timers, tuning, space } = this.#options;
+    this.#failedJob = kind;
+    const holdsFlush =
+      kind === 'write' || (this.#flushes.length > 0 && this.version.length >= tuning.runsMax);
+    if (isDiskFull && holdsFlush) space?.waits(this);
+    this.#retryTimer = timers.set(tuning.retryMs, () => {
+      this.#retryTimer = undefined;
+      this.#next();
     });
   }
 
