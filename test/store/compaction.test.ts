@@ -1,6 +1,6 @@
 import { must } from '@flotilla/base';
 import type { CompactionFailure, MergeStats, StateCompactor, StateFileUsage } from '@flotilla/ports';
-import type { AdminReply, ChangeResult, ClusterStatus, StatusProblem } from '@flotilla/wire';
+import type { AdminReply, AdminResults, ChangeResult, StatusProblem } from '@flotilla/wire';
 import { entryFormats } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { Bench } from './bench.ts';
@@ -181,7 +181,9 @@ test('a failure is reported', () => {
 
 function findings(): StatusProblem[] {
   const reply = sendAdmin(bench, 'status', { after: '' });
-  return (reply.ok ? (reply.result as ClusterStatus).problems : []).filter(({ what }) => /merge/.test(what));
+  return (reply.ok ? (reply.result as AdminResults['status']).problems : []).filter(({ what }) =>
+    /merge/.test(what),
+  );
 }
 
 test('jobs that keep failing are a warning until they stop, and a short fault is none', () => {

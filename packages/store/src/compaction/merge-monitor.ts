@@ -4,7 +4,7 @@ import type { StatusProblem } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
 
 const SAMPLE_MS = 1_000;
-/** A failed job is repeated every second. Failures are lasting if this many recent samples had one. */
+/** Failures are lasting if this many recent samples had one. A job is repeated every second, unless the disk is full. */
 const FAILING_SAMPLES = 3;
 const RECENT_MS = 15_000;
 /** A burst of writes may leave many runs for a moment. */
