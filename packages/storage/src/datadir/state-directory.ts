@@ -186,16 +186,19 @@ async function copyRecords(
   { timers, log, stateSizes }: OpenStateOptions,
 ): Promise<void> {
   // A running store waits for disk space, but a conversion gives up.
-  const jobFailure = Promise.withResolvers<never>();
-  jobFailure.promise.catch(() => {});
+  let giveUp: (why: unknown) => void;
+  const jobFailure = new Promise<never>((_resolve, reject) => {
+    giveUp = reject;
+  });
+  jobFailure.catch(() => {});
   const store = new DiskStateStore(environment, {
     timers,
-    log: { log: (_level, _event, { why }) => jobFailure.reject(why) },
+    log: { log: (_level, _event, { why }) => giveUp(why) },
     sizes: stateSizes,
   });
   const commit = (): Promise<void> =>
     Promise.race([
-      jobFailure.promise,
+      jobFailure,
       new Promise<void>((resolve, reject) =>
         store.commit((failure) => (failure ? reject(failure) : resolve()), 'soon'),
       ),
