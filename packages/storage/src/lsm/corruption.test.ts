@@ -1,4 +1,4 @@
-import { CorruptionError, Prng } from '@flotilla/base';
+import { CorruptionError, must, Prng } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { bytes, Rig, recordsOf, textOf } from './test-harness.ts';
 
@@ -124,6 +124,28 @@ test.each([false, true])('a scan fails only when it reaches a corrupt range (rev
   check();
   rig.mergeAll();
   check();
+});
+
+test('a scan of a snapshot notices every changed byte, also in cached blocks and in hidden entries', () => {
+  const { rig, model } = specimen();
+  rig.write([...model].map(([key]) => [key, 'newest']));
+  const scan = () => {
+    const snapshot = must(rig.store.snapshot(), 'a snapshot');
+    const result = orCorrupt(() => recordsOf(snapshot).length);
+    snapshot.close();
+    return result;
+  };
+  for (const number of rig.disk.list()) {
+    const contents = rig.disk.contentsOf(number);
+    for (let offset = 0; offset < contents.length; offset += 23) {
+      expect(recordsOf(rig.store, { limit: 5 })).toHaveLength(5);
+      const intact = contents[offset] as number;
+      contents[offset] = intact ^ 1;
+      expect(scan(), `table ${number}, offset ${offset}`).toBe('corrupt');
+      contents[offset] = intact;
+    }
+  }
+  expect(scan()).toBe(allKeys.length);
 });
 
 test('the file of another table is not accepted', () => {

@@ -14,6 +14,9 @@ import { TreeReader } from './tree/tree-reader.ts';
 import { TreeSnapshot } from './tree/tree-snapshot.ts';
 import { type LsmStats, statsOf } from './tree/version-stats.ts';
 
+/** Holds the indexes at which a scan stands in each run. */
+const SNAPSHOT_INDEX_BYTES = 1024 * 1024;
+
 export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly files: TableFiles;
   /** Without it, nothing is prefetched. */
@@ -134,9 +137,10 @@ class TreeFile implements StateFile {
   snapshot(): StateSnapshot | undefined {
     if (this.#snapshots.size >= storageTuning.snapshotsMax) return undefined;
     const unpin = this.tree.pin(() => snapshot.evict());
+    // The store's caches would hide corruption on the disk from the scrub.
     const snapshot: TreeSnapshot = new TreeSnapshot(
       this.tree.version,
-      new TreeReader(this.#readers),
+      new TreeReader(this.#readers.withOwnCache(SNAPSHOT_INDEX_BYTES)),
       this.#options.timers,
       () => {
         this.#snapshots.delete(snapshot);

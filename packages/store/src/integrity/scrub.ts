@@ -1,4 +1,4 @@
-import { CorruptionError, DecodeError } from '@flotilla/base';
+import { CorruptionError, DecodeError, keyAfter } from '@flotilla/base';
 import { controllerCheck } from '@flotilla/controller';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
 import { groupMetadataRange, ShardCheck, ShardMismatchError } from '@flotilla/kv';
@@ -22,8 +22,8 @@ export interface ScrubHooks {
 type Steps<T> = Generator<number, T, void>;
 
 /**
- * Reads the state of one replica in paced slices. It reads snapshots, which bypass the cache and the memtables and
- * verify every checksum. Each shard gets a new one, because an open snapshot prevents the reuse of freed pages.
+ * Reads the state of one replica in paced slices. It reads snapshots, which bypass the caches and the memtables and
+ * verify every checksum. Each shard gets a new one, because an open snapshot keeps replaced tables on disk.
  */
 export class Scrub {
   readonly #context: IntegrityContext;
@@ -69,7 +69,7 @@ export class Scrub {
     const { group } = this.#replica;
     const prefix = machinePrefix(group, this.#generation);
     yield* this.#check((view): StateCheck => {
-      if (view.get(metaKey(group, this.#generation)) === undefined) {
+      if (!isStored(view, metaKey(group, this.#generation))) {
         throw new CorruptionError('the replica metadata is missing');
       }
       return group.gid === 0 ? controllerCheck(view, prefix) : checksumsOnly(groupMetadataRange(prefix));
@@ -156,6 +156,16 @@ export class Scrub {
     this.#sliceCost = 0;
     return pauseMs;
   }
+}
+
+/** Unlike `get`, a scan also verifies the older entries that the newest one hides. */
+function isStored(view: StateView, key: Uint8Array): boolean {
+  let isFound = false;
+  view.scan(key, keyAfter(key), () => {
+    isFound = true;
+    return true;
+  });
+  return isFound;
 }
 
 function checksumsOnly(range: StateCheck['ranges'][number]): StateCheck {

@@ -32,6 +32,7 @@ interface Cached<T> extends CacheEntry {
 export class TableReaders {
   readonly #shared: Shared;
   readonly #readers = new Map<number, TableReader>();
+  #fileOwners: TableReaders | undefined;
 
   constructor(files: Pick<TableFiles, 'open'>, limits: ReaderLimits) {
     this.#shared = {
@@ -45,10 +46,21 @@ export class TableReaders {
   of(info: TableInfo): TableReader {
     let reader = this.#readers.get(info.number);
     if (reader === undefined) {
-      reader = new TableReader(info, this.#shared);
+      reader = new TableReader(info, this.#shared, this.#fileOwners?.of(info));
       this.#readers.set(info.number, reader);
     }
     return reader;
+  }
+
+  /** Readers that use the open files of these but none of their cached blocks. They need not be closed. */
+  withOwnCache(indexCacheBytes: number): TableReaders {
+    const readers = new TableReaders(this.#shared.files, {
+      indexCacheBytes,
+      blockCacheBytes: 0,
+      openFilesMax: 0,
+    });
+    readers.#fileOwners = this;
+    return readers;
   }
 
   /** Closes a table's file and drops its cached blocks. */
@@ -71,9 +83,11 @@ export class TableReader {
   readonly #shared: Shared;
   readonly #indexes = new Map<number, Cached<BlockIndex>>();
   readonly #blocks = new Map<number, Cached<Uint8Array>>();
+  readonly #fileOwner: TableReader;
   #file: Cached<ReadableFile> | undefined;
 
-  constructor(info: TableInfo, shared: Shared) {
+  constructor(info: TableInfo, shared: Shared, fileOwner?: TableReader) {
+    this.#fileOwner = fileOwner ?? this;
     this.#info = info;
     this.#shared = shared;
   }
@@ -147,7 +161,7 @@ export class TableReader {
   #read(into: Uint8Array, offset: number): Uint8Array {
     let bytes: number;
     try {
-      bytes = this.#open().read(into, offset);
+      bytes = this.#fileOwner.#open().read(into, offset);
     } catch (cause) {
       const { code } = cause as NodeJS.ErrnoException;
       if (code === 'ENOENT') throw new CorruptionError('its file is missing');
