@@ -18,15 +18,20 @@ export function checkDataFile(path: string, environment: keyof typeof tablesOf):
   checkFileLength(path);
   const file = new PageFile(path, checkMetaPages(path), 'r');
   try {
-    const commit = new Commit(file);
-    const { eager, lazy } = tablesOf[environment];
-    for (const name of lazy) commit.table(name);
-    for (const name of eager) {
-      const cursor = new TreeCursor(file, commit.table(name), { isStrict: true });
-      for (const index of cursor.all()) cursor.checkOverflow(index);
-    }
+    checkPages(file, environment);
   } finally {
     file.close();
+  }
+}
+
+/** The same for an open file, between two commits. Throws `CorruptionError`. */
+export function checkPages(file: PageFile, environment: keyof typeof tablesOf): void {
+  const commit = new Commit(file);
+  const { eager, lazy } = tablesOf[environment];
+  for (const name of lazy) commit.table(name);
+  for (const name of eager) {
+    const cursor = new TreeCursor(file, commit.table(name), { isStrict: true });
+    for (const index of cursor.all()) cursor.checkOverflow(index);
   }
 }
 

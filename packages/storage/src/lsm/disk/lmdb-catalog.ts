@@ -1,3 +1,6 @@
+import { CorruptionError, REBUILD_ADVICE } from '@flotilla/base';
+import { attempt } from '../../attempt.ts';
+import { checkPages } from '../../btree/check-file.ts';
 import { Commit } from '../../btree/commit.ts';
 import { TreeCursor } from '../../btree/cursor.ts';
 import type { PageFile } from '../../btree/page-file.ts';
@@ -45,12 +48,16 @@ export class LmdbCatalog {
   /** On a full disk, it waits for space before LMDB begins to write. */
   commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
     const environment = this.#environment;
+    // A changed file must not be extended.
+    const fault = environment.file.check() ?? this.#corruption();
+    if (fault !== undefined) {
+      setImmediate(done, fault);
+      return;
+    }
     const addedBytes = changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
     let missing = 0;
     try {
-      // The writer reports a changed file, which must not be extended.
-      if (environment.file.check() === undefined)
-        missing = this.#preallocator.missingBytes(environment.usedBytes(), addedBytes);
+      missing = this.#preallocator.missingBytes(environment.usedBytes(), addedBytes);
       this.#preallocator.append(missing);
     } catch (cause) {
       if (this.#space?.retry(this, cause, missing, () => this.commit(changes, done)) !== true)
@@ -68,6 +75,15 @@ export class LmdbCatalog {
   close(): Promise<void> {
     this.#preallocator.close();
     return this.#environment.close();
+  }
+
+  /** LMDB trusts every page, and can crash the process on a corrupt one. */
+  #corruption(): CorruptionError | undefined {
+    const { path } = this.#environment;
+    const cause = attempt(() => checkPages(this.#environment.pages(), 'state/tables'));
+    if (cause === undefined) return undefined;
+    const message = `the catalog in ${path} cannot be written: ${cause.message}. Check the disk. ${REBUILD_ADVICE}`;
+    return new CorruptionError(message, cause.details, { cause });
   }
 }
 
