@@ -1,10 +1,11 @@
 import type { StoreId } from '@flotilla/base';
 import type { Clock, LogSink } from '@flotilla/ports';
+import { openTablesMax } from '@flotilla/storage';
 import { defaultWsTuning, type Refusal, type WsTuning } from '@flotilla/transport';
 import type { StatusProblem } from '@flotilla/wire';
 
-/** For Node.js itself, the data files, locks, certificates and name lookups. */
-const OWN_DESCRIPTORS = 64;
+/** For Node.js itself, the log, merges, locks, certificates and name lookups. */
+const OWN_DESCRIPTORS = 48;
 /** Two lanes, which both ends may dial at the same time. */
 const DESCRIPTORS_PER_STORE = 4;
 /** The share of the limit for probes, scrapes and connections whose kind is not known yet. */
@@ -38,7 +39,8 @@ export class DescriptorBudget {
   /** Undefined if one more client may connect. */
   refusal(openClients: number, storeCount: number): Refusal | undefined {
     const { limit, clock, log } = this.#options;
-    const reserved = OWN_DESCRIPTORS + this.tuning.strangersMax + DESCRIPTORS_PER_STORE * storeCount;
+    const reserved =
+      OWN_DESCRIPTORS + openTablesMax(limit) + this.tuning.strangersMax + DESCRIPTORS_PER_STORE * storeCount;
     const clientsMax = Math.max(CLIENTS_MIN, limit - reserved);
     if (openClients < clientsMax) return undefined;
     const reason = `the store's file descriptor limit (ulimit -n) of ${limit} allows ${clientsMax} client connections`;

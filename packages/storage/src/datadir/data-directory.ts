@@ -5,6 +5,7 @@ import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
 import { statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
+import type { LsmTuning } from '../lsm/tuning.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import type { RecoveredLog } from '../wal/recovery.ts';
 import { SegmentedLogStore } from '../wal/segmented-log-store.ts';
@@ -43,6 +44,8 @@ export interface DirectoryOptions {
   readonly segmentBytes?: number;
   /** From `stateSizesOf`. */
   readonly stateSizes?: StateSizes;
+  /** Overrides the sizes of tables and the merge policy. */
+  readonly stateTuning?: Partial<LsmTuning>;
 }
 
 /** An open data directory. This process holds its lock until `close`. */
@@ -157,7 +160,7 @@ class OpenDirectory implements DataDirectory {
       this.stateStore = openOrExplain(
         path,
         TABLES,
-        () => new DiskStateStore(state.environment, stateOptions),
+        () => new DiskStateStore(state.environment, { ...stateOptions, tuning: options.stateTuning }),
       );
       const logOptions = { ...common, ...logSpaceOptions(space), segmentBytes };
       this.logStore = new SegmentedLogStore(segmentedLogPath(path), log, logOptions);
@@ -169,12 +172,7 @@ class OpenDirectory implements DataDirectory {
       () => this.stateStore.stats().tableBytes,
       () => this.stateStore.freeSpace(),
     );
-    this.health = new DirectoryHealth(
-      path,
-      this.incarnation,
-      this.logStore,
-      () => this.stateStore.environment,
-    );
+    this.health = new DirectoryHealth(path, this.incarnation, this.logStore, this.stateStore);
   }
 
   async establish(clusterId: string): Promise<void> {

@@ -1,4 +1,4 @@
-import type { LmdbEnvironment } from '../lmdb/environment.ts';
+import type { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import type { SegmentedLogStore } from '../wal/segmented-log-store.ts';
 import { DataDirectoryError } from './errors.ts';
 import { readIdentity } from './identity.ts';
@@ -11,9 +11,9 @@ export class DirectoryHealth {
   readonly #path: string;
   readonly #incarnation: string;
   readonly #log: SegmentedLogStore;
-  readonly #state: () => LmdbEnvironment;
+  readonly #state: DiskStateStore;
 
-  constructor(path: string, incarnation: string, log: SegmentedLogStore, state: () => LmdbEnvironment) {
+  constructor(path: string, incarnation: string, log: SegmentedLogStore, state: DiskStateStore) {
     this.#path = path;
     this.#incarnation = incarnation;
     this.#log = log;
@@ -22,17 +22,19 @@ export class DirectoryHealth {
 
   /** Another process changed a data file, and the store must stop. */
   fileFault(): string | undefined {
-    return (this.#log.fileFault() ?? this.#state().file.check())?.message;
+    const { environment, tableGuard } = this.#state;
+    return (this.#log.fileFault() ?? environment.file.check() ?? tableGuard.check())?.message;
   }
 
   /** Why the latest `fileFault` could not check everything. This says nothing about the data. */
   checkError(): Error | undefined {
-    return this.#log.checkError ?? this.#state().file.checkError;
+    const { environment, tableGuard } = this.#state;
+    return this.#log.checkError ?? environment.file.checkError ?? tableGuard.checkError;
   }
 
   /** The memory map is nearly full, and the address space limit does not allow a larger one. */
   addressSpaceWarning(): string | undefined {
-    return this.#state().growthFault(MAP_WARNING_FRACTION)?.message;
+    return this.#state.environment.growthFault(MAP_WARNING_FRACTION)?.message;
   }
 
   /** The identity file would prevent a restart. The running store does not need it. Rejects if it cannot be read. */

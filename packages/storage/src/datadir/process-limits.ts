@@ -1,6 +1,10 @@
 import { readFileSync } from 'node:fs';
+import { defaultLsmTuning } from '../lsm/tuning.ts';
 
 /** Soft resource limits of this process. Each is infinite if it is not set, or if there is no Linux `/proc`. */
+
+const TABLES_SHARE = 1 / 16;
+const OPEN_TABLES_MIN = 16;
 
 export interface AddressSpace {
   readonly limitBytes: number;
@@ -17,6 +21,14 @@ export function addressSpace(): AddressSpace {
 /** `ulimit -n` */
 export function openFilesLimit(): number {
   return procNumber('limits', /^Max open files +(\d+)/m) ?? Number.POSITIVE_INFINITY;
+}
+
+/** How many tables a store keeps open under this `ulimit -n`. */
+export function openTablesMax(filesLimit: number): number {
+  return Math.min(
+    Math.max(Math.floor(filesLimit * TABLES_SHARE), OPEN_TABLES_MIN),
+    defaultLsmTuning.openFilesMax,
+  );
 }
 
 function procNumber(file: string, pattern: RegExp): number | undefined {

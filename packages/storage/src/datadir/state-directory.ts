@@ -15,6 +15,7 @@ import { writeLmdbState } from '../lmdb-state/write-state.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import { initializeCatalog, readCatalog } from '../lsm/disk/lmdb-catalog.ts';
 import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
+import type { LsmTuning } from '../lsm/tuning.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import type { Stored } from '../memtable/table-stack.ts';
 import { DataDirectoryError, notConverted } from './errors.ts';
@@ -43,6 +44,7 @@ export interface OpenStateOptions {
   readonly timers: Timers;
   readonly hasher: Hasher;
   readonly log?: LogSink | undefined;
+  readonly stateTuning?: Partial<LsmTuning> | undefined;
 }
 
 /** Throws `DataDirectoryError` unless the state exists where it must, belongs to the identity and can be opened. */
@@ -183,7 +185,7 @@ function convertToTables(path: string, file: IdentityFile, options: OpenStateOpt
 async function copyRecords(
   source: StoredLmdbState,
   environment: LmdbEnvironment,
-  { timers, log, stateSizes }: OpenStateOptions,
+  { timers, log, stateSizes, stateTuning }: OpenStateOptions,
 ): Promise<void> {
   // A running store waits for disk space, but a conversion gives up.
   let giveUp: (why: unknown) => void;
@@ -193,6 +195,7 @@ async function copyRecords(
   jobFailure.catch(() => {});
   const store = new DiskStateStore(environment, {
     timers,
+    tuning: stateTuning,
     log: { log: (_level, _event, { why }) => giveUp(why) },
     sizes: stateSizes,
   });

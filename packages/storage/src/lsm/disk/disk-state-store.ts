@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Hasher, LogSink, Timers } from '@flotilla/ports';
 import type { SpaceRetry } from '../../datadir/disk-reserve.ts';
+import { openFilesLimit, openTablesMax } from '../../datadir/process-limits.ts';
 import { flushLimits } from '../../limits.ts';
 import type { LmdbEnvironment } from '../../lmdb/environment.ts';
 import { fixedStateSizes, type StateSizes } from '../../memory-budget.ts';
@@ -12,6 +13,7 @@ import { defaultLsmTuning, type LsmTuning } from '../tuning.ts';
 import { DirectoryFiles } from './directory-files.ts';
 import { LmdbCatalog, readCatalog } from './lmdb-catalog.ts';
 import { SystemPageCache } from './system-page-cache.ts';
+import { TableGuard } from './table-guard.ts';
 
 export interface DiskStateOptions {
   readonly timers: Timers;
@@ -27,12 +29,13 @@ export interface DiskStateOptions {
   readonly space?: (TableSpace & SpaceRetry) | undefined;
   readonly paceMs?: number;
   readonly sizes?: StateSizes | undefined;
-  readonly tuning?: LsmTuning | undefined;
+  readonly tuning?: Partial<LsmTuning> | undefined;
 }
 
 /** The state of all replicas in a directory, which holds the tables and the LMDB environment of their catalog. */
 export class DiskStateStore extends LsmStateStore {
   readonly environment: LmdbEnvironment;
+  readonly tableGuard: TableGuard;
   readonly #catalog: LmdbCatalog;
   readonly #runner: WorkerRunner;
 
@@ -57,7 +60,7 @@ export class DiskStateStore extends LsmStateStore {
       },
       random: { u32: () => randomInt(2 ** 32) },
       log: options.log ?? { log: () => {} },
-      tuning: options.tuning ?? defaultLsmTuning,
+      tuning: { ...defaultLsmTuning, openFilesMax: openTablesMax(openFilesLimit()), ...options.tuning },
       sizes: options.sizes ?? fixedStateSizes,
       paceMs: options.paceMs ?? flushLimits.paceMs,
       ready: options.ready,
@@ -65,6 +68,7 @@ export class DiskStateStore extends LsmStateStore {
       space: options.space,
     });
     this.environment = environment;
+    this.tableGuard = new TableGuard(environment.path, catalog);
     this.#catalog = store;
     this.#runner = runner;
   }
@@ -77,6 +81,7 @@ export class DiskStateStore extends LsmStateStore {
   /** Writes what was committed and then closes the files; what is not committed is dropped. */
   async close(): Promise<void> {
     await new Promise<void>((resolve) => this.stop(resolve));
+    this.tableGuard.close();
     await this.#runner.close();
     await this.#catalog.close();
   }
