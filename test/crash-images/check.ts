@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { EntryKind, groupNameText, hexEncode } from '@flotilla/base';
 import { type DataDirectory, openDataDirectory } from '@flotilla/storage';
@@ -19,13 +20,16 @@ export async function problemOf(disk: string, guarantees: Guarantees): Promise<s
     if (problem !== undefined || directory.identity === undefined) return problem;
     await commitMore(directory, guarantees);
     const later = problemIn(directory, guarantees);
-    return later === undefined ? undefined : `after the next commit: ${later}`;
+    if (later !== undefined) return `after the next commit: ${later}`;
   } catch (error) {
     return `it cannot be used: ${String(error)}`;
   } finally {
     timers.stop();
     await directory.close();
   }
+  const files = readdirSync(join(directory.path, 'state/tables')).filter((name) => name.endsWith('.table'));
+  const { tables } = directory.stateStore.stats();
+  return files.length === tables ? undefined : `it keeps ${files.length} table files for ${tables} tables`;
 }
 
 function problemIn(
@@ -52,7 +56,7 @@ function problemIn(
   return undefined;
 }
 
-/** Commits new data, which exposes a corrupt free list by overwriting live pages. */
+/** Commits new data and merges it, which exposes a corrupt free list or a reused table number. */
 async function commitMore({ logStore, stateStore }: DataDirectory, guarantees: Guarantees): Promise<void> {
   const group = { gid: 999, incarnation: 1 };
   const key = appliedKey(group.gid, 1);
@@ -73,4 +77,5 @@ async function commitMore({ logStore, stateStore }: DataDirectory, guarantees: G
     new Promise((resolve) => stateStore.commit(resolve, 'soon')),
   ]);
   for (const failure of failures) if (failure !== undefined) throw failure;
+  await new Promise<void>((resolve) => stateStore.mergeAll(resolve));
 }

@@ -1,7 +1,8 @@
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
+import { contentsOf } from '../process/harness/directory-contents.ts';
 import { problemOf } from './check.ts';
 import { Disk, latestVersions, powerCut } from './disk.ts';
 import type { Report, Task } from './examine.ts';
@@ -12,7 +13,6 @@ import { readTrace } from './trace.ts';
 
 /** Replays a recording once and checks each image at the event of its power cut. */
 
-const dataFiles = ['data/state/data.mdb', 'data/identity.json'];
 const LOCK_BYTES = 2_256;
 
 /**
@@ -20,7 +20,7 @@ const LOCK_BYTES = 2_256;
  * matter.
  */
 function randomizeLocks(path: string, random: Prng): void {
-  const files = ['log', 'state'].map((name) => join(path, 'data', name, 'lock.mdb'));
+  const files = ['log', 'state', 'state/tables'].map((name) => join(path, 'data', name, 'lock.mdb'));
   const noise = Uint8Array.from({ length: LOCK_BYTES }, () => random.u32());
   for (const file of files) if (existsSync(file)) writeFileSync(file, noise);
 }
@@ -44,7 +44,7 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
     .filter((image) => image > 0)
     .map((image) => {
       const random = new Prng(seed).fork(`image ${image}`);
-      // Favour the few events that initialize the data directory or convert its log.
+      // Favour the few events that initialize the data directory or convert it.
       if (random.chance(0.15)) return { image, random, after: begin + 1 + random.below(end - begin) };
       const from = random.chance(0.1) ? establishedAt : events.length;
       return { image, random, after: 1 + random.below(from) };
@@ -71,10 +71,9 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
   rmSync(path, { recursive: true, force: true });
   disk.store(path, latestVersions);
   // A write that bypassed the traced calls would invalidate all images.
-  const isOther = (file: string): boolean =>
-    !readFileSync(join(path, file)).equals(readFileSync(join(recording.disk, file)));
-  const segments = readdirSync(join(recording.disk, 'data/wal')).map((name) => `data/wal/${name}`);
-  const other = [...dataFiles, ...segments].find(isOther);
+  const [rebuilt, real] = [contentsOf(path), contentsOf(recording.disk)];
+  const isOther = (line: string): boolean => !rebuilt.includes(line) || !real.includes(line);
+  const other = [...real, ...rebuilt].find(isOther)?.split(' ')[0];
   if (other !== undefined)
     send({ image: 0, problem: `${other} was changed by calls that are not in the trace` });
 }

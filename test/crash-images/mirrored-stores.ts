@@ -57,11 +57,6 @@ export class MirroredStores {
     this.#real.stateStore.deleteRange(from, to);
   }
 
-  filled(from: Uint8Array, to: Uint8Array): void {
-    // Inflate the size, or few ranges would be written early.
-    this.#real.stateStore.filled(from, to, 200_000);
-  }
-
   commitState(urgency: CommitUrgency): Promise<void> {
     this.state.commit(() => undefined);
     const parts: Record<string, string> = {};

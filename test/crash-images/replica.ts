@@ -145,11 +145,9 @@ export class Replica {
   }
 
   #importPage(): void {
-    const from = this.#key(this.#cursor);
     for (let left = 1 + this.#random.below(8); left > 0; left--) {
       this.#stores.put(this.#key(this.#cursor++), drawBytes(this.#random));
     }
-    this.#stores.filled(from, this.#key(this.#cursor));
   }
 
   #apply(index: number): void {

@@ -2,8 +2,9 @@ import { openSync } from 'node:fs';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import { openDataDirectory, rollBackDirectory } from '@flotilla/storage';
+import { type DataDirectory, openDataDirectory, rollBackDirectory } from '@flotilla/storage';
 import { NodeTimers } from '@flotilla/transport';
+import { PART_BYTES } from './guarantees.ts';
 import { MirroredStores } from './mirrored-stores.ts';
 import { Replica } from './replica.ts';
 
@@ -19,6 +20,17 @@ const OPEN_COMMITS = 3;
 const SPEEDUP = 50;
 /** Small, so that a short run frees and recycles segments. */
 const SEGMENT_BYTES = 64 * 1024;
+/** Small, so that a flush writes several tables and a merge takes several steps. */
+const stateTuning = {
+  blockBytes: 512,
+  sectionBlocks: 4,
+  tableBytes: 48 * 1024,
+  ownerPrefixBytes: PART_BYTES,
+  mergeWidth: 2,
+  smallRunBytes: 8 * 1024,
+  runsSlowdown: 2,
+  runsMax: 5,
+};
 
 const [path, notes, seed, turns] = process.argv.slice(2).map((text) => must(text, 'four arguments'));
 const random = new Prng(Number(seed)).fork('workload');
@@ -51,7 +63,7 @@ async function runStore(count: number, isConverting = false): Promise<void> {
   const directory = await openDataDirectory(
     path as string,
     { storeId: 's1' },
-    { timers, segmentBytes: SEGMENT_BYTES },
+    { timers, segmentBytes: SEGMENT_BYTES, stateTuning },
   );
   if (directory.identity === undefined) {
     await directory.establish('c1');
@@ -67,13 +79,18 @@ async function runStore(count: number, isConverting = false): Promise<void> {
     const replica = replicas[random.below(GROUPS)] as Replica;
     if (random.chance(0.05)) others.push(replica.install(random.below(2_000)));
     if (random.chance(0.02)) others.push(replica.remove());
-    // An open snapshot prevents page reuse.
+    // An open snapshot delays the removal of tables.
     if (random.chance(0.05)) timers.set(random.below(5_000), closing(directory.stateStore.snapshot()));
+    if (random.chance(0.02)) others.push(commitState().then(() => mergeAll(directory)));
     if (open.length > OPEN_COMMITS) await open.shift();
     else await new Promise(setImmediate);
   }
   await Promise.all([...open, ...others]);
   await directory.close();
+}
+
+function mergeAll({ stateStore }: DataDirectory): Promise<void> {
+  return new Promise((resolve) => stateStore.mergeAll(resolve));
 }
 
 function closing(snapshot: { close(): void } | undefined): () => void {
