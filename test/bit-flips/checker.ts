@@ -53,7 +53,7 @@ export class Checker {
       this.attempt(() => assert.deepEqual(readLog(store, group), contents, 'wrong log'));
   }
 
-  /** Reads every key, and scans in short ranges so that each page holds several range ends. */
+  /** Reads every key, and scans in short ranges so that each block holds several range ends. */
   state(store: StateStore, rows: Rows): void {
     for (const { key, value } of rows)
       this.attempt(() => assert(isSame(store.get(key), value), 'wrong result of a get'));

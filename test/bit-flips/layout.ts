@@ -31,10 +31,6 @@ export class Layout {
     this.#page('main', this.#i64(meta + 136));
   }
 
-  find(table: string, part: string): Region[] {
-    return this.regions.filter((region) => region.table === table && region.part === part);
-  }
-
   #page(table: string, number: number): void {
     if (number < 0) return;
     const file = this.#file;

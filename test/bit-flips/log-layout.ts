@@ -29,10 +29,6 @@ export class LogLayout {
     for (let block = 0; block < at; block += BLOCK_BYTES) this.pages.push(block);
   }
 
-  find(table: string, part: string): Region[] {
-    return this.regions.filter((region) => region.table === table && region.part === part);
-  }
-
   #add(part: string, at: number, bytes: number): void {
     if (bytes > 0) this.regions.push({ table: 'segment', part, at, bytes });
   }

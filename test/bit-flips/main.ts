@@ -1,4 +1,4 @@
-// Flips single bits, one at a time, in the used pages of a real store's files and checks every answer.
+// Flips single bits, one at a time, in the used parts of a real store's files and checks every answer.
 //
 //   node tools/bootstrap.mjs test/bit-flips/main.ts [--flips 1000] [--seed 1]
 import { type ChildProcess, fork } from 'node:child_process';
@@ -9,7 +9,8 @@ import { connect } from '@flotilla/client';
 import { Cluster } from '../process/harness/cluster.ts';
 import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
-import { FileImage, type Flip, type Outcome } from './specimen.ts';
+import { DirectoryImage, type FileKind } from './directory-image.ts';
+import { type Flip, type Outcome, spreadOverTables } from './specimen.ts';
 
 interface Reply {
   readonly outcome: Outcome | 'ready' | 'wrong' | 'crashed';
@@ -18,10 +19,12 @@ interface Reply {
 
 const KEYS = 400;
 const TRIAL_MS_MAX = 60_000;
+/** The catalog has no page checksums, so it gets the most flips. */
+const KINDS: readonly FileKind[] = ['catalog', 'catalog', 'catalog', 'table', 'table', 'log'];
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** Two runs of a store, so that freed pages hold older versions of records, session rows and the expiry index. */
+/** Two runs of a store, with records, session rows and an expiry index. */
 async function createStore(): Promise<string> {
   let former: Cluster | undefined;
   for (const round of [0, 1]) {
@@ -30,7 +33,7 @@ async function createStore(): Promise<string> {
     const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
     const write = (at: number): Promise<unknown> => {
       if (round === 1 && at % 7 === 3) return db.delete(`account-${at}`);
-      // Overflow pages with and without a tail.
+      // Some values exceed a block.
       const bytes = [4_096, 6_000][at % 100] ?? at % 90;
       return db.put(
         `account-${at}`,
@@ -44,20 +47,22 @@ async function createStore(): Promise<string> {
     await cluster.stop();
     former = cluster;
   }
-  return join(must(former, 'a cluster').directory, 's1');
+  const path = join(must(former, 'a cluster').directory, 's1');
+  await spreadOverTables(path);
+  return path;
 }
 
 /** Half of the bits are uniform over the used pages. The others are uniform over the kinds of structure, which are small. */
-function drawBit(
-  layout: FileImage['layout'],
-  random: Prng,
-): { readonly bit: number; readonly place: string } {
+function drawFlip(image: DirectoryImage, random: Prng): { readonly flip: Flip; readonly place: string } {
   const pick = <T>(items: readonly T[]): T => must(items[random.below(items.length)], 'an item');
-  if (random.chance(0.5))
-    return { bit: 8 * pick(layout.pages) + random.below(8 * layout.pageBytes), place: 'a used page' };
+  const fileKind = pick(KINDS);
+  const { name, layout } = pick(image.files.filter(({ kind }) => kind === fileKind));
   const kind = pick([...new Set(layout.regions.map(({ part }) => part))]);
-  const { table, at, bytes } = pick(layout.regions.filter(({ part }) => part === kind));
-  return { bit: 8 * at + random.below(8 * bytes), place: `${kind} of ${table}` };
+  const { table, part, at, bytes } = random.chance(0.5)
+    ? { table: fileKind, part: 'a used page', at: pick(layout.pages), bytes: layout.pageBytes }
+    : pick(layout.regions.filter(({ part }) => part === kind));
+  const flip = { file: name, bit: 8 * at + random.below(8 * bytes), isOpen: random.chance(0.5) };
+  return { flip, place: `${part} of ${table}` };
 }
 
 function nextReply(worker: ChildProcess): Promise<Reply> {
@@ -80,19 +85,17 @@ async function stop(worker: ChildProcess): Promise<void> {
 }
 
 async function runTrials(path: string, flips: number, random: Prng): Promise<Reply['outcome'][]> {
-  const files = { state: new FileImage(path, 'state'), log: new FileImage(path, 'log') };
+  const image = new DirectoryImage(path);
   const outcomes: Reply['outcome'][] = [];
   let worker: ChildProcess | undefined;
   while (outcomes.length < flips) {
     if (worker === undefined) {
-      for (const file of Object.values(files)) file.restore();
+      image.restore();
       worker = fork(join(import.meta.dirname, 'worker.ts'), [path]);
       if ((await nextReply(worker)).outcome !== 'ready')
         throw new Error('the worker cannot read the intact store');
     }
-    const environment = random.chance(0.7) ? 'state' : 'log';
-    const { bit, place } = drawBit(files[environment].layout, random);
-    const flip: Flip = { environment, bit, isOpen: random.chance(0.5) };
+    const { flip, place } = drawFlip(image, random);
     worker.send(flip);
     const { outcome, detail } = await nextReply(worker);
     if (outcomes.push(outcome) % 100 === 0) say(`${outcomes.length} of ${flips} flips`);
@@ -114,13 +117,13 @@ try {
   const outcomes = await runTrials(await createStore(), Number(values.flips), new Prng(Number(values.seed)));
   const count = (...kinds: Reply['outcome'][]): number =>
     outcomes.filter((outcome) => kinds.includes(outcome)).length;
-  const detections = ['read failed', 'checkpoint refused', 'start refused'] as const;
+  const detections = ['read failed', 'commit refused', 'start refused'] as const;
   say(
     `${outcomes.length} flips, seed ${values.seed}: ${count(...detections)} detected ` +
       `(${detections.map((kind) => `${kind}: ${count(kind)}`).join(', ')}), ${count('harmless')} harmless, ` +
       `${count('crashed')} ended the process, ${count('wrong')} wrong`,
   );
-  if (count('wrong') > 0) process.exitCode = 1;
+  if (count('wrong', 'crashed') > 0) process.exitCode = 1;
 } finally {
   await endAll();
   removeDirectories();

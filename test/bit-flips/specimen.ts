@@ -1,134 +1,136 @@
 import assert from 'node:assert/strict';
-import { closeSync, openSync, readFileSync, truncateSync, writeFileSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CorruptionError, equalBytes, keyAfter, must, Prng } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { type DataDirectory, DataDirectoryError, openDataDirectory } from '@flotilla/storage';
+import {
+  type DataDirectory,
+  DataDirectoryError,
+  type DiskStateStore,
+  openDataDirectory,
+} from '@flotilla/storage';
 import { createWasmHasher, NodeTimers } from '@flotilla/transport';
 import { Checker, type Logs, type Rows, readLogs, readRows } from './checker.ts';
-import { Layout } from './layout.ts';
-import { LogLayout } from './log-layout.ts';
-
-export type Environment = 'state' | 'log';
+import { DirectoryImage, LOG } from './directory-image.ts';
 
 export interface Flip {
-  readonly environment: Environment;
+  /** Relative to the data directory. */
+  readonly file: string;
   readonly bit: number;
-  /** Whether the bit changes after the store has opened the file. */
+  /** Whether the bit changes after the store has opened the directory. */
   readonly isOpen: boolean;
 }
 
 /** The most severe consequence of a flip. */
-export type Outcome = 'harmless' | 'read failed' | 'checkpoint refused' | 'start refused';
+export type Outcome = 'harmless' | 'read failed' | 'commit refused' | 'start refused';
 
 const hasher = await createWasmHasher();
 const RUN_ROWS = 40;
+const MERGE_POLL_MS = 10;
 
-export function openStore(path: string): Promise<DataDirectory> {
-  return openDataDirectory(path, { storeId: 's1' }, { timers: new NodeTimers(), hasher });
+/** The store merges only on request, so a start changes no file. */
+const tuning = { blockBytes: 512, sectionBlocks: 4, smallRunBytes: 2 ** 30, mergeWidth: 9 };
+
+export async function withStore(
+  path: string,
+  use: (directory: DataDirectory) => Promise<void> | void,
+  tableBytes = 2 ** 20,
+): Promise<void> {
+  const timers = new NodeTimers();
+  const options = { timers, hasher, stateTuning: { ...tuning, tableBytes } };
+  const directory = await openDataDirectory(path, { storeId: 's1' }, options);
+  try {
+    await use(directory);
+  } finally {
+    await directory.close();
+    timers.stop();
+  }
 }
 
-export function checkpoint(store: StateStore): Promise<Error | undefined> {
+export function commit(store: StateStore): Promise<Error | undefined> {
   return new Promise((resolve) => store.commit(resolve, 'soon'));
 }
 
-/** The intact state file or first log segment, kept in memory. */
-export class FileImage {
-  readonly bytes: Buffer;
-  readonly layout: Layout | LogLayout;
-  readonly #path: string;
+/** Only a commit reports that the store has failed. */
+async function mergeAll(store: DiskStateStore): Promise<Error | undefined> {
+  const merged = new Promise<true>((resolve) => store.mergeAll(() => resolve(true)));
+  let failure: Error | undefined;
+  while (failure === undefined && !(await Promise.race([merged, sleep(MERGE_POLL_MS)])))
+    failure = await commit(store);
+  return failure;
+}
 
-  constructor(directory: string, environment: Environment) {
-    this.#path = join(directory, environment === 'log' ? 'wal/0000000001.wal' : 'state/data.mdb');
-    this.bytes = readFileSync(this.#path);
-    this.layout = environment === 'log' ? new LogLayout(this.bytes) : new Layout(this.bytes);
-  }
-
-  restore(): void {
-    writeFileSync(this.#path, this.bytes.subarray(0, this.layout.usedBytes), { flag: 'r+' });
-    truncateSync(this.#path, this.bytes.length);
-  }
-
-  flip(bit: number): void {
-    this.overwrite(bit >> 3, Uint8Array.of(this.bytes.readUInt8(bit >> 3) ^ (1 << (bit & 7))));
-  }
-
-  overwrite(at: number, bytes: Uint8Array): void {
-    const file = openSync(this.#path, 'r+');
-    writeSync(file, bytes, 0, bytes.length, at);
-    closeSync(file);
-  }
+/** Rewrites a state as three runs of so many small tables that their catalog has a branch page. */
+export function spreadOverTables(path: string): Promise<void> {
+  const spread = async ({ stateStore }: DataDirectory): Promise<void> => {
+    for (const { key, value } of readRows(stateStore)) stateStore.put(key, must(value, 'a value'));
+    assert.ifError((await commit(stateStore)) ?? (await mergeAll(stateStore)));
+    for (const seed of [1, 2]) {
+      change(stateStore, readRows(stateStore), new Prng(seed), new Checker());
+      assert.ifError(await commit(stateStore));
+    }
+    assert.equal(stateStore.stats().runs, 3);
+  };
+  return withStore(path, spread, 2_048);
 }
 
 /** The data directory of a stopped store s1, in which one bit at a time is flipped. */
 export class Specimen {
-  readonly files: Readonly<Record<Environment, FileImage>>;
-  readonly rows: Rows;
+  readonly image: DirectoryImage;
   readonly #path: string;
+  readonly #rows: Rows;
   readonly #logs: Logs;
 
   private constructor(path: string, rows: Rows, logs: Logs) {
-    this.files = { state: new FileImage(path, 'state'), log: new FileImage(path, 'log') };
-    this.rows = rows;
+    this.image = new DirectoryImage(path);
     this.#path = path;
+    this.#rows = rows;
     this.#logs = logs;
   }
 
   static async read(path: string): Promise<Specimen> {
-    const directory = await openStore(path);
-    const rows = readRows(directory.stateStore);
-    const logs = readLogs(directory.logStore);
-    await directory.close();
-    const specimen = new Specimen(path, rows, logs);
-    assert.equal(rows.length, specimen.files.state.layout.find('records', 'key').length);
-    return specimen;
+    let rows: Rows = [];
+    let logs: Logs = [];
+    await withStore(path, ({ stateStore, logStore }) => {
+      rows = readRows(stateStore);
+      logs = readLogs(logStore);
+    });
+    return new Specimen(path, rows, logs);
   }
 
-  restore(): void {
-    for (const file of Object.values(this.files)) file.restore();
-  }
-
-  /** Reads everything, writes a checkpoint, restarts, and reads everything again. Throws on a wrong answer. */
-  async trial({ environment, bit, isOpen }: Flip): Promise<Outcome> {
-    this.restore();
+  /** Reads everything, commits changes, merges, restarts, and reads everything again. Throws on a wrong answer. */
+  async trial({ file, bit, isOpen }: Flip): Promise<Outcome> {
+    this.image.restore();
     const checker = new Checker();
-    let { rows } = this;
+    let rows = this.#rows;
     let failure: Error | undefined;
     const check = ({ logStore, stateStore }: DataDirectory): void => {
-      if (environment === 'log') checker.logs(logStore, this.#logs);
+      if (file === LOG) checker.logs(logStore, this.#logs);
       else checker.state(stateStore, rows);
     };
     try {
-      if (!isOpen) this.files[environment].flip(bit);
-      await this.withStore(async (directory) => {
-        if (isOpen) this.files[environment].flip(bit);
+      if (!isOpen) this.image.flip(file, bit);
+      await withStore(this.#path, async (directory) => {
+        if (isOpen) this.image.flip(file, bit);
         check(directory);
-        if (environment === 'log') return;
+        if (file === LOG) return;
         const changed = change(directory.stateStore, rows, new Prng(bit), checker);
-        failure = await checkpoint(directory.stateStore);
+        failure = await commit(directory.stateStore);
         if (failure === undefined) rows = changed;
-        else assert(failure.cause instanceof CorruptionError || failure.message.includes('MDB_'), failure);
+        failure ??= await mergeAll(directory.stateStore);
+        if (failure === undefined) check(directory);
+        else assert(failure instanceof CorruptionError || failure instanceof DataDirectoryError, failure);
       });
-      await this.withStore(check);
+      await withStore(this.#path, check);
     } catch (error) {
-      if (error instanceof DataDirectoryError) return 'start refused';
-      throw error;
+      if (!(error instanceof DataDirectoryError)) throw error;
+      return failure === undefined ? 'start refused' : 'commit refused';
     }
-    if (failure !== undefined) return 'checkpoint refused';
+    if (failure !== undefined) return 'commit refused';
     return checker.detections > 0 ? 'read failed' : 'harmless';
-  }
-
-  async withStore(use: (directory: DataDirectory) => Promise<void> | void): Promise<void> {
-    const directory = await openStore(this.#path);
-    try {
-      await use(directory);
-    } finally {
-      await directory.close();
-    }
   }
 }
 
-/** Range deletes, and writes without a prior read, dense enough to split and merge pages. Returns the new rows. */
+/** Range deletes, and writes without a prior read, which later hide older entries. Returns the new rows. */
 function change(store: StateStore, rows: Rows, random: Prng, checker: Checker): Rows {
   const changed: Rows[number][] = [];
   const write = (key: Uint8Array, value: Uint8Array | undefined): void => {

@@ -1,4 +1,4 @@
-// Runs the trials of main.ts. It is a separate process because LMDB may crash on a corrupt page.
+// Runs the trials of main.ts. It is a separate process, so that a signal is reported as an outcome.
 import { must } from '@flotilla/base';
 import { type Flip, Specimen } from './specimen.ts';
 
@@ -6,12 +6,7 @@ const specimen = await Specimen.read(must(process.argv[2], 'a data directory'));
 process.on('message', (flip: Flip) => {
   specimen.trial(flip).then(
     (outcome) => process.send?.({ outcome }),
-    // A store does not catch errors of LMDB itself: it exits.
-    (error: Error) =>
-      process.send?.({
-        outcome: error.message.startsWith('MDB_') ? 'crashed' : 'wrong',
-        detail: error.stack,
-      }),
+    (error: Error) => process.send?.({ outcome: 'wrong', detail: error.stack }),
   );
 });
 process.send?.({ outcome: 'ready' });
