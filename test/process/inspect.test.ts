@@ -1,23 +1,28 @@
 import { createHash } from 'node:crypto';
-import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { unpackFiles } from '../compat/recorded-files.ts';
+import { recordedReleases } from '../compat/releases.ts';
 import { Cluster } from './harness/cluster.ts';
+import { contentsOf } from './harness/directory-contents.ts';
+import { flipBitIn, tableFiles } from './harness/on-disk.ts';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla } from './harness/running.ts';
 
 // `flotilla inspect` on the data directory of a stopped store, both intact and corrupt.
 
 const KEY = 'secret-key';
-/** A key in the middle of a group. */
-const LOST = `${KEY}/271`;
+/** A value in the middle of a group. */
+const LOST = 'secret-value/271.';
+const CATALOG = 'state/tables/data.mdb';
 let stopped: string;
 
 beforeAll(async () => {
   const cluster = await Cluster.start();
   const directory = join(cluster.directory, 's1');
   const lines = Array.from({ length: 2_000 }, (_, at) =>
-    JSON.stringify({ key: `${KEY}/${at}`, value: 'secret-value' }),
+    JSON.stringify({ key: `${KEY}/${at}`, value: `secret-value/${at}.` }),
   );
   expect((await cluster.run(['load', '-'], { input: lines.join('\n') })).code).toBe(0);
   expect((await cluster.run(['del', `${KEY}/7`])).code).toBe(0);
@@ -51,23 +56,9 @@ async function inspect(
   return { code, values: out.split('\n').map((line) => JSON.parse(line)) };
 }
 
-const PAGE_BYTES = 4096;
-/** Offset of the page type. Branch pages repeat some keys of their leaf pages. */
-const PAGE_KIND_OFFSET = 18;
-const Page = { branch: 1, leaf: 2 } as const;
-
-/** Copies the directory and overwrites the state pages of this kind that contain the text. */
-function corruptCopy(kind: number, text: string, corrupt: (page: Buffer) => void): string {
+function copyOfStopped(): string {
   const copy = join(temporaryDirectory(), 's1');
   cpSync(stopped, copy, { recursive: true });
-  const path = join(copy, 'state', 'data.mdb');
-  const bytes = readFileSync(path);
-  // Skip the two LMDB meta pages.
-  for (let at = 2 * PAGE_BYTES; at < bytes.length; at += PAGE_BYTES) {
-    const page = bytes.subarray(at, at + PAGE_BYTES);
-    if (page.readUInt16LE(PAGE_KIND_OFFSET) === kind && page.includes(text)) corrupt(page);
-  }
-  writeFileSync(path, bytes);
   return copy;
 }
 
@@ -114,11 +105,8 @@ test('inspect state shows shards and records and finds no corruption in an intac
 });
 
 test('inspect shows the readable parts of a corrupt directory, reports the corruption and exits 2', async () => {
-  const changed = corruptCopy(Page.leaf, LOST, (page) => {
-    // The value follows its key.
-    for (let at = page.indexOf(LOST); at >= 0; at = page.indexOf(LOST, at + 1))
-      page.writeUInt8(page.readUInt8(at + LOST.length + 1) ^ 0xff, at + LOST.length + 1);
-  });
+  const changed = copyOfStopped();
+  flipBitIn(changed, LOST);
   const before = fingerprint(changed);
   const found = await flotilla(['inspect', 'state', changed]);
   expect(found.code).toBe(2);
@@ -128,19 +116,43 @@ test('inspect shows the readable parts of a corrupt directory, reports the corru
   expect(found.out).not.toContain('secret');
   expect((await flotilla(['inspect', 'log', changed])).code).toBe(0);
   expect(fingerprint(changed)).toEqual(before);
-  const severed = await flotilla([
-    'inspect',
-    'state',
-    corruptCopy(Page.branch, KEY, (page) => page.fill(0xa5)),
-  ]);
-  expect(severed.code).toBe(2);
-  // LMDB does not validate pages, so it may also crash on this one.
-  expect(severed.err).toMatch(/error: .*(its pages are corrupt|corrupt state pages stopped the inspection)/);
-  // LMDB aborts the process when it reads a zeroed page.
-  const zeroed = await flotilla(['inspect', 'state', corruptCopy(Page.leaf, LOST, (page) => page.fill(0))]);
-  expect(zeroed.code).toBe(2);
-  expect(zeroed.out).toMatch(/^controller group/m);
-  expect(zeroed.err).toMatch(/error: .*corrupt state pages stopped the inspection/);
+  const dumped = await flotilla(['dump', '--from-disk', changed]);
+  expect(dumped).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/shard \d+: read \d+ of .* is corrupt/),
+  });
+  expect(dumped.out).not.toContain('/271"');
+  expect(dumped.out.split('\n').length).toBeGreaterThan(1_900);
+});
+
+test.each<[string, (data: string) => void, RegExp]>([
+  ['missing tables', (data) => tableFiles(data).map((file) => rmSync(file)), /cannot be read/],
+  [
+    'a corrupt catalog',
+    (data) => writeFileSync(join(data, CATALOG), readFileSync(join(data, CATALOG)).fill(0xa5, 8_192)),
+    /DAMAGED: .*tables: the data file is corrupt/,
+  ],
+])('inspect and dump report %s', async (_, corrupt, message) => {
+  const data = copyOfStopped();
+  corrupt(data);
+  const before = contentsOf(data);
+  const { code, out, err } = await flotilla(['inspect', 'state', data]);
+  expect([code, out + err]).toEqual([2, expect.stringMatching(message)]);
+  const dumped = await flotilla(['dump', '--from-disk', data]);
+  expect(dumped).toMatchObject({ code: 1, out: '', err: expect.stringContaining('corrupt') });
+  expect(contentsOf(data)).toEqual(before);
+});
+
+test.each(recordedReleases())('inspect reads a directory of %s without converting it', async (release) => {
+  const data = temporaryDirectory();
+  unpackFiles(release, 'data', data);
+  const before = fingerprint(data);
+  for (const what of ['log', 'state']) {
+    const { code, values } = await inspect(what, data);
+    expect(code).toBe(0);
+    expect(values).toMatchObject([{ damage: [] }, ...[0, 1, 2].map((gid) => ({ gid, damage: [] }))]);
+  }
+  expect(fingerprint(data)).toEqual(before);
 });
 
 test('inspect reports an unknown group and exits 1', async () => {

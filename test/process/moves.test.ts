@@ -2,7 +2,7 @@ import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Appenders } from './harness/appenders.ts';
 import { Fleet } from './harness/fleet.ts';
-import { groupOnDisk, statePages } from './harness/on-disk.ts';
+import { groupOnDisk, tableBytes } from './harness/on-disk.ts';
 import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { history, leaderOf, movesIn, openMoves, ownedCounts, settled, shardsOf } from './harness/shards.ts';
@@ -17,7 +17,6 @@ afterAll(async () => {
 });
 
 const keys = Array.from({ length: 64 }, (_, at) => `append/${at}`);
-const PAGE_BYTES = 4096;
 /** Filler data that makes moves last long enough for a crash to interrupt them. */
 const filler = { records: 2_048, bytes: 4_096 };
 
@@ -114,9 +113,11 @@ test('groups join and leave under load while source, target and controller store
       const { state, logRuns } = await groupOnDisk(fleet.data(id), 1);
       return state + logRuns === 0 ? true : undefined;
     });
+    // These stores held all of the filler data, and now hold half of it.
+    const bytesMax = 0.75 * filler.records * filler.bytes;
+    await until(`${id} to free disk space`, () => tableBytes(fleet.data(id)) < bytesMax || undefined);
   }
   await fleet.end();
-  const fillerPages = (filler.records * filler.bytes) / PAGE_BYTES;
   for (const id of old) {
     const data = fleet.data(id);
     expect([id, await groupOnDisk(data, 1)]).toEqual([
@@ -124,8 +125,5 @@ test('groups join and leave under load while source, target and controller store
       { state: 0, logRuns: 0, hardStates: 0, replicas: 1 },
     ]);
     expect((await groupOnDisk(data, 2)).state).toBeGreaterThan(filler.records / 4);
-    // Group 1 held half of the filler data, and a sixth moved from group 2 to 3. Those pages are now free.
-    const { live, used } = await statePages(data);
-    expect(used - live).toBeGreaterThan(fillerPages / 2);
   }
 });

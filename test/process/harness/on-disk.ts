@@ -1,44 +1,76 @@
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LmdbReader, readStoredLogs, type StoredLog } from '@flotilla/storage';
+import { CorruptionError } from '@flotilla/base';
+import { openStoppedState, readStoredLogs, type StoredLog } from '@flotilla/storage';
 
-/**
- * Reads the files of a running or stopped store directly. The reader must not use LMDB's lock file: sharing
- * it can hide commits from a running store, which then exits.
- */
+/** Direct access to the files of a running or stopped store. */
 
-const pageBytes = 4096;
+const TABLES = 'state/tables';
+const ATTEMPTS = 20;
 
-export interface Pages {
-  /** Pages currently in use. */
-  readonly live: number;
-  /** Pages ever allocated. Those that are not live are free and are reused first. */
-  readonly used: number;
+export function tableFiles(data: string): string[] {
+  const names = readdirSync(join(data, TABLES)).filter((name) => name.endsWith('.table'));
+  return names.sort().map((name) => join(data, TABLES, name));
 }
 
-/** Opens the state of a data directory for the duration of a callback. */
-async function withState<T>(data: string, read: (environment: LmdbReader) => T): Promise<T> {
-  const environment = new LmdbReader(join(data, 'state'));
-  try {
-    return read(environment);
-  } finally {
-    await environment.close();
+export function tableBytes(data: string): number {
+  return tableFiles(data).reduce(
+    (sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0),
+    0,
+  );
+}
+
+/** Flips one bit in each occurrence of the text in the tables, and returns the changed files. */
+export function flipBitIn(data: string, text: string): string[] {
+  const files = tableFiles(data).filter((file) => readFileSync(file).includes(text));
+  if (files.length === 0) throw new Error(`no table in ${data} contains ${text}`);
+  for (const file of files) {
+    const bytes = readFileSync(file);
+    for (let at = bytes.indexOf(text); at !== -1; at = bytes.indexOf(text, at))
+      bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+    writeFileSync(file, bytes, { flag: 'r+' });
   }
-}
-
-function tableOf(environment: LmdbReader, name: string): NonNullable<ReturnType<LmdbReader['table']>> {
-  const table = environment.table(name);
-  if (table === undefined) throw new Error(`${environment.path} has no table ${name}`);
-  return table;
+  return files;
 }
 
 /** State keys are prefixed with the gid. */
-function gidRange(gid: number): { readonly start: Uint8Array; readonly end: Uint8Array } {
-  const bytesOf = (value: number): Uint8Array => {
-    const bytes = new Uint8Array(4);
-    new DataView(bytes.buffer).setUint32(0, value);
-    return bytes;
-  };
-  return { start: bytesOf(gid), end: bytesOf(gid + 1) };
+function gidKey(gid: number): Uint8Array {
+  const bytes = new Uint8Array(4);
+  new DataView(bytes.buffer).setUint32(0, gid);
+  return bytes;
+}
+
+/** Reads a copy, because a running store holds the lock. A copy that overlaps a merge can be inconsistent. */
+async function stateKeys(data: string, gid: number): Promise<string[]> {
+  for (let attempt = 1; ; attempt++) {
+    const copy = mkdtempSync(join(tmpdir(), 'flotilla-state-'));
+    try {
+      for (const name of ['identity.json', `${TABLES}/data.mdb`]) cpSync(join(data, name), join(copy, name));
+      for (const file of tableFiles(data)) cpSync(file, join(copy, file.slice(data.length)));
+      return await stoppedStateKeys(copy, gid);
+    } catch (error) {
+      const isRace = error instanceof CorruptionError || (error as NodeJS.ErrnoException).code === 'ENOENT';
+      if (!isRace || attempt === ATTEMPTS) throw error;
+    } finally {
+      rmSync(copy, { recursive: true });
+    }
+  }
+}
+
+async function stoppedStateKeys(data: string, gid: number): Promise<string[]> {
+  const stopped = await openStoppedState(data);
+  try {
+    if (stopped.damage.length > 0) throw new CorruptionError(stopped.damage.join('; '));
+    const keys: string[] = [];
+    const view = stopped.view((why) => {
+      throw why;
+    });
+    view.scan(gidKey(gid), gidKey(gid + 1), (key) => keys.push(Buffer.from(key).toString('latin1')) > 0);
+    return keys;
+  } finally {
+    await stopped.close();
+  }
 }
 
 export interface GroupOnDisk {
@@ -56,15 +88,13 @@ function withLogs<T>(data: string, gid: number, read: (logs: StoredLog[]) => T):
     try {
       return read(readStoredLogs(join(data, 'wal')).filter(({ group }) => group.gid === gid));
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === 5) throw error;
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === ATTEMPTS) throw error;
     }
   }
 }
 
 export async function groupOnDisk(data: string, gid: number): Promise<GroupOnDisk> {
-  const state = await withState(data, (environment) =>
-    tableOf(environment, 'records').getKeysCount(gidRange(gid)),
-  );
+  const state = (await stateKeys(data, gid)).length;
   return withLogs(data, gid, (logs) => ({
     state,
     logRuns: logs.flatMap((log) => [...log.runs()]).length,
@@ -79,30 +109,7 @@ export function firstLogIndex(data: string, gid: number): number {
 }
 
 /** Counts, for each substring, the group's state keys that contain it. */
-export function keysWith(data: string, gid: number, texts: readonly string[]): Promise<number[]> {
-  return withState(data, (environment) => {
-    const counts = texts.map(() => 0);
-    for (const key of tableOf(environment, 'records').getKeys(gidRange(gid))) {
-      const text = Buffer.from(key as unknown as Uint8Array).toString('latin1');
-      texts.forEach((part, at) => {
-        if (text.includes(part)) counts[at] = (counts[at] ?? 0) + 1;
-      });
-    }
-    return counts;
-  });
-}
-
-interface TableStats {
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-}
-
-export function statePages(data: string): Promise<Pages> {
-  return withState(data, (environment) => {
-    const live = ['records', 'tails']
-      .map((name) => tableOf(environment, name).getStats() as TableStats)
-      .reduce((sum, each) => sum + each.treeBranchPageCount + each.treeLeafPageCount + each.overflowPages, 0);
-    return { live, used: environment.usedBytes() / pageBytes };
-  });
+export async function keysWith(data: string, gid: number, texts: readonly string[]): Promise<number[]> {
+  const keys = await stateKeys(data, gid);
+  return texts.map((text) => keys.filter((key) => key.includes(text)).length);
 }
