@@ -9,7 +9,7 @@ import type { Report, Task } from './examine.ts';
 import { Guarantees } from './guarantees.ts';
 import { recordingIn } from './record.ts';
 import { sabotages } from './sabotage.ts';
-import { readTrace } from './trace.ts';
+import { RESERVE, readTrace } from './trace.ts';
 
 /** Replays a recording once and checks each image at the event of its power cut. */
 
@@ -71,7 +71,8 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
   rmSync(path, { recursive: true, force: true });
   disk.store(path, latestVersions);
   // A write that bypassed the traced calls would invalidate all images.
-  const [rebuilt, real] = [contentsOf(path), contentsOf(recording.disk)];
+  const rebuilt = contentsOf(path);
+  const real = contentsOf(recording.disk).filter((line) => !line.startsWith(RESERVE));
   const isOther = (line: string): boolean => !rebuilt.includes(line) || !real.includes(line);
   const other = [...real, ...rebuilt].find(isOther)?.split(' ')[0];
   if (other !== undefined)

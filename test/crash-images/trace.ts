@@ -35,6 +35,9 @@ export function readTrace(recording: Recording): readonly Event[] {
   return reader.events;
 }
 
+/** Only occupies space, and is never read. Images omit it. */
+export const RESERVE = 'data/reserve';
+
 const UNFINISHED = ' <unfinished ...>';
 const RESUMED = ' resumed>';
 
@@ -123,6 +126,7 @@ class TraceReader {
 
   #inside(path: string | undefined): string | undefined {
     if (path === this.#disk) return '';
+    if (path === `${this.#disk}/${RESERVE}`) return undefined;
     return path?.startsWith(`${this.#disk}/`) ? path.slice(this.#disk.length + 1) : undefined;
   }
 }
