@@ -140,8 +140,8 @@ describe('corruption in the state file', () => {
     ['the last value of a replica', 9, () => flipValue(17)],
     [
       'a key that now names another replica',
-      5,
-      () => changeFile('state/data.mdb', (bytes) => bytes.writeUInt8(3, bytes.indexOf(keyOf(2, 5)) + 3)),
+      3,
+      () => changeFile('state/data.mdb', (bytes) => bytes.writeUInt8(3, bytes.indexOf(keyOf(2, 3)) + 3)),
     ],
   ])('in %s fails the reads of only that replica, until it is released', async (_, at, corrupt) => {
     await corrupt();

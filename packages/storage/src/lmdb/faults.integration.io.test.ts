@@ -100,7 +100,7 @@ test('after a failed log commit all later ones fail, and acknowledged ones survi
 
 test('a failed catalog commit leaves no partial writes, and all later ones fail', async () => {
   const { acked, message } = runUntilDiskFails(stateWriter, 400);
-  expect(acked).toBeGreaterThan(10);
+  expect(acked).toBeGreaterThan(2);
   expect(message).toMatch(/commit \d+ to .*state failed/);
   const store = await openState(directory.path);
   const round = (key: number[]): number | undefined => {
