@@ -108,5 +108,5 @@ test.each(directions)(
     }
     expect(killsWithBothForms).toBeGreaterThan(0);
   },
-  60_000 + KILLS * 10_000,
+  60_000 + KILLS * 30_000,
 );

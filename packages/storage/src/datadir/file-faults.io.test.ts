@@ -1,5 +1,6 @@
 import {
   copyFileSync,
+  existsSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -81,14 +82,18 @@ describe.each([
     ['was overwritten', (backup) => writeFileSync(file(), readFileSync(backup), { flag: 'r+' })],
   ])('accepts no commit after it %s', async (change, inject) => {
     const directory = await established();
-    onTestFinished(() => directory.close());
     const backup = join(temporary.path, 'backup');
     copyFileSync(file(), backup);
     expect(await commit(directory)).toBeUndefined();
     expect(directory.health.fileFault()).toBeUndefined();
     inject(backup);
-    expect((await commit(directory))?.message).toContain(`${fileName} ${change}`);
+    const pending = commit(directory);
+    // Without its folder, a flush is repeated until the file fault stops the store.
+    if (name === 'log' || existsSync(path))
+      expect((await pending)?.message).toContain(`${fileName} ${change}`);
     expect(directory.health.fileFault()).toMatch(new RegExp(`${change}.*put them back.*has a quorum.*empty`));
+    await directory.close();
+    expect(await pending).toBeInstanceOf(Error);
   });
 
   test('accepts commits while its path cannot be checked, and still detects a change', async () => {

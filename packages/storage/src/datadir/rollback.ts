@@ -5,6 +5,7 @@ import type { Hasher } from '@flotilla/ports';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
 import { writeLmdbLogs } from '../lmdb-log/write-logs.ts';
 import { storedLogs } from '../wal/stored-logs.ts';
+import { requireSpaceForEnvironment } from './conversion-space.ts';
 import { DataLock } from './data-lock.ts';
 import { removeReserve } from './disk-reserve.ts';
 import { DataDirectoryError, notConverted } from './errors.ts';
@@ -87,6 +88,7 @@ async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Has
   const log = readOwnLog(path, file.identity, hasher);
   await removeLmdbLog(path);
   try {
+    await requireSpaceForEnvironment(existsSync(lmdbLogPath(path)) ? lmdbLogPath(path) : path);
     const environment = new LmdbEnvironment(lmdbLogPath(path));
     try {
       const logs = storedLogs(segmentedLogPath(path), log, hasher);

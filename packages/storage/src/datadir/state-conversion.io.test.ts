@@ -1,4 +1,5 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CorruptionError, must } from '@flotilla/base';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -6,6 +7,8 @@ import { changeValues, flipped, type TemporaryDirectory, temporaryDirectory } fr
 import { readIdentity, writeIdentity } from './identity.ts';
 import { rollBackDirectory } from './rollback.ts';
 import { contentsOf, digestOf, filesOf, fill, keyOf, withDirectory } from './test-harness.ts';
+
+vi.mock(import('node:fs/promises'), { spy: true });
 
 let temporary: TemporaryDirectory;
 let path: string;
@@ -118,6 +121,18 @@ test.each(['start', 'rollback'])(
     expect(filesOf(path)).toEqual(before);
   },
 );
+
+test.each(['start', 'rollback'])('a %s on a full disk does not let LMDB create a file', async (step) => {
+  await fill(path, 2, 10);
+  if (step === 'start') await rollBackDirectory(path);
+  const before = filesOf(path);
+  const full = Object.assign(await statfs(path), { bavail: 2 });
+  vi.mocked(statfs).mockResolvedValueOnce(full);
+  await expect(step === 'start' ? start() : rollBackDirectory(path)).rejects.toThrow(
+    /could not be converted: Error: the disk is full/,
+  );
+  expect(filesOf(path)).toEqual(before);
+});
 
 describe('corruption in the state file', () => {
   let intact: string[];

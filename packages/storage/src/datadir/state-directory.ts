@@ -18,6 +18,7 @@ import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import type { LsmTuning } from '../lsm/tuning.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import type { Stored } from '../memtable/table-stack.ts';
+import { requireSpaceForEnvironment } from './conversion-space.ts';
 import { DataDirectoryError, notConverted } from './errors.ts';
 import { type IdentityFile, ifInitialized, readIdentity, writeIdentity } from './identity.ts';
 import {
@@ -134,7 +135,10 @@ export async function convertToLmdbState(
 async function convert(path: string, target: IdentityFile, write: () => Promise<void>): Promise<void> {
   const isToLmdb = target.hasLmdbState === true;
   try {
-    if (target.state === 'established') await write();
+    if (target.state === 'established') {
+      await requireSpaceForEnvironment(join(path, LMDB_STATE));
+      await write();
+    }
     await writeIdentity(path, target);
   } catch (error) {
     const failure = error instanceof DataDirectoryError ? error : await notConverted(path, 'state', error);
