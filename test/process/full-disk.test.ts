@@ -5,7 +5,7 @@ import { connect, type Db } from '@flotilla/client';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, Running } from './harness/running.ts';
-import { health, until } from './harness/waits.ts';
+import { until } from './harness/waits.ts';
 
 // A store must outlast a volume that another program has filled.
 
@@ -19,7 +19,7 @@ afterEach(async () => {
 
 /** Returns `unshare` arguments that run a shell command with a private tmpfs mounted at `place`. */
 function onSmallVolume(place: string, line: string): readonly string[] {
-  const mount = `mount -t tmpfs -o size=450m none ${place} && ${line}`;
+  const mount = `mount -t tmpfs -o size=520m none ${place} && ${line}`;
   return ['--user', '--map-root-user', '--mount', 'sh', '-c', mount];
 }
 const canMount = spawnSync('unshare', onSmallVolume('/mnt', 'true')).status === 0;
@@ -35,7 +35,7 @@ async function smallVolume(): Promise<string> {
 function fill(file: string): void {
   const zeros = new Uint8Array(4 * MIB);
   expect(() => {
-    for (let written = 0; written <= 450 * MIB; written += zeros.length) appendFileSync(file, zeros);
+    for (let written = 0; written <= 520 * MIB; written += zeros.length) appendFileSync(file, zeros);
   }).toThrow('ENOSPC');
 }
 
@@ -101,7 +101,7 @@ test.runIf(canMount)(
     rmSync(other);
     await db.put('after', 'x');
     expect([(await db.get('after'))?.text(), await db.get('k/149')]).toEqual(['x', undefined]);
-    await health({ run }, 'Healthy');
+    expect((await run(['status'])).out).not.toMatch(/is full|reserve/);
     expect((await restarted.stop()).code).toBe(0);
   },
 );

@@ -28,7 +28,7 @@ const rows: readonly Row[] = [
     'a table is kept while an open snapshot names it',
     ['no error'],
     { ...still, checkpointMs: 50, faults: [] },
-    tree('[this.version, ...this.#pinned]', '[this.version]'),
+    tree('[this.version, ...this.#pins.versions]', '[this.version]'),
   ],
   [
     'table-merge-drops-a-corrupt-range',
