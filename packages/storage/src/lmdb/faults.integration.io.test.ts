@@ -99,9 +99,9 @@ test('after a failed log commit all later ones fail, and acknowledged ones survi
 });
 
 test('a failed catalog commit leaves no partial writes, and all later ones fail', async () => {
-  const { acked, message } = runUntilDiskFails(stateWriter, 400);
+  const { acked, message } = runUntilDiskFails(stateWriter, 2_000);
   expect(acked).toBeGreaterThan(2);
-  expect(message).toMatch(/commit \d+ to .*state failed/);
+  expect(message).toMatch(/the catalog in .*state cannot grow: .*EFBIG/);
   const store = await openState(directory.path);
   const round = (key: number[]): number | undefined => {
     const value = store.get(new Uint8Array(key));
