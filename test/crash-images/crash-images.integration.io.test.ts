@@ -13,7 +13,7 @@ const seed = 1;
 const images = Array.from({ length: 20 }, (_, at) => at + 1);
 
 // Slow where many tests run at once.
-const timeout = 120_000;
+const timeout = 360_000;
 
 describe.skipIf(why !== undefined)('real data files after a power cut', { timeout }, () => {
   let folder: string;

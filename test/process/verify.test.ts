@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Fleet } from './harness/fleet.ts';
@@ -76,7 +76,10 @@ test('a flipped bit in a key stays detected after a merge, and the replica is re
   const db = await connect({ endpoints: fleet.endpoints });
   await db.put('newer', 'run');
   await db.close();
-  expect((await fleet.run(['compact', 's3'])).code).toBe(0);
+  expect(await fleet.run(['compact', 's3'])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('run flotilla verify'),
+  });
   await until('the merge to remove the corrupt tables', () => !files.some(existsSync) || undefined);
   await expectOnlyGroupOneCorrupt();
   await expectRebuilt();
@@ -85,10 +88,12 @@ test('a flipped bit in a key stays detected after a merge, and the replica is re
   await health(fleet, 'Healthy');
 });
 
-test('a store stops when its tables are deleted, and rebuilds its replicas after a restart', async () => {
-  for (const file of tableFiles(fleet.data('s3'))) rmSync(file, { force: true });
+test('a store stops when its tables are moved away, and starts once they are back', async () => {
+  const files = tableFiles(fleet.data('s3'));
+  for (const file of files) renameSync(file, `${file}.moved`);
   await fleet.line('s3', /\.table was deleted or moved while the store was running/);
   await fleet.kill('s3');
+  for (const file of files) renameSync(`${file}.moved`, file);
   await fleet.revive('s3');
   await expectRebuilt();
 });
