@@ -23,8 +23,8 @@ export function drawTinyTables(random: Prng): Omit<TableSettings, 'paceMs'> {
   const pick = (...values: number[]): number => values[random.below(values.length)] as number;
   const tableBytes = pick(2, 8, 32) * KIB;
   const mergeWidth = pick(2, 3, 4);
-  return {
-    failureRate: pick(0, 0, 0.002, 0.02),
+  const failureRate = pick(0, 0, 0.002, 0.02);
+  const settings = {
     loadMsMax: random.chance(0.25) ? pick(1, 5) : undefined,
     tuning: {
       blockBytes: pick(128, 512, KIB),
@@ -48,6 +48,9 @@ export function drawTinyTables(random: Prng): Omit<TableSettings, 'paceMs'> {
       checkpointPages: 0,
     },
   };
+  // A failure restarts the whole flush, which here can have hundreds of tables instead of a few.
+  const failureRateMax = (0.1 * tableBytes) / settings.sizes.memtableBytes;
+  return { ...settings, failureRate: Math.min(failureRate, failureRateMax) };
 }
 
 /** Table files and their catalog, on which a process runs the production state engine. */
