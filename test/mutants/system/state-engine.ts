@@ -26,8 +26,8 @@ const rows: readonly Row[] = [
   [
     'table-removed-under-a-snapshot',
     'a table is kept while an open snapshot names it',
-    ['no error'],
-    { ...still, checkpointMs: 50, faults: [] },
+    ['a snapshot keeps its tables until it is closed'],
+    { test: 'packages/storage/src/lsm/space.test.ts' },
     tree('[this.version, ...this.#pins.versions]', '[this.version]'),
   ],
   [
