@@ -13,6 +13,7 @@ import type { StoredRun } from '../stored-log.ts';
 import { changeSegment, flipBit, storedRun } from '../wal/test-harness.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DataDirectoryError } from './errors.ts';
+import { rollBackDirectory } from './rollback.ts';
 import {
   openStoppedLogs,
   openStoppedState,
@@ -173,7 +174,8 @@ describe('inspection of a corrupt directory shows', () => {
     });
   });
 
-  test('the values next to a corrupt one', async () => {
+  test('the values next to a corrupt one in an LMDB state', async () => {
+    await rollBackDirectory(directory.path);
     await changeValues(join(directory.path, 'state'), 'records', (value, at) =>
       at === 7 ? flipped(value, 8 * 60) : value,
     );
@@ -194,13 +196,15 @@ describe('inspection of a corrupt directory shows', () => {
     expect(await inspect(openStoppedState, countState)).toEqual({ intact: 2_000, corrupt: 0 });
   });
 
-  test('a truncation before any record is read', async () => {
+  test('a truncation of an LMDB state before any record is read', async () => {
+    await rollBackDirectory(directory.path);
     truncateSync(join(directory.path, 'state', 'data.mdb'), 20 * 4096);
     const { damage } = await inspect(openStoppedState, (stopped) => stopped);
     expect(damage).toEqual([expect.stringMatching(/data\.mdb is truncated: it has 81920 bytes/)]);
   });
 
-  test('that a corrupt page hides values', async () => {
+  test('that a corrupt page of an LMDB state hides values', async () => {
+    await rollBackDirectory(directory.path);
     const path = join(directory.path, 'state', 'data.mdb');
     const bytes = readFileSync(path);
     // The leaf with that key, wherever LMDB has put it.
