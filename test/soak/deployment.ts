@@ -91,7 +91,8 @@ export class Deployment {
 
   /** Resolves when the server is ready. */
   async start(name: ServerName): Promise<void> {
-    const running = this.#application.start(FLOTILLA, this.#argumentsOf(name));
+    // On an older Node.js the command would start a second process, and the samples would describe only the first.
+    const running = this.#application.start(process.execPath, [FLOTILLA, ...this.#argumentsOf(name)]);
     this.#running.set(name, running);
     this.#started.push({ name, running });
     void running.exit.then(({ code, signal }) => {

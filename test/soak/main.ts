@@ -101,6 +101,7 @@ function report(deployment: Deployment, samples: ResourceSamples): void {
   const warnings = [...summarizeLogs(deployment).warnings].map(([event, count]) => `${event} (${count})`);
   printLine(`warnings: ${warnings.join(', ') || 'none'}`);
   printLine(`the servers used ${Math.round((100 * samples.processorMs) / elapsedMs())} % of one core`);
+  assert(samples.processorMs > 1_000, 'the samples are not those of the servers');
   const growing = trends
     .filter((trend) => trend.isGrowing)
     .map(({ server, resource }) => `${server} ${resource}`);
