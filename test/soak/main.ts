@@ -93,7 +93,7 @@ function checkLogs(deployment: Deployment): void {
 }
 
 function report(deployment: Deployment, samples: ResourceSamples): void {
-  const trends = samples.trends();
+  const trends = samples.trends(elapsedMs());
   printTable(
     ['Server', 'Resource', 'Lowest value in each fifth of the run after the first'],
     trends.map(({ server, resource, minima }) => [server, resource, minima.join(', ')]),

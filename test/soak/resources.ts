@@ -6,8 +6,10 @@ import { growsSteadily, periodMinima } from './growth.ts';
 
 const MIB = 1024 * 1024;
 
-/** Steady growth beyond these fails a run. They do not depend on its length, so a longer run finds a slower leak. */
+/** Steady growth beyond these fails a run. */
 const ALLOWANCES = { 'memory MiB': 64, descriptors: 6, 'disk MiB': 64 } as const;
+/** Caches and log segments are still filling during a shorter run, so it finds only faster leaks. */
+const SHORT_RUN = { ms: 30 * 60_000, allowanceFactor: 3 };
 type Resource = keyof typeof ALLOWANCES;
 
 export interface Trend {
@@ -47,12 +49,13 @@ export class ResourceSamples {
     }
   }
 
-  trends(): Trend[] {
+  trends(elapsedMs: number): Trend[] {
+    const factor = elapsedMs < SHORT_RUN.ms ? SHORT_RUN.allowanceFactor : 1;
     return SERVERS.flatMap((server) => {
       const samples = this.#samples.filter((sample) => sample.server === server);
       return (Object.keys(ALLOWANCES) as Resource[]).map((resource) => {
         const minima = periodMinima(samples.map(({ values }) => values[resource]));
-        return { server, resource, minima, isGrowing: growsSteadily(minima, ALLOWANCES[resource]) };
+        return { server, resource, minima, isGrowing: growsSteadily(minima, factor * ALLOWANCES[resource]) };
       });
     });
   }
