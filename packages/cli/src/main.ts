@@ -1,6 +1,5 @@
 #!/usr/bin/env node
 import nodeModule from 'node:module';
-import { restartForStore } from './engine.ts';
 import { CommandFailure, failureOf, failureText } from './failure.ts';
 
 /** The entry point. Checks the Node version before loading the rest. */
@@ -14,8 +13,6 @@ if (major < wantedMajor) {
   process.stderr.write(`${failureText(failureOf(new CommandFailure(message)))}\n`);
   process.exit(1);
 }
-
-restartForStore(process);
 
 // The compile cache halves startup time. A named import would fail on Node 20, before the version check.
 nodeModule.enableCompileCache();

@@ -24,28 +24,10 @@ export interface ProcessHooks {
   readonly pages: StaticPages;
 }
 
-/**
- * A store allocates many short-lived buffers. Without the first flag, V8 runs a full mark after every 64 MiB
- * of them, even if most were freed. The second keeps marking from using every core. Unlike heap sizes, these
- * flags can be set at run time.
- */
-function tuneCollector(): void {
-  setFlagsFromString('--external-memory-accounted-in-global-limit');
-  setFlagsFromString('--concurrent-marking-max-worker-num=1');
-}
-
-/**
- * Per-turn code runs only a few hundred times a second, so V8 would take a minute to optimize it. A third of
- * the default threshold saves a freshly started store about 20 % of CPU on small batches.
- */
-function tuneCompiler(): void {
-  setFlagsFromString('--invocation-count-for-turbofan=1000');
-}
-
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
 export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks): Promise<number> {
-  tuneCollector();
-  tuneCompiler();
+  // Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed (decision 42).
+  setFlagsFromString('--external-memory-accounted-in-global-limit');
   const log = new PinoSink({ level: config.logLevel, storeId: config.id });
   process.on('exit', () => log.flush());
   guardProcess(log);
