@@ -146,7 +146,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => failure.rej
 printLine(`soak: --minutes ${options.minutes} --seed ${options.seed} --scale ${scale}`);
 let deployment: Deployment | undefined;
 try {
-  deployment = await step('install', () => Deployment.install(failure.reject));
+  // Not a step: building and downloading have no time limit.
+  deployment = await Promise.race([Deployment.install(failure.reject), failure.promise]);
   await soak(deployment);
   printLine(`soak: passed after ${(elapsedMs() / 60_000).toFixed(1)} minutes`);
 } catch (error) {
