@@ -35,7 +35,7 @@ const rows: readonly Row[] = [
     'a merge records the range of a corrupt block as corrupt',
     ['gives no wrong answer before or after a merge'],
     { test: 'packages/storage/src/lsm/corruption.test.ts' },
-    tree('slices: [corruptSlice(result.range)]', 'slices: []'),
+    tree('range: result.range, slices: [slice]', 'range: result.range, slices: []'),
   ],
   [
     'table-release-skips-the-oldest-run',

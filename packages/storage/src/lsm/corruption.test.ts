@@ -184,3 +184,21 @@ describe('the catalog is corrupt', () => {
     }
   });
 });
+
+test.each(['before', 'after'])(
+  'a key without an owner survives if it is overwritten %s a merge finds it corrupt',
+  (when) => {
+    const rig = new Rig(1, { ownerPrefixBytes: 16, excessMax: 100, idleMs: 1e9 });
+    rig.write([['config', 'old']]);
+    const [number] = rig.disk.list();
+    rig.reopen(() => rig.disk.makeUnreadable(must(number, 'a table'), 0));
+    if (when === 'after') {
+      rig.mergeAll();
+      expect(() => rig.get('config')).toThrow(CorruptionError);
+    }
+    rig.write([['config', 'new']]);
+    rig.mergeAll();
+    rig.crash();
+    expect([rig.get('config'), rig.store.stats().corruptRanges]).toEqual(['new', 0]);
+  },
+);

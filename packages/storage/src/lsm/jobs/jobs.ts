@@ -51,7 +51,12 @@ export type JobResult =
       readonly written?: WrittenTable | undefined;
       readonly end?: Uint8Array | undefined;
     }
-  | { readonly kind: 'corrupt'; readonly range: KeyRange; readonly message: string }
+  | {
+      readonly kind: 'corrupt';
+      readonly range: KeyRange;
+      readonly table: number | undefined;
+      readonly message: string;
+    }
   /** A system call failed, and the job can be repeated. */
   | { readonly kind: 'failed'; readonly message: string; readonly isDiskFull?: boolean };
 
@@ -79,6 +84,7 @@ export function runJob(files: TableFiles, job: Job): JobResult {
       return {
         kind: 'corrupt',
         range: { from: error.range.from, to: error.range.to },
+        table: error.table,
         message: error.message,
       };
     const { syscall, code, message } = error as NodeJS.ErrnoException;

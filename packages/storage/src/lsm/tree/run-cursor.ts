@@ -11,6 +11,8 @@ import { firstEndingAbove, firstStartingFrom, type Slice } from './version.ts';
 export class CorruptRangeError extends CorruptionError {
   /** Covers at least the keys that cannot be read. */
   readonly range: KeyRange;
+  /** Undefined if the range is already recorded as corrupt. */
+  readonly table: number | undefined;
 
   constructor({ table }: Slice, range: KeyRange, cause?: CorruptionError) {
     const problem = `table ${table?.number} of the state is corrupt: ${cause?.message}`;
@@ -18,6 +20,7 @@ export class CorruptRangeError extends CorruptionError {
       table: table?.number,
     });
     this.range = range;
+    this.table = table?.number;
   }
 }
 

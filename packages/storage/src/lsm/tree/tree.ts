@@ -10,6 +10,7 @@ import type { TableIdentity } from '../table/format.ts';
 import type { TableReaders } from '../table/table-reader.ts';
 import type { LsmTuning } from '../tuning.ts';
 import type { Catalog } from './catalog.ts';
+import { replacementOf } from './corrupt-range.ts';
 import { FlushSource } from './flush-source.ts';
 import { stepsBeforeFlush } from './merge-policy.ts';
 import { type FullMerge, MergeQueue, type PlannedStep } from './merge-queue.ts';
@@ -276,12 +277,14 @@ export class Tree {
   }
 
   #merge({ runs, range, moved, inputs, dropsTombstones, advance }: PlannedStep): void {
+    const { log, tuning } = this.#options;
     this.#stepsSinceFlush++;
     if (moved !== undefined) {
-      this.#apply([{ runs, range, slices: moved }], () => advance(range.to));
+      const isCorrupt = moved[0]?.table === undefined;
+      const slices = isCorrupt ? [replacementOf(inputs, range, tuning.ownerPrefixBytes)] : moved;
+      this.#apply([{ runs, range, slices }], () => advance(range.to));
       return;
     }
-    const { log, tuning } = this.#options;
     const parts = inputs.map(({ slices }) => ({ slices: overlapping(slices, range) }));
     const inputBytes = bytesOf(parts.flatMap(({ slices }) => slices));
     if (!this.#mayStart('merge', Math.min(inputBytes, tuning.tableBytes))) return;
@@ -289,8 +292,8 @@ export class Tree {
     this.#run({ kind: 'merge', inputs: parts, range, dropsTombstones, ...output }, (result) => {
       if (result.kind === 'corrupt') {
         log.log('error', 'state-table-corrupt', { why: result.message });
-        // Dropping the range instead would let older entries, or none, appear in its place.
-        this.#apply([{ runs, range: result.range, slices: [corruptSlice(result.range)] }]);
+        const slice = replacementOf(inputs, result.range, tuning.ownerPrefixBytes, result.table);
+        this.#apply([{ runs, range: result.range, slices: [slice] }]);
         return;
       }
       const to = result.end ?? range.to;
