@@ -10,8 +10,11 @@ export interface CacheEntry {
 export class ClockCache {
   readonly #costMax: number;
   readonly #entries = new Set<CacheEntry>();
-  /** An iterator of a set follows later changes. */
-  #hand = this.#entries.values();
+  /**
+   * An iterator of a set follows later changes. Until it advances, it keeps the set's former contents in memory, so it
+   * exists only while evictions keep it moving.
+   */
+  #hand: Iterator<CacheEntry, undefined> | undefined;
   #cost = 0;
 
   constructor(costMax: number) {
@@ -25,16 +28,22 @@ export class ClockCache {
   /** The entry stays at least until the next call, even if it exceeds the limit by itself. */
   add(entry: CacheEntry): void {
     while (this.#cost + entry.cost > this.#costMax && this.#entries.size > 0) {
+      this.#hand ??= this.#entries.values();
       const candidate = this.#hand.next().value;
-      if (candidate === undefined) this.#hand = this.#entries.values();
+      if (candidate === undefined) this.#hand = undefined;
       else if (candidate.isUsed) candidate.isUsed = false;
-      else this.remove(candidate);
+      else this.#evict(candidate);
     }
     this.#entries.add(entry);
     this.#cost += entry.cost;
   }
 
   remove(entry: CacheEntry): void {
+    this.#hand = undefined;
+    this.#evict(entry);
+  }
+
+  #evict(entry: CacheEntry): void {
     if (!this.#entries.delete(entry)) return;
     this.#cost -= entry.cost;
     entry.evict();
