@@ -47,6 +47,8 @@ export async function rollBackDirectory(
     // Under an outdated identity file, the form that does not count could be the only data.
     await checkState(path, ifInitialized(found));
     if (found.state !== 'established') await refuseUsedLog(path, ifInitialized(found), hasher);
+    // A killed process may have replaced the identity file without making that durable.
+    await syncDirectory(path);
     const file =
       found.hasLmdbState === true ? found : await convertToLmdbState(path, found, hasher, onProgress);
     await removeTables(path);

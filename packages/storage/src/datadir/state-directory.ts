@@ -67,6 +67,8 @@ export async function openState(
   opened: LmdbEnvironment[],
 ): Promise<CheckedEnvironment> {
   const { identity, state } = file;
+  // A killed process may have replaced the identity file without making that durable.
+  await syncDirectory(path);
   if (file.hasLmdbState === true) {
     await removeTables(path);
     await convert(path, { identity, state }, () => convertToTables(path, file, options));
