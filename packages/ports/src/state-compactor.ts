@@ -1,7 +1,7 @@
 export interface StateFileUsage {
   /** The size of all current tables. */
   readonly fileBytes: number;
-  /** An upper estimate of the part that a compaction would free. */
+  /** An estimate of the part that a compaction would free. */
   readonly freeBytes: number;
   /** The free space in the file system. */
   readonly roomBytes: number;

@@ -435,7 +435,7 @@ export const metricAreas: readonly MetricArea[] = [
     ['state_file_bytes', 'Size of the tables of the state.', ({ stats }) => stats.compaction?.fileBytes ?? 0],
     [
       'state_file_free_bytes',
-      'Upper estimate of what a compaction would free; includes new records that are not yet merged.',
+      'Estimate of what a compaction would free; includes new records that are not yet merged.',
       ({ stats }) => stats.compaction?.freeBytes ?? 0,
     ],
     ['state_tables', 'Table files of the state.', ofMerges(({ tables }) => tables)],

@@ -128,3 +128,28 @@ test('while space is short, a snapshot keeps only its allowance of replaced tabl
   expect(() => snapshot?.get(bytes(keyOf(1)))).toThrow('was closed to free disk space');
   expect(rig.disk.usedBytes).toBe(0);
 });
+
+test('deletes free space although a merge without them has used up the reserve', () => {
+  const { rig, fill } = loaded(0, { excessMax: 100, mergeWidth: 9, runsMax: 99, runsSlowdown: 50 });
+  for (let run = 0; run < 6; run++) rig.write(range(0, 3_000, VALUE).filter((_, at) => at % 6 === run));
+  const before = rig.disk.usedBytes;
+  fill(3 * TABLE_BYTES);
+  rig.store.freeSpace();
+  rig.time.advance(1_000);
+  expect(rig.events).toContain('state-job-failed');
+  rig.write(range(0, 1_500, undefined));
+  rig.time.advance(5_000);
+  expect(rig.disk.usedBytes).toBeLessThan(0.8 * before);
+  expect(recordsOf(rig.store)).toEqual(range(1_500, 3_000, VALUE));
+});
+
+test('while space is short, deleting a few large values among many small ones frees their space', () => {
+  const { rig, space } = loaded(10_000);
+  rig.write([['large', VALUE.repeat(2_000)]]);
+  rig.mergeAll();
+  const before = rig.disk.usedBytes;
+  space.isShort = true;
+  rig.write([['large', undefined]]);
+  rig.time.advance(2_000);
+  expect(rig.disk.usedBytes).toBeLessThan(before - 1_900 * VALUE.length);
+});

@@ -7,12 +7,17 @@ import { bytesOf, type Run, type RunSpan, tablesOf, type Version } from './versi
 
 /** An older run joins a merge if it is at most this many times larger than the largest so far. */
 const SIMILAR_SIZE = 2;
+/** Some seconds of work. The host takes a flush that waits far longer for a stuck disk. */
+const STEPS_BEFORE_FLUSH_MAX = 16;
 
 export function spanOf(runs: readonly Run[]): RunSpan {
   return { newest: (runs[0] as Run).id, oldest: (runs.at(-1) as Run).id };
 }
 
-/** An upper estimate of the bytes that a full merge frees: newer runs, trimmed parts of tables, and deleted records. */
+/**
+ * Estimates the bytes that a full merge frees: newer runs, trimmed parts of tables, and deleted records. It takes those
+ * to be of average size.
+ */
 export function excessBytes(version: Version): number {
   const oldest = version.at(-1);
   if (oldest === undefined) return 0;
@@ -27,8 +32,12 @@ export function excessBytes(version: Version): number {
   return fileBytes - bytesOf(oldest.slices) + (tombstones * fileBytes) / Math.max(1, records);
 }
 
-/** While disk space is short, even a small fraction of a large state is worth a full merge. */
+/**
+ * While disk space is short, even a small fraction of a large state is worth a full merge. So is any
+ * tombstone, because it may hide a value far above the average size.
+ */
 export function freesSpace(version: Version, { idleExcessMax, tableBytes }: LsmTuning): boolean {
+  if ([...tablesOf([version]).values()].some(({ tombstones }) => tombstones > 0)) return true;
   return excessBytes(version) > Math.min(idleExcessMax * bytesOf(version.at(-1)?.slices ?? []), tableBytes);
 }
 
@@ -71,5 +80,7 @@ export function isCrowded(version: Version, { runsMax, mergeWidth }: LsmTuning):
 export function stepsBeforeFlush(runCount: number, flushBytes: number, tuning: LsmTuning): number {
   if (runCount >= tuning.runsMax) return Number.POSITIVE_INFINITY;
   const steps = (flushBytes / tuning.tableBytes) * 2 ** (runCount - tuning.runsSlowdown);
-  return runCount < tuning.runsSlowdown ? Math.floor(steps) : Math.ceil(steps);
+  return runCount < tuning.runsSlowdown
+    ? Math.floor(steps)
+    : Math.min(Math.ceil(steps), STEPS_BEFORE_FLUSH_MAX);
 }

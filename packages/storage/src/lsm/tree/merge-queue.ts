@@ -1,7 +1,7 @@
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.ts';
 import type { LsmTuning } from '../tuning.ts';
-import { freesSpace, needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
+import { freesSpace, isCrowded, needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
 import { type MergeStep, nextStep } from './merge-step.ts';
 import { bytesOf, overlapping, type Run, type RunSpan, runsIn, type Version } from './version.ts';
 
@@ -44,7 +44,7 @@ export class MergeQueue {
 
   /** Merges all runs of the version, and then calls `done`. */
   addFull(version: Version, done: () => void): FullMerge {
-    this.#merges = this.#merges.filter((merge) => merge.done !== undefined);
+    this.dropAutomatic();
     const runs = version.length === 0 ? { newest: 0, oldest: 0 } : spanOf(version);
     const merge: Merge = { runs, kind: 'full', remaining: ALL_KEYS, done };
     this.#merges.push(merge);
@@ -54,6 +54,11 @@ export class MergeQueue {
         this.#merges = this.#merges.filter((other) => other !== merge);
       },
     };
+  }
+
+  /** The policy then chooses again, and includes the runs that were flushed since. */
+  dropAutomatic(): void {
+    this.#merges = this.#merges.filter((merge) => merge.done !== undefined);
   }
 
   debtBytes(version: Version): number {
@@ -98,7 +103,9 @@ export class MergeQueue {
     const isDue = (): boolean =>
       needsFullMerge(version, isIdle, this.#tuning) ||
       (this.#isSpaceShort() && freesSpace(version, this.#tuning));
-    if (!this.#merges.some(({ kind }) => kind === 'full') && isDue()) {
+    // A full merge keeps its runs until it ends, so it must leave room for the flushes of that time.
+    const mayStart = !isCrowded(version, this.#tuning) && !this.#merges.some(({ kind }) => kind === 'full');
+    if (mayStart && isDue()) {
       this.#merges = [{ runs: spanOf(version), kind: 'full', remaining: ALL_KEYS }];
       return;
     }

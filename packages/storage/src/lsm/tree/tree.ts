@@ -339,6 +339,8 @@ export class Tree {
     const holdsFlush =
       kind === 'write' || (this.#flushes.length > 0 && this.version.length >= tuning.runsMax);
     if (isDiskFull && holdsFlush) space?.waits(this);
+    // Newer tombstones may make the output fit.
+    if (isDiskFull && kind === 'merge') this.#merges.dropAutomatic();
     this.#retryTimer = timers.set(tuning.retryMs, () => {
       this.#retryTimer = undefined;
       this.#next();

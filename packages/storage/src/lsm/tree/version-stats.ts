@@ -5,7 +5,7 @@ export interface LsmStats {
   readonly runs: number;
   readonly tables: number;
   readonly tableBytes: number;
-  /** An upper estimate of what a full merge would free. */
+  /** An estimate of what a full merge would free. */
   readonly excessBytes: number;
   readonly corruptRanges: number;
 }
