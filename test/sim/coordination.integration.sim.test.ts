@@ -1,5 +1,6 @@
 import { report, type SimulationOptions, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
+import { uncovered } from './coverage.ts';
 
 // A few short runs of the transaction and watch workloads under all faults. The long suite runs fresh seeds.
 
@@ -14,10 +15,7 @@ function run(options: SimulationOptions) {
 test('transactions, watches and backups keep their guarantees through faults, moves and an upgrade', {
   timeout: 300_000,
 }, () => {
-  const results = [0, 1, 2].map((at) =>
-    run({ seed: FIRST + at, workload: 'coordination', seconds: 4, stores: 4, movesMs: 400, thinkMs: 30 }),
-  );
-  for (const name of [
+  const names = [
     'distributed',
     'conflicts',
     'unsupported',
@@ -27,12 +25,20 @@ test('transactions, watches and backups keep their guarantees through faults, mo
     'backupIntents',
     'clientCrashes',
     'clientPauses',
-  ] as const)
-    expect(
-      results.some(({ coordination }) => (coordination?.[name] ?? 0) > 0),
-      name,
-    ).toBe(true);
-  expect(results.some(({ moves }) => moves.done > 0)).toBe(true);
+    'moves',
+  ] as const;
+  const missing = uncovered(FIRST, names, (seed) => {
+    const { coordination, moves } = run({
+      seed,
+      workload: 'coordination',
+      seconds: 4,
+      stores: 4,
+      movesMs: 400,
+      thinkMs: 30,
+    });
+    return { ...coordination, moves: moves.done };
+  });
+  expect(missing).toEqual([]);
 });
 
 test('a seed determines every event of a run with client crashes', { timeout: 300_000 }, () => {
