@@ -67,7 +67,9 @@ describe('a data directory', () => {
     const data = await usedDirectory();
     const file = join(data, 'identity.json');
     writeFileSync(file, readFileSync(file).subarray(0, 40));
-    expect(await refusalOf(['--id', 's1', '--data', data])).toMatch(/identity\.json .*not JSON.*Move the/s);
+    expect(await refusalOf(['--id', 's1', '--data', data])).toMatch(
+      /identity\.json .*not JSON.*put the original file back.*has a quorum/s,
+    );
   });
 
   test('that lost its data but not its identity is refused', async () => {
