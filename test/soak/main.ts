@@ -23,7 +23,7 @@ import { ResourceSamples } from './resources.ts';
 const STUCK_MS = 240_000;
 /** After its signal aborts, an activity has this long to say what it was waiting for. */
 const EXPLAIN_MS = 15_000;
-const SAMPLE_MS = 2_000;
+const SAMPLE_MS = 5_000;
 /** The first round must be short enough for a run of a few minutes. */
 const PAUSE_MS_MAX = { firstRound: 10_000, later: 40_000 };
 
@@ -113,12 +113,10 @@ async function soak(deployment: Deployment): Promise<void> {
   await step('start', () => startCluster(deployment));
   const samples = new ResourceSamples(deployment);
   using _sampler = setInterval(() => {
-    try {
-      checkLogs(deployment);
-      samples.take();
-    } catch (error) {
-      failure.reject(error);
-    }
+    samples
+      .take()
+      .then(() => checkLogs(deployment))
+      .catch(failure.reject);
   }, SAMPLE_MS);
   {
     await using db = await deployment.connect();

@@ -1,15 +1,21 @@
+import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { memoryMiB, processorMs } from '../../tools/bench/vitals.ts';
+import { memoryMiB, metricsOf, processorMs } from '../../tools/bench/vitals.ts';
 import { type Deployment, SERVERS, type ServerName } from './deployment.ts';
 import { growsSteadily, periodMinima } from './growth.ts';
 
 const MIB = 1024 * 1024;
 
 /** Steady growth beyond these fails a run. */
-const ALLOWANCES = { 'memory MiB': 64, descriptors: 6, 'disk MiB': 64 } as const;
-/** Caches and log segments are still filling during a shorter run, so it finds only faster leaks. */
+const ALLOWANCES = { 'memory MiB': 64, descriptors: 6, 'state MiB': 64 } as const;
+/** Caches are still filling during a shorter run, so it finds only faster leaks. */
 const SHORT_RUN = { ms: 30 * 60_000, allowanceFactor: 3 };
+/**
+ * Light use needs an hour or more to fill the log, so it has a bound instead: twice the 16 MiB that each of three groups
+ * keeps, ten further segments, and the reserve file.
+ */
+const LOG_AND_RESERVE_MIB_MAX = 2 * 3 * 16 + 10 * 16 + 128;
 type Resource = keyof typeof ALLOWANCES;
 
 export interface Trend {
@@ -34,22 +40,37 @@ export class ResourceSamples {
     return [...this.#processorMsByPid.values()].reduce((sum, ms) => sum + ms, 0);
   }
 
-  take(): void {
+  /** Rejects if a log exceeds its bound. */
+  async take(): Promise<void> {
     for (const server of SERVERS) {
+      const isStore = server !== 'gateway';
+      // A store that is stopped or starting has no metrics, and is not sampled.
+      const youngMiB = isStore
+        ? await youngGenerationMiB(this.#deployment.addressOf(server)).catch(() => undefined)
+        : 0;
       const pid = this.#deployment.pidOf(server);
-      if (pid === undefined) continue;
+      if (pid === undefined || youngMiB === undefined) continue;
+      const diskMiB = (...names: string[]): number =>
+        isStore ? Math.round(allocatedBytes(join(this.#deployment.pathOf(server), ...names)) / MIB) : 0;
+      assert(
+        diskMiB() - diskMiB('state') <= LOG_AND_RESERVE_MIB_MAX,
+        `the log of ${server} exceeds its bound`,
+      );
       this.#processorMsByPid.set(pid, processorMs(pid));
       const values = {
-        'memory MiB': memoryMiB({ pid }),
+        'memory MiB': memoryMiB({ pid }) - youngMiB,
         descriptors: readdirSync(`/proc/${pid}/fd`).length,
-        'disk MiB':
-          server === 'gateway' ? 0 : Math.round(allocatedBytes(this.#deployment.pathOf(server)) / MIB),
+        'state MiB': diskMiB('state'),
       };
       this.#samples.push({ server, values });
     }
   }
 
   trends(elapsedMs: number): Trend[] {
+    assert(
+      SERVERS.every((name) => this.#samples.some(({ server }) => server === name)),
+      'a server was never sampled',
+    );
     const factor = elapsedMs < SHORT_RUN.ms ? SHORT_RUN.allowanceFactor : 1;
     return SERVERS.flatMap((server) => {
       const samples = this.#samples.filter((sample) => sample.server === server);
@@ -59,6 +80,13 @@ export class ResourceSamples {
       });
     });
   }
+}
+
+/** V8 enlarges it in steps, up to a fixed size. */
+async function youngGenerationMiB(address: string): Promise<number> {
+  const bytes = (await metricsOf({ address }))('nodejs_heap_space_size_total_bytes{space="new"}');
+  assert(bytes > 0, 'the metrics are not available');
+  return Math.round(bytes / MIB);
 }
 
 function allocatedBytes(directory: string): number {

@@ -19,7 +19,7 @@ export function processorMs(pid: number): number {
 }
 
 /** Scrapes the metrics once. The returned function sums the samples that start with a given name. */
-export async function metricsOf({ address }: DevStore): Promise<(name: string) => number> {
+export async function metricsOf({ address }: Pick<DevStore, 'address'>): Promise<(name: string) => number> {
   const lines = (await (await fetch(`http://${address}/metrics`)).text()).split('\n');
   return (name) =>
     lines.reduce((sum, line) => sum + (line.startsWith(name) ? Number(line.split(' ').at(-1)) : 0), 0);
