@@ -116,7 +116,7 @@ async function soak(deployment: Deployment): Promise<void> {
     samples
       .take()
       .then(() => checkLogs(deployment))
-      .catch(failure.reject);
+      .catch((error) => failure.reject(error));
   }, SAMPLE_MS);
   {
     await using db = await deployment.connect();
