@@ -493,7 +493,10 @@ const limits: readonly Row[] = [
     'a leader proposes recovery commands although its disk is full or slow',
     ['all disks are full'],
     stores,
-    changeOf('store/transactions/recovery-handler.ts')('spares: () => true', 'spares: () => false'),
+    changeOf('store/calls/remote-proposer.ts')(
+      'respond(replyOf(outcome)); });',
+      "respond(replyOf(outcome)); }, { isAllowedOnFullDisk: !('commands' in request) });",
+    ),
   ],
   [
     'transaction-full-disk-stops-a-settle',

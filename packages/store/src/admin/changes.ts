@@ -3,6 +3,7 @@ import {
   type CompactCommand,
   type ControllerCommand,
   type ControllerGroup,
+  decodeControllerResponse,
   encodeControllerEntry,
   encodeLoads,
   entryFormatOf,
@@ -13,6 +14,7 @@ import {
   type RepairCommand,
   type Replacement,
   replacementsAhead,
+  stampControllerEntry,
 } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
 import type { ControlCodec, ControlValue, LogSink } from '@flotilla/ports';
@@ -25,7 +27,7 @@ import {
   PLAN_MOVES_MAX,
   policyExtensionNames,
 } from '@flotilla/wire';
-import { ControllerProposal } from '../config/controller-proposal.ts';
+import { type ProposalOutcome, propose } from '../calls/propose.ts';
 import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
 import { sourcesWithSpike } from '../history/spikes.ts';
 import { type LearnerRequest, learnerRemovalProblem } from './learners-check.ts';
@@ -413,33 +415,27 @@ export class Changes {
     author: string,
     reply: Respond,
   ): void {
-    const { host, codec, stampFor } = this.#options;
-    let proposal: ControllerProposal;
+    const { codec } = this.#options;
+    let entry: Uint8Array;
     try {
-      proposal = new ControllerProposal({
-        codec,
-        command,
-        requestId,
-        author,
-        stamp: () => stampFor(replica),
-        done: (outcome) => {
-          if (!('refused' in outcome)) {
-            reply(outcome.ok ? success(outcome) : outcome);
-          } else if (outcome.refused === 'lost') {
-            const what = 'the controller lost its leader: the change may or may not have happened';
-            reply(failure('unknown-outcome', `${what}; retry with the same request id`, 'backoff'));
-          } else {
-            const { refused } = outcome;
-            reply(leaderChanged(refused.kind === 'overloaded' ? refused.what : 'its leader just changed'));
-          }
-        },
-      });
+      entry = encodeControllerEntry(codec, command, requestId, author);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       reply(failure('bad-request', cause.message));
       return;
     }
-    host.propose(replica, proposal);
+    const settled = (outcome: ProposalOutcome): void => {
+      if (outcome.kind === 'applied') {
+        const response = decodeControllerResponse(codec, outcome.results);
+        reply(response.ok ? success(response) : response);
+      } else if (outcome.kind === 'lost') {
+        const what = 'the controller lost its leader: the change may or may not have happened';
+        reply(failure('unknown-outcome', `${what}; retry with the same request id`, 'backoff'));
+      } else {
+        reply(leaderChanged(outcome.kind === 'overloaded' ? outcome.what : 'its leader just changed'));
+      }
+    };
+    propose(this.#options, replica, entry, settled, { stamp: stampControllerEntry });
   }
 }
 

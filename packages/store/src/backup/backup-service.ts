@@ -12,10 +12,10 @@ import {
   endResults,
   isBackupRead,
   readBackupRequest,
-  stampEntry,
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
+import { propose } from '../calls/propose.ts';
 import { longestRoundTripMs } from '../calls/round-trip.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { BatchOwner } from '../rpc/write-batch.ts';
@@ -87,29 +87,15 @@ export class BackupService {
     const { attempt } = step;
     const isMark = step.step === BackupStep.mark;
     if (step.step !== BackupStep.renew) this.#release(replica, attempt);
-    const data = backupEntry(step);
-    const result = new Writer(256);
     let hasFailed = false;
-    const failed = (): void => {
+    // A cluster whose disks are full can still be backed up.
+    propose({ host, stampFor: () => owner.stampFor(replica) }, replica, backupEntry(step), (outcome) => {
+      if (outcome.kind === 'applied') return respond(call, outcome.results);
       hasFailed = true;
       if (isMark) this.#release(replica, attempt);
-    };
-    host.propose(replica, {
-      data,
-      // A cluster whose disks are full can still be backed up.
-      spares: () => true,
-      prepare: () => stampEntry(data, owner.stampFor(replica)),
-      out: () => result,
-      applied: () => respond(call, result),
-      refused: (refusal) => {
-        failed();
-        this.#refuse(call, refusal);
-      },
-      lost: () => {
-        failed();
-        writeBatchStatus(connection.replies, request, BatchStatus.unknown);
-        connection.replied();
-      },
+      if (outcome.kind !== 'lost') return this.#refuse(call, outcome);
+      writeBatchStatus(connection.replies, request, BatchStatus.unknown);
+      connection.replied();
     });
     if (!isMark || hasFailed || this.#holds.has(replica)) return;
     // The slowest group commits its mark, and then the client's confirmation travels here.
@@ -130,7 +116,7 @@ export class BackupService {
         machineOf(replica).backups.read(read, owner.logTime(), result);
       },
       deliver: () => {
-        respond(call, result);
+        respond(call, result.bytes.subarray(0, result.length));
         if (!isPage) this.#release(replica, read.attempt);
       },
       refused: (refusal) => this.#refuse(call, refusal),
@@ -167,10 +153,10 @@ function machineOf(replica: Replica): DataGroup {
   return replica.machine as DataGroup;
 }
 
-function respond({ connection, request }: Call, result: Writer): void {
+function respond({ connection, request }: Call, results: Uint8Array): void {
   const { replies } = connection;
   const lengthAt = beginResults(replies, request);
-  replies.raw(result.bytes.subarray(0, result.length));
+  replies.raw(results);
   endResults(replies, lengthAt);
   connection.replied();
 }

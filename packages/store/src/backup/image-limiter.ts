@@ -1,7 +1,7 @@
 import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { backupEntry, DataGroup } from '@flotilla/kv';
-import { BackupStep, backupLimits, stampEntry } from '@flotilla/wire';
-import { BackgroundProposal } from '../config/controller-proposal.ts';
+import { BackupStep, backupLimits } from '@flotilla/wire';
+import { propose } from '../calls/propose.ts';
 import type { StoreContext } from '../node/context.ts';
 
 const PERIOD_MS = 1_000;
@@ -26,7 +26,7 @@ export class ImageLimiter {
   }
 
   #check(replica: Replica): void {
-    const { host, log, stampFor } = this.#context;
+    const { host, log } = this.#context;
     const { isServing, broken, machine } = replica;
     if (!isServing || broken !== undefined || !(machine instanceof DataGroup)) return;
     const { attempt, imageBytes } = machine.backups.usage();
@@ -35,11 +35,7 @@ export class ImageLimiter {
     if (imageBytes <= (isDiskFull ? backupLimits.imageBytesOnFullDisk : backupLimits.imageBytes)) return;
     log.log('warn', 'backup-marks-dropped', { gid: replica.group.gid, imageBytes, isDiskFull });
     this.#inFlight.add(replica);
-    const proposal = new BackgroundProposal(
-      backupEntry({ step: BackupStep.unmark, attempt, shard: undefined }),
-      (data) => stampEntry(data, stampFor(replica)),
-      () => this.#inFlight.delete(replica),
-    );
-    host.propose(replica, proposal);
+    const entry = backupEntry({ step: BackupStep.unmark, attempt, shard: undefined });
+    propose(this.#context, replica, entry, () => this.#inFlight.delete(replica));
   }
 }

@@ -1,8 +1,13 @@
 import type { StoreId } from '@flotilla/base';
-import { ControllerGroup } from '@flotilla/controller';
+import {
+  type ControllerCommand,
+  ControllerGroup,
+  encodeControllerEntry,
+  stampControllerEntry,
+} from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
 import { entryFormats, type ReplicaPlace, type StoreInfo } from '@flotilla/wire';
-import { ControllerProposal } from '../config/controller-proposal.ts';
+import { propose } from '../calls/propose.ts';
 import type { StoreOptions, StorePorts } from '../ports.ts';
 
 /** How long the leader waits to learn the formats of a bootstrap store before it assumes the oldest. */
@@ -50,26 +55,21 @@ export class FirstConfig {
   }
 
   #propose(replica: Replica, format: number): void {
-    const { host, ports, store, clusterId, stampFor } = this.#options;
+    const { ports, store, clusterId } = this.#options;
     this.#isProposed = true;
-    const proposal = new ControllerProposal({
-      codec: ports.codec,
-      command: {
-        kind: 'found',
-        clusterId: clusterId(),
-        shardCount: store.shardCount,
-        replicas: replica.members,
-        stores: replica.members.map((member) => this.#factsOf(member)),
-        format,
-      },
-      requestId: '',
-      author: `store ${store.storeId}`,
-      stamp: () => stampFor(replica),
-      done: () => {
-        this.#isProposed = false;
-      },
-    });
-    host.propose(replica, proposal);
+    const command: ControllerCommand = {
+      kind: 'found',
+      clusterId: clusterId(),
+      shardCount: store.shardCount,
+      replicas: replica.members,
+      stores: replica.members.map((member) => this.#factsOf(member)),
+      format,
+    };
+    const entry = encodeControllerEntry(ports.codec, command, '', `store ${store.storeId}`);
+    const settled = (): void => {
+      this.#isProposed = false;
+    };
+    propose(this.#options, replica, entry, settled, { stamp: stampControllerEntry });
   }
 
   #factsOf({ storeId, storeIncarnation: incarnation }: ReplicaPlace): StoreInfo {

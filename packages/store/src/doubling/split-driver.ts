@@ -7,9 +7,8 @@ import {
   limits,
   type SplitEntry,
   type StatusProblem,
-  stampEntry,
 } from '@flotilla/wire';
-import { BackgroundProposal } from '../config/controller-proposal.ts';
+import { propose } from '../calls/propose.ts';
 import { CopyRateLimiter } from '../moves/throttle/copy-rate-limiter.ts';
 import type { StoreContext } from '../node/context.ts';
 
@@ -148,11 +147,11 @@ export class SplitDriver {
   }
 
   #step(replica: Replica, machine: DataGroup, run: Run, entry: SplitEntry): void {
-    const { host, now, stampFor } = this.#context;
+    const { now } = this.#context;
     const before = machine.shard(entry.shard);
     const startedAtMs = now();
     run.dueAtMs = Number.POSITIVE_INFINITY;
-    const settled = (): void => {
+    propose(this.#context, replica, splitEntry(entry), () => {
       this.#limiter.applied(now() - startedAtMs);
       const after = machine.shard(entry.shard);
       const hasChanged =
@@ -160,11 +159,7 @@ export class SplitDriver {
       const delayMs = hasChanged ? 0 : RETRY_MS;
       run.dueAtMs = now() + delayMs;
       this.#tickAfter(delayMs);
-    };
-    host.propose(
-      replica,
-      new BackgroundProposal(splitEntry(entry), (data) => stampEntry(data, stampFor(replica)), settled),
-    );
+    });
   }
 
   #report({ group }: Replica, run: Run): void {

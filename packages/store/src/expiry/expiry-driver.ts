@@ -1,7 +1,6 @@
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import { stampEntry } from '@flotilla/wire';
-import { BackgroundProposal } from '../config/controller-proposal.ts';
+import { propose } from '../calls/propose.ts';
 
 export interface ExpiryDriverOptions {
   readonly host: Host;
@@ -44,8 +43,7 @@ export class ExpiryDriver {
 
   /** Proposes an entry if this store leads the group, something is due and no such entry is in flight. */
   expire(gid: number): void {
-    const { host, stampFor } = this.#options;
-    const replica = host.replica(gid);
+    const replica = this.#options.host.replica(gid);
     const machine = replica && ledMachine(replica);
     if (replica === undefined || machine === undefined) {
       this.#dueAt.delete(gid);
@@ -58,11 +56,7 @@ export class ExpiryDriver {
     this.#updateDueTime(replica);
     if (entry === undefined) return;
     this.#inFlight.add(gid);
-    const prepare = (data: Uint8Array): void => stampEntry(data, stampFor(replica));
-    const settled = (): void => {
-      this.#inFlight.delete(gid);
-    };
-    host.propose(replica, new BackgroundProposal(entry, prepare, settled));
+    propose(this.#options, replica, entry, () => this.#inFlight.delete(gid));
   }
 
   /** Reads stored state. If that is corrupt, only this replica stops. */

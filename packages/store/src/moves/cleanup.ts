@@ -5,7 +5,7 @@ import { type ClusterConfig, MoveAnswer, type MoveEntry, MoveStep, MoveStepStatu
 import type { MoveContext } from './context.ts';
 import { moveKey } from './move-order.ts';
 import { MoveReports } from './move-reports.ts';
-import { StepProposal } from './step-proposal.ts';
+import { proposeStep } from './step-proposal.ts';
 
 /** Scan interval while the config is unchanged and there is nothing to clean up. */
 const IDLE_MS = 1_000;
@@ -89,16 +89,10 @@ export class MoveCleanup {
     const name = `${groupNameText(replica.group)} ${moveKey(step)}`;
     if (this.#open.has(name) || this.#open.size >= OPEN_MAX) return;
     this.#open.add(name);
-    const proposal = new StepProposal({
-      step,
-      stamp: () => this.#context.stampFor(replica),
-      spares: true,
-      done: (reply) => {
-        this.#open.delete(name);
-        if (reply.fate === MoveStepStatus.answered) this.#log(replica, step, reply.outcome.answer);
-      },
+    proposeStep(this.#context, replica, step, (reply) => {
+      this.#open.delete(name);
+      if (reply.fate === MoveStepStatus.answered) this.#log(replica, step, reply.outcome.answer);
     });
-    this.#context.host.propose(replica, proposal);
   }
 
   #log(replica: Replica, { step, moveId, shard }: MoveEntry, answer: MoveAnswer): void {

@@ -1,4 +1,4 @@
-import { DecodeError, Prng, type StoreId, VirtualTime } from '@flotilla/base';
+import { Prng, type StoreId, VirtualTime } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { Lane, PeerLinks } from '@flotilla/ports';
 import {
@@ -7,6 +7,7 @@ import {
   decodeMoveStepRequest,
   encodeMoveReply,
   encodeMoveStepReply,
+  encodeMoveStepRequest,
   FrameKind,
   MoveAnswer,
   type MoveEntry,
@@ -20,7 +21,6 @@ import {
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MoveCalls } from './move-calls.ts';
 import { CopyHandler } from './source/copy-handler.ts';
-import { StepHandler } from './step-handler.ts';
 import { WriteThrottle } from './throttle/write-throttle.ts';
 
 const places = ['s1', 's2', 's3'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'a' }));
@@ -49,9 +49,8 @@ function callsOf(storeId: StoreId, seed = 1): MoveCalls {
   const host = { replica: () => undefined } as unknown as Host;
   const timers = time;
   const throttle = new WriteThrottle(() => time.monoMs());
-  const copyHandler = new CopyHandler({ host, links, timers, throttle });
-  const stepHandler = new StepHandler({ host, links, stampFor: () => 0 });
-  return new MoveCalls({ storeId, host, links, timers, random: new Prng(seed), copyHandler, stepHandler });
+  const copyHandler = new CopyHandler({ host, timers, throttle });
+  return new MoveCalls({ storeId, host, links, timers, stampFor: () => 0 }, new Prng(seed), copyHandler);
 }
 
 beforeEach(() => {
@@ -73,10 +72,10 @@ describe('a copy request', () => {
     const { id, question: asked } = decodeCopyRequest(sent[0]?.body as Uint8Array);
     expect(sent).toMatchObject([{ to: 's2', kind: FrameKind.moveAsk }]);
     expect(asked).toEqual(question);
-    calls.onReply('s3', encodeMoveReply(id, noted));
+    calls.onFrame('s3', FrameKind.moveReply, encodeMoveReply(id, noted));
     expect(replies).toEqual([]);
-    calls.onReply('s2', encodeMoveReply(id, noted));
-    calls.onReply('s2', encodeMoveReply(id, noted));
+    calls.onFrame('s2', FrameKind.moveReply, encodeMoveReply(id, noted));
+    calls.onFrame('s2', FrameKind.moveReply, encodeMoveReply(id, noted));
     time.advance(5_000);
     expect(replies).toEqual([noted]);
   });
@@ -112,7 +111,7 @@ describe('a copy request', () => {
     other.ask('s2', group, question, (reply) => replies.push(reply));
     const [former, present] = sent.map(({ body }) => decodeCopyRequest(body).id);
     expect(former).not.toBe(present);
-    other.onReply('s2', encodeMoveReply(former as number, noted));
+    other.onFrame('s2', FrameKind.moveReply, encodeMoveReply(former as number, noted));
     expect(replies).toEqual([]);
   });
 
@@ -134,7 +133,11 @@ describe('a step for another group', () => {
   function answer(reply: MoveStepReply): void {
     const last = sent.at(-1);
     if (last === undefined) throw new Error('nothing was sent');
-    calls.onStepReply(last.to, encodeMoveStepReply(decodeMoveStepRequest(last.body).id, reply));
+    calls.onFrame(
+      last.to,
+      FrameKind.moveStepReply,
+      encodeMoveStepReply(decodeMoveStepRequest(last.body).id, reply),
+    );
   }
 
   const to = (): readonly StoreId[] => sent.map((frame) => frame.to);
@@ -215,7 +218,9 @@ describe('the step handler', () => {
     ['activate empty', { step: MoveStep.activateEmpty, moveId: 17, shard: 4, epoch: 2 }],
     ['import', { step: MoveStep.importChunk, moveId: 17, shard: 4, page: new Uint8Array(3) }],
   ] as const)('rejects a remote request to %s', (_what, step) => {
-    const handler = new StepHandler({ host: {} as Host, links: {} as PeerLinks, stampFor: () => 0 });
-    expect(() => handler.handle(group, step, () => {})).toThrow(DecodeError);
+    const frame = encodeMoveStepRequest({ id: 1, group, step });
+    expect(() => calls.onFrame('s2', FrameKind.moveStep, frame)).toThrow(
+      /cannot be requested by another store/,
+    );
   });
 });

@@ -1,117 +1,114 @@
-import type { GroupName, StoreId } from '@flotilla/base';
-import type { Host } from '@flotilla/host';
-import { Lane, type PeerLinks, type Random, type Timers } from '@flotilla/ports';
+import { DecodeError, type GroupName, type StoreId } from '@flotilla/base';
+import { moveEntry } from '@flotilla/kv';
+import { Lane, type Random } from '@flotilla/ports';
 import {
+  type CopyRequest,
   type CopyRequestBody,
+  decodeCopyRequest,
   decodeMoveReply,
   decodeMoveStepReply,
+  decodeMoveStepRequest,
   encodeCopyRequest,
+  encodeMoveReply,
+  encodeMoveStepReply,
   encodeMoveStepRequest,
   FrameKind,
   type GroupRecord,
   type MoveEntry,
   type MoveReply,
+  MoveStep,
   type MoveStepReply,
+  type MoveStepRequest,
   MoveStepStatus,
 } from '@flotilla/wire';
-import { LeaderSearch } from '../calls/leader-search.ts';
-import { PendingCalls } from '../calls/pending-calls.ts';
+import { PeerCall, type PeerCallContext, type PeerMethod, type ReplyCallback } from '../calls/peer-call.ts';
+import type { ProposalContext } from '../calls/propose.ts';
+import { type ProposalMethod, RemoteProposer } from '../calls/remote-proposer.ts';
 import type { CopyHandler } from './source/copy-handler.ts';
-import type { StepHandler } from './step-handler.ts';
+import { stepReplyOf } from './step-proposal.ts';
 
-/** Timeouts before another store is tried. Reading a page takes a few ms; a step takes a commit. */
+/** Before another store is tried. Reading a page takes a few ms. */
 const COPY_TIMEOUT_MS = 1_000;
-const STEP_TIMEOUT_MS = 1_500;
 
-export interface MoveCallsOptions {
-  readonly storeId: StoreId;
-  readonly host: Host;
-  readonly links: PeerLinks;
-  readonly timers: Timers;
-  readonly random: Random;
-  readonly copyHandler: CopyHandler;
-  readonly stepHandler: StepHandler;
-}
+const copyMethod: PeerMethod<Omit<CopyRequest, 'id'>, MoveReply> = {
+  lane: Lane.bulk,
+  requestKind: FrameKind.moveAsk,
+  replyKind: FrameKind.moveReply,
+  encodeRequest: encodeCopyRequest,
+  decodeRequest: decodeCopyRequest,
+  encodeReply: encodeMoveReply,
+  decodeReply: decodeMoveReply,
+};
 
-/** The reply is undefined if no leader was found or none responded. The step may still have been applied. */
-export type StepDone = (reply: MoveStepReply | undefined) => void;
+/** Steps that may be requested from outside the group. Only the group's own leader initiates the others. */
+const remoteSteps: ReadonlySet<MoveStep> = new Set([
+  MoveStep.beginExport,
+  MoveStep.trimExport,
+  MoveStep.freeze,
+  MoveStep.cancel,
+  MoveStep.abort,
+]);
 
-/**
- * Sends move requests to other groups. A copy request goes to the store that the caller chose; a step goes to
- * the group's leader. Requests to the local store bypass the network. Callbacks are never synchronous.
- */
+const stepMethod: ProposalMethod<Omit<MoveStepRequest, 'id'>, MoveStepReply> = {
+  lane: Lane.consensus,
+  requestKind: FrameKind.moveStep,
+  replyKind: FrameKind.moveStepReply,
+  encodeRequest: encodeMoveStepRequest,
+  decodeRequest: (body) => {
+    const request = decodeMoveStepRequest(body);
+    const { step } = request.step;
+    if (remoteSteps.has(step)) return request;
+    throw new DecodeError(`move step ${step} cannot be requested by another store`, { step });
+  },
+  encodeReply: encodeMoveStepReply,
+  decodeReply: decodeMoveStepReply,
+  timeoutMs: 1_500,
+  entryOf: ({ step }) => moveEntry(step, 0),
+  replyOf: stepReplyOf,
+  notLeader: (leader) => ({ fate: MoveStepStatus.notLeader, leader }),
+  redirectOf: (reply) => (reply.fate === MoveStepStatus.notLeader ? reply.leader : undefined),
+  overloaded: { fate: MoveStepStatus.overloaded, retryAfterMs: 50 },
+  overloadFailpoint: 'step-refused',
+};
+
+/** Sends move requests to other groups, and serves those of other stores. Callbacks are never synchronous. */
 export class MoveCalls {
-  readonly #options: MoveCallsOptions;
-  readonly #copyRequests: PendingCalls<MoveReply>;
-  readonly #steps: PendingCalls<MoveStepReply>;
-  readonly #leaders: LeaderSearch;
+  readonly #copies: PeerCall<Omit<CopyRequest, 'id'>, MoveReply>;
+  readonly #steps: RemoteProposer<Omit<MoveStepRequest, 'id'>, MoveStepReply>;
 
-  constructor(options: MoveCallsOptions) {
-    this.#options = options;
-    this.#leaders = new LeaderSearch(options);
-    this.#copyRequests = new PendingCalls(options.timers, options.random.fork('questions'));
-    this.#steps = new PendingCalls(options.timers, options.random.fork('steps'));
+  constructor(context: PeerCallContext & ProposalContext, random: Random, copyHandler: CopyHandler) {
+    this.#copies = new PeerCall(context, random.fork('questions'), copyMethod, (request, respond) =>
+      copyHandler.handle(request.group, request.question, respond),
+    );
+    this.#steps = new RemoteProposer(context, random.fork('steps'), stepMethod);
   }
 
-  /** Sends a copy request. The reply is undefined if the store did not respond. */
-  ask(
-    storeId: StoreId,
-    group: GroupName,
-    question: CopyRequestBody,
-    done: (reply: MoveReply | undefined) => void,
-  ): void {
-    const { storeId: own, links, timers, copyHandler } = this.#options;
-    if (storeId === own) {
-      timers.soon(() => copyHandler.handle(group, question, done));
-      return;
-    }
-    const send = (id: number): boolean => {
-      const frame = encodeCopyRequest({ id, group, question });
-      return links.send(storeId, Lane.bulk, FrameKind.moveAsk, frame, 'normal');
-    };
-    this.#copyRequests.open(storeId, COPY_TIMEOUT_MS, send, done);
+  /** Unsettled steps that this store has proposed for its callers. */
+  get openSteps(): number {
+    return this.#steps.open;
+  }
+
+  /** Sends a copy request to the store that the caller chose. */
+  ask(storeId: StoreId, group: GroupName, question: CopyRequestBody, done: ReplyCallback<MoveReply>): void {
+    this.#copies.call(storeId, { group, question }, COPY_TIMEOUT_MS, done);
   }
 
   /** Finds the group's leader and sends it a step. */
-  step(group: GroupRecord, step: MoveEntry, done: StepDone): void {
-    this.#leaders.call<MoveStepReply>(group, {
-      send: (storeId, settled) => this.#sendStep(storeId, group, step, settled),
-      redirectOf: (reply) => (reply.fate === MoveStepStatus.notLeader ? reply.leader : undefined),
-      done,
-    });
+  step(group: GroupRecord, step: MoveEntry, done: ReplyCallback<MoveStepReply>): void {
+    this.#steps.propose({ group, step }, done);
   }
 
   /** Returns the group's last known leader. */
   leaderOf(group: GroupName): StoreId | undefined {
-    return this.#leaders.leaderOf(group);
+    return this.#steps.leaders.leaderOf(group);
   }
 
-  onReply(from: StoreId, body: Uint8Array): void {
-    const { id, reply } = decodeMoveReply(body);
-    this.#copyRequests.settle(from, id, reply);
-  }
-
-  onStepReply(from: StoreId, body: Uint8Array): void {
-    const { id, reply } = decodeMoveStepReply(body);
-    this.#steps.settle(from, id, reply);
+  onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
+    return this.#copies.onFrame(from, kind, body) || this.#steps.peerCall.onFrame(from, kind, body);
   }
 
   peerDown(storeId: StoreId): void {
-    this.#copyRequests.peerDown(storeId);
-    this.#steps.peerDown(storeId);
-  }
-
-  #sendStep(storeId: StoreId, group: GroupRecord, step: MoveEntry, done: StepDone): void {
-    const { storeId: own, timers, stepHandler, links } = this.#options;
-    if (storeId === own) {
-      timers.soon(() => stepHandler.handle(group, step, done));
-      return;
-    }
-    const send = (id: number): boolean => {
-      const { gid, incarnation } = group;
-      const frame = encodeMoveStepRequest({ id, group: { gid, incarnation }, step });
-      return links.send(storeId, Lane.consensus, FrameKind.moveStep, frame, 'normal');
-    };
-    this.#steps.open(storeId, STEP_TIMEOUT_MS, send, done);
+    this.#copies.peerDown(storeId);
+    this.#steps.peerCall.peerDown(storeId);
   }
 }

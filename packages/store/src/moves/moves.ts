@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import { type ClusterConfig, FrameKind, type MoveProgress } from '@flotilla/wire';
+import type { ClusterConfig, MoveProgress } from '@flotilla/wire';
 import { CancellationDriver } from './cancellation.ts';
 import { MoveCleanup } from './cleanup.ts';
 import type { MoveContext } from './context.ts';
@@ -7,7 +7,6 @@ import { MoveCalls } from './move-calls.ts';
 import { type MoveOrder, ordersOf } from './move-order.ts';
 import { CopyHandler } from './source/copy-handler.ts';
 import { MoveStats } from './stats.ts';
-import { StepHandler } from './step-handler.ts';
 import { MoveDriver } from './target/move-driver.ts';
 import { WriteThrottle } from './throttle/write-throttle.ts';
 
@@ -19,8 +18,6 @@ export class Moves {
   readonly throttle: WriteThrottle;
   readonly stats: MoveStats = new MoveStats();
   readonly #context: MoveContext;
-  readonly #copyHandler: CopyHandler;
-  readonly #stepHandler: StepHandler;
   readonly #calls: MoveCalls;
   readonly #driver: MoveDriver;
   readonly #cleanup: MoveCleanup;
@@ -33,20 +30,18 @@ export class Moves {
   #isPlanDue = false;
 
   constructor(context: MoveContext) {
-    const { storeId, host, links, timers, random, stampFor, now, rare } = context;
+    const { host, timers, random, now, rare } = context;
     this.#context = context;
     this.throttle = new WriteThrottle(now);
-    this.#copyHandler = new CopyHandler({ host, links, timers, throttle: this.throttle, rare });
-    this.#stepHandler = new StepHandler({ host, links, stampFor, rare });
-    const handlers = { copyHandler: this.#copyHandler, stepHandler: this.#stepHandler };
-    this.#calls = new MoveCalls({ storeId, host, links, timers, random, ...handlers });
+    const copyHandler = new CopyHandler({ host, timers, throttle: this.throttle, rare });
+    this.#calls = new MoveCalls(context, random, copyHandler);
     this.#driver = new MoveDriver(context, this.#calls, this.stats, () => this.#wake());
     this.#cleanup = new MoveCleanup(context);
     this.#cancels = new CancellationDriver(context, this.#calls, () => this.changed());
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
-    return { moveSteps: this.#stepHandler.open, moveCancels: this.#cancels.inFlight };
+    return { moveSteps: this.#calls.openSteps, moveCancels: this.#cancels.inFlight };
   }
 
   /** Returns open and recently ended moves into groups that this store leads. */
@@ -72,22 +67,7 @@ export class Moves {
 
   /** Returns true if the frame belongs to the move protocol. */
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
-    switch (kind) {
-      case FrameKind.moveAsk:
-        this.#copyHandler.onFrame(from, body);
-        return true;
-      case FrameKind.moveReply:
-        this.#calls.onReply(from, body);
-        return true;
-      case FrameKind.moveStep:
-        this.#stepHandler.onFrame(from, body);
-        return true;
-      case FrameKind.moveStepReply:
-        this.#calls.onStepReply(from, body);
-        return true;
-      default:
-        return false;
-    }
+    return this.#calls.onFrame(from, kind, body);
   }
 
   peerDown(storeId: StoreId): void {

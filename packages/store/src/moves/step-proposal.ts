@@ -1,62 +1,34 @@
-import { Reader, Writer } from '@flotilla/base';
-import type { Proposal, Refusal } from '@flotilla/host';
+import { Reader } from '@flotilla/base';
+import type { Replica } from '@flotilla/host';
 import { moveEntry } from '@flotilla/kv';
+import { type MoveEntry, type MoveStepReply, MoveStepStatus, readMoveOutcome } from '@flotilla/wire';
 import {
-  type MoveEntry,
-  type MoveStepReply,
-  MoveStepStatus,
-  readMoveOutcome,
-  stampEntry,
-} from '@flotilla/wire';
+  type ProposalContext,
+  type ProposalOptions,
+  type ProposalOutcome,
+  propose,
+} from '../calls/propose.ts';
 
-export interface StepProposalOptions {
-  readonly step: MoveEntry;
-  readonly stamp: () => number;
-  /** Whether the step is allowed on a nearly full disk. True unless it imports data. */
-  readonly spares: boolean;
-  /** Called once. A not-leader reply carries no leader hint. */
-  readonly done: (reply: MoveStepReply) => void;
+/** Proposes a move step to a local group. A not-leader reply carries no leader hint. */
+export function proposeStep(
+  context: ProposalContext,
+  replica: Replica,
+  step: MoveEntry,
+  done: (reply: MoveStepReply) => void,
+  options?: ProposalOptions,
+): void {
+  propose(context, replica, moveEntry(step, 0), (outcome) => done(stepReplyOf(outcome)), options);
 }
 
-/** A proposal of one move step. */
-export class StepProposal implements Proposal {
-  readonly data: Uint8Array;
-  readonly #options: StepProposalOptions;
-  readonly #out = new Writer(64);
-
-  constructor(options: StepProposalOptions) {
-    this.#options = options;
-    this.data = moveEntry(options.step, 0);
-  }
-
-  spares(): boolean {
-    return this.#options.spares;
-  }
-
-  prepare(): void {
-    stampEntry(this.data, this.#options.stamp());
-  }
-
-  out(): Writer {
-    return this.#out;
-  }
-
-  applied(): void {
-    this.#options.done({
-      fate: MoveStepStatus.answered,
-      outcome: readMoveOutcome(new Reader(this.#out.take())),
-    });
-  }
-
-  refused(refusal: Refusal): void {
-    this.#options.done(
-      refusal.kind === 'overloaded'
-        ? { fate: MoveStepStatus.overloaded, retryAfterMs: refusal.retryAfterMs }
-        : { fate: MoveStepStatus.notLeader, leader: '' },
-    );
-  }
-
-  lost(): void {
-    this.#options.done({ fate: MoveStepStatus.unknown });
+export function stepReplyOf(outcome: ProposalOutcome): MoveStepReply {
+  switch (outcome.kind) {
+    case 'applied':
+      return { fate: MoveStepStatus.answered, outcome: readMoveOutcome(new Reader(outcome.results)) };
+    case 'overloaded':
+      return { fate: MoveStepStatus.overloaded, retryAfterMs: outcome.retryAfterMs };
+    case 'not-leader':
+      return { fate: MoveStepStatus.notLeader, leader: '' };
+    case 'lost':
+      return { fate: MoveStepStatus.unknown };
   }
 }

@@ -1,9 +1,8 @@
 import { formatRoundedDuration, plural, type StoreId } from '@flotilla/base';
 import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup, type Decision, type Intent } from '@flotilla/kv';
-import { FrameKind, Op, Status, type StatusProblem, TransactionFailure } from '@flotilla/wire';
+import { Op, Status, type StatusProblem, TransactionFailure } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
-import { RecoveryHandler } from './recovery-handler.ts';
 import { ShardCalls } from './shard-calls.ts';
 
 const RETRY_MS = 100;
@@ -31,7 +30,6 @@ function machineOf(replica: Replica | undefined): DataGroup | undefined {
 export class TransactionRecovery {
   readonly #context: StoreContext;
   readonly #logTime: () => number;
-  readonly #handler: RecoveryHandler;
   readonly #calls: ShardCalls;
   readonly #watch: ReplicaWatch;
   /** Led groups that may have open transactions. They may quiesce meanwhile. */
@@ -45,13 +43,12 @@ export class TransactionRecovery {
   constructor(context: StoreContext, logTime: () => number) {
     this.#context = context;
     this.#logTime = logTime;
-    this.#handler = new RecoveryHandler(context);
-    this.#calls = new ShardCalls(context, this.#handler);
+    this.#calls = new ShardCalls(context);
     this.#watch = context.host.watch();
   }
 
   get openProposals(): number {
-    return this.#handler.open;
+    return this.#calls.proposer.open;
   }
 
   /** Called after each applied entry. */
@@ -84,14 +81,11 @@ export class TransactionRecovery {
 
   /** Returns true if the frame belongs to transaction recovery. */
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
-    if (kind === FrameKind.recovery) this.#handler.onFrame(from, body);
-    else if (kind === FrameKind.recoveryReply) this.#calls.onReply(from, body);
-    else return false;
-    return true;
+    return this.#calls.proposer.peerCall.onFrame(from, kind, body);
   }
 
   peerDown(storeId: StoreId): void {
-    this.#calls.peerDown(storeId);
+    this.#calls.proposer.peerCall.peerDown(storeId);
   }
 
   stats(): OpenTransactionStats {

@@ -1,26 +1,42 @@
-import { DecodeError, groupBy, Reader, type StoreId } from '@flotilla/base';
+import { DecodeError, groupBy, Reader } from '@flotilla/base';
+import { recoveryEntry } from '@flotilla/kv';
 import { Lane } from '@flotilla/ports';
 import {
   decodeRecoveryReply,
+  decodeRecoveryRequest,
+  encodeRecoveryReply,
   encodeRecoveryRequest,
   FrameKind,
   type GroupRecord,
   type RecoveryCommand,
   type RecoveryReply,
+  type RecoveryRequest,
   type Result,
   readResult,
   Status,
   type TransactionCommand,
   transactionFields,
 } from '@flotilla/wire';
-import { LeaderSearch } from '../calls/leader-search.ts';
-import { PendingCalls } from '../calls/pending-calls.ts';
+import { type ProposalMethod, RemoteProposer } from '../calls/remote-proposer.ts';
 import type { StoreContext } from '../node/context.ts';
-import type { RecoveryHandler } from './recovery-handler.ts';
 
-/** Before another store is tried. A request takes one commit. */
-const TIMEOUT_MS = 1_000;
 const BATCH_COMMANDS_MAX = 1_024;
+
+const recoveryMethod: ProposalMethod<Omit<RecoveryRequest, 'id'>, RecoveryReply> = {
+  lane: Lane.consensus,
+  requestKind: FrameKind.recovery,
+  replyKind: FrameKind.recoveryReply,
+  encodeRequest: encodeRecoveryRequest,
+  decodeRequest: decodeRecoveryRequest,
+  encodeReply: encodeRecoveryReply,
+  decodeReply: decodeRecoveryReply,
+  timeoutMs: 1_000,
+  entryOf: ({ commands }) => recoveryEntry(commands),
+  replyOf: (outcome) => (outcome.kind === 'applied' ? { results: outcome.results } : { leader: '' }),
+  notLeader: (leader) => ({ leader }),
+  redirectOf: (reply) => ('leader' in reply ? reply.leader : undefined),
+  overloaded: { leader: '' },
+};
 
 interface Call {
   readonly command: RecoveryCommand;
@@ -41,19 +57,15 @@ function resultsOf(reply: RecoveryReply | undefined, count: number): Result[] | 
 
 /** Sends recovery commands to the groups that serve their shards, in one request per group and turn. */
 export class ShardCalls {
+  readonly proposer: RemoteProposer<Omit<RecoveryRequest, 'id'>, RecoveryReply>;
   readonly #context: StoreContext;
-  readonly #handler: RecoveryHandler;
-  readonly #leaders: LeaderSearch;
-  readonly #pending: PendingCalls<RecoveryReply>;
   /** Redirects by shard. They are newer than the config while the controller is behind a move. */
   readonly #redirects = new Map<number, { readonly gid: number; readonly epoch: number }>();
   #queue: Call[] = [];
 
-  constructor(context: StoreContext, handler: RecoveryHandler) {
+  constructor(context: StoreContext) {
     this.#context = context;
-    this.#handler = handler;
-    this.#leaders = new LeaderSearch(context);
-    this.#pending = new PendingCalls(context.timers, context.ports.random.fork('recovery'));
+    this.proposer = new RemoteProposer(context, context.ports.random.fork('recovery'), recoveryMethod);
   }
 
   /** Calls `done` once, never synchronously. Without a result, the command may still be applied. */
@@ -72,15 +84,6 @@ export class ShardCalls {
       for (let at = 0; at < calls.length; at += BATCH_COMMANDS_MAX)
         this.#send(group, calls.slice(at, at + BATCH_COMMANDS_MAX));
     }
-  }
-
-  onReply(from: StoreId, body: Uint8Array): void {
-    const { id, reply } = decodeRecoveryReply(body);
-    this.#pending.settle(from, id, reply);
-  }
-
-  peerDown(storeId: StoreId): void {
-    this.#pending.peerDown(storeId);
   }
 
   #ownerOf(shard: number): number {
@@ -102,34 +105,7 @@ export class ShardCalls {
       this.#context.timers.soon(() => done(undefined));
       return;
     }
-    const commands = calls.map(({ command }) => command);
-    this.#leaders.call<RecoveryReply>(group, {
-      send: (storeId, settled) => this.#sendTo(storeId, group, commands, settled),
-      redirectOf: (reply) => ('leader' in reply ? reply.leader : undefined),
-      done,
-    });
-  }
-
-  #sendTo(
-    storeId: StoreId,
-    group: GroupRecord,
-    commands: readonly RecoveryCommand[],
-    done: (reply: RecoveryReply | undefined) => void,
-  ): void {
-    const { storeId: own, timers, links } = this.#context;
-    if (storeId === own) {
-      timers.soon(() => this.#handler.handle(group, commands, done));
-      return;
-    }
-    const send = (id: number): boolean =>
-      links.send(
-        storeId,
-        Lane.consensus,
-        FrameKind.recovery,
-        encodeRecoveryRequest({ id, group, commands }),
-        'normal',
-      );
-    this.#pending.open(storeId, TIMEOUT_MS, send, done);
+    this.proposer.propose({ group, commands: calls.map(({ command }) => command) }, done);
   }
 
   #finish({ command, done }: Call, result: Result | undefined): void {

@@ -1,11 +1,10 @@
-import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
+import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup, upgradeEntry } from '@flotilla/kv';
 import { type ClusterConfig, clusterFormat, type StatusProblem } from '@flotilla/wire';
-import { BackgroundProposal } from '../config/controller-proposal.ts';
+import { type ProposalContext, propose } from '../calls/propose.ts';
 import type { StoreFormat } from './store-format.ts';
 
-export interface UpgradeDriverOptions {
-  readonly host: Host;
+export interface UpgradeDriverOptions extends ProposalContext {
   readonly format: StoreFormat;
   readonly config: () => ClusterConfig;
 }
@@ -64,6 +63,6 @@ export class UpgradeDriver {
       if (machine.format < format) this.#checkedFormat = 0;
     };
     // The entry does not advance log time, so it needs no stamp.
-    this.#options.host.propose(replica, new BackgroundProposal(upgradeEntry(format), () => {}, settled));
+    propose(this.#options, replica, upgradeEntry(format), settled, { stamp: false });
   }
 }

@@ -1,7 +1,6 @@
 import { VirtualTime } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import type { PeerLinks } from '@flotilla/ports';
 import { type CopyRequestBody, CopyRequestKind, type MoveReply, MoveReplyStatus } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { WriteThrottle } from '../throttle/write-throttle.ts';
@@ -34,7 +33,7 @@ beforeEach(() => {
     replica: (gid: number) => (gid === group.gid ? (replica as unknown as Replica) : undefined),
     attempt: (_replica: Replica, work: () => void) => work(),
   } as unknown as Host;
-  handler = new CopyHandler({ host, links: {} as PeerLinks, timers: time, throttle });
+  handler = new CopyHandler({ host, timers: time, throttle });
 });
 
 function page(shard: number, pos = 0): CopyRequestBody {

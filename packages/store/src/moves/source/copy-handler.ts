@@ -1,16 +1,8 @@
-import { type GroupName, groupNameText, type StoreId, sameGroup } from '@flotilla/base';
+import { type GroupName, groupNameText, sameGroup } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import { type Failpoints, Lane, type PeerLinks, type Timers } from '@flotilla/ports';
-import {
-  type CopyRequestBody,
-  CopyRequestKind,
-  decodeCopyRequest,
-  encodeMoveReply,
-  FrameKind,
-  type MoveReply,
-  MoveReplyStatus,
-} from '@flotilla/wire';
+import type { Failpoints, Timers } from '@flotilla/ports';
+import { type CopyRequestBody, CopyRequestKind, type MoveReply, MoveReplyStatus } from '@flotilla/wire';
 import type { WriteThrottle } from '../throttle/write-throttle.ts';
 
 /** Maximum number of queued requests. Further callers retry or use another replica. */
@@ -27,7 +19,6 @@ interface QueuedRequest {
 
 export interface CopyHandlerOptions {
   readonly host: Host;
-  readonly links: PeerLinks;
   readonly timers: Timers;
   readonly throttle: WriteThrottle;
   readonly rare?: Failpoints | undefined;
@@ -45,14 +36,6 @@ export class CopyHandler {
 
   constructor(options: CopyHandlerOptions) {
     this.#options = options;
-  }
-
-  onFrame(from: StoreId, body: Uint8Array): void {
-    const ask = decodeCopyRequest(body);
-    this.handle(ask.group, ask.question, (reply) => {
-      const frame = encodeMoveReply(ask.id, reply);
-      this.#options.links.send(from, Lane.bulk, FrameKind.moveReply, frame, 'normal');
-    });
   }
 
   handle(group: GroupName, request: CopyRequestBody, respond: (reply: MoveReply) => void): void {

@@ -2,7 +2,7 @@ import { type MoveEntry, MoveStep, MoveStepStatus } from '@flotilla/wire';
 import type { MoveContext } from '../context.ts';
 import type { LedGroup } from '../led-group.ts';
 import { type MoveOrder, moveKey } from '../move-order.ts';
-import { StepProposal } from '../step-proposal.ts';
+import { proposeStep } from '../step-proposal.ts';
 
 /** Enough for all shards that a new group can be assigned. */
 const OPEN_MAX = 4_096;
@@ -27,16 +27,10 @@ export class FirstAssignments {
     this.#open.add(key);
     const { moveId, shard, epoch } = order;
     const step: MoveEntry = { step: MoveStep.activateEmpty, moveId, shard, epoch };
-    const proposal = new StepProposal({
-      step,
-      stamp: () => this.#context.stampFor(replica),
-      spares: true,
-      done: (reply) => {
-        this.#open.delete(key);
-        // Leave a refused proposal to the next tick: an immediate retry would be refused in a busy loop.
-        if (reply.fate === MoveStepStatus.answered) this.#wake();
-      },
+    proposeStep(this.#context, replica, step, (reply) => {
+      this.#open.delete(key);
+      // Leave a refused proposal to the next tick: an immediate retry would be refused in a busy loop.
+      if (reply.fate === MoveStepStatus.answered) this.#wake();
     });
-    this.#context.host.propose(replica, proposal);
   }
 }

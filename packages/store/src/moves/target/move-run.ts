@@ -15,7 +15,7 @@ import { BackOff } from '../backoff.ts';
 import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
 import type { MoveOrder } from '../move-order.ts';
-import { StepProposal } from '../step-proposal.ts';
+import { proposeStep } from '../step-proposal.ts';
 import type { CopyRateLimiter } from '../throttle/copy-rate-limiter.ts';
 import { ThrottleRequester } from '../throttle/throttle-requester.ts';
 import type { CopyPosition } from './chunks.ts';
@@ -297,21 +297,16 @@ export class MoveRun {
 
   #propose(step: MoveEntry, done: (reply: MoveStepReply) => void): void {
     const { context, wake } = this.#options;
-    const { replica } = this.#inputs;
-    const proposal = new StepProposal({
-      step,
-      stamp: () => context.stampFor(replica),
-      // A full disk rejects new data, except to finish a shard that is frozen and therefore unavailable.
-      spares: step.step === MoveStep.activate || this.isPastFreeze,
-      done: (reply) => {
-        if (reply.fate === MoveStepStatus.answered) this.#committedAtMs = this.#now;
-        if (reply.fate === MoveStepStatus.overloaded)
-          this.log.problem = `group ${this.order.target} is overloaded`;
-        done(reply);
-        wake();
-      },
-    });
-    context.host.propose(replica, proposal);
+    const settled = (reply: MoveStepReply): void => {
+      if (reply.fate === MoveStepStatus.answered) this.#committedAtMs = this.#now;
+      if (reply.fate === MoveStepStatus.overloaded)
+        this.log.problem = `group ${this.order.target} is overloaded`;
+      done(reply);
+      wake();
+    };
+    // A full disk rejects new data, except to finish a shard that is frozen and therefore unavailable.
+    const isAllowedOnFullDisk = step.step === MoveStep.activate || this.isPastFreeze;
+    proposeStep(context, this.#inputs.replica, step, settled, { isAllowedOnFullDisk });
   }
 
   #stepInTarget(step: MoveEntry, done: (outcome: MoveOutcome) => void): void {
