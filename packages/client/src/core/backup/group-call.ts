@@ -1,27 +1,24 @@
-import { DecodeError, type Reader, type StoreId, Writer } from '@flotilla/base';
-import type { TimerId } from '@flotilla/ports';
+import { DecodeError, type Reader, type StoreId, type Writer } from '@flotilla/base';
 import {
   type BackupRequest,
   BackupStatus,
   type BatchReply,
   BatchStatus,
-  beginFrame,
   FrameKind,
   readBackupStatus,
   writeBackupRequest,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import type { Link, Pending } from '../connection/link.ts';
+import type { Link } from '../connection/link.ts';
+import { UnbatchedCall } from '../connection/unbatched-call.ts';
 import { type ClientFailure, failure, retryReasons } from '../failure.ts';
-import { fullJitterMs } from '../retry/backoff.ts';
+import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
 import { refusalOf } from './failures.ts';
 
 /** A store that has not replied by then is skipped. */
 const REPLY_MS = 2_000;
 /** Interval between checks of a connection that is being opened. */
 const DIAL_MS = 5;
-/** Limits the backoff to under a second. */
-const FAILURES_MAX = 5;
 
 export type Answer<T> =
   | { readonly value: T; readonly failure?: undefined }
@@ -61,15 +58,13 @@ export class GroupCalls {
 }
 
 /** One step, repeated on the group's replicas until one answers or the time is up. */
-class GroupCall<T> {
+class GroupCall<T> extends UnbatchedCall {
   readonly #core: ClientCore;
   readonly #targets: Map<number, StoreId>;
   readonly #options: GroupCallOptions<T>;
-  readonly #deadline: TimerId;
-  #done: ((answer: Answer<T> | undefined) => void) | undefined;
-  #timer: TimerId;
-  /** Replies to other transmissions are ignored. */
-  #pending: Pending | undefined;
+  readonly #done: (answer: Answer<T> | undefined) => void;
+  /** The store of the latest attempt. */
+  #storeId: StoreId = '';
   #failures = 0;
   #problem = 'no store has replied';
 
@@ -79,32 +74,23 @@ class GroupCall<T> {
     options: GroupCallOptions<T>,
     done: (answer: Answer<T> | undefined) => void,
   ) {
+    super(core.ports, core.deadlineMs(options.timeoutMs));
     this.#core = core;
     this.#targets = targets;
     this.#options = options;
     this.#done = done;
-    const { timers } = core.ports;
-    this.#deadline = timers.set(options.timeoutMs, () => {
-      const message = `group ${options.gid} is unavailable: ${this.#problem}; see \`flotilla status\``;
-      this.end({ failure: failure('unavailable', message) });
-    });
-    this.#timer = this.#deadline;
-    timers.soon(() => this.#attempt());
+    core.ports.timers.soon(() => this.#attempt());
   }
 
   end(answer: Answer<T> | undefined): void {
-    const done = this.#done;
-    this.#done = undefined;
-    this.#pending = undefined;
-    this.#core.ports.timers.clear(this.#deadline);
-    this.#core.ports.timers.clear(this.#timer);
-    done?.(answer);
+    if (this.isDone) return;
+    this.finish();
+    this.#done(answer);
   }
 
-  #after(delayMs: number, callback: () => void): void {
-    const { timers } = this.#core.ports;
-    if (this.#timer !== this.#deadline) timers.clear(this.#timer);
-    this.#timer = timers.set(delayMs, callback);
+  protected onDeadline(): void {
+    const message = `group ${this.#options.gid} is unavailable: ${this.#problem}; see \`flotilla status\``;
+    this.end({ failure: failure('unavailable', message) });
   }
 
   #stores(): readonly StoreId[] {
@@ -113,7 +99,7 @@ class GroupCall<T> {
   }
 
   #attempt(): void {
-    if (this.#done === undefined) return;
+    if (this.isDone) return;
     const core = this.#core;
     const { gid } = this.#options;
     const stores = this.#stores();
@@ -122,63 +108,60 @@ class GroupCall<T> {
       this.end({ failure: failure('unavailable', `group ${gid} has left the cluster`) });
       return;
     }
+    this.#storeId = storeId;
     const link = core.links.of(storeId);
     const readiness = link?.readiness(core.ports.clock.monoMs());
-    if (readiness === 'open') this.#send(link as Link, storeId);
-    else if (readiness === 'soon') this.#after(DIAL_MS, () => this.#attempt());
-    else this.#skip(storeId, link?.describe() ?? retryReasons.unreachable.text);
+    if (readiness === 'open') this.#send(link as Link);
+    else if (readiness === 'soon') this.wait(DIAL_MS, () => this.#attempt());
+    else this.#skip(link?.describe() ?? retryReasons.unreachable.text);
   }
 
-  #send(link: Link, storeId: StoreId): void {
-    const request = link.nextRequest();
-    const out = new Writer(128);
-    beginFrame(out);
-    out.u32(request);
-    out.u32(this.#options.gid);
-    writeBackupRequest(out, this.#options.request);
-    const pending: Pending = {
-      operations: 0,
-      onReply: (reply) => {
-        if (this.#pending === pending) this.#onReply(storeId, reply);
-      },
-      onAdminReply: () => {
-        throw new DecodeError('unexpected admin reply to a step of a backup');
-      },
-      onLost: () => {
-        if (this.#pending === pending) this.#skip(storeId, retryReasons.lost.text);
-      },
+  #send(link: Link): void {
+    const write = (out: Writer, request: number): void => {
+      out.u32(request);
+      out.u32(this.#options.gid);
+      writeBackupRequest(out, this.#options.request);
     };
-    this.#pending = pending;
-    this.#after(REPLY_MS * (1 + this.#failures), () => this.#skip(storeId, `store ${storeId} did not reply`));
-    link.request(out, FrameKind.backup, request, pending);
+    this.send(link, FrameKind.backup, write, {
+      ms: REPLY_MS * (1 + this.#failures),
+      onTimeout: () => this.#skip(`store ${this.#storeId} did not reply`),
+    });
   }
 
-  #onReply(storeId: StoreId, reply: BatchReply): void {
+  onLost(): void {
+    this.#skip(retryReasons.lost.text);
+  }
+
+  /** A decode error closes the connection, and the step is repeated when the reply times out. */
+  override onAdminReply(): void {
+    throw new DecodeError('unexpected admin reply to a step of a backup');
+  }
+
+  override onReply(reply: BatchReply): void {
     switch (reply.status) {
       case BatchStatus.results:
-        this.#targets.set(this.#options.gid, storeId);
+        this.#targets.set(this.#options.gid, this.#storeId);
         this.end(this.#decode(reply.results));
         return;
       case BatchStatus.notLeader:
-        if (reply.leader === '') this.#skip(storeId, retryReasons.leaderless.text);
+        if (reply.leader === '') this.#skip(retryReasons.leaderless.text);
         else this.#retry(reply.leader, retryReasons.leaderUnreachable.text);
         return;
       case BatchStatus.overloaded:
-        this.#retry(storeId, reply.why, reply.retryAfterMs);
+        this.#retry(this.#storeId, reply.why, reply.retryAfterMs);
         return;
       case BatchStatus.denied:
         this.end({ failure: failure('denied', reply.why) });
         return;
       case BatchStatus.notNow:
       case BatchStatus.malformed:
-        this.#skip(storeId, reply.why);
+        this.#skip(reply.why);
         return;
       default:
-        this.#skip(storeId, retryReasons.leaderless.text);
+        this.#skip(retryReasons.leaderless.text);
     }
   }
 
-  /** A decode error closes the connection, and the step is repeated when the reply times out. */
   #decode(from: Reader): Answer<T> {
     const status = readBackupStatus(from);
     if (status !== BackupStatus.ok) return { failure: refusalOf(status, this.#options.gid) };
@@ -188,17 +171,16 @@ class GroupCall<T> {
   }
 
   /** Continues with the group's next replica. */
-  #skip(storeId: StoreId, problem: string): void {
+  #skip(problem: string): void {
     const stores = this.#stores();
-    this.#retry(stores[(stores.indexOf(storeId) + 1) % stores.length] ?? storeId, problem);
+    this.#retry(stores[(stores.indexOf(this.#storeId) + 1) % stores.length] ?? this.#storeId, problem);
   }
 
   #retry(storeId: StoreId, problem: string, atLeastMs = 0): void {
-    this.#pending = undefined;
     this.#problem = problem;
     this.#targets.set(this.#options.gid, storeId);
-    const delayMs = this.#failures === 0 ? 0 : fullJitterMs(this.#core.ports.random, this.#failures);
+    const delayMs = retryDelayMs(this.ports.random, this.#failures);
     this.#failures = Math.min(FAILURES_MAX, this.#failures + 1);
-    this.#after(Math.max(atLeastMs, delayMs), () => this.#attempt());
+    this.wait(Math.max(atLeastMs, delayMs), () => this.#attempt());
   }
 }

@@ -1,9 +1,8 @@
-import { DecodeError, type Outcome, Writer } from '@flotilla/base';
+import { DecodeError, type Outcome } from '@flotilla/base';
 import {
   type AdminMethod,
   type AdminParams,
   type AdminResults,
-  beginFrame,
   FrameKind,
   isUnknownMethod,
   PERMISSION_DENIED,
@@ -11,8 +10,9 @@ import {
   parseAdminResult,
   writeAdmin,
 } from '@flotilla/wire';
-import type { Link, Pending } from '../connection/link.ts';
+import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
+import { UnbatchedCall } from '../connection/unbatched-call.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { type ClientPorts, tuning } from '../options.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
@@ -24,22 +24,16 @@ const unknownOutcomeCodes: readonly string[] = ['no-answer', 'unknown-outcome'];
  * An admin request, retried on any store until it gets a response or its deadline passes. A change keeps its
  * request ID across attempts, so retrying after a lost response is safe.
  */
-export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
-  readonly operations = 0;
+export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCall {
   readonly method: M;
   result: AdminResults[M] | undefined;
   failure: ClientFailure | undefined;
-  readonly #ports: ClientPorts;
   readonly #links: Links;
   readonly #payload: Uint8Array;
-  readonly #deadlineMs: number;
   readonly #done: (call: AdminCall<M>) => void;
-  #isDone = false;
-  #isSent = false;
   #mayBeApplied = false;
   #attempts = 0;
   #lastError = 'no store is accepting connections';
-  #timer: number | undefined;
   #link: Link | undefined;
   /** Stores that do not know the method. During a rolling upgrade, another store may. */
   readonly #outdated = new Set<Link>();
@@ -54,20 +48,19 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     deadlineMs: number,
     done: (call: AdminCall<M>) => void,
   ) {
-    this.#ports = ports;
+    super(ports, deadlineMs);
     this.#links = links;
     this.method = method;
-    this.#deadlineMs = deadlineMs;
     this.#done = done;
     this.#payload = ports.coldCodec.encode({ method, params });
   }
 
   /** Sends the request if a store is connected. Called again whenever a connection opens. */
   attempt(): void {
-    if (this.#isDone || this.#isSent) return;
-    const now = this.#ports.clock.monoMs();
-    if (now >= this.#deadlineMs) {
-      this.#expire();
+    if (this.isDone || this.isInFlight) return;
+    const now = this.ports.clock.monoMs();
+    if (this.timeLeftMs <= 0) {
+      this.onDeadline();
       return;
     }
     if (this.#outdated.size > 0) {
@@ -88,16 +81,9 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     this.#send(link);
   }
 
-  onReply(): void {
-    this.onLost('the store sent a batch reply to an admin request');
-    throw new DecodeError('unexpected batch reply to an admin request');
-  }
-
-  onAdminReply(payload: Uint8Array): void {
-    if (this.#isDone) return;
-    this.#isSent = false;
+  override onAdminReply(payload: Uint8Array): void {
     try {
-      const reply = parseAdminReply(this.#ports.coldCodec.decode(payload));
+      const reply = parseAdminReply(this.ports.coldCodec.decode(payload));
       if (reply.ok) {
         this.result = parseAdminResult(this.method, reply.result);
         this.#finish();
@@ -112,7 +98,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
       } else {
         this.#mayBeApplied ||= unknownOutcomeCodes.includes(reply.code);
         this.#lastError = reply.message;
-        this.#retryAfter(fullJitterMs(this.#ports.random, this.#attempts));
+        this.#retryAfter(fullJitterMs(this.ports.random, this.#attempts));
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
@@ -124,15 +110,13 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
   }
 
   onLost(reason: string): void {
-    if (this.#isDone) return;
-    this.#isSent = false;
     this.#mayBeApplied = true;
     this.#lastError = `the connection was lost before the response arrived (${reason})`;
-    this.#retryAfter(this.#attempts <= 1 ? 0 : fullJitterMs(this.#ports.random, this.#attempts));
+    this.#retryAfter(this.#attempts <= 1 ? 0 : fullJitterMs(this.ports.random, this.#attempts));
   }
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
-    if (this.#isDone) return;
+    if (this.isDone) return;
     this.failure = failure(code, message, this.#outcome(), {}, cause);
     this.#finish();
   }
@@ -163,45 +147,30 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
 
   #send(link: Link): void {
     this.#link = link;
-    const out = new Writer(64 + this.#payload.length);
-    const request = link.nextRequest();
-    beginFrame(out);
-    writeAdmin(out, request, this.#payload);
-    this.#isSent = true;
     this.#attempts++;
-    link.request(out, FrameKind.admin, request, this);
-    // The deadline timer; a response clears it.
-    this.#setTimer(Math.max(1, this.#deadlineMs - this.#ports.clock.monoMs()), () => this.#expire());
+    this.send(link, FrameKind.admin, (out, request) => writeAdmin(out, request, this.#payload));
   }
 
   #retryAfter(delayMs: number): void {
-    const left = this.#deadlineMs - this.#ports.clock.monoMs();
-    if (left <= 0) this.#expire();
-    else this.#setTimer(Math.min(left, Math.max(1, delayMs)), () => this.attempt());
-  }
-
-  #setTimer(delayMs: number, callback: () => void): void {
-    if (this.#timer !== undefined) this.#ports.timers.clear(this.#timer);
-    this.#timer = this.#ports.timers.set(delayMs, callback);
+    if (this.timeLeftMs <= 0) this.onDeadline();
+    else this.wait(Math.max(1, delayMs), () => this.attempt());
   }
 
   #outcome(): Outcome {
-    return this.#isSent || this.#mayBeApplied ? 'unknown' : 'not-applied';
+    return this.isInFlight || this.#mayBeApplied ? 'unknown' : 'not-applied';
   }
 
-  #expire(): void {
-    if (this.#isDone) return;
+  protected onDeadline(): void {
     const outcome = this.#outcome();
-    // Why it was sent again says more than that a store has not answered yet.
-    const why = this.#isSent && this.#attempts === 1 ? 'a store is still processing it' : this.#lastError;
+    // After a retry, the reason for the retry is the more useful message.
+    const why = this.isInFlight && this.#attempts === 1 ? 'a store is still processing it' : this.#lastError;
     const message = `${this.method} timed out: ${why}`;
     this.failure = failure(outcome === 'unknown' ? 'deadline' : 'unavailable', message, outcome);
     this.#finish();
   }
 
   #finish(): void {
-    this.#isDone = true;
-    if (this.#timer !== undefined) this.#ports.timers.clear(this.#timer);
+    this.finish();
     this.#done(this);
   }
 }

@@ -7,6 +7,14 @@ export function fullJitterMs(random: Random, failures: number): number {
   return random.below(backoffMs(failures, tuning.backoffMin, tuning.backoffMax));
 }
 
+/** Polls and backup steps count failures up to this number, which limits their backoff to under a second. */
+export const FAILURES_MAX = 5;
+
+/** The first retry is immediate, and later ones use full jitter. */
+export function retryDelayMs(random: Random, failures: number): number {
+  return failures === 0 ? 0 : fullJitterMs(random, failures);
+}
+
 /** Backoff after a conflict between transactions, which usually ends within one commit. */
 export function conflictDelayMs(random: Random, conflicts: number): number {
   return random.below(backoffMs(conflicts, tuning.conflictMin, tuning.conflictMax));

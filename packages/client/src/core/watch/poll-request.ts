@@ -1,9 +1,7 @@
-import { DecodeError, type Reader, Writer } from '@flotilla/base';
-import type { TimerId, Timers } from '@flotilla/ports';
+import type { Reader } from '@flotilla/base';
 import {
   type BatchReply,
   BatchStatus,
-  beginFrame,
   type EventsResult,
   FrameKind,
   POLL_WAIT_MS,
@@ -13,7 +11,9 @@ import {
   Status,
   writePoll,
 } from '@flotilla/wire';
-import type { Link, Pending } from '../connection/link.ts';
+import type { Link } from '../connection/link.ts';
+import { UnbatchedCall } from '../connection/unbatched-call.ts';
+import type { ClientPorts } from '../options.ts';
 
 /** A store answers within its waiting time plus a read. */
 const TIMEOUT_MS = POLL_WAIT_MS + 5_000;
@@ -25,37 +25,30 @@ export interface PollResponse {
   readonly results: readonly (EventsResult | Result)[];
 }
 
-/** One poll in flight. It ends at most once, so a late response cannot deliver events a second time. */
-export class PollRequest implements Pending {
-  /** A waiting poll must not use up the connection's capacity for reads and writes. */
-  readonly operations = 0;
-  readonly #timers: Timers;
-  readonly #timer: TimerId;
+/**
+ * One attempt of a poll. The poller repeats it, because its shards may then belong to different groups. It ends at most
+ * once, so a late response cannot deliver events a second time.
+ */
+export class PollRequest extends UnbatchedCall {
   readonly #count: number;
-  #done: ((response: PollResponse | undefined) => void) | undefined;
+  readonly #done: (response: PollResponse | undefined) => void;
 
   /** `done` receives undefined if the poll was rejected, was lost or timed out. */
-  constructor(timers: Timers, count: number, done: (response: PollResponse | undefined) => void) {
-    this.#timers = timers;
+  constructor(ports: ClientPorts, count: number, done: (response: PollResponse | undefined) => void) {
+    super(ports, ports.clock.monoMs() + TIMEOUT_MS);
     this.#count = count;
     this.#done = done;
-    this.#timer = timers.set(TIMEOUT_MS, () => this.#end(undefined));
   }
 
-  send(link: Link, poll: Omit<Poll, 'request'>): void {
-    const request = link.nextRequest();
-    const out = new Writer(64 + poll.filter.key.length + 16 * poll.positions.length);
-    beginFrame(out);
-    writePoll(out, { ...poll, request });
-    link.request(out, FrameKind.poll, request, this);
+  start(link: Link, poll: Omit<Poll, 'request'>): void {
+    this.send(link, FrameKind.poll, (out, request) => writePoll(out, { ...poll, request }));
   }
 
   cancel(): void {
-    this.#done = undefined;
-    this.#timers.clear(this.#timer);
+    this.finish();
   }
 
-  onReply(reply: BatchReply): void {
+  override onReply(reply: BatchReply): void {
     let response: PollResponse | undefined;
     try {
       if (reply.status === BatchStatus.results) response = this.#decode(reply.results);
@@ -67,9 +60,8 @@ export class PollRequest implements Pending {
     }
   }
 
-  onAdminReply(): void {
+  protected onDeadline(): void {
     this.#end(undefined);
-    throw new DecodeError('unexpected admin reply to a poll');
   }
 
   onLost(): void {
@@ -84,9 +76,7 @@ export class PollRequest implements Pending {
   }
 
   #end(response: PollResponse | undefined): void {
-    const done = this.#done;
-    if (done === undefined) return;
-    this.cancel();
-    done(response);
+    this.finish();
+    this.#done(response);
   }
 }

@@ -1,15 +1,13 @@
 import { type ShardEvent, Status, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
-import { fullJitterMs } from '../retry/backoff.ts';
+import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
 import { historyLost } from './feed-commands.ts';
 import { LeaderSearch } from './leader-search.ts';
 import { PollRequest, type PollResponse } from './poll-request.ts';
 
 /** Event bytes that the polls of a watch request together, divided equally among its shards. */
 const REQUEST_BYTES = 4_194_304;
-/** Limits the backoff to under a second. */
-const FAILURES_MAX = 5;
 
 export interface PollerOwner {
   /** Whether the owner has room for more events. */
@@ -107,13 +105,13 @@ export class Poller {
       return;
     }
     const sentAtMs = ports.clock.monoMs();
-    const request = new PollRequest(ports.timers, sources.length, (response) => {
+    const request = new PollRequest(ports, sources.length, (response) => {
       this.#requests.delete(request);
       if (response === undefined) this.#search(sources);
       else this.#onResponse(gid, sources, response, sentAtMs);
     });
     this.#requests.add(request);
-    request.send(link, {
+    request.start(link, {
       gid,
       mayWait: sources.every((source) => source.isCurrent),
       bytesMax: Math.ceil((REQUEST_BYTES * sources.length) / this.#sources.length),
@@ -174,7 +172,7 @@ export class Poller {
       source.isCurrent = false;
       source.failures = Math.min(FAILURES_MAX, source.failures + 1);
     }
-    const delayMs = failures === 0 ? 0 : fullJitterMs(random, failures);
+    const delayMs = retryDelayMs(random, failures);
     const search = new LeaderSearch(this.#core, { shard, depth }, delayMs, (reason) => {
       this.#requests.delete(search);
       this.#idle.push(...sources);

@@ -1,0 +1,103 @@
+import { DecodeError, Writer } from '@flotilla/base';
+import type { TimerId } from '@flotilla/ports';
+import { type BatchReply, beginFrame } from '@flotilla/wire';
+import type { ClientPorts } from '../options.ts';
+import type { Link, Pending } from './link.ts';
+
+/**
+ * A request that is sent in a frame of its own: an admin request, a step of a backup or a poll of a watch.
+ *
+ * A call is always waiting for one thing, either a reply or the time of its next attempt, and never beyond its deadline.
+ * Starting a new wait abandons the previous one, and so does the end of the call. A reply to an abandoned attempt is
+ * dropped, so a subclass sees at most one reply or loss for each attempt, and none after the end.
+ *
+ * Subclasses choose the store, decode the reply and decide whether to try again.
+ */
+export abstract class UnbatchedCall implements Pending {
+  /** A call that waits at a store must not use up the connection's capacity for reads and writes. */
+  readonly operations = 0;
+  protected readonly ports: ClientPorts;
+  readonly #deadlineMs: number;
+  #timer: TimerId | undefined;
+  #inFlight: Pending | undefined;
+  #isDone = false;
+
+  constructor(ports: ClientPorts, deadlineMs: number) {
+    this.ports = ports;
+    this.#deadlineMs = deadlineMs;
+  }
+
+  abstract onLost(reason: string): void;
+
+  /** The deadline has passed. */
+  protected abstract onDeadline(): void;
+
+  onReply(_reply: BatchReply): void {
+    this.onLost('the store sent a batch reply to an admin request');
+    throw new DecodeError('unexpected batch reply to an admin request');
+  }
+
+  onAdminReply(_payload: Uint8Array): void {
+    this.onLost('the store sent an unexpected admin reply');
+    throw new DecodeError('unexpected admin reply');
+  }
+
+  protected get isDone(): boolean {
+    return this.#isDone;
+  }
+
+  protected get isInFlight(): boolean {
+    return this.#inFlight !== undefined;
+  }
+
+  protected get timeLeftMs(): number {
+    return this.#deadlineMs - this.ports.clock.monoMs();
+  }
+
+  /** Sends an attempt. Without `timeout`, it waits for the reply until the deadline. */
+  protected send(
+    link: Link,
+    kind: number,
+    write: (out: Writer, request: number) => void,
+    timeout?: { readonly ms: number; readonly onTimeout: () => void },
+  ): void {
+    const request = link.nextRequest();
+    const out = new Writer(256);
+    beginFrame(out);
+    write(out, request);
+    const accept = (): boolean => {
+      if (this.#inFlight !== pending) return false;
+      this.#inFlight = undefined;
+      return true;
+    };
+    const pending: Pending = {
+      operations: this.operations,
+      onReply: (reply) => accept() && this.onReply(reply),
+      onAdminReply: (payload) => accept() && this.onAdminReply(payload),
+      onLost: (reason) => accept() && this.onLost(reason),
+    };
+    this.wait(timeout?.ms ?? Number.POSITIVE_INFINITY, () => timeout?.onTimeout());
+    this.#inFlight = pending;
+    link.request(out, kind, request, pending);
+  }
+
+  /** Calls `next` after the delay, unless the deadline comes first. */
+  protected wait(delayMs: number, next: () => void): void {
+    this.#abandon();
+    const { timeLeftMs } = this;
+    this.#timer =
+      delayMs < timeLeftMs
+        ? this.ports.timers.set(delayMs, next)
+        : this.ports.timers.set(Math.max(1, timeLeftMs), () => this.onDeadline());
+  }
+
+  protected finish(): void {
+    this.#isDone = true;
+    this.#abandon();
+  }
+
+  #abandon(): void {
+    this.#inFlight = undefined;
+    if (this.#timer !== undefined) this.ports.timers.clear(this.#timer);
+  }
+}
