@@ -3,8 +3,8 @@ export { RunLengthCompressor, ZstdCompressor } from './codec/compressors.ts';
 export { MsgpackControlCodec } from './codec/msgpack-codec.ts';
 export { PlainControlCodec } from './codec/plain-codec.ts';
 export type { LineageStorage } from './lineage/ledger.ts';
+export type { LinkPolicy } from './memory/link-policy.ts';
 export {
-  type LinkPolicy,
   MemoryNetwork,
   MemoryNetworkHub,
   type MemoryNetworkOptions,
@@ -20,7 +20,8 @@ export { provenName } from './tls/peer-verification.ts';
 export { TlsIdentity, type TlsMaterial } from './tls/tls-identity.ts';
 export { copyOutOfFrame } from './ws/frame-copy.ts';
 export { ListenError } from './ws/listen-error.ts';
-export { WsNetwork, type WsNetworkOptions } from './ws/network.ts';
+export { WsNetwork } from './ws/network.ts';
+export type { WsNetworkOptions } from './ws/options.ts';
 export type { Refusal } from './ws/refusal.ts';
 export { defaultWsTuning, SUBPROTOCOL, type WsTuning } from './ws/tuning.ts';
 

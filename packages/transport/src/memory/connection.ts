@@ -1,11 +1,34 @@
 import { assert } from '@flotilla/base';
-import type { Credential, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
-import type { MemoryListener, MemoryNetwork, MemoryNetworkHub } from './network.ts';
+import type { Credential, Socket, SocketHandler, SocketPath, Timers } from '@flotilla/ports';
+import type { LinkPolicy } from './link-policy.ts';
 
 /**
  * A connection of the in-memory network has two ends and two directions. Every event, including open and
  * close, travels as a packet and takes effect on arrival, which preserves order.
  */
+
+/** What a connection needs from `MemoryNetworkHub`. */
+interface Hub {
+  readonly policy: LinkPolicy;
+  readonly timers: Timers;
+  readonly systemBufferBytes: number;
+  readonly dialTimeoutMs: number;
+  readonly credentials: ReadonlyMap<string, Credential>;
+  copy(bytes: Uint8Array): Uint8Array;
+  answers(node: string): boolean;
+  forget(connection: Connection): void;
+}
+
+/** One run of a node's process. */
+interface Process {
+  readonly node: string;
+  readonly stopped: boolean;
+}
+
+interface BoundListener {
+  readonly owner: Process;
+  readonly accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
+}
 
 interface Packet {
   readonly bytes: number;
@@ -15,7 +38,7 @@ interface Packet {
 
 /** The ordered packets in flight from one end to the other. */
 export class Direction {
-  readonly #hub: MemoryNetworkHub;
+  readonly #hub: Hub;
   readonly #from: End;
   readonly #to: End;
   #packets: Packet[] = [];
@@ -23,7 +46,7 @@ export class Direction {
   /** The receiver disappeared without a reset, so unacknowledged bytes accumulate. */
   vanished = false;
 
-  constructor(hub: MemoryNetworkHub, from: End, to: End) {
+  constructor(hub: Hub, from: End, to: End) {
     this.#hub = hub;
     this.#from = from;
     this.#to = to;
@@ -93,7 +116,7 @@ export class End implements Socket {
   readonly node: string;
   readonly remoteAddress: string;
   credential: Credential | undefined;
-  network: MemoryNetwork | undefined;
+  network: Process | undefined;
   handler: SocketHandler | undefined;
   state: 'opening' | 'open' | 'closed' = 'opening';
   readonly #connection: Connection;
@@ -143,7 +166,7 @@ export class End implements Socket {
   }
 
   /** Closes locally and notifies the handler in a later turn. */
-  endSoon(hub: MemoryNetworkHub, reason: string): void {
+  endSoon(hub: Hub, reason: string): void {
     if (this.state === 'closed') return;
     this.state = 'closed';
     hub.timers.soon(() => this.#report(reason));
@@ -167,21 +190,15 @@ const RESET = 'the connection was reset';
 export class Connection {
   readonly dialler: End;
   readonly acceptor: End;
-  listener: MemoryListener | undefined;
-  readonly #hub: MemoryNetworkHub;
+  listener: BoundListener | undefined;
+  readonly #hub: Hub;
   readonly #toAcceptor: Direction;
   readonly #toDialler: Direction;
   #cancelTimeout: () => void = () => {};
   /** The connection was cut. An end that was not notified detects this on its next send. */
   #broken = false;
 
-  constructor(
-    hub: MemoryNetworkHub,
-    from: MemoryNetwork,
-    address: string,
-    toNode: string,
-    handler: SocketHandler,
-  ) {
+  constructor(hub: Hub, from: Process, address: string, toNode: string, handler: SocketHandler) {
     this.#hub = hub;
     this.dialler = new End(this, from.node, address);
     this.dialler.network = from;
@@ -192,7 +209,7 @@ export class Connection {
     this.#toDialler = new Direction(hub, this.acceptor, this.dialler);
   }
 
-  dial(findListener: () => MemoryListener | undefined, path: SocketPath): void {
+  dial(findListener: () => BoundListener | undefined, path: SocketPath): void {
     this.#push(this.dialler, 0, () => this.#arrived(findListener(), path));
     const timeout = this.#hub.timers.set(this.#hub.dialTimeoutMs, () => {
       if (this.dialler.state === 'opening') this.close(this.dialler, 'connection timed out', true);
@@ -201,7 +218,7 @@ export class Connection {
     this.#cancelTimeout = () => this.#hub.timers.clear(timeout);
   }
 
-  #arrived(listener: MemoryListener | undefined, path: SocketPath): void {
+  #arrived(listener: BoundListener | undefined, path: SocketPath): void {
     if (listener === undefined || listener.owner.stopped) {
       this.acceptor.die();
       if (this.#hub.answers(this.acceptor.node))
@@ -270,7 +287,7 @@ export class Connection {
     this.#unregisterIfDone();
   }
 
-  stopEnds(network: MemoryNetwork, silently: boolean): void {
+  stopEnds(network: Process, silently: boolean): void {
     for (const end of [this.dialler, this.acceptor]) {
       if (end.network !== network) continue;
       const alreadyClosed = end.state === 'closed';

@@ -9,23 +9,13 @@ import type {
   Timers,
 } from '@flotilla/ports';
 import { Connection } from './connection.ts';
+import type { LinkPolicy } from './link-policy.ts';
 
 /**
  * An in-process network for tests and the simulator. Like TCP, a connection delivers in order and exactly
  * once, or breaks. Faults include delays, stalls, resets, half-open connections and silent machine failures.
  * Runs are deterministic given the policy and the injected timers.
  */
-
-export interface LinkPolicy {
-  /**
-   * Returns the delay between two nodes in milliseconds. `Infinity` holds the message, and all later ones in
-   * that direction, until {@link MemoryNetworkHub.release}; undefined breaks the connection. Called once per
-   * message, with 0 bytes for open and close events.
-   */
-  route(from: string, to: string, bytes: number): number | undefined;
-  /** May corrupt the receiver's copy of a message. */
-  damage?(from: string, to: string, copy: Uint8Array): void;
-}
 
 export interface MemoryNetworkOptions {
   readonly timers: Timers;

@@ -1,43 +1,17 @@
-import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
+import type { ClientRequest } from 'node:http';
 import { connect, isIP, type Socket as NetSocket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import type { Credential, Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
+import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ClientOptions, WebSocket } from 'ws';
 import { type HostPort, parseAddress } from '../address.ts';
 import { checkStoreIdentity } from '../tls/peer-verification.ts';
-import type { TlsIdentity } from '../tls/tls-identity.ts';
 import { DnsLookups } from './dns-lookups.ts';
 import { http } from './node-http.ts';
-import { type Refusal, readRefusal } from './refusal.ts';
+import type { WsNetworkOptions } from './options.ts';
+import { readRefusal } from './refusal.ts';
 import { listenWs } from './server.ts';
 import { WsSocket } from './socket.ts';
 import { payloadBytesMax, SUBPROTOCOL, type WsTuning, wsTuning } from './tuning.ts';
-
-export interface WsNetworkOptions {
-  /** Handles plain HTTP requests on the same port. Without it they get 404. */
-  readonly onHttpRequest?: (request: IncomingMessage, response: ServerResponse) => void;
-  /**
-   * Enables TLS and restricts `/peer` to stores of this cluster. Called for every new connection, so a
-   * changed identity does not affect open ones.
-   */
-  readonly identity?: (() => TlsIdentity) | undefined;
-  /** Browser origins that may open `/client`, such as `https://shop.example`. All others are refused. */
-  readonly origins?: readonly string[] | undefined;
-  /**
-   * Returns a refusal for a `/client` upgrade, or undefined to allow it. `openClients` counts all non-peer
-   * sockets.
-   */
-  readonly refuseClient?:
-    | ((request: IncomingMessage, openClients: number) => Refusal | undefined)
-    | undefined;
-  /** Returns what an accepted client has proved, which its socket then reports. */
-  readonly credentialOf?: ((request: IncomingMessage) => Credential) | undefined;
-  /** Called with the reason when a connection is rejected before the handshake. */
-  readonly onTurnedAway?: ((remoteAddress: string, why: string) => void) | undefined;
-  /** Returns the bearer token that a client sends. Called for every dial. */
-  readonly token?: (() => string) | undefined;
-  readonly tuning?: Partial<WsTuning>;
-}
 
 /** An option that ws 8.23.0 supports but its type declarations omit. */
 interface MoreClientOptions extends ClientOptions {

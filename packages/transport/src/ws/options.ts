@@ -1,0 +1,31 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Credential } from '@flotilla/ports';
+import type { TlsIdentity } from '../tls/tls-identity.ts';
+import type { Refusal } from './refusal.ts';
+import type { WsTuning } from './tuning.ts';
+
+export interface WsNetworkOptions {
+  /** Handles plain HTTP requests on the same port. Without it they get 404. */
+  readonly onHttpRequest?: (request: IncomingMessage, response: ServerResponse) => void;
+  /**
+   * Enables TLS and restricts `/peer` to stores of this cluster. Called for every new connection, so a
+   * changed identity does not affect open ones.
+   */
+  readonly identity?: (() => TlsIdentity) | undefined;
+  /** Browser origins that may open `/client`, such as `https://shop.example`. All others are refused. */
+  readonly origins?: readonly string[] | undefined;
+  /**
+   * Returns a refusal for a `/client` upgrade, or undefined to allow it. `openClients` counts all non-peer
+   * sockets.
+   */
+  readonly refuseClient?:
+    | ((request: IncomingMessage, openClients: number) => Refusal | undefined)
+    | undefined;
+  /** Returns what an accepted client has proved, which its socket then reports. */
+  readonly credentialOf?: ((request: IncomingMessage) => Credential) | undefined;
+  /** Called with the reason when a connection is rejected before the handshake. */
+  readonly onTurnedAway?: ((remoteAddress: string, why: string) => void) | undefined;
+  /** Returns the bearer token that a client sends. Called for every dial. */
+  readonly token?: (() => string) | undefined;
+  readonly tuning?: Partial<WsTuning>;
+}
