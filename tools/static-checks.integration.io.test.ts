@@ -34,12 +34,15 @@ test('oxlint reports floating promises, incomplete switches and import cycles', 
     'packages/switch.ts': 'export function apply(op: 1 | 2) { switch (op) { case 1: } }',
     'packages/left.ts': "import { right } from './right.ts'; export const left = () => right;",
     'packages/right.ts': "import { left } from './left.ts'; export const right = () => left;",
+    'packages/raft/src/log.ts': "import type { Node } from './node.ts'; export type Log = Node[];",
+    'packages/raft/src/node.ts': "import type { Log } from './log.ts'; export type Node = { log: Log };",
     'packages/cli/src/program.ts': "import { get } from './get.ts'; export type Io = 1; get(1);",
     'packages/cli/src/get.ts': "import type { Io } from './program.ts'; export const get = (io: Io) => io;",
   });
   expect(output).toMatch(/promise\.ts:2.*no-floating-promises/);
   expect(output).toMatch(/switch\.ts.*switch-exhaustiveness-check/);
   expect(output).toMatch(/left\.ts.*no-cycle/);
+  expect(output).toMatch(/log\.ts.*no-cycle/);
   expect(output).toMatch(/program\.ts.*no-cycle/);
 });
 
