@@ -1,5 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import { noFailpoints, type PeerIdentity } from '@flotilla/ports';
+import { supports } from '@flotilla/wire';
 import { FreeSpace } from './disk/free-space.ts';
 import { DiskMonitor } from './disk/monitor.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
@@ -152,7 +153,8 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     ...streaming,
     reported: schedule,
     isIncremental: (storeId) =>
-      tuning.incrementalSnapshots !== false && (peers.get(storeId)?.formats[1] ?? 1) >= 2,
+      tuning.incrementalSnapshots !== false &&
+      supports(peers.get(storeId)?.formats[1] ?? 1, 'incrementalSnapshots'),
   });
   const receiver: SnapshotReceiver = new SnapshotReceiver({
     ...streaming,

@@ -100,14 +100,6 @@ export const restoreLimits = {
   closedRetry: 251,
 } as const;
 
-export const protocol = { min: 1, max: 2 } as const;
-/** Formats that this version can apply. `ClusterConfig.format` is the newest that it may write. */
-export const entryFormats = { min: 1, max: 3 } as const;
-
-export function isSupportedFormat(format: number | undefined): format is number {
-  return format !== undefined && format >= entryFormats.min && format <= entryFormats.max;
-}
-
 assert(
   sessionLimits.life > sessionLimits.use + sessionLimits.retry + 2 * sessionLimits.skewMax,
   'a live write must never expire',

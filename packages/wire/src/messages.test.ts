@@ -17,7 +17,7 @@ import {
   newGroupRecord,
   readConfig,
   writeConfig,
-} from './config.ts';
+} from './config/config.ts';
 import {
   type Hello,
   Role,
@@ -29,7 +29,7 @@ import {
   writeClientWelcome,
   writeHello,
   writeRefusal,
-} from './handshake.ts';
+} from './connection/handshake.ts';
 import { limits } from './limits.ts';
 import {
   raftMessageBytes,
@@ -41,7 +41,7 @@ import {
   writeHeartbeats,
   writeRaftMessage,
   writeVoteRefusal,
-} from './raft-frames.ts';
+} from './replication/raft-frames.ts';
 import {
   readSnapshotAck,
   readSnapshotChunk,
@@ -50,7 +50,7 @@ import {
   writeSnapshotAck,
   writeSnapshotChunk,
   writeSnapshotOffer,
-} from './snapshot-frames.ts';
+} from './replication/snapshot-frames.ts';
 
 function written(write: (out: Writer) => void): Uint8Array {
   const out = new Writer(8);

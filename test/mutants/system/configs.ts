@@ -3,7 +3,7 @@ import { type Row, sabotagesOf } from './sabotage.ts';
 import { moving, movingLong } from './worlds.ts';
 
 const cancels = changeOf('store/moves/cancellation.ts');
-const delta = changeOf('wire/config-delta.ts');
+const delta = changeOf('wire/config/config-delta.ts');
 const removeGroup = changeOf('controller/commands/remove-group.ts');
 const holder = changeOf('store/config/holder.ts');
 const join = changeOf('controller/commands/join.ts');

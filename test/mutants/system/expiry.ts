@@ -60,14 +60,14 @@ export const expiry: readonly Sabotage[] = sabotagesOf([
     'in format 2, every lock postpones an expiry',
     ['prepared after the expiry, in format 2'],
     records,
-    locks('format >= 3 ?', 'format >= 2 ?'),
+    locks("'expiryIgnoresLaterIntents'", "'transactions'"),
   ],
   [
     'expiry-limits-change-in-format-2',
     'in format 2, expired records count towards the limits of a transaction',
     ['fail a transaction in format 2'],
     records,
-    validator('this.#format >= 3', 'this.#format >= 2'),
+    validator("'throttlingOnExpiredRecords'", "'transactions'"),
   ],
   [
     'expiry-holder-not-wounded',

@@ -1,5 +1,5 @@
 import { formatList } from '@flotilla/base';
-import { type ClusterConfig, clusterFormat, RestorePhase, RestoreStep } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, RestorePhase, RestoreStep, supports } from '@flotilla/wire';
 import { RefusedError, UnsupportedError } from '../errors.ts';
 import type { RestoreSource } from './ports.ts';
 import type { RestoreSteps, ShardState } from './restore-steps.ts';
@@ -31,7 +31,7 @@ export function checkCluster(clusterId: string, config: ClusterConfig, source: R
     const counts = `the backup has a shard count of ${source.shardCount}, this cluster of ${config.shards.length}`;
     throw refusal('shard-count', `${counts}: ${newCluster}`);
   }
-  if (clusterFormat(config) < 2) {
+  if (!supports(clusterFormat(config), 'restores')) {
     throw new UnsupportedError(
       'a restore needs a newer format than the cluster has: upgrade all stores, then run `flotilla upgrade finalize`',
     );

@@ -5,6 +5,7 @@ import {
   initialShardCount,
   newGroupRecord,
   type ShardRecord,
+  supports,
 } from '@flotilla/wire';
 import { formatList } from '../text.ts';
 import type { BootstrapCommand } from './command.ts';
@@ -41,7 +42,7 @@ export function bootstrap(view: ControllerView, command: BootstrapCommand): Deci
     shards: new Array<ShardRecord>(command.shardCount).fill(unassigned),
     controller: newGroupRecord(CONTROLLER_GID, 0, command.replicas),
     stores,
-    policy: format > 1 ? NEW_CLUSTER_POLICY : defaultPolicy,
+    policy: supports(format, 'policyExtensions') ? NEW_CLUSTER_POLICY : defaultPolicy,
     format,
   };
 }

@@ -13,6 +13,7 @@ import {
   readPlacementChange,
   readRegion,
   type StoreInfo,
+  supports,
 } from '@flotilla/wire';
 import { CONTROLLER_ENTRY_FORMAT, controllerLimits } from '../format.ts';
 import { decodeLoads } from '../planner/loads.ts';
@@ -164,7 +165,7 @@ export function parseControllerCommand(
 ): ControllerCommand {
   const from = fields(value, 'command');
   // Fingerprints of parsed commands are stored, so a format 1 command must not gain a field.
-  const formatField = format > 1 ? { format } : {};
+  const formatField = supports(format, 'upgrades') ? { format } : {};
   const kind = from.kind as ControllerCommand['kind'];
   switch (kind) {
     case 'found':
@@ -177,12 +178,13 @@ export function parseControllerCommand(
         ...formatField,
       };
     case 'registerStore': {
-      const region =
-        format > 1 ? optional(from.region, (name) => readRegion(name, 'store.region')) : undefined;
+      const region = supports(format, 'regions')
+        ? optional(from.region, (name) => readRegion(name, 'store.region'))
+        : undefined;
       return { kind: 'registerStore', ...inRegion(store(value, 'store'), region), ...formatField };
     }
     case 'setFormat':
-      if (format < 2) break;
+      if (!supports(format, 'upgrades')) break;
       return {
         kind,
         format,
@@ -218,7 +220,9 @@ export function parseControllerCommand(
         movesPerStore: optional(from.movesPerStore, (value) =>
           count(value, 'movesPerStore', limits.movesPerStoreMax, 1),
         ),
-        ...(format > 1 ? { extensions: policyExtensions(from.extensions, 'extensions') } : {}),
+        ...(supports(format, 'policyExtensions')
+          ? { extensions: policyExtensions(from.extensions, 'extensions') }
+          : {}),
       };
     case 'done':
     case 'cancelled':
@@ -233,7 +237,7 @@ export function parseControllerCommand(
         damaged: optional(from.damaged, (value) => count(value, 'damaged')),
       };
     case 'setReplicas':
-      if (format < 2) break;
+      if (!supports(format, 'replicaTargets')) break;
       return {
         kind,
         gid: count(from.gid, 'gid', GID_MAX),
@@ -241,17 +245,17 @@ export function parseControllerCommand(
         unavailable: list(from.unavailable, 'unavailable', limits.replicasPerGroup, storeId),
       };
     case 'setLearners':
-      if (format < 2) break;
+      if (!supports(format, 'readReplicas')) break;
       return {
         kind,
         gid: count(from.gid, 'gid', GID_MAX),
         stores: list(from.stores, 'stores', learnerLimits.perGroup, storeId),
       };
     case 'setPlacement':
-      if (format < 2) break;
+      if (!supports(format, 'regions')) break;
       return { kind, ...readPlacementChange(from) };
     case 'repair':
-      if (format < 2) break;
+      if (!supports(format, 'selfRepair')) break;
       return {
         kind,
         gid: count(from.gid, 'gid', GID_MAX),
@@ -260,17 +264,17 @@ export function parseControllerCommand(
         downMs: count(from.downMs, 'downMs'),
       };
     case 'recordBackup':
-      if (format < 2) break;
+      if (!supports(format, 'backups')) break;
       return {
         kind,
         id: text(from.id, 'id', backupLimits.idLength, 1),
         timeMs: count(from.timeMs, 'timeMs'),
       };
     case 'changeAuth':
-      if (format < 2) break;
+      if (!supports(format, 'accessControl')) break;
       return { kind, change: readAuthChange(from.change) };
     case 'compact':
-      if (format < 2) break;
+      if (!supports(format, 'compaction')) break;
       return {
         kind,
         store: storeId(from.store, 'store'),
@@ -279,10 +283,10 @@ export function parseControllerCommand(
         usage: optional(from.usage, fileUsage),
       };
     case 'doubleShards':
-      if (format < 2) break;
+      if (!supports(format, 'doubling')) break;
       return { kind, from: count(from.from, 'from', limits.shardCountMax) };
     case 'groupSplit':
-      if (format < 2) break;
+      if (!supports(format, 'doubling')) break;
       return { kind, id: count(from.id, 'id'), gid: gid(from.gid, 'gid') };
     case 'cancelReplace':
       return { kind: 'cancelReplace', gid: count(from.gid, 'gid', GID_MAX) };

@@ -1,4 +1,11 @@
-import { type ClusterConfig, type ClusterPolicy, clusterFormat, limits, samePolicy } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type ClusterPolicy,
+  clusterFormat,
+  limits,
+  samePolicy,
+  supports,
+} from '@flotilla/wire';
 import { formatMs } from '../text.ts';
 import type { PolicyCommand } from './command.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
@@ -21,7 +28,7 @@ export function setPolicy(config: ClusterConfig, command: PolicyCommand): Decisi
     moveBytesPerSecond: command.moveBytesPerSecond ?? now.moveBytesPerSecond,
     movesPerStore: command.movesPerStore ?? now.movesPerStore,
   };
-  const text = `policy: ${clusterFormat(config) > 1 ? policyText(policy) + extensionsText(command) : format1PolicyText(policy)}`;
+  const text = `policy: ${supports(clusterFormat(config), 'policyExtensions') ? policyText(policy) + extensionsText(command) : format1PolicyText(policy)}`;
   return samePolicy(policy, now)
     ? unchanged(`${text}, as before`)
     : { kind: 'changed', cause: text, message: text, policy };

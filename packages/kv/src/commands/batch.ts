@@ -20,6 +20,7 @@ import {
   sessionLimits,
   sessionOpenedAt,
   shardOfField,
+  supports,
   writeRefused,
   writeStatus,
   writeWait,
@@ -137,7 +138,7 @@ export class BatchApplier {
 
   #findShard(format: number, out: Writer | undefined): Shard | undefined {
     const { op, shard: field, epoch } = this.#command;
-    if (format === 1) return this.#lookup.find(field, 0, epoch, out);
+    if (!supports(format, 'doubling')) return this.#lookup.find(field, 0, epoch, out);
     const number = shardOfField(field);
     // Stores send recovery commands without tracking epochs or depths. Only one group serves a shard, which is enough.
     if (isRecoveryOp(op)) return this.#lookup.findServing(number, out);

@@ -1,5 +1,5 @@
 import { compareBytes } from '@flotilla/base';
-import { ItemKind } from '@flotilla/wire';
+import { ItemKind, supports } from '@flotilla/wire';
 
 /**
  * A cursor identifies the next item to copy: kind u8 · name. Records come first in key order, then session
@@ -8,7 +8,7 @@ import { ItemKind } from '@flotilla/wire';
  * The end cursor is stored, so it depends on the group's format. Format 2 reserves space for more item kinds.
  */
 export function cursorEnd(format: number): Uint8Array {
-  return Uint8Array.of(format > 1 ? 0xff : ItemKind.row + 1);
+  return Uint8Array.of(supports(format, 'systemItems') ? 0xff : ItemKind.row + 1);
 }
 
 export function cursorAt(kind: ItemKind, name: Uint8Array): Uint8Array {

@@ -1,6 +1,13 @@
 import { DecodeError, Reader } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { type DeletedItemKind, ItemKind, type LiveItemKind, limits, SESSION_BYTES } from '@flotilla/wire';
+import {
+  type DeletedItemKind,
+  ItemKind,
+  type LiveItemKind,
+  limits,
+  SESSION_BYTES,
+  supports,
+} from '@flotilla/wire';
 import { getU32 } from '../records/fields.ts';
 import { type EncodedRecord, isValidRecord } from '../records/record-table.ts';
 import { isValidRow } from '../sessions/session-row.ts';
@@ -40,7 +47,8 @@ export function readItems(
   try {
     while (from.remaining > 0) {
       const item = readItem(from, hasher);
-      if (item === undefined || (format < 2 && item.kind >= ItemKind.system)) return undefined;
+      if (item === undefined || (item.kind >= ItemKind.system && !supports(format, 'systemItems')))
+        return undefined;
       read.push(item);
     }
   } catch (error) {

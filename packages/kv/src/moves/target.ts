@@ -14,6 +14,7 @@ import {
   openDelta,
   openPage,
   type Page,
+  supports,
 } from '@flotilla/wire';
 import { keyUnder } from '../records/keys.ts';
 import type { RecordTable } from '../records/record-table.ts';
@@ -206,7 +207,10 @@ function isOrderedRange(items: readonly StagedItem[], page: Page): items is read
 
 /** A copy whose cursor has an unknown kind could never complete. */
 function isKnownCursor({ isLast, next }: Page, format: number): boolean {
-  if (format < 2 && (next.length > 1 + limits.keyBytes || (!isLast && next[0] === ItemKind.system)))
+  if (
+    !supports(format, 'systemItems') &&
+    (next.length > 1 + limits.keyBytes || (!isLast && next[0] === ItemKind.system))
+  )
     return false;
   return isLast || isLiveKind(next[0]);
 }

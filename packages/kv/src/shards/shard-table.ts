@@ -1,4 +1,4 @@
-import { limits } from '@flotilla/wire';
+import { limits, supports } from '@flotilla/wire';
 import type { KeySpace } from '../records/keys.ts';
 import { Shard } from './shard.ts';
 
@@ -25,7 +25,7 @@ export class ShardTable {
 
   /** The bound on shard numbers in a group of this format. It cannot know how often other groups' shards have split. */
   countMax(format: number): number {
-    return format > 1 ? limits.shardCountMax : this.#shardCount;
+    return supports(format, 'doubling') ? limits.shardCountMax : this.#shardCount;
   }
 
   get(number: number): Shard | undefined {

@@ -1,4 +1,4 @@
-import type { Attempt } from '@flotilla/wire';
+import { type Attempt, supports } from '@flotilla/wire';
 import { Reservations } from './reservations.ts';
 import { keySpan, type Span, type SpanSet } from './spans.ts';
 
@@ -27,7 +27,7 @@ export interface Decision {
 
 /** The expiry time by which apply decides which intents hold an expired record. Before format 3, all that lock it do. */
 export function heldExpiry(expiresAt: number, format: number): number {
-  return format >= 3 ? expiresAt : Number.POSITIVE_INFINITY;
+  return supports(format, 'expiryIgnoresLaterIntents') ? expiresAt : Number.POSITIVE_INFINITY;
 }
 
 function conflicts({ exclusive, shared }: Intent, span: Span, isWrite: boolean): boolean {

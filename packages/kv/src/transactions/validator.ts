@@ -3,6 +3,7 @@ import type { StateStore } from '@flotilla/ports';
 import {
   CheckKind,
   type Part,
+  supports,
   type TransactionCheck,
   TransactionFailure,
   transactionLimits,
@@ -79,7 +80,7 @@ export class Validator {
 
   #overLimit(shard: Shard): Verdict {
     const mayFit = !exceedsLimit(this.#count - this.#expiredCount, this.bytes - this.#expiredBytes);
-    return mayFit && this.#format >= 3
+    return mayFit && supports(this.#format, 'throttlingOnExpiredRecords')
       ? 'crowded'
       : failedTransaction(TransactionFailure.tooLarge, shard.number);
   }

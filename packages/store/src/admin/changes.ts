@@ -26,6 +26,7 @@ import {
   type GroupRecord,
   PLAN_MOVES_MAX,
   policyExtensionNames,
+  supports,
 } from '@flotilla/wire';
 import { type ProposalOutcome, propose } from '../calls/propose.ts';
 import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
@@ -237,7 +238,7 @@ export class Changes {
       const { answer } = machineOf(replica).preview(command);
       const starts = answer.ok && answer.changed;
       const problem = starts ? doublingProblem(config, reports, request.params.force) : undefined;
-      if (clusterFormat(config) < 2) reply(notFinalized());
+      if (!supports(clusterFormat(config), 'doubling')) reply(notFinalized());
       // If it were proposed, it could succeed without the checks, behind an entry that ends the last move.
       else if (!answer.ok) reply(answer);
       else if (problem !== undefined) reply(problem);

@@ -10,6 +10,7 @@ import {
   decodeAuthPolicy,
   parseAdminResult,
   readConfig,
+  supports,
 } from '@flotilla/wire';
 import { notFinalized } from '../admin/changes.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
@@ -76,7 +77,7 @@ export class AuthAdmin {
   }
 
   #change(config: ClusterConfig, request: ChangeRequest, access: Access, reply: Respond): void {
-    if (clusterFormat(config) < 2) {
+    if (!supports(clusterFormat(config), 'accessControl')) {
       reply(notFinalized());
       return;
     }

@@ -12,6 +12,7 @@ import {
   endResults,
   isBackupRead,
   readBackupRequest,
+  supports,
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
@@ -57,7 +58,7 @@ export class BackupService {
     const call = { connection, request, replica };
     if (step.step === BackupStep.page && connection.isCrowded()) {
       this.#defer(call, 'the client has not read its earlier replies');
-    } else if (machineOf(replica).format < 2) {
+    } else if (!supports(machineOf(replica).format, 'backups')) {
       this.#defer(call, 'the group has not switched to format 2 yet');
     } else if (isBackupRead(step)) {
       this.#read(call, step);

@@ -8,6 +8,7 @@ import {
   type CompactionParams,
   type CompactionRecord,
   clusterFormat,
+  supports,
 } from '@flotilla/wire';
 import { type Changes, notFinalized } from '../admin/changes.ts';
 import type { Relay } from '../admin/relay.ts';
@@ -43,7 +44,7 @@ export class CompactionAdmin {
   start(store: StoreId, author: string, hops: number, reply: Respond): void {
     const { config, relay, changes } = this.#options;
     // The controller's leader may run a binary that lacks this method.
-    if (config().number > 0 && clusterFormat(config()) < 2) reply(notFinalized());
+    if (config().number > 0 && !supports(clusterFormat(config()), 'compaction')) reply(notFinalized());
     else if (!this.#isLeader)
       relay.toLeader(0, { method: 'compact', params: { store }, author }, hops, reply);
     else {

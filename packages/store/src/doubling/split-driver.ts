@@ -7,6 +7,7 @@ import {
   limits,
   type SplitEntry,
   type StatusProblem,
+  supports,
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import { CopyRateLimiter } from '../moves/throttle/copy-rate-limiter.ts';
@@ -70,7 +71,7 @@ export class SplitDriver {
       const replica = host.replica(gid);
       if (replica?.isServing !== true || replica.broken !== undefined) continue;
       const { machine } = replica;
-      if (!(machine instanceof DataGroup) || machine.format < 2) continue;
+      if (!(machine instanceof DataGroup) || !supports(machine.format, 'doubling')) continue;
       const known = former.get(replica);
       const run = known?.id === doubling.id ? known : newRun(config, doubling, gid);
       this.#runs.set(replica, run);

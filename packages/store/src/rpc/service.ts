@@ -9,6 +9,7 @@ import {
   FrameKind,
   isSupportedFormat,
   limits,
+  protocolSupports,
   type ReadHead,
   ReadLevel,
   readReadHead,
@@ -90,7 +91,9 @@ export class RpcService implements BatchOwner {
 
   /** Returns the addresses of some protocol 1 clients, including those that another store relays to this one. */
   oldClients(): readonly string[] {
-    const old = [...this.#connections].filter(({ isOpen, protocol }) => isOpen && protocol < 2);
+    const old = [...this.#connections].filter(
+      ({ isOpen, protocol }) => isOpen && !protocolSupports(protocol, 'doubling'),
+    );
     return old.slice(0, OLD_CLIENTS_LISTED).map(({ remoteAddress }) => remoteAddress);
   }
 
@@ -186,10 +189,10 @@ export class RpcService implements BatchOwner {
         this.#read(connection, body);
         break;
       case FrameKind.poll:
-        if (connection.protocol > 1) this.polls.onPoll(connection, body);
+        if (protocolSupports(connection.protocol, 'watches')) this.polls.onPoll(connection, body);
         break;
       case FrameKind.backup:
-        if (connection.protocol > 1) this.backups.onFrame(connection, body);
+        if (protocolSupports(connection.protocol, 'backups')) this.backups.onFrame(connection, body);
         break;
       case FrameKind.admin:
         this.#options.onAdmin(connection, body);

@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/base';
-import { clusterFormat, entryFormats } from '@flotilla/wire';
+import { clusterFormat, entryFormats, supports } from '@flotilla/wire';
 import { asFailure, type CheckFailure } from '../checkers/failure.ts';
 import { planStorm, stormKinds } from '../user/storm.ts';
 import { addUsers, checkSecret, guestCalls } from './access.ts';
@@ -109,7 +109,7 @@ async function program(
   // A restore needs an empty cluster, and the clients need format 2.
   const isRestoring = plan[0]?.includes('restore') === true;
   if (!isRestoring) await setup.db.putMany(ballast());
-  if (isRestoring || clusterFormat(cluster.config) < 2) {
+  if (isRestoring || !supports(clusterFormat(cluster.config), 'transactions')) {
     await pairs.run(remaining.shift() as Pair, [setup, cluster.client('other')]);
     await pairs.run(['finalize', 'rebalance'], [setup, setup]);
   }

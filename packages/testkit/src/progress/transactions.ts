@@ -1,4 +1,5 @@
 import type { Db } from '@flotilla/client';
+import { supports } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import { type ApiCluster, pick } from './api-cluster.ts';
 import type { Step } from './traffic.ts';
@@ -15,7 +16,9 @@ export function overlappingTransactions(cluster: ApiCluster, clients: readonly D
   return async (traffic, random) => {
     const db = pick(random, clients);
     // In format 2, transactions that read the same expired records can wait for each other until the stores abort them.
-    const mayExpire = cluster.leaders().every(([, { format }]) => format >= 3);
+    const mayExpire = cluster
+      .leaders()
+      .every(([, { format }]) => supports(format, 'expiryIgnoresLaterIntents'));
     const leases = LEASES.filter(() => mayExpire && random.chance(0.7));
     const ttl = 1 + random.below(TTL_MS_MAX);
     await Promise.all(leases.map((key) => traffic.call('a put', () => db.put(key, 'held', { ttl }))));

@@ -12,8 +12,8 @@ import {
   parseAdminResult,
 } from '../index.ts';
 import { limits } from '../limits.ts';
-import type { StatusPage } from '../status.ts';
-import { TRANSITION_REPLICAS_PER_PAGE, TRANSITIONS_MAX, type TransitionsPage } from '../transitions.ts';
+import type { StatusPage } from './status.ts';
+import { TRANSITION_REPLICAS_PER_PAGE, TRANSITIONS_MAX, type TransitionsPage } from './transitions.ts';
 
 test('valid requests are parsed unchanged', () => {
   const requests: ControlValue[] = [

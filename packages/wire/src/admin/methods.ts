@@ -1,13 +1,13 @@
 import type { StoreId } from '@flotilla/base';
 import type { AuthChange, Identity } from '../auth/messages.ts';
-import type { CompactionParams, CompactionStatus } from '../compaction.ts';
-import type { ClusterPolicy } from '../config.ts';
-import type { KeySample } from '../key-sample.ts';
-import type { PlacementChange } from '../regions/placement-policies.ts';
-import type { StatusPage } from '../status.ts';
-import type { TransitionsPage, TransitionsParams } from '../transitions.ts';
-import type { UpgradeStatus } from '../upgrade/upgrade-status.ts';
-import type { VerifyParams, VerifyStatus } from '../verify.ts';
+import type { ClusterPolicy } from '../config/config.ts';
+import type { PlacementChange } from '../config/placement-policies.ts';
+import type { CompactionParams, CompactionStatus } from './compaction.ts';
+import type { KeySample } from './key-sample.ts';
+import type { StatusPage } from './status.ts';
+import type { TransitionsPage, TransitionsParams } from './transitions.ts';
+import type { UpgradeStatus } from './upgrade-status.ts';
+import type { VerifyParams, VerifyStatus } from './verify.ts';
 
 /**
  * The params and results of admin requests. Any store accepts them and forwards them to the leader of the controller group.

@@ -1,14 +1,14 @@
 import { GID_MAX } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { readAuthChange } from '../auth/messages.ts';
-import { backupLimits } from '../backup-messages.ts';
-import { learnerLimits } from '../config.ts';
+import { backupLimits } from '../backup/backup-messages.ts';
+import { learnerLimits } from '../config/config.ts';
+import { readPlacementChange } from '../config/placement-policies.ts';
 import { count, fields, flag, invalidField, list, optional, storeId, text } from '../control-fields.ts';
 import { limits } from '../limits.ts';
-import { readPlacementChange } from '../regions/placement-policies.ts';
-import { readVerifyParams } from '../verify.ts';
 import type { AdminFailure } from './envelope.ts';
 import { type AdminRequest, CONFIG_SUMMARIES_MAX, type JoinGroup, REQUEST_ID_LENGTH_MAX } from './methods.ts';
+import { readVerifyParams } from './verify.ts';
 
 function gid(value: ControlValue, where: string): number {
   const number = count(value, where, GID_MAX);

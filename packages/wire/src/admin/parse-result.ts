@@ -1,7 +1,6 @@
 import { GID_MAX } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { readEncodedPolicy, readIdentity } from '../auth/messages.ts';
-import { readCompactionStatus } from '../compaction.ts';
 import {
   bytes,
   count,
@@ -14,11 +13,8 @@ import {
   storeId,
   text,
 } from '../control-fields.ts';
-import { readKeySample } from '../key-sample.ts';
-import { readStatusPage } from '../status.ts';
-import { readTransitionsPage } from '../transitions.ts';
-import { readUpgradeStatus } from '../upgrade/upgrade-status.ts';
-import { readVerifyStatus } from '../verify.ts';
+import { readCompactionStatus } from './compaction.ts';
+import { readKeySample } from './key-sample.ts';
 import {
   type AdminMethod,
   type AdminResults,
@@ -35,6 +31,10 @@ import {
   type PlannedReplica,
   type PlannedShard,
 } from './methods.ts';
+import { readStatusPage } from './status.ts';
+import { readTransitionsPage } from './transitions.ts';
+import { readUpgradeStatus } from './upgrade-status.ts';
+import { readVerifyStatus } from './verify.ts';
 
 function changeResult(value: ControlValue): ChangeResult {
   const result = fields(value, 'result');

@@ -1,17 +1,28 @@
 import { EMPTY_BYTES, MessageKind, Reader, utf8Encode, viewOf, Writer, Xxh64 } from '@flotilla/base';
-import { writeBackupPage } from '../backup-items.ts';
+import { writeBackupPage } from '../backup/backup-items.ts';
 import {
   BackupStep,
   readBackupPageResult,
   readBackupRequest,
   writeBackupRequest,
-} from '../backup-messages.ts';
-import { emptyCommand, Op, readCommand, writeCommand } from '../commands.ts';
-import { type ClusterConfig, defaultPolicy, newGroupRecord, readConfig, writeConfig } from '../config.ts';
-import { diffConfig, readConfigDelta, writeConfigDelta } from '../config-delta.ts';
-import { beginEntry, EntryBody, readBatchHead, readEntryHead, writeBatchHead } from '../entry.ts';
-import { entryParts } from '../entry-parts.ts';
-import { beginFrame, FrameKind, openFrame, sealFrame } from '../frames.ts';
+} from '../backup/backup-messages.ts';
+import {
+  decodeRestoreCommand,
+  decodeRestoreState,
+  encodeRestoreCommand,
+  encodeRestoreState,
+  RestorePhase,
+  RestoreStep,
+} from '../backup/restore.ts';
+import {
+  type ClusterConfig,
+  defaultPolicy,
+  newGroupRecord,
+  readConfig,
+  writeConfig,
+} from '../config/config.ts';
+import { diffConfig, readConfigDelta, writeConfigDelta } from '../config/config-delta.ts';
+import { beginFrame, FrameKind, openFrame, sealFrame } from '../connection/frames.ts';
 import {
   Role,
   readClientWelcome,
@@ -20,8 +31,37 @@ import {
   writeClientWelcome,
   writeHello,
   writeRefusal,
-} from '../handshake.ts';
-import { readMoveEntry, readMoveOutcome, writeMoveEntry, writeMoveOutcome } from '../move-entries.ts';
+} from '../connection/handshake.ts';
+import {
+  decodeRelayedCaller,
+  decodeRelayFrame,
+  encodeRelayedCaller,
+  encodeRelayFrame,
+  RelayEvent,
+} from '../connection/relay.ts';
+import { emptyCommand, Op, readCommand, writeCommand } from '../data/commands.ts';
+import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../data/reads.ts';
+import {
+  BatchStatus,
+  readBatchReply,
+  readWriteHead,
+  writeBatchWait,
+  writeWriteHead,
+} from '../data/requests.ts';
+import { beginPage, endPage, readResult, writePageRecord, writeRefused } from '../data/results.ts';
+import {
+  beginEvents,
+  endEvents,
+  FilterKind,
+  readPoll,
+  readPollResult,
+  writeEvent,
+  writePoll,
+} from '../data/watch.ts';
+import { beginEntry, EntryBody, readBatchHead, readEntryHead, writeBatchHead } from '../entries/entry.ts';
+import { entryParts } from '../entries/entry-parts.ts';
+import { readTimeBody, writeTimeBody } from '../entries/time-entries.ts';
+import { readMoveEntry, readMoveOutcome, writeMoveEntry, writeMoveOutcome } from '../moves/move-entries.ts';
 import {
   decodeCopyRequest,
   decodeMoveReply,
@@ -35,7 +75,7 @@ import {
   openPage,
   sealDelta,
   sealPage,
-} from '../move-messages.ts';
+} from '../moves/move-messages.ts';
 import {
   readHeartbeatAcks,
   readHeartbeats,
@@ -45,55 +85,27 @@ import {
   writeHeartbeats,
   writeRaftMessage,
   writeVoteRefusal,
-} from '../raft-frames.ts';
-import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../reads.ts';
-import {
-  decodeRecoveryReply,
-  decodeRecoveryRequest,
-  encodeRecoveryReply,
-  encodeRecoveryRequest,
-} from '../recovery-messages.ts';
-import {
-  decodeRelayedCaller,
-  decodeRelayFrame,
-  encodeRelayedCaller,
-  encodeRelayFrame,
-  RelayEvent,
-} from '../relay.ts';
-import { BatchStatus, readBatchReply, readWriteHead, writeBatchWait, writeWriteHead } from '../requests.ts';
-import {
-  decodeRestoreCommand,
-  decodeRestoreState,
-  encodeRestoreCommand,
-  encodeRestoreState,
-  RestorePhase,
-  RestoreStep,
-} from '../restore.ts';
-import { beginPage, endPage, readResult, writePageRecord, writeRefused } from '../results.ts';
+} from '../replication/raft-frames.ts';
 import {
   readSnapshotAck,
   readSnapshotChunk,
   readSnapshotOffer,
   writeSnapshotChunk,
   writeSnapshotOffer,
-} from '../snapshot-frames.ts';
+} from '../replication/snapshot-frames.ts';
 import {
   readSnapshotSummary,
   readSnapshotSummaryReply,
   writeSnapshotSummary,
   writeSnapshotSummaryReply,
-} from '../snapshot-summaries.ts';
-import { readTimeBody, writeTimeBody } from '../time-entries.ts';
-import { decodeTransactionCommand, encodeTransactionCommand } from '../transactions.ts';
+} from '../replication/snapshot-summaries.ts';
 import {
-  beginEvents,
-  endEvents,
-  FilterKind,
-  readPoll,
-  readPollResult,
-  writeEvent,
-  writePoll,
-} from '../watch.ts';
+  decodeRecoveryReply,
+  decodeRecoveryRequest,
+  encodeRecoveryReply,
+  encodeRecoveryRequest,
+} from '../transactions/recovery-messages.ts';
+import { decodeTransactionCommand, encodeTransactionCommand } from '../transactions/transactions.ts';
 import { outcomes, replies, requests, stepReplies, steps } from './move-samples.ts';
 import { transactionSamples } from './transaction-samples.ts';
 

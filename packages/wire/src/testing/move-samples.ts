@@ -6,7 +6,7 @@ import {
   type MoveEntry,
   type MoveOutcome,
   MoveStep,
-} from '../move-entries.ts';
+} from '../moves/move-entries.ts';
 import {
   type CopyRequestBody,
   CopyRequestKind,
@@ -14,7 +14,7 @@ import {
   MoveReplyStatus,
   type MoveStepReply,
   MoveStepStatus,
-} from '../move-messages.ts';
+} from '../moves/move-messages.ts';
 
 /** One sample of each move message, with maximum numbers and lengths. */
 

@@ -1,5 +1,5 @@
-import { Op } from '../commands.ts';
-import { CheckKind, type Part, type TransactionCommand } from '../transactions.ts';
+import { Op } from '../data/commands.ts';
+import { CheckKind, type Part, type TransactionCommand } from '../transactions/transactions.ts';
 
 const key = Uint8Array.of(1, 2);
 const attempt = { session: new Uint8Array(16).fill(3), floor: 5, seq: 9 };

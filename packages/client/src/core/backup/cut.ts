@@ -8,6 +8,7 @@ import {
   type ClusterConfig,
   clusterFormat,
   readBackupPageResult,
+  supports,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
@@ -166,7 +167,7 @@ export class Cut {
 }
 
 function checkCluster(config: ClusterConfig): ClientFailure | undefined {
-  if (clusterFormat(config) < 2) {
+  if (!supports(clusterFormat(config), 'backups')) {
     const advice =
       'upgrade all stores, then run `flotilla upgrade finalize`; until then, use `flotilla dump`';
     return failure('unsupported', `a backup needs a newer format than the cluster has: ${advice}`);

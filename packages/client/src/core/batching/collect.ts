@@ -1,4 +1,4 @@
-import { commandFormat, ENTRY_FORMAT, hasSession, ReadKind, Status } from '@flotilla/wire';
+import { commandFormat, ENTRY_FORMAT, hasSession, protocolSupports, ReadKind, Status } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { failure, retryReasons } from '../failure.ts';
 import type { Operation, ReadOperation, WriteOperation } from '../operations/operation.ts';
@@ -119,12 +119,12 @@ export function collectReads(
   while (list.length < countMax) {
     const operation = nextOf(dispatcher, lane) as ReadOperation | undefined;
     if (operation === undefined) break;
-    if (link.protocol < 2 && operation.otherShards !== undefined) {
+    if (operation.otherShards !== undefined && !protocolSupports(link.protocol, 'mergedScans')) {
       operation.result = { status: Status.notMerged };
       dispatcher.settle(operation);
       continue;
     }
-    if (link.protocol < 2 && operation.kind > ReadKind.scan) {
+    if (operation.kind > ReadKind.scan && !protocolSupports(link.protocol, 'scanVariants')) {
       if (operation.needsTtl) {
         const message = `the version of Flotilla on ${link.storeId} does not report TTLs: upgrade the stores first`;
         dispatcher.fail(operation, 'unsupported', message);

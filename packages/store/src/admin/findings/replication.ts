@@ -7,7 +7,7 @@ import {
   shell,
 } from '@flotilla/base';
 import { intendedStores, policyOf, repairDelayMs } from '@flotilla/controller';
-import { clusterFormat, incomingReplica } from '@flotilla/wire';
+import { clusterFormat, incomingReplica, supports } from '@flotilla/wire';
 import { type FindingContext, formatGroup } from './context.ts';
 import { locatedStores } from './located-stores.ts';
 import { toleratedFailures } from './quorum.ts';
@@ -28,7 +28,9 @@ function underReplicatedController(context: FindingContext): void {
   if (most === undefined || toleratedFailures(controller) >= toleratedFailures(most)) return;
   const count = 2 * toleratedFailures(most) + 1;
   const stores = controllerStores(context, count);
-  const first = clusterFormat(config) < 2 ? 'run flotilla upgrade finalize, then ' : '';
+  const first = supports(clusterFormat(config), 'replicaTargets')
+    ? ''
+    : 'run flotilla upgrade finalize, then ';
   addProblem({
     severity: toleratedFailures(controller) === 0 ? 'warning' : 'advice',
     what: 'the controller group is less replicated than the data',

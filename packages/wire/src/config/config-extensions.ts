@@ -1,0 +1,280 @@
+import { concatBytes, type PlacementPolicies, putU32, Reader, type StoreId, Writer } from '@flotilla/base';
+import { authLimits } from '../auth/policy.ts';
+import { backupLimits } from '../backup/backup-messages.ts';
+import { limits } from '../limits.ts';
+import { supports } from '../versions.ts';
+import { readPlacements, writePlacements } from './placement-policies.ts';
+import { REGION_LENGTH_MAX } from './region-name.ts';
+import { type ReplicaPlace, readReplicas, writeReplicas } from './replica-place.ts';
+
+/**
+ * The optional fields of a config, since format 2. To add one, declare it in an interface and give it a row in the
+ * table below it. A controller command sets it through `Changed.extensions` or `Changed.policy`.
+ *
+ *   section:  length u32 · field*
+ *   field:    tag u8 · length u32 · value
+ *
+ * Readers skip unknown tags, so that clients keep working when a later format adds fields.
+ */
+
+/** The stores on which a group is to run, while its replicas differ from them. */
+export interface ReplicaTarget {
+  readonly gid: number;
+  readonly stores: readonly StoreId[];
+  /** Stores whose replicas were unavailable when the target was set. Removing another one first could lose the quorum. */
+  readonly removeFirst: readonly StoreId[];
+}
+
+/** The most recently started compaction. Only its store knows whether it has ended. */
+export interface CompactionRecord {
+  /** Number of the config that started it. */
+  readonly id: number;
+  readonly storeId: StoreId;
+  /** Identifies the process that is to run it, so that a restart does not repeat it. */
+  readonly addressVersion: number;
+}
+
+/** A doubling of the shard count. The config keeps the former count until every group has split its shards. */
+export interface DoublingRecord {
+  /** Number of the config that started it. */
+  readonly id: number;
+  /** The groups that have not finished, ascending. */
+  readonly pending: readonly number[];
+  readonly paused: boolean;
+}
+
+/** Every delta repeats these fields, so keep them small. */
+export interface ConfigExtensions {
+  /** Ascending gid. */
+  readonly replicaTargets?: readonly ReplicaTarget[] | undefined;
+  /** The backup that completed last. `timeMs` is the log time of its instant. */
+  readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
+  readonly compaction?: CompactionRecord | undefined;
+  readonly doubling?: DoublingRecord | undefined;
+  /** Users and roles, from `encodeAuthPolicy`. Clients never receive it, and a delta has it only if it changed. */
+  readonly auth?: string | undefined;
+  /** A delta has them only if they changed, so the field stays, empty, when the last policy is removed. */
+  readonly placements?: PlacementPolicies | undefined;
+}
+
+/** Tags 1 to 127. */
+const configFields: FieldTable<ConfigExtensions> = {
+  auth: {
+    tag: 20,
+    write: (out, policy) => out.text(policy),
+    read: (from) => from.text(authLimits.policyBytes),
+  },
+  placements: { tag: 13, write: writePlacements, read: readPlacements },
+  lastBackup: {
+    tag: 8,
+    write(out, { id, timeMs }) {
+      out.text(id);
+      out.u53(timeMs);
+    },
+    read: (from) => ({ id: from.text(backupLimits.idLength), timeMs: from.u53() }),
+  },
+  replicaTargets: {
+    tag: 1,
+    write(out, targets) {
+      out.u32(targets.length);
+      for (const { gid, stores, removeFirst } of targets) {
+        out.u32(gid);
+        writeStoreIds(out, stores);
+        writeStoreIds(out, removeFirst);
+      }
+    },
+    read: (from) =>
+      Array.from({ length: from.count(limits.groupsMax + 1, 8) }, () => ({
+        gid: from.u32(),
+        stores: readStoreIds(from),
+        removeFirst: readStoreIds(from),
+      })),
+  },
+  doubling: {
+    tag: 10,
+    write(out, { id, pending, paused }) {
+      out.u53(id);
+      out.u32(pending.length);
+      for (const gid of pending) out.u32(gid);
+      out.bool(paused);
+    },
+    read: (from) => ({
+      id: from.u53(),
+      pending: Array.from({ length: from.count(limits.groupsMax, 4) }, () => from.u32()),
+      paused: from.bool(),
+    }),
+  },
+  compaction: {
+    tag: 7,
+    write(out, { id, storeId, addressVersion }) {
+      out.u53(id);
+      out.text(storeId);
+      out.u53(addressVersion);
+    },
+    read: (from) => ({ id: from.u53(), storeId: from.text(64), addressVersion: from.u53() }),
+  },
+};
+
+function writeStoreIds(out: Writer, storeIds: readonly StoreId[]): void {
+  out.u32(storeIds.length);
+  for (const storeId of storeIds) out.text(storeId);
+}
+
+function readStoreIds(from: Reader): StoreId[] {
+  return Array.from({ length: from.count(limits.replicasPerGroup, 1) }, () => from.text(64));
+}
+
+/** The regions of the store records in the same config or delta, which keep their format 1 layout. */
+const storeFields: FieldTable<{ readonly regions?: readonly string[] }> = {
+  regions: {
+    tag: 12,
+    write(out, regions) {
+      out.u32(regions.length);
+      for (const region of regions) out.text(region);
+    },
+    read: (from) =>
+      Array.from({ length: from.count(limits.storesMax, 1) }, () => from.text(REGION_LENGTH_MAX)),
+  },
+};
+
+type Learners = readonly ReplicaPlace[];
+
+/** Likewise, the read replicas of its data groups. */
+const groupFields: FieldTable<{ readonly learners?: readonly Learners[] }> = {
+  learners: {
+    tag: 15,
+    write(out, groups) {
+      out.u32(groups.length);
+      for (const learners of groups) writeReplicas(out, learners);
+    },
+    read: (from) => Array.from({ length: from.count(limits.groupsMax, 1) }, () => readReplicas(from)),
+  },
+};
+
+/** An absent setting is off. */
+export interface PolicyExtensions {
+  /** Idle stores compact their state. */
+  readonly autoCompact?: boolean;
+  /** How long a store may be down before its replicas are rebuilt on other stores; 0 turns self-repair off. */
+  readonly replaceAfterMs?: number;
+  /** Maintenance mode, which suspends self-repair and automatic compaction. */
+  readonly maintenance?: boolean;
+}
+
+/** Tags 128 to 255. */
+const policyFields: FieldTable<PolicyExtensions> = {
+  autoCompact: { tag: 128, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
+  replaceAfterMs: { tag: 129, write: (out, ms) => out.u53(ms), read: (from) => from.u53() },
+  maintenance: { tag: 130, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
+};
+
+interface Field<V> {
+  readonly tag: number;
+  write(out: Writer, value: V): void;
+  read(from: Reader): V;
+}
+
+type FieldTable<T> = { readonly [K in keyof T]-?: Field<NonNullable<T[K]>> };
+
+const SECTION_BYTES_MAX = 1 << 20;
+
+export const policyExtensionNames = Object.keys(policyFields) as readonly (keyof PolicyExtensions)[];
+
+function rowsOf<T>(table: FieldTable<T>): readonly (readonly [keyof T, Field<unknown>])[] {
+  return Object.entries(table) as [keyof T, Field<unknown>][];
+}
+
+function writeFields<T>(out: Writer, table: FieldTable<T>, values: T | undefined): void {
+  for (const [name, field] of rowsOf(table)) {
+    const value = values?.[name];
+    if (value === undefined) continue;
+    const encoded = new Writer();
+    field.write(encoded, value);
+    out.u8(field.tag);
+    out.bytes32(encoded.take());
+  }
+}
+
+function readFields<T>(section: Uint8Array, table: FieldTable<T>): Partial<T> {
+  const values: Partial<Record<keyof T, unknown>> = {};
+  const from = new Reader(section);
+  while (from.remaining > 0) {
+    const tag = from.u8();
+    const value = new Reader(from.bytes32(SECTION_BYTES_MAX));
+    const row = rowsOf(table).find(([, field]) => field.tag === tag);
+    if (row === undefined) continue;
+    values[row[0]] = row[1].read(value);
+    value.expectEnd();
+  }
+  return values as Partial<T>;
+}
+
+/** The part of a config or delta that holds its extensions. The property is absent if no field is set. */
+export interface Extended {
+  readonly extensions?: ConfigExtensions;
+}
+
+/** Drops undefined fields, so that a config equals its decoded copy. */
+export function extendedBy(extensions: ConfigExtensions | undefined): Extended {
+  const set = Object.entries(extensions ?? {}).filter(([, value]) => value !== undefined);
+  return set.length === 0 ? {} : { extensions: Object.fromEntries(set) };
+}
+
+interface SectionSource extends Extended {
+  readonly policy: PolicyExtensions | undefined;
+  readonly groups: readonly { readonly learners?: Learners }[];
+  readonly stores: readonly { readonly region?: string | undefined }[];
+}
+
+/** Format 1 has no section. */
+export function writeExtensions(
+  out: Writer,
+  format: number,
+  { extensions, policy, groups, stores }: SectionSource,
+): void {
+  if (!supports(format, 'configExtensions')) return;
+  const section = new Writer();
+  writeFields(section, configFields, extensions);
+  writeFields(section, policyFields, policy);
+  const regions = stores.map(({ region = '' }) => region);
+  if (regions.some((region) => region !== '')) writeFields(section, storeFields, { regions });
+  const learners = groups.map((group) => group.learners ?? []);
+  if (learners.some(({ length }) => length > 0)) writeFields(section, groupFields, { learners });
+  out.bytes32(section.take());
+}
+
+export function readExtensions(
+  from: Reader,
+  format: number,
+): {
+  readonly extended: Extended;
+  readonly policy: PolicyExtensions;
+  readonly storeRegions: readonly string[];
+  readonly groupLearners: readonly Learners[];
+} {
+  if (!supports(format, 'configExtensions'))
+    return { extended: {}, policy: {}, storeRegions: [], groupLearners: [] };
+  const section = from.bytes32(SECTION_BYTES_MAX);
+  return {
+    extended: extendedBy(readFields(section, configFields)),
+    policy: readFields(section, policyFields),
+    storeRegions: readFields(section, storeFields).regions ?? [],
+    groupLearners: readFields(section, groupFields).learners ?? [],
+  };
+}
+
+/** Removes the users and roles from an encoded config or delta whose section starts at `at`. */
+export function withoutAuth(encoded: Uint8Array, at: number): Uint8Array {
+  const from = new Reader(encoded, at);
+  const sectionBytes = from.u32();
+  for (const end = from.at + sectionBytes; from.at < end; ) {
+    const start = from.at;
+    const tag = from.u8();
+    from.skip(from.u32());
+    if (tag !== configFields.auth.tag) continue;
+    const rest = concatBytes(encoded.subarray(0, start), encoded.subarray(from.at));
+    putU32(rest, at, sectionBytes - (from.at - start));
+    return rest;
+  }
+  return encoded;
+}

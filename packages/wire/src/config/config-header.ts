@@ -1,0 +1,56 @@
+import { DecodeError, Reader, Writer } from '@flotilla/base';
+import { protocolSupports, supports } from '../versions.ts';
+import { readExtensions, withoutAuth } from './config-extensions.ts';
+
+/**
+ * The header of an encoded config or config delta.
+ *
+ *   cluster format 1:   layout 3
+ *   later formats:      layout 4 · cluster format u8
+ *   after a doubling:   layout 5 · cluster format u8 · depth u8
+ *
+ * Since format 2, the section of `config-extensions.ts` follows.
+ */
+const Layout = { withoutFormat: 3, withFormat: 4, withDepth: 5 } as const;
+
+export function writeConfigHeader(out: Writer, format: number, depth = 0): void {
+  if (depth > 0) {
+    out.u8(Layout.withDepth);
+    out.u8(format);
+    out.u8(depth);
+  } else if (supports(format, 'configExtensions')) {
+    out.u8(Layout.withFormat);
+    out.u8(format);
+  } else {
+    out.u8(Layout.withoutFormat);
+  }
+}
+
+/** `what` names the message in errors. */
+export function readConfigHeader(
+  from: Reader,
+  what: string,
+): { readonly format: number; readonly depth?: number } {
+  const layout = from.u8();
+  if (layout === Layout.withoutFormat) return { format: 1 };
+  if (layout === Layout.withFormat) return { format: from.u8() };
+  if (layout === Layout.withDepth) return { format: from.u8(), depth: from.u8() };
+  throw new DecodeError(`${what} format ${layout} is not known here`, { format: layout });
+}
+
+/**
+ * Converts an encoded config or delta for a client, which must not receive the users and roles. Protocol 1 clients
+ * reject every layout but the first.
+ */
+export function configForProtocol(encoded: Uint8Array, protocol: number): Uint8Array {
+  if (encoded.length === 0 || encoded[0] === Layout.withoutFormat) return encoded;
+  const from = new Reader(encoded);
+  const { format } = readConfigHeader(from, 'config');
+  if (protocolSupports(protocol, 'configExtensions') || encoded[0] !== Layout.withFormat)
+    return withoutAuth(encoded, from.at);
+  readExtensions(from, format);
+  const out = new Writer(encoded.length);
+  writeConfigHeader(out, 1);
+  out.raw(from.raw(from.remaining));
+  return out.take();
+}

@@ -1,0 +1,251 @@
+import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
+import { ENTRY_FORMAT } from '../entries/entry.ts';
+import { limits, restoreLimits, transactionLimits } from '../limits.ts';
+import { features, supports } from '../versions.ts';
+import { shardField } from './placement.ts';
+
+/**
+ * Commands of a client batch.
+ *
+ *   op u8 · flags u8 · shard u16 · epoch u32 · seq - floor u16 · key bytes16
+ *   [version u53] [expected bytes32] [ttl u53] · value bytes32
+ *
+ * `value` holds the data to put or append, or the decimal text of an increment. For a range delete, `key` is
+ * the start, `value` the end (empty: unbounded) and `ttl` the maximum number of keys.
+ */
+
+export const Op = {
+  put: 1,
+  delete: 2,
+  append: 3,
+  increment: 4,
+  deleteRange: 5,
+  /** Sets the TTL of a record, or removes it if the command has none. */
+  expire: 6,
+  /** Transactions; `value` is the body (see `transactions.ts`). */
+  prepare: 16,
+  commit: 17,
+  resolve: 18,
+  settle: 19,
+  dropDecision: 20,
+  reserve: 21,
+  /** Watches; `value` is the filter (see `watch.ts`). */
+  openFeed: 24,
+  renewFeed: 25,
+  /** `value` is one step of a restore (see `restore.ts`). */
+  restore: 40,
+} as const;
+export type Op = (typeof Op)[keyof typeof Op];
+
+export interface OperationSpec {
+  /** The entry format that introduced it. Entries of an older format refuse it, as older binaries do. */
+  readonly since: number;
+  /** Whether `key` and `value` are the bounds of a key range. */
+  readonly isRange: boolean;
+  readonly valueBytesMax: number;
+  /** Whether it is refused while a disk is nearly full. A transaction is refused only if it stores a value. */
+  readonly needsSpace: boolean;
+  /** If false, the command ignores the session of its batch, takes no sequence number and needs no key. */
+  readonly hasSession: boolean;
+}
+
+const transaction = {
+  since: features.transactions,
+  isRange: false,
+  valueBytesMax: transactionLimits.commandBytes,
+  hasSession: false,
+};
+
+const feed = {
+  since: features.watches,
+  isRange: false,
+  valueBytesMax: 1 + limits.keyBytes,
+  hasSession: false,
+};
+
+/** The opcode table. A new member of {@link Op} does not compile without a row here and a case in the executor. */
+export const operations: { readonly [O in Op]: OperationSpec } = {
+  [Op.put]: {
+    since: 1,
+    isRange: false,
+    valueBytesMax: limits.valueBytes,
+    needsSpace: true,
+    hasSession: true,
+  },
+  [Op.delete]: {
+    since: 1,
+    isRange: false,
+    valueBytesMax: limits.valueBytes,
+    needsSpace: false,
+    hasSession: true,
+  },
+  [Op.append]: {
+    since: 1,
+    isRange: false,
+    valueBytesMax: limits.valueBytes,
+    needsSpace: true,
+    hasSession: true,
+  },
+  [Op.increment]: { since: 1, isRange: false, valueBytesMax: 20, needsSpace: true, hasSession: true },
+  [Op.deleteRange]: {
+    since: 1,
+    isRange: true,
+    valueBytesMax: limits.keyBytes + 1,
+    needsSpace: false,
+    hasSession: true,
+  },
+  [Op.expire]: {
+    since: features.ttlUpdates,
+    isRange: false,
+    valueBytesMax: 0,
+    needsSpace: true,
+    hasSession: true,
+  },
+  [Op.prepare]: { ...transaction, needsSpace: true },
+  [Op.commit]: { ...transaction, needsSpace: true },
+  [Op.resolve]: { ...transaction, needsSpace: false },
+  [Op.settle]: { ...transaction, needsSpace: false },
+  [Op.dropDecision]: { ...transaction, needsSpace: false },
+  [Op.reserve]: { ...transaction, needsSpace: false },
+  [Op.openFeed]: { ...feed, needsSpace: true },
+  [Op.renewFeed]: { ...feed, needsSpace: false },
+  [Op.restore]: {
+    since: features.restores,
+    isRange: false,
+    valueBytesMax: restoreLimits.commandBytes,
+    needsSpace: true,
+    hasSession: false,
+  },
+};
+
+export const Flag = {
+  ifAbsent: 1,
+  ifPresent: 2,
+  ifVersion: 4,
+  ifValue: 8,
+  /** A relative time to live; for a range delete, the maximum number of keys. */
+  ttl: 16,
+  /** A put keeps the expiry time of the record that it replaces. Since format 2. */
+  keepTtl: 32,
+} as const;
+
+export interface Command {
+  op: Op;
+  flags: number;
+  shard: number;
+  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  depth?: number;
+  epoch: number;
+  /** Sequence number minus the batch's floor. */
+  seqOffset: number;
+  key: Uint8Array;
+  /** With `Flag.ifVersion`; 0 means that the key must be absent. */
+  version: number;
+  /** With `Flag.ifValue`. */
+  expected: Uint8Array;
+  /** With `Flag.ttl`, ms. */
+  ttl: number;
+  value: Uint8Array;
+}
+
+const FORMAT_1_FLAGS = 31;
+const FORMAT_2_FLAGS = 63;
+const COMMAND_BYTES_MIN = 16;
+
+export function emptyCommand(): Command {
+  return {
+    op: Op.put,
+    flags: 0,
+    shard: 0,
+    epoch: 0,
+    seqOffset: 0,
+    key: EMPTY_BYTES,
+    version: 0,
+    expected: EMPTY_BYTES,
+    ttl: 0,
+    value: EMPTY_BYTES,
+  };
+}
+
+export function writeCommand(out: Writer, command: Command): void {
+  out.u8(command.op);
+  out.u8(command.flags);
+  out.u16(shardField(command));
+  out.u32(command.epoch);
+  out.u16(command.seqOffset);
+  out.bytes16(command.key);
+  if ((command.flags & Flag.ifVersion) !== 0) out.u53(command.version);
+  if ((command.flags & Flag.ifValue) !== 0) out.bytes32(command.expected);
+  if ((command.flags & Flag.ttl) !== 0) out.u53(command.ttl);
+  out.bytes32(command.value);
+}
+
+/** Upper bound of what {@link writeCommand} writes. */
+export function commandBytes(command: Command): number {
+  return 36 + command.key.length + command.expected.length + command.value.length;
+}
+
+/**
+ * Decodes the next command into `command`, allocating only views. Throws `DecodeError` if it is malformed.
+ * The caller checks limits and unknown operations per command.
+ */
+export function readCommand(from: Reader, command: Command): void {
+  command.op = from.u8() as Op;
+  command.flags = from.u8();
+  command.shard = from.u16();
+  command.epoch = from.u32();
+  command.seqOffset = from.u16();
+  command.key = from.bytes16(0xffff);
+  command.version = (command.flags & Flag.ifVersion) !== 0 ? from.u53() : 0;
+  command.expected = (command.flags & Flag.ifValue) !== 0 ? from.bytes32(limits.batchBytes) : EMPTY_BYTES;
+  command.ttl = (command.flags & Flag.ttl) !== 0 ? from.u53() : 0;
+  command.value = from.bytes32(limits.batchBytes);
+}
+
+/** An unknown operation counts as having a session; it is refused anyway. */
+export function hasSession(op: Op): boolean {
+  const operation: OperationSpec | undefined = operations[op];
+  return operation?.hasSession !== false;
+}
+
+/** The oldest entry format that can express the command. */
+export function commandFormat({ op, flags, depth = 0 }: Command): number {
+  const operation: OperationSpec | undefined = operations[op];
+  return Math.max(
+    operation?.since ?? ENTRY_FORMAT,
+    (flags & Flag.keepTtl) === 0 ? ENTRY_FORMAT : features.ttlUpdates,
+    depth === 0 ? ENTRY_FORMAT : features.doubling,
+  );
+}
+
+/** Returns why a decoded command is invalid in an entry of this format, or undefined if it is valid. */
+export function commandFault(command: Command, format: number = ENTRY_FORMAT): string | undefined {
+  const operation: OperationSpec | undefined = operations[command.op];
+  if (operation === undefined || operation.since > format) return `unknown operation ${command.op}`;
+  const flags = supports(format, 'ttlUpdates') ? FORMAT_2_FLAGS : FORMAT_1_FLAGS;
+  if ((command.flags & ~flags) !== 0) return `unknown flags ${command.flags}`;
+  const { isRange, valueBytesMax: valueMax } = operation;
+  if (!operation.hasSession && command.flags !== 0) return `unknown flags ${command.flags}`;
+  if (operation.hasSession && !isRange && command.key.length === 0) return 'an empty key';
+  if (command.key.length > limits.keyBytes)
+    return `a key of ${command.key.length} bytes (limit ${limits.keyBytes})`;
+  if (command.value.length > valueMax) return `a value of ${command.value.length} bytes (limit ${valueMax})`;
+  if (command.expected.length > limits.valueBytes) {
+    return `an expected value of ${command.expected.length} bytes (limit ${limits.valueBytes})`;
+  }
+  if (command.op === Op.delete && command.value.length > 0) return 'a delete with a value';
+  if (isRange && (command.flags & ~Flag.ttl) !== 0) return 'a range delete with conditions';
+  return undefined;
+}
+
+/** Validates the command count before any command is decoded. */
+export function checkCommandCount(count: number, from: Reader): void {
+  if (count === 0 || count > limits.batchCommands || count * COMMAND_BYTES_MIN > from.remaining) {
+    throw new DecodeError(
+      `a batch of ${count} commands (limit ${limits.batchCommands}) in ${from.remaining} bytes`,
+      {
+        count,
+      },
+    );
+  }
+}

@@ -1,0 +1,149 @@
+import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
+import { limits } from '../limits.ts';
+import { shardField } from './placement.ts';
+
+/**
+ * Body of a `read` frame:
+ *
+ *   request u32 · gid u32 · level u8 · maxAge ms u32 · time left ms u32 · count u16 · reads
+ *
+ * and one read: kind u8 · shard u16 · epoch u32, then for a get: key bytes16; for a scan of one shard: from
+ * bytes16 · hasEnd u8 · to bytes16 · reverse u8 · limit u16 · bytes u32. A scan continues after the last key
+ * of its page: forward from that key + 0x00, reverse up to that key exclusive.
+ *
+ * Since protocol 2, a scan can merge several shards of the group into one page. Its kind then has the bit
+ * `MERGED`, and it ends with the further shards as bytes16: (shard u16 · epoch u32)…
+ */
+
+const MERGED = 0x80;
+const OTHER_SHARD_BYTES = 6;
+
+export const ReadKind = {
+  get: 1,
+  scan: 2,
+  /** A scan whose records have their TTLs but empty values. Since protocol 2. */
+  scanKeys: 3,
+  /** A scan whose records have their TTLs and values. Since protocol 2. */
+  scanWithTtl: 4,
+} as const;
+export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
+
+export const ReadLevel = { linearizable: 0, follower: 1, stale: 2 } as const;
+export type ReadLevel = (typeof ReadLevel)[keyof typeof ReadLevel];
+
+export interface ReadHead {
+  readonly request: number;
+  readonly gid: number;
+  readonly level: number;
+  readonly maxAgeMs: number;
+  readonly timeLeftMs: number;
+  readonly count: number;
+}
+
+export interface Read {
+  kind: ReadKind;
+  shard: number;
+  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  depth?: number;
+  epoch: number;
+  /** Key of a get, inclusive start of a scan. */
+  key: Uint8Array;
+  hasEnd: boolean;
+  /** Exclusive end of a scan, with `hasEnd`. */
+  to: Uint8Array;
+  reverse: boolean;
+  limit: number;
+  bytesMax: number;
+  /** The further shards of a merged scan, from {@link encodeOtherShards}. */
+  otherShards?: Uint8Array | undefined;
+}
+
+export function encodeOtherShards(shards: readonly Pick<Read, 'shard' | 'depth' | 'epoch'>[]): Uint8Array {
+  const out = new Writer(OTHER_SHARD_BYTES * shards.length);
+  for (const each of shards) {
+    out.u16(shardField(each));
+    out.u32(each.epoch);
+  }
+  return out.take();
+}
+
+/** Tests the shards of a decoded read, in order, until one fails. */
+export function everyShard(read: Read, test: (shard: number, epoch: number) => boolean): boolean {
+  if (!test(read.shard, read.epoch)) return false;
+  for (const from = new Reader(read.otherShards ?? EMPTY_BYTES); from.remaining > 0; ) {
+    if (!test(from.u16(), from.u32())) return false;
+  }
+  return true;
+}
+
+export function emptyRead(): Read {
+  return {
+    kind: ReadKind.get,
+    shard: 0,
+    epoch: 0,
+    key: EMPTY_BYTES,
+    hasEnd: false,
+    to: EMPTY_BYTES,
+    reverse: false,
+    limit: 0,
+    bytesMax: 0,
+    otherShards: undefined,
+  };
+}
+
+export function writeReadHead(out: Writer, head: ReadHead): void {
+  out.u32(head.request);
+  out.u32(head.gid);
+  out.u8(head.level);
+  out.u32(head.maxAgeMs);
+  out.u32(head.timeLeftMs);
+  out.u16(head.count);
+}
+
+export function readReadHead(from: Reader): ReadHead {
+  return {
+    request: from.u32(),
+    gid: from.u32(),
+    level: from.u8(),
+    maxAgeMs: from.u32(),
+    timeLeftMs: from.u32(),
+    count: from.u16(),
+  };
+}
+
+export function writeRead(out: Writer, read: Read): void {
+  out.u8(read.otherShards === undefined ? read.kind : read.kind | MERGED);
+  out.u16(shardField(read));
+  out.u32(read.epoch);
+  out.bytes16(read.key);
+  if (read.kind === ReadKind.get) return;
+  out.bool(read.hasEnd);
+  out.bytes16(read.to);
+  out.bool(read.reverse);
+  out.u16(read.limit);
+  out.u32(read.bytesMax);
+  if (read.otherShards !== undefined) out.bytes16(read.otherShards);
+}
+
+/** Decodes the next read into `read`. Throws `DecodeError` if it is malformed or exceeds a limit. */
+export function readRead(from: Reader, read: Read): void {
+  const kind = from.u8();
+  read.kind = (kind & ~MERGED) as ReadKind;
+  read.otherShards = undefined;
+  read.shard = from.u16();
+  read.epoch = from.u32();
+  read.key = from.bytes16(limits.keyBytes + 1);
+  if (kind === ReadKind.get) return;
+  // An unknown kind has an unknown length, so it cannot be skipped.
+  if (read.kind < ReadKind.scan || read.kind > ReadKind.scanWithTtl)
+    throw new DecodeError(`unknown read kind ${kind}`);
+  read.hasEnd = from.bool();
+  read.to = from.bytes16(limits.keyBytes + 1);
+  read.reverse = from.bool();
+  read.limit = from.u16();
+  read.bytesMax = from.u32();
+  if (kind === read.kind) return;
+  read.otherShards = from.bytes16(OTHER_SHARD_BYTES * (limits.mergedScanShards - 1));
+  if (read.otherShards.length % OTHER_SHARD_BYTES !== 0)
+    throw new DecodeError(`a list of shards cannot have ${read.otherShards.length} bytes`);
+}

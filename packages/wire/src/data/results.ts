@@ -1,0 +1,337 @@
+import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
+import { limits } from '../limits.ts';
+import { protocolSupports } from '../versions.ts';
+
+/**
+ * The result of one command or read: status u8 · fields by status. Results are written directly into the
+ * reply frame. Session rows store the same bytes, so a retry is answered by copying them.
+ */
+
+export const Status = {
+  /** version u53 · value bytes32 (result of an increment; empty otherwise). */
+  ok: 0,
+  /** A condition failed: actual version u53 (0: absent). */
+  conflict: 1,
+  /** The shard is not here: gid u32 (0: unknown) · epoch u32 of the owner, as far as known. */
+  wrongGroup: 2,
+  /** The shard moved: gid u32 · epoch u32. */
+  moved: 3,
+  /** The shard is moving here and is not active yet: retry after ms u16. */
+  notReady: 4,
+  sessionExpired: 5,
+  belowFloor: 6,
+  /** The session is ahead of the shard's log time, or the sequence number and floor are inconsistent. */
+  badSession: 7,
+  /** The shard has reached its session limit: retry after ms u16. */
+  tooManySessions: 8,
+  /** The stored value is not a decimal int64, or the increment is not: nothing changed. */
+  notANumber: 9,
+  overflow: 10,
+  /** The result would exceed the value size limit. */
+  tooLarge: 11,
+  /** Rejected by the leader or by the limits of the format: reason text. */
+  refused: 12,
+  /** Range delete: version u53 · count u32 · next key bytes16 (empty: done). */
+  rangeDeleted: 13,
+  /** Read: version u53 · createVersion u53 · value bytes32. */
+  record: 14,
+  absent: 15,
+  /** Read: count u32 · (key bytes16 · version u53 · createVersion u53 · value bytes32)… · more u8. */
+  page: 16,
+  /** The leader is throttling writes to this shard: retry after ms u16. */
+  throttled: 17,
+  /** Read: no visible record up to this key; resume the scan there: next key bytes16. */
+  gap: 18,
+  /** Like `page`, with the remaining ms u53 (0: no expiry) after each value. It is decoded as a `page`. */
+  pageWithTtl: 19,
+  /** The shard has split since the request's depth: its depth u8 · epoch u32 · revision at the split u53. Since protocol 2. */
+  split: 20,
+  /** Read: a merged scan is not possible now; scan each of its shards separately. Since protocol 2. */
+  notMerged: 21,
+  /** The caller lacks a permission: reason text. Since protocol 2. */
+  denied: 28,
+  /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
+  transactionFailed: 64,
+  /** The shard has no such feed, or not all events after the position. Since format 2. */
+  cursorExpired: 72,
+  /** The shard has reached its limit of feeds. Since format 2. */
+  tooManyFeeds: 73,
+  /** Only in the results of a poll; see `watch.ts`. */
+  events: 74,
+} as const;
+export type Status = (typeof Status)[keyof typeof Status];
+
+/** Unless noted, the session row records the failure, which proves that the attempt never commits. */
+export const TransactionFailure = {
+  /** Check `index` of `shard` does not hold; `number` is the key's version. */
+  check: 1,
+  /** The command would examine too many records. */
+  tooLarge: 2,
+  /** The attempt was settled before its commit. Also the answer of `settle` if there is no decision. */
+  aborted: 3,
+  /** The group does not serve `shard`, or that shard has split to depth `index` at epoch `number`. */
+  replan: 4,
+  /** Not recorded: an earlier copy of the command may have executed, but no later one can. */
+  sessionExpired: 5,
+  /** Not recorded: the session is ahead of log time, so a later copy of the command may execute. */
+  sessionAhead: 6,
+} as const;
+export type TransactionFailure = (typeof TransactionFailure)[keyof typeof TransactionFailure];
+
+export interface FailedTransaction {
+  readonly status: typeof Status.transactionFailed;
+  readonly reason: TransactionFailure;
+  readonly shard: number;
+  readonly index: number;
+  readonly number: number;
+}
+
+/** The command was not executed, and may be sent again after a while. */
+export type WaitStatus = typeof Status.notReady | typeof Status.tooManySessions | typeof Status.throttled;
+
+export type Result =
+  | FailedTransaction
+  | {
+      readonly status: typeof Status.split;
+      readonly depth: number;
+      readonly epoch: number;
+      readonly revision: number;
+    }
+  | { readonly status: typeof Status.ok; readonly version: number; readonly value: Uint8Array }
+  | { readonly status: typeof Status.conflict; readonly version: number }
+  | {
+      readonly status: typeof Status.wrongGroup | typeof Status.moved;
+      readonly gid: number;
+      readonly epoch: number;
+    }
+  | { readonly status: WaitStatus; readonly retryAfterMs: number }
+  | { readonly status: typeof Status.refused | typeof Status.denied; readonly why: string }
+  | {
+      readonly status: typeof Status.rangeDeleted;
+      readonly version: number;
+      readonly count: number;
+      readonly next: Uint8Array;
+    }
+  | {
+      readonly status: typeof Status.record;
+      readonly version: number;
+      readonly createVersion: number;
+      readonly value: Uint8Array;
+    }
+  | { readonly status: typeof Status.page; readonly records: readonly PageRecord[]; readonly more: boolean }
+  | { readonly status: typeof Status.gap; readonly next: Uint8Array }
+  | {
+      readonly status:
+        | typeof Status.sessionExpired
+        | typeof Status.belowFloor
+        | typeof Status.badSession
+        | typeof Status.notANumber
+        | typeof Status.overflow
+        | typeof Status.tooLarge
+        | typeof Status.cursorExpired
+        | typeof Status.tooManyFeeds
+        | typeof Status.notMerged
+        | typeof Status.absent;
+    };
+
+export interface PageRecord {
+  readonly key: Uint8Array;
+  readonly version: number;
+  readonly createVersion: number;
+  readonly value: Uint8Array;
+  /** Remaining ms, or infinity. Only if the read asked for it. */
+  readonly ttl?: number;
+}
+
+export function writeOk(out: Writer, version: number, value: Uint8Array = EMPTY_BYTES): void {
+  out.u8(Status.ok);
+  out.u53(version);
+  out.bytes32(value);
+}
+
+export function writeConflict(out: Writer, version: number): void {
+  out.u8(Status.conflict);
+  out.u53(version);
+}
+
+export function writeRedirect(
+  out: Writer,
+  status: typeof Status.wrongGroup | typeof Status.moved,
+  gid: number,
+  epoch: number,
+): void {
+  out.u8(status);
+  out.u32(gid);
+  out.u32(epoch);
+}
+
+/** The depth and the epoch that a split gave both halves, and the last revision of their parent. */
+export interface SplitPoint {
+  readonly depth: number;
+  readonly epoch: number;
+  readonly revision: number;
+}
+
+export function writeSplit(out: Writer, { depth, epoch, revision }: SplitPoint): void {
+  out.u8(Status.split);
+  out.u8(depth);
+  out.u32(epoch);
+  out.u53(revision);
+}
+
+export function writeWait(out: Writer, status: WaitStatus, retryAfterMs: number): void {
+  out.u8(status);
+  out.u16(retryAfterMs);
+}
+
+export function writeRefused(out: Writer, why: string): void {
+  out.u8(Status.refused);
+  out.text(why);
+}
+
+/** A protocol 1 client receives the same text as a refusal. */
+export function writeDenied(out: Writer, why: string, protocol: number): void {
+  out.u8(protocolSupports(protocol, 'accessControl') ? Status.denied : Status.refused);
+  out.text(why);
+}
+
+/** Writes a status that has no fields. */
+export function writeStatus(
+  out: Writer,
+  status:
+    | typeof Status.sessionExpired
+    | typeof Status.belowFloor
+    | typeof Status.badSession
+    | typeof Status.notANumber
+    | typeof Status.overflow
+    | typeof Status.tooLarge
+    | typeof Status.cursorExpired
+    | typeof Status.tooManyFeeds
+    | typeof Status.notMerged
+    | typeof Status.absent,
+): void {
+  out.u8(status);
+}
+
+export function writeRangeDeleted(out: Writer, version: number, count: number, next: Uint8Array): void {
+  out.u8(Status.rangeDeleted);
+  out.u53(version);
+  out.u32(count);
+  out.bytes16(next);
+}
+
+export function writeRecord(out: Writer, version: number, createVersion: number, value: Uint8Array): void {
+  out.u8(Status.record);
+  out.u53(version);
+  out.u53(createVersion);
+  out.bytes32(value);
+}
+
+export function writeGap(out: Writer, next: Uint8Array): void {
+  out.u8(Status.gap);
+  out.bytes16(next);
+}
+
+/** Begins a page. Returns the offset to pass to {@link endPage}. */
+export function beginPage(out: Writer, withTtl = false): number {
+  out.u8(withTtl ? Status.pageWithTtl : Status.page);
+  return out.reserve(4);
+}
+
+export function writePageRecord(
+  out: Writer,
+  key: Uint8Array,
+  version: number,
+  createVersion: number,
+  value: Uint8Array,
+): void {
+  out.bytes16(key);
+  out.u53(version);
+  out.u53(createVersion);
+  out.bytes32(value);
+}
+
+export function endPage(out: Writer, countAt: number, count: number, more: boolean): void {
+  out.patchU32(countAt, count);
+  out.bool(more);
+}
+
+function readFailure(from: Reader): TransactionFailure {
+  const reason = from.u8();
+  if (reason >= TransactionFailure.check && reason <= TransactionFailure.sessionAhead)
+    return reason as TransactionFailure;
+  throw new DecodeError(`transaction failure ${reason} is not known here`, { reason });
+}
+
+/** Reads one result; byte fields are views into the reader's bytes. */
+export function readResult(from: Reader): Result {
+  const status = from.u8() as Status;
+  switch (status) {
+    case Status.ok:
+      return { status, version: from.u53(), value: from.bytes32(limits.batchBytes) };
+    case Status.conflict:
+      return { status, version: from.u53() };
+    case Status.wrongGroup:
+    case Status.moved:
+      return { status, gid: from.u32(), epoch: from.u32() };
+    case Status.notReady:
+    case Status.tooManySessions:
+    case Status.throttled:
+      return { status, retryAfterMs: from.u16() };
+    case Status.refused:
+    case Status.denied:
+      return { status, why: from.text(1024) };
+    case Status.rangeDeleted:
+      return { status, version: from.u53(), count: from.u32(), next: from.bytes16(limits.keyBytes + 1) };
+    case Status.record:
+      return {
+        status,
+        version: from.u53(),
+        createVersion: from.u53(),
+        value: from.bytes32(limits.batchBytes),
+      };
+    case Status.page:
+    case Status.pageWithTtl: {
+      const count = from.count(limits.scanPageRecords, 22);
+      const records: PageRecord[] = [];
+      for (let at = 0; at < count; at++) {
+        const record = {
+          key: from.bytes16(limits.keyBytes),
+          version: from.u53(),
+          createVersion: from.u53(),
+          value: from.bytes32(limits.batchBytes),
+        };
+        records.push(
+          status === Status.page ? record : { ...record, ttl: from.u53() || Number.POSITIVE_INFINITY },
+        );
+      }
+      return { status: Status.page, records, more: from.bool() };
+    }
+    case Status.transactionFailed:
+      return {
+        status,
+        reason: readFailure(from),
+        shard: from.u16(),
+        index: from.u32(),
+        number: from.u53(),
+      };
+    case Status.split:
+      return { status, depth: from.u8(), epoch: from.u32(), revision: from.u53() };
+    case Status.gap:
+      return { status, next: from.bytes16(limits.keyBytes) };
+    case Status.sessionExpired:
+    case Status.belowFloor:
+    case Status.badSession:
+    case Status.notANumber:
+    case Status.overflow:
+    case Status.tooLarge:
+    case Status.cursorExpired:
+    case Status.tooManyFeeds:
+    case Status.notMerged:
+    case Status.absent:
+      return { status };
+    default:
+      // An unknown status has an unknown length, so it cannot be skipped.
+      throw new DecodeError(`result status ${status} is not known here`, { status });
+  }
+}

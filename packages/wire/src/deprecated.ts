@@ -1,0 +1,76 @@
+// Former names, kept for compatibility.
+
+export {
+  /** @deprecated Use `newGroupRecord`. */
+  newGroupRecord as foundedGroup,
+  /** @deprecated Use `StoreInfo`. */
+  type StoreInfo as StoreFacts,
+} from './config/config.ts';
+export {
+  /** @deprecated Use `emptyCommand`. */
+  emptyCommand as blankCommand,
+} from './data/commands.ts';
+export {
+  /** @deprecated Use `emptyRead`. */
+  emptyRead as blankRead,
+} from './data/reads.ts';
+export {
+  /** @deprecated Use `writeBatchStatus`. */
+  writeBatchStatus as writeBare,
+} from './data/requests.ts';
+export {
+  /** @deprecated Use `writeRedirect`. */
+  writeRedirect as writeElsewhere,
+} from './data/results.ts';
+export {
+  /** @deprecated Use `isAllowedOnFullDisk`. */
+  isAllowedOnFullDisk as sparesRoom,
+} from './entries/entry-parts.ts';
+export {
+  /** @deprecated Use `FrozenState`. */
+  type FrozenState as FrozenFacts,
+  /** @deprecated Use `readFrozenState`. */
+  readFrozenState as readFacts,
+  /** @deprecated Use `writeFrozenState`. */
+  writeFrozenState as writeFacts,
+} from './moves/move-entries.ts';
+export {
+  /** @deprecated Use `CopyRequest`. */
+  type CopyRequest as MoveAsk,
+  /** @deprecated Use `CopyRequestBody`. */
+  type CopyRequestBody as MoveQuestion,
+  /** @deprecated Use `CopyRequestKind`. */
+  CopyRequestKind as AskKind,
+  /** @deprecated Use `decodeCopyRequest`. */
+  decodeCopyRequest as decodeMoveAsk,
+  /** @deprecated Use `decodeMoveStepRequest`. */
+  decodeMoveStepRequest as decodeMoveStepAsk,
+  /** @deprecated Use `encodeCopyRequest`. */
+  encodeCopyRequest as encodeMoveAsk,
+  /** @deprecated Use `encodeMoveStepRequest`. */
+  encodeMoveStepRequest as encodeMoveStepAsk,
+  /** @deprecated Use `MoveReplyStatus`. */
+  MoveReplyStatus as Verdict,
+  /** @deprecated Use `MoveStepRequest`. */
+  type MoveStepRequest as MoveStepAsk,
+  /** @deprecated Use `MoveStepStatus`. */
+  MoveStepStatus as StepFate,
+  /** @deprecated Use `writeDeletedItem`. */
+  writeDeletedItem as writeGoneItem,
+} from './moves/move-messages.ts';
+export {
+  /** @deprecated Use `GroupHeartbeat`. */
+  type GroupHeartbeat as Beat,
+  /** @deprecated Use `HeartbeatAck`. */
+  type HeartbeatAck as BeatAck,
+  /** @deprecated Use `HeartbeatFrame`. */
+  type HeartbeatFrame as Beats,
+  /** @deprecated Use `readHeartbeatAcks`. */
+  readHeartbeatAcks as readBeatAcks,
+  /** @deprecated Use `readHeartbeats`. */
+  readHeartbeats as readBeats,
+  /** @deprecated Use `writeHeartbeatAcks`. */
+  writeHeartbeatAcks as writeBeatAcks,
+  /** @deprecated Use `writeHeartbeats`. */
+  writeHeartbeats as writeBeats,
+} from './replication/raft-frames.ts';

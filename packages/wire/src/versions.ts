@@ -1,0 +1,66 @@
+/** The client and peer protocols that this version speaks. A connection negotiates one in its handshake. */
+export const protocol = { min: 1, max: 2 } as const;
+
+/** Formats that this version can apply. `ClusterConfig.format` is the newest that it may write. */
+export const entryFormats = { min: 1, max: 3 } as const;
+
+export function isSupportedFormat(format: number | undefined): format is number {
+  return format !== undefined && format >= entryFormats.min && format <= entryFormats.max;
+}
+
+/**
+ * The first format that has each feature. Apply depends on these numbers, so a released one never changes. A change to
+ * what apply does or stores needs a new row with an unreleased format.
+ */
+export const features = {
+  /** Entries that raise a format, and the format of a bootstrap or a store's registration. */
+  upgrades: 2,
+  /** The format in a config's header, and the section of optional fields after it. */
+  configExtensions: 2,
+  /** The policy settings beyond rebalancing. New clusters enable automatic compaction and self-repair. */
+  policyExtensions: 2,
+  /** Shard items other than records and sessions, and move cursors that can name them. */
+  systemItems: 2,
+  incrementalSnapshots: 2,
+  /** The `expire` command and the `keepTtl` flag. */
+  ttlUpdates: 2,
+  transactions: 2,
+  watches: 2,
+  backups: 2,
+  restores: 2,
+  accessControl: 2,
+  compaction: 2,
+  doubling: 2,
+  /** The regions of stores, and placement policies. */
+  regions: 2,
+  replicaTargets: 2,
+  readReplicas: 2,
+  selfRepair: 2,
+  /** An intent that was prepared after a record expired does not postpone the record's removal. */
+  expiryIgnoresLaterIntents: 3,
+  /** A transaction that exceeds a limit only because of expired records is throttled instead of failed. */
+  throttlingOnExpiredRecords: 3,
+} as const;
+export type Feature = keyof typeof features;
+
+/** Pass the format of whatever acts: the entry's during apply, the group's before proposing, or the config's. */
+export function supports(format: number, feature: Feature): boolean {
+  return format >= features[feature];
+}
+
+/** The first client protocol that has each feature. */
+export const protocolFeatures = {
+  configExtensions: 2,
+  /** The status `denied`. */
+  accessControl: 2,
+  mergedScans: 2,
+  /** The read kinds after `scan`, which return keys or TTLs. */
+  scanVariants: 2,
+  watches: 2,
+  backups: 2,
+  doubling: 2,
+} as const;
+
+export function protocolSupports(protocol: number, feature: keyof typeof protocolFeatures): boolean {
+  return protocol >= protocolFeatures[feature];
+}
