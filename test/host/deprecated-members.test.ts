@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Bench, type BenchStore } from './bench.ts';
+import { HostCluster, type HostStore } from './cluster.ts';
 
 test('deprecated Replica members read, write and call through to the state that replaced them', () => {
-  const leader = new Bench(3).withLeader().leader();
+  const leader = new HostCluster(3).withLeader().leader();
   const replica = leader.replica();
   expect([replica.wasLeader, replica.ledTerm]).toEqual([true, replica.raft.term]);
   expect(replica.snapshotRests).toBe(replica.snapshotBackoffs);
@@ -15,13 +15,13 @@ test('deprecated Replica members read, write and call through to the state that 
 });
 
 test('deprecated Host methods still transfer leadership', () => {
-  const bench = new Bench(3).withLeader();
-  const leader = bench.leader();
-  const [avoided, other] = bench.followers() as [BenchStore, BenchStore];
-  bench.run(100);
+  const cluster = new HostCluster(3).withLeader();
+  const leader = cluster.leader();
+  const [avoided, other] = cluster.followers() as [HostStore, HostStore];
+  cluster.run(100);
   leader.host.avoid(new Set([avoided.id]), new Map());
   expect(leader.host.handTo(leader.replica(), avoided.id)).toBe(false);
   leader.host.handAway(leader.replica(), 'none');
-  bench.run(200);
-  expect(bench.leader().id).toBe(other.id);
+  cluster.run(200);
+  expect(cluster.leader().id).toBe(other.id);
 });

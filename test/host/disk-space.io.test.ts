@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { hostTuning } from '@flotilla/host';
 import { SampledDiskSpace } from '@flotilla/storage';
 import { expect, test, vi } from 'vitest';
-import { Bench, type BenchStore } from './bench.ts';
+import { HostCluster, type HostStore } from './cluster.ts';
 
 // Checks the free space that storage reports against the host's disk thresholds.
 
@@ -27,35 +27,35 @@ test('free space does not depend on the preferred transfer size', () => {
 });
 
 test('a follower stops accepting entries with 256 MiB left, and accepts them again once there is space', () => {
-  const bench = new Bench(3).withLeader();
-  const [follower] = bench.followers() as [BenchStore];
+  const cluster = new HostCluster(3).withLeader();
+  const [follower] = cluster.followers() as [HostStore];
   follower.freeBytes = freeBytes(255);
-  bench.write('large');
-  bench.run(1_000);
-  expect(follower.log.span(GROUP).last).toBe(bench.leader().log.span(GROUP).last - 1);
+  cluster.write('large');
+  cluster.run(1_000);
+  expect(follower.log.span(GROUP).last).toBe(cluster.leader().log.span(GROUP).last - 1);
 
   follower.freeBytes = freeBytes(256);
-  bench.run(10_000);
+  cluster.run(10_000);
   expect(follower.lines()).toEqual(['large']);
 });
 
 test.each(['log', 'state'] as const)('stores outlast minutes of waiting for space for the %s', (part) => {
-  const bench = new Bench(3).withLeader();
-  const leader = bench.leader();
-  const stores = [leader, ...bench.followers()];
+  const cluster = new HostCluster(3).withLeader();
+  const leader = cluster.leader();
+  const stores = [leader, ...cluster.followers()];
   for (const store of stores) store[part].stall();
   leader.propose('a');
-  bench.run(100);
+  cluster.run(100);
   for (const store of stores) Object.assign(store, { freeBytes: 0, isDiskExhausted: true });
-  bench.run(2 * hostTuning.stateStuckMs);
-  expect(bench.leader()).toBe(leader);
+  cluster.run(2 * hostTuning.stateStuckMs);
+  expect(cluster.leader()).toBe(leader);
   expect(leader.events.filter((event) => event.includes('disk'))).toEqual(['disk-exhausted {}']);
 
   for (const store of stores) Object.assign(store, { freeBytes: 1e12, isDiskExhausted: false });
-  bench.run(1_000);
+  cluster.run(1_000);
   for (const store of stores) store[part].resume();
-  bench.run(2_000);
-  bench.write('b');
-  expect(bench.settle()).toEqual(['a', 'b']);
+  cluster.run(2_000);
+  cluster.write('b');
+  expect(cluster.settle()).toEqual(['a', 'b']);
   expect(stores.flatMap(({ fatal }) => fatal)).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { hostTuning } from '@flotilla/host';
 import type { LogStore, LogWrite } from '@flotilla/ports';
 import { FrameKind, readRaftMessage } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
-import { Bench, type BenchStore } from './bench.ts';
+import { HostCluster, type HostStore } from './cluster.ts';
 import type { Sent } from './fake-links.ts';
 
 const GROUP = { gid: 1, incarnation: 1 };
@@ -86,14 +86,14 @@ class DurableView {
   }
 }
 
-function watched(bench: Bench): { problems: string[]; answers: () => number } {
+function watched(cluster: HostCluster): { problems: string[]; answers: () => number } {
   const problems: string[] = [];
   let answers = 0;
-  const views = new Map(bench.stores.map((store) => [store.id, new DurableView()]));
-  for (const store of bench.stores) {
+  const views = new Map(cluster.stores.map((store) => [store.id, new DurableView()]));
+  for (const store of cluster.stores) {
     store.hooks = { logStore: (inner) => (views.get(store.id) as DurableView).watch(inner) };
   }
-  bench.wires.tap = (frame) => {
+  cluster.wires.tap = (frame) => {
     const problem = views.get(frame.from)?.problemOf(frame);
     if (problem !== undefined) problems.push(`${frame.from}: ${problem}`);
     if (frame.kind === FrameKind.raft) answers++;
@@ -104,43 +104,43 @@ function watched(bench: Bench): { problems: string[]; answers: () => number } {
 
 describe('persist before send', () => {
   test.each([1, 2, 3, 4])('no vote or acknowledgement is sent before it is durable (seed %i)', (seed) => {
-    const bench = new Bench(3, {}, seed);
-    const { problems, answers } = watched(bench);
+    const cluster = new HostCluster(3, {}, seed);
+    const { problems, answers } = watched(cluster);
     const random = new Prng(seed).fork('disk');
-    for (const store of bench.stores) store.diskMs = 1 + random.below(20);
-    bench.withLeader();
+    for (const store of cluster.stores) store.diskMs = 1 + random.below(20);
+    cluster.withLeader();
     for (let round = 0; round < 12; round++) {
       for (let at = 0; at < 5; at++) {
-        bench.leaderOf()?.propose(`${round} ${at}`);
-        bench.run(random.below(10));
+        cluster.leaderOf()?.propose(`${round} ${at}`);
+        cluster.run(random.below(10));
       }
-      const victim = bench.stores[random.below(3)] as BenchStore;
+      const victim = cluster.stores[random.below(3)] as HostStore;
       victim.crash();
-      bench.run(random.below(600));
+      cluster.run(random.below(600));
       victim.start();
-      bench.until(() => bench.leaderOf() !== undefined);
+      cluster.until(() => cluster.leaderOf() !== undefined);
     }
-    bench.settle();
+    cluster.settle();
     expect(answers()).toBeGreaterThan(100);
     expect(problems).toEqual([]);
   });
 
   test('a vote survives a power loss immediately after it is sent', () => {
-    const bench = new Bench();
-    const { problems } = watched(bench);
-    bench.withLeader();
-    const old = bench.leader();
-    const [one, two] = bench.followers() as [BenchStore, BenchStore];
-    const before = bench.wires.tap;
+    const cluster = new HostCluster();
+    const { problems } = watched(cluster);
+    cluster.withLeader();
+    const old = cluster.leader();
+    const [one, two] = cluster.followers() as [HostStore, HostStore];
+    const before = cluster.wires.tap;
     const votes = new Map<string, Set<number>>();
-    bench.wires.tap = (frame) => {
+    cluster.wires.tap = (frame) => {
       if (frame.kind === FrameKind.raft) {
         const { message } = readRaftMessage(new Reader(frame.body));
         if (message.kind === MessageKind.voteResp && !message.reject) {
           const key = `${frame.from} ${message.term}`;
           votes.set(key, (votes.get(key) ?? new Set()).add(message.to));
-          bench.time.set(0, () => {
-            const voter = bench.store(frame.from);
+          cluster.time.set(0, () => {
+            const voter = cluster.store(frame.from);
             if (!voter.isRunning) return;
             voter.powerCut();
             expect(voter.log.hardState(GROUP)).toMatchObject({ term: message.term, vote: message.to });
@@ -151,12 +151,12 @@ describe('persist before send', () => {
       return before(frame);
     };
     old.crash();
-    bench.run(3_000);
+    cluster.run(3_000);
     expect(votes.size).toBeGreaterThan(0);
     for (const given of votes.values()) expect(given.size).toBe(1);
-    bench.wires.tap = before;
-    bench.until(() => bench.leaderOf() !== undefined);
-    expect([one, two]).toContain(bench.leader());
+    cluster.wires.tap = before;
+    cluster.until(() => cluster.leaderOf() !== undefined);
+    expect([one, two]).toContain(cluster.leader());
     expect(problems).toEqual([]);
   });
 });
@@ -165,57 +165,57 @@ describe('acknowledged writes', () => {
   test.each([11, 12, 13, 14, 15, 16])(
     'are present exactly once after random power losses (seed %i)',
     (seed) => {
-      const bench = new Bench(3, { logKeepBytes: 400 }, seed).withLeader();
+      const cluster = new HostCluster(3, { logKeepBytes: 400 }, seed).withLeader();
       const random = new Prng(seed);
       const applied: string[] = [];
       const lines: { readonly text: string; readonly fate: string }[] = [];
       for (let round = 0; round < 15; round++) {
         for (let at = 0; at < 8; at++) {
-          const leader = bench.leaderOf();
+          const leader = cluster.leaderOf();
           if (leader !== undefined) lines.push(leader.propose(`${round}-${at}`));
-          bench.run(random.below(3));
+          cluster.run(random.below(3));
         }
         for (const line of lines.splice(0)) if (line.fate === 'applied') applied.push(line.text);
         const all = random.below(3) === 0;
-        const victims = all ? bench.stores : [bench.stores[random.below(3)] as BenchStore];
+        const victims = all ? cluster.stores : [cluster.stores[random.below(3)] as HostStore];
         for (const victim of victims) victim.powerCut((pending) => random.below(pending + 1));
-        bench.run(random.below(400));
+        cluster.run(random.below(400));
         for (const victim of victims) victim.start();
-        bench.until(() => bench.leaderOf() !== undefined);
+        cluster.until(() => cluster.leaderOf() !== undefined);
       }
-      const found = bench.settle();
+      const found = cluster.settle();
       expect(applied.length).toBeGreaterThan(20);
       expect(found.filter((line) => applied.includes(line))).toEqual(applied);
       expect(new Set(found).size).toBe(found.length);
-      for (const store of bench.stores) expect(store.lines()).toEqual(found);
+      for (const store of cluster.stores) expect(store.lines()).toEqual(found);
     },
   );
 
   test('a leader with a slow disk commits through two followers but applies only durable entries', () => {
-    const bench = new Bench().withLeader();
-    const leader = bench.leader();
+    const cluster = new HostCluster().withLeader();
+    const leader = cluster.leader();
     leader.diskMs = 200;
     const line = leader.propose('a');
-    bench.run(100);
+    cluster.run(100);
     expect(leader.replica().raft.commitIndex).toBe(leader.replica().raft.lastIndex);
     expect(line.fate).toBe('open');
-    bench.until(() => line.fate === 'applied');
+    cluster.until(() => line.fate === 'applied');
   });
 
   test('proposals of a partitioned leader are reported as lost and never applied', () => {
-    const bench = new Bench().withLeader();
-    const old = bench.leader();
-    bench.wires.isolate(old.id);
+    const cluster = new HostCluster().withLeader();
+    const old = cluster.leader();
+    cluster.wires.isolate(old.id);
     const lost = old.propose('lost');
-    bench.run(1);
-    bench.until(() => bench.stores.some((store) => store !== old && store.replica().isServing));
-    const next = bench.stores.find((store) => store !== old && store.replica().isServing) as BenchStore;
+    cluster.run(1);
+    cluster.until(() => cluster.stores.some((store) => store !== old && store.replica().isServing));
+    const next = cluster.stores.find((store) => store !== old && store.replica().isServing) as HostStore;
     const kept = next.propose('kept');
-    bench.until(() => kept.fate === 'applied');
-    bench.until(() => lost.fate !== 'open');
+    cluster.until(() => kept.fate === 'applied');
+    cluster.until(() => lost.fate !== 'open');
     expect(lost.fate).toBe('lost');
-    bench.wires.heal();
-    expect(bench.settle()).toEqual(['kept']);
+    cluster.wires.heal();
+    expect(cluster.settle()).toEqual(['kept']);
     expect(old.lines()).toEqual(['kept']);
     expect(old.propose('no').fate).toBe('not-leader');
   });
@@ -224,19 +224,19 @@ describe('acknowledged writes', () => {
 describe('storage failures', () => {
   test('a failed log commit exits with code 70, and no frame is sent afterwards', () => {
     for (const who of ['leader', 'follower']) {
-      const bench = new Bench().withLeader();
-      const faulty = who === 'leader' ? bench.leader() : (bench.followers()[0] as BenchStore);
+      const cluster = new HostCluster().withLeader();
+      const faulty = who === 'leader' ? cluster.leader() : (cluster.followers()[0] as HostStore);
       faulty.log.failNextCommit();
       let after = 0;
-      bench.wires.tap = (frame) => {
+      cluster.wires.tap = (frame) => {
         // The links answer pings without the host, until the process exits.
         if (frame.from === faulty.id && faulty.fatal.length > 0 && frame.kind !== FrameKind.pong) after++;
         return true;
       };
-      const line = bench.leader().propose('a');
-      bench.until(() => faulty.fatal.length > 0);
+      const line = cluster.leader().propose('a');
+      cluster.until(() => faulty.fatal.length > 0);
       const transactions = faulty.state.pendingCommits;
-      bench.run(5_000);
+      cluster.run(5_000);
       expect(faulty.fatal).toHaveLength(1);
       expect(faulty.fatal[0]).toMatch(/^70 a log commit failed: /);
       expect(after).toBe(0);
@@ -246,21 +246,21 @@ describe('storage failures', () => {
   });
 
   test('a chunk that becomes durable after a log failure is not acknowledged', () => {
-    const bench = new Bench(3, { logKeepBytes: 2_000 }).withLeader();
-    bench.settle();
-    const away = bench.followers()[0] as BenchStore;
+    const cluster = new HostCluster(3, { logKeepBytes: 2_000 }).withLeader();
+    cluster.settle();
+    const away = cluster.followers()[0] as HostStore;
     away.crash();
-    for (let at = 0; at < 20; at++) bench.write(`line ${at} ${'x'.repeat(1_000)}`);
-    bench.run(50);
+    for (let at = 0; at < 20; at++) cluster.write(`line ${at} ${'x'.repeat(1_000)}`);
+    cluster.run(50);
     away.diskMs = 5;
     away.start();
-    bench.until(() => away.events.some((event) => event.startsWith('snapshot-receive')));
+    cluster.until(() => away.events.some((event) => event.startsWith('snapshot-receive')));
     let after = 0;
-    bench.wires.tap = (frame) => {
+    cluster.wires.tap = (frame) => {
       if (frame.from === away.id && away.fatal.length > 0) after++;
       return true;
     };
-    bench.until(() => away.state.pendingCommits > 0);
+    cluster.until(() => away.state.pendingCommits > 0);
     away.log.failNextCommit();
     away.host.create(
       { gid: 9, incarnation: 1 },
@@ -268,142 +268,142 @@ describe('storage failures', () => {
       [{ raftId: 1, storeId: away.id, storeIncarnation: 'x' }],
       () => {},
     );
-    bench.run(1_000);
+    cluster.run(1_000);
     expect(away.fatal).toHaveLength(1);
     expect(after).toBe(0);
   });
 
   test('when a state commit blocks entries for a second, writes are rejected until they are applied', () => {
-    const bench = new Bench(3, { replayBytesMax: 10 }).withLeader();
-    const leader = bench.leader();
-    bench.createGroup(2, bench.places([leader.id]));
-    bench.until(() => bench.leaderOf(2) !== undefined);
+    const cluster = new HostCluster(3, { replayBytesMax: 10 }).withLeader();
+    const leader = cluster.leader();
+    cluster.createGroup(2, cluster.places([leader.id]));
+    cluster.until(() => cluster.leaderOf(2) !== undefined);
     leader.state.stall();
-    bench.write('more than there is room for');
+    cluster.write('more than there is room for');
     const waiting = [leader.propose('a')];
-    bench.run(950);
+    cluster.run(950);
     waiting.push(leader.propose('b'));
-    bench.run(200);
+    cluster.run(200);
     expect(leader.propose('c')).toMatchObject({ fate: 'overloaded' });
     waiting.push(leader.propose('of a group that has not waited', 2));
     leader.state.resume();
-    bench.until(() => waiting.every(({ fate }) => fate === 'applied'));
-    bench.write('d');
+    cluster.until(() => waiting.every(({ fate }) => fate === 'applied'));
+    cluster.write('d');
   });
 
   test('a hung state commit transfers leadership after 20 s, repeatedly, and exits after 3 minutes', () => {
-    const bench = new Bench().withLeader();
-    const faulty = bench.leader();
+    const cluster = new HostCluster().withLeader();
+    const faulty = cluster.leader();
     faulty.state.stall();
     faulty.propose('a');
-    bench.run(19_000);
-    expect(bench.leader()).toBe(faulty);
-    bench.run(2_000);
-    expect(bench.leader()).not.toBe(faulty);
-    bench.leader().host.transferLeader(bench.leader().replica(), faulty.replica().raftId);
-    bench.run(1_000);
+    cluster.run(19_000);
+    expect(cluster.leader()).toBe(faulty);
+    cluster.run(2_000);
+    expect(cluster.leader()).not.toBe(faulty);
+    cluster.leader().host.transferLeader(cluster.leader().replica(), faulty.replica().raftId);
+    cluster.run(1_000);
     expect(faulty.leaderships).toEqual(['1.1 true', '1.1 false', '1.1 true', '1.1 false']);
-    bench.run(157_000);
+    cluster.run(157_000);
     expect(faulty.fatal).toEqual([]);
-    bench.run(2_000);
+    cluster.run(2_000);
     expect(faulty.fatal).toHaveLength(1);
     expect(faulty.fatal[0]).toMatch(/^70 a commit of the state has been pending for \d+ ms$/);
   });
 
   test('a hung log commit transfers leadership after 3 s and exits after 20 s', () => {
-    const bench = new Bench().withLeader();
-    const faulty = bench.leader();
+    const cluster = new HostCluster().withLeader();
+    const faulty = cluster.leader();
     faulty.log.stall();
     faulty.propose('a');
-    expect(bench.until(() => bench.leaderOf() !== faulty && bench.leaderOf() !== undefined)).toBeLessThan(
-      3_300,
-    );
+    expect(
+      cluster.until(() => cluster.leaderOf() !== faulty && cluster.leaderOf() !== undefined),
+    ).toBeLessThan(3_300);
     expect(faulty.fatal).toEqual([]);
-    bench.write('b');
-    bench.run(17_500);
+    cluster.write('b');
+    cluster.run(17_500);
     expect(faulty.fatal).toHaveLength(1);
     expect(faulty.fatal[0]).toMatch(/^70 a log commit has been pending for \d+ ms$/);
     faulty.crash();
     faulty.log.resume();
     faulty.start();
-    expect(bench.settle()).toContain('b');
+    expect(cluster.settle()).toContain('b');
   });
 });
 
 test('a process survives a long suspension with commits pending', () => {
-  const bench = new Bench(3).withLeader();
-  const leader = bench.leader();
-  bench.write('before');
+  const cluster = new HostCluster(3).withLeader();
+  const leader = cluster.leader();
+  cluster.write('before');
   leader.state.stall();
   leader.propose('meanwhile');
-  bench.run(100);
+  cluster.run(100);
   // The clock advances while the process is suspended.
   leader.monoOffsetMs += 60_000;
-  bench.run(1_000);
+  cluster.run(1_000);
   leader.state.resume();
-  bench.run(5_000);
+  cluster.run(5_000);
   expect(leader.fatal).toEqual([]);
-  expect(bench.settle()).toContain('meanwhile');
+  expect(cluster.settle()).toContain('meanwhile');
 });
 
 test('a follower with a nearly full disk accepts only space-freeing entries until space is available', () => {
-  const bench = new Bench(3).withLeader();
-  const [follower] = bench.followers() as [BenchStore];
-  bench.write('before');
-  bench.settle();
+  const cluster = new HostCluster(3).withLeader();
+  const [follower] = cluster.followers() as [HostStore];
+  cluster.write('before');
+  cluster.settle();
   follower.freeBytes = hostTuning.diskReserveBytes - 1;
-  bench.write('-before');
-  expect(bench.settle()).toEqual(['before', '-before']);
+  cluster.write('-before');
+  expect(cluster.settle()).toEqual(['before', '-before']);
 
-  bench.write('large');
-  bench.write('-large');
-  bench.run(5_000);
-  expect(follower.log.span(GROUP).last).toBe(bench.leader().log.span(GROUP).last - 2);
-  expect(follower.replica().raft.leaderId).toBe(bench.leader().replica().raftId);
+  cluster.write('large');
+  cluster.write('-large');
+  cluster.run(5_000);
+  expect(follower.log.span(GROUP).last).toBe(cluster.leader().log.span(GROUP).last - 2);
+  expect(follower.replica().raft.leaderId).toBe(cluster.leader().replica().raftId);
 
   // The leader also limits retransmissions; the Raft core alone would resend at every heartbeat.
   let appends = 0;
-  bench.wires.tap = ({ to, kind }) => {
+  cluster.wires.tap = ({ to, kind }) => {
     if (to === follower.id && kind === FrameKind.raft) appends++;
     return true;
   };
-  const reads = vi.spyOn(bench.leader().log, 'entries');
-  bench.run(10_000);
+  const reads = vi.spyOn(cluster.leader().log, 'entries');
+  cluster.run(10_000);
   expect(appends).toBeLessThanOrEqual(20);
   // The leader does not read entries that it does not send.
   expect(reads.mock.calls.length).toBeLessThanOrEqual(appends);
 
   follower.freeBytes = hostTuning.diskReserveBytes;
-  bench.settle();
+  cluster.settle();
   expect(follower.lines()).toEqual(['before', '-before', 'large', '-large']);
 });
 
 test('while a majority of disks is full, the leader accepts and commits only space-freeing entries', () => {
-  const bench = new Bench(3).withLeader();
-  bench.write('before');
-  bench.settle();
-  for (const follower of bench.followers()) follower.freeBytes = hostTuning.diskFullBytes - 1;
+  const cluster = new HostCluster(3).withLeader();
+  cluster.write('before');
+  cluster.settle();
+  for (const follower of cluster.followers()) follower.freeBytes = hostTuning.diskFullBytes - 1;
   // The followers report it at their next tick.
-  bench.run(200);
-  expect(bench.leader().propose('large').fate).toBe('overloaded');
-  bench.write('-before');
-  expect(bench.settle()).toEqual(['before', '-before']);
+  cluster.run(200);
+  expect(cluster.leader().propose('large').fate).toBe('overloaded');
+  cluster.write('-before');
+  expect(cluster.settle()).toEqual(['before', '-before']);
 
   // A new leader also knows which disks are full.
-  const old = bench.leader();
+  const old = cluster.leader();
   old.crash();
-  for (const store of bench.stores) store.freeBytes = 2 * hostTuning.diskFullBytes;
+  for (const store of cluster.stores) store.freeBytes = 2 * hostTuning.diskFullBytes;
   old.freeBytes = hostTuning.diskFullBytes - 1;
-  bench.run(200);
+  cluster.run(200);
   old.start();
-  bench.until(() => bench.leaderOf() !== undefined);
-  const next = bench.leader();
-  for (const store of bench.stores) store.freeBytes = store === next ? 1e12 : hostTuning.diskFullBytes - 1;
+  cluster.until(() => cluster.leaderOf() !== undefined);
+  const next = cluster.leader();
+  for (const store of cluster.stores) store.freeBytes = store === next ? 1e12 : hostTuning.diskFullBytes - 1;
   // This still holds after the group has been idle for a long time.
-  bench.run(10_000);
-  expect(bench.leader().propose('large').fate).toBe('overloaded');
-  for (const follower of bench.followers()) follower.freeBytes = 2 * hostTuning.diskFullBytes;
-  bench.run(200);
-  bench.write('after');
-  expect(bench.settle()).toEqual(['before', '-before', 'after']);
+  cluster.run(10_000);
+  expect(cluster.leader().propose('large').fate).toBe('overloaded');
+  for (const follower of cluster.followers()) follower.freeBytes = 2 * hostTuning.diskFullBytes;
+  cluster.run(200);
+  cluster.write('after');
+  expect(cluster.settle()).toEqual(['before', '-before', 'after']);
 });

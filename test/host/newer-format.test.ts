@@ -1,7 +1,7 @@
 import { DecodeError, must, NewerFormatError, utf8Decode, type Writer } from '@flotilla/base';
 import { generationPrefix, isWaitingForUpgrade } from '@flotilla/host';
 import { expect, test } from 'vitest';
-import { Bench, type BenchStore } from './bench.ts';
+import { HostCluster, type HostStore } from './cluster.ts';
 import { Journal } from './journal.ts';
 
 const NEWER = 'newer';
@@ -22,72 +22,72 @@ class OldJournal extends Journal {
   }
 }
 
-function withStoppedFollower(): { bench: Bench; old: BenchStore } {
-  const bench = new Bench(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 }).withLeader();
-  bench.settle();
-  const old = must(bench.followers()[0], 'a follower');
+function withStoppedFollower(): { cluster: HostCluster; old: HostStore } {
+  const cluster = new HostCluster(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 }).withLeader();
+  cluster.settle();
+  const old = must(cluster.followers()[0], 'a follower');
   old.crash();
   old.hooks = { journal: OldJournal };
-  return { bench, old };
+  return { cluster, old };
 }
 
-function compactLog(bench: Bench): void {
-  for (let at = 0; at < 60; at++) bench.write(`line ${at} ${'x'.repeat(100)}`);
-  bench.run(100);
+function compactLog(cluster: HostCluster): void {
+  for (let at = 0; at < 60; at++) cluster.write(`line ${at} ${'x'.repeat(100)}`);
+  cluster.run(100);
 }
 
-function expectWaiting(bench: Bench, store: BenchStore, cause: string): void {
+function expectWaiting(cluster: HostCluster, store: HostStore, cause: string): void {
   const reason = (): string => store.host.replica(1)?.broken ?? [...store.host.unopened()][0]?.why ?? '';
-  bench.until(() => reason() !== '');
+  cluster.until(() => reason() !== '');
   expect(isWaitingForUpgrade(reason())).toBe(true);
   expect(reason()).toMatch(/^waiting for a newer binary: /);
   expect(reason()).toContain(cause);
-  bench.run(200);
+  cluster.run(200);
 }
 
-function expectRecoveryAfterUpgrade(bench: Bench, store: BenchStore): void {
+function expectRecoveryAfterUpgrade(cluster: HostCluster, store: HostStore): void {
   store.crash();
   store.hooks = {};
   store.start();
-  bench.write('after');
-  bench.until(() => store.lines().includes('after'));
-  expect(store.lines()).toEqual(bench.leader().lines());
+  cluster.write('after');
+  cluster.until(() => store.lines().includes('after'));
+  expect(store.lines()).toEqual(cluster.leader().lines());
   expect(store.events.join()).not.toContain('replica-quarantined');
   expect(store.fatal).toEqual([]);
 }
 
 test('a replica waits at a newer entry, also after a restart, and applies no entry twice', () => {
-  const { bench, old } = withStoppedFollower();
-  for (const text of ['a', 'b', NEWER, 'c']) bench.write(text);
+  const { cluster, old } = withStoppedFollower();
+  for (const text of ['a', 'b', NEWER, 'c']) cluster.write(text);
   old.start();
-  expectWaiting(bench, old, 'newer entry');
+  expectWaiting(cluster, old, 'newer entry');
   old.crash();
   old.start();
-  expectWaiting(bench, old, 'newer entry');
+  expectWaiting(cluster, old, 'newer entry');
   expect(old.lines()).toEqual(['a', 'b']);
-  expectRecoveryAfterUpgrade(bench, old);
+  expectRecoveryAfterUpgrade(cluster, old);
 });
 
 test('a replica waits at a newer snapshot, and after a restart at the stored state', () => {
-  const { bench, old } = withStoppedFollower();
-  bench.write(NEWER);
-  compactLog(bench);
+  const { cluster, old } = withStoppedFollower();
+  cluster.write(NEWER);
+  compactLog(cluster);
   old.start();
-  expectWaiting(bench, old, 'newer state');
+  expectWaiting(cluster, old, 'newer state');
   old.crash();
   old.start();
   expect(old.host.replica(1)).toBeUndefined();
-  expectWaiting(bench, old, 'newer state');
-  expectRecoveryAfterUpgrade(bench, old);
+  expectWaiting(cluster, old, 'newer state');
+  expectRecoveryAfterUpgrade(cluster, old);
 });
 
 test('a replica waits at a snapshot whose replica record is newer', () => {
-  const { bench, old } = withStoppedFollower();
-  compactLog(bench);
+  const { cluster, old } = withStoppedFollower();
+  compactLog(cluster);
   const stagedRecord = [...generationPrefix({ gid: 1, incarnation: 1 }, 2), 0].join();
   const put = old.state.put.bind(old.state);
   old.state.put = (key, value) => put(key, key.join() === stagedRecord ? value.with(0, 99) : value);
   old.start();
-  expectWaiting(bench, old, 'format 99');
-  expectRecoveryAfterUpgrade(bench, old);
+  expectWaiting(cluster, old, 'format 99');
+  expectRecoveryAfterUpgrade(cluster, old);
 });

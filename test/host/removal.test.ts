@@ -7,26 +7,26 @@ import {
   readVoteRefusal,
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { Bench, type BenchStore } from './bench.ts';
+import { HostCluster, type HostStore } from './cluster.ts';
 import type { Sent } from './fake-links.ts';
 import type { Journal } from './journal.ts';
 
 const REMOVED_GROUP = { gid: 1, incarnation: 1 };
 
 /** Creates groups 1 and 2 on all stores and writes to both. */
-function twoGroups(bench = new Bench()): Bench {
-  bench.start();
-  bench.createGroup(1);
-  bench.createGroup(2);
-  bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(2) !== undefined);
+function twoGroups(cluster = new HostCluster()): HostCluster {
+  cluster.start();
+  cluster.createGroup(1);
+  cluster.createGroup(2);
+  cluster.until(() => cluster.leaderOf(1) !== undefined && cluster.leaderOf(2) !== undefined);
   for (const gid of [1, 2]) {
-    for (const text of ['a', 'b', 'c']) bench.write(text, gid);
-    bench.settle(gid);
+    for (const text of ['a', 'b', 'c']) cluster.write(text, gid);
+    cluster.settle(gid);
   }
-  return bench;
+  return cluster;
 }
 
-function destroy(store: BenchStore): { refused: string | undefined; isDone: boolean } {
+function destroy(store: HostStore): { refused: string | undefined; isDone: boolean } {
   const end = { refused: undefined as string | undefined, isDone: false };
   store.host.destroy(REMOVED_GROUP, (refused) => {
     end.refused = refused;
@@ -48,7 +48,7 @@ function groupsIn({ kind, body }: Sent): number[] {
 }
 
 /** Counts the group's keys that are visible to reads. */
-function keysOf(store: BenchStore, gid: number, incarnation = 1): number {
+function keysOf(store: HostStore, gid: number, incarnation = 1): number {
   const [from, to] = [incarnation, incarnation + 1].map((last) => {
     const prefix = new Uint8Array(12);
     new DataView(prefix.buffer).setUint32(0, gid);
@@ -69,31 +69,31 @@ function keysOf(store: BenchStore, gid: number, incarnation = 1): number {
 }
 
 /** Asserts that group 1 is permanently removed and group 2 still serves. */
-function expectRemoved(bench: Bench, store: BenchStore): void {
-  bench.until(() => keysOf(store, 1) === 0);
+function expectRemoved(cluster: HostCluster, store: HostStore): void {
+  cluster.until(() => keysOf(store, 1) === 0);
   expect(store.host.replica(1)).toBeUndefined();
   expect([...store.host.unopened()]).toEqual([]);
   expect(store.log.bytes(REMOVED_GROUP)).toBe(0);
   expect(store.log.replicas().find(({ group }) => group.gid === 1)?.removed).toBe(true);
   let refused: string | undefined;
-  store.host.create(REMOVED_GROUP, 1, bench.places(), (why) => {
+  store.host.create(REMOVED_GROUP, 1, cluster.places(), (why) => {
     refused = why;
   });
   expect(refused).toMatch(/never used again/);
   expect(store.fatal).toEqual([]);
-  bench.until(() => bench.leaderOf(2) !== undefined);
-  bench.write('goes on', 2);
-  expect(bench.settle(2).at(-1)).toBe('goes on');
+  cluster.until(() => cluster.leaderOf(2) !== undefined);
+  cluster.write('goes on', 2);
+  expect(cluster.settle(2).at(-1)).toBe('goes on');
   expect(keysOf(store, 2)).toBeGreaterThan(0);
 }
 
 describe('a removed replica', () => {
   test('stops participating immediately and fails its pending requests', () => {
-    const bench = twoGroups();
-    const leader = bench.leader(1);
+    const cluster = twoGroups();
+    const leader = cluster.leader(1);
     const replica = leader.replica(1);
     const proposed = leader.propose('in the log', 1);
-    bench.run(0);
+    cluster.run(0);
     const waiting = leader.propose('not taken yet', 1);
     const look = leader.look(1);
     const end = destroy(leader);
@@ -115,55 +115,55 @@ describe('a removed replica', () => {
     expect(fate.refused).toBe(true);
     expect(late.isSureToLead(replica)).toBe(false);
     const said = new Set<number>();
-    bench.wires.tap = (frame) => {
+    cluster.wires.tap = (frame) => {
       if (frame.from === leader.id) for (const gid of groupsIn(frame)) said.add(gid);
       return true;
     };
-    bench.until(() => end.isDone);
+    cluster.until(() => end.isDone);
     expect(end.refused).toBeUndefined();
-    bench.run(2_000);
+    cluster.run(2_000);
     expect([...said]).toEqual([2]);
-    bench.wires.tap = () => true;
-    expectRemoved(bench, leader);
+    cluster.wires.tap = () => true;
+    expectRemoved(cluster, leader);
     leader.crash();
     leader.start();
-    expectRemoved(bench, leader);
+    expectRemoved(cluster, leader);
   });
 
   test('is deleted on all stores, and the group can be created with a new incarnation', () => {
-    const bench = twoGroups();
-    const ends = bench.stores.map(destroy);
-    bench.until(() => ends.every((end) => end.isDone));
-    bench.createGroup(1, bench.places(), 7);
-    bench.until(() => bench.leaderOf(1) !== undefined);
-    bench.write('new', 1);
-    expect(bench.settle(1)).toEqual(['new']);
-    for (const store of bench.stores) {
-      bench.until(() => keysOf(store, 1) === 0);
+    const cluster = twoGroups();
+    const ends = cluster.stores.map(destroy);
+    cluster.until(() => ends.every((end) => end.isDone));
+    cluster.createGroup(1, cluster.places(), 7);
+    cluster.until(() => cluster.leaderOf(1) !== undefined);
+    cluster.write('new', 1);
+    expect(cluster.settle(1)).toEqual(['new']);
+    for (const store of cluster.stores) {
+      cluster.until(() => keysOf(store, 1) === 0);
       expect(keysOf(store, 1, 7)).toBeGreaterThan(0);
       expect(store.fatal).toEqual([]);
     }
-    expect(bench.settle(2)).toEqual(['a', 'b', 'c']);
-    for (const store of bench.stores) store.powerCut();
-    for (const store of bench.stores) store.start();
-    bench.until(() => bench.leaderOf(1) !== undefined);
-    expect(bench.settle(1)).toEqual(['new']);
+    expect(cluster.settle(2)).toEqual(['a', 'b', 'c']);
+    for (const store of cluster.stores) store.powerCut();
+    for (const store of cluster.stores) store.start();
+    cluster.until(() => cluster.leaderOf(1) !== undefined);
+    expect(cluster.settle(1)).toEqual(['new']);
   });
 
   test('blocks the next incarnation until the removal is durable', () => {
-    const bench = twoGroups();
-    const store = bench.leader(1);
+    const cluster = twoGroups();
+    const store = cluster.leader(1);
     const next = { gid: 1, incarnation: 7 };
     const refusals: (string | undefined)[] = [];
     const create = (): void => {
-      store.host.create(next, 1, bench.places(), (refused) => refusals.push(refused));
+      store.host.create(next, 1, cluster.places(), (refused) => refusals.push(refused));
     };
     create();
     const end = destroy(store);
     create();
-    bench.until(() => end.isDone);
+    cluster.until(() => end.isDone);
     create();
-    bench.until(() => refusals.length === 3);
+    cluster.until(() => refusals.length === 3);
     expect(refusals[0]).toMatch(/is still here: it must be removed/);
     expect(refusals[1]).toMatch(/is being removed/);
     expect(refusals[2]).toBeUndefined();
@@ -174,19 +174,19 @@ describe('a removed replica', () => {
   });
 
   test('ignores frames that are still in flight', () => {
-    const bench = twoGroups();
-    const follower = bench.followers(1)[0] as BenchStore;
+    const cluster = twoGroups();
+    const follower = cluster.followers(1)[0] as HostStore;
     const frames: Sent[] = [];
-    bench.wires.tap = (frame) => {
+    cluster.wires.tap = (frame) => {
       if (frame.to === follower.id) frames.push(frame);
       return true;
     };
-    bench.write('late', 1);
-    bench.run(120);
+    cluster.write('late', 1);
+    cluster.run(120);
     destroy(follower);
-    for (const frame of frames) bench.wires.replay(frame);
-    bench.run(2_000);
-    expectRemoved(bench, follower);
+    for (const frame of frames) cluster.wires.replay(frame);
+    cluster.run(2_000);
+    expectRemoved(cluster, follower);
   });
 
   test.each(['crash', 'power cut', 'power cut that keeps a part'])(
@@ -195,10 +195,10 @@ describe('a removed replica', () => {
       let kept = 0;
       let gone = 0;
       for (let at = 0; at < 60; at += at < 0.5 ? 0.1 : 6) {
-        const bench = twoGroups();
-        const store = bench.leader(1);
+        const cluster = twoGroups();
+        const store = cluster.leader(1);
         // Enough data that the removal takes several batches.
-        for (let line = 0; line < 3; line++) bench.write('x'.repeat(100), 1);
+        for (let line = 0; line < 3; line++) cluster.write('x'.repeat(100), 1);
         for (let key = 0; key < 2_000; key++) {
           const bytes = new Uint8Array(24);
           const view = new DataView(bytes.buffer);
@@ -209,22 +209,22 @@ describe('a removed replica', () => {
           store.state.put(bytes, Uint8Array.of(1));
         }
         store.state.commit(() => {});
-        bench.run(1);
+        cluster.run(1);
         const lines = store.lines(1).length;
         destroy(store);
-        bench.run(at);
+        cluster.run(at);
         if (how === 'crash') store.crash();
         else store.powerCut((pending) => (how === 'power cut' ? 0 : Math.ceil(pending / 2)));
         store.start();
         if (store.host.replica(1) !== undefined) {
           kept++;
           expect(store.lines(1).length).toBeLessThanOrEqual(lines);
-          bench.settle(1);
+          cluster.settle(1);
           destroy(store);
         } else {
           gone++;
         }
-        expectRemoved(bench, store);
+        expectRemoved(cluster, store);
       }
       expect(gone).toBeGreaterThan(8);
       expect(kept > 0).toBe(how === 'power cut');
@@ -235,22 +235,22 @@ describe('a removed replica', () => {
     for (const end of ['receiver', 'sender']) {
       let caught = 0;
       for (let at = 0; at < 2; at += 0.2) {
-        const bench = new Bench(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 });
-        twoGroups(bench);
-        const away = bench.followers(1)[0] as BenchStore;
+        const cluster = new HostCluster(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 });
+        twoGroups(cluster);
+        const away = cluster.followers(1)[0] as HostStore;
         away.crash();
-        bench.until(() => bench.leaderOf(1) !== undefined);
-        for (let line = 0; line < 6; line++) bench.write('x'.repeat(100_000), 1);
-        bench.run(50);
+        cluster.until(() => cluster.leaderOf(1) !== undefined);
+        for (let line = 0; line < 6; line++) cluster.write('x'.repeat(100_000), 1);
+        cluster.run(50);
         away.start();
         const has = (event: string): boolean => away.events.some((each) => each.startsWith(event));
-        bench.until(() => has('snapshot-receive'));
-        bench.run(at);
-        const ending = end === 'receiver' ? away : bench.leader(1);
+        cluster.until(() => has('snapshot-receive'));
+        cluster.run(at);
+        const ending = end === 'receiver' ? away : cluster.leader(1);
         if (!has('snapshot-installed')) caught++;
         destroy(ending);
-        bench.run(3_000);
-        expectRemoved(bench, ending);
+        cluster.run(3_000);
+        expectRemoved(cluster, ending);
         expect([...away.host.replicas()].length).toBe(end === 'receiver' ? 1 : 2);
       }
       expect(caught).toBeGreaterThan(2);
@@ -259,8 +259,8 @@ describe('a removed replica', () => {
 
   test('can be one that is quarantined or could not be opened', () => {
     for (const isOpened of [true, false]) {
-      const bench = twoGroups();
-      const faulty = bench.followers(1)[0] as BenchStore;
+      const cluster = twoGroups();
+      const faulty = cluster.followers(1)[0] as HostStore;
       if (isOpened) {
         faulty.state.corrupt((faulty.replica(1).machine as Journal).keyOf(2));
         faulty.host.attempt(faulty.replica(1), () => faulty.journal(1).load());
@@ -271,23 +271,23 @@ describe('a removed replica', () => {
         faulty.start();
         expect([...faulty.host.unopened()].map(({ group }) => group)).toEqual([REMOVED_GROUP]);
         let refused: string | undefined;
-        faulty.host.create({ gid: 1, incarnation: 7 }, 1, bench.places(), (why) => {
+        faulty.host.create({ gid: 1, incarnation: 7 }, 1, cluster.places(), (why) => {
           refused = why;
         });
         expect(refused).toMatch(/is still here/);
       }
       const end = destroy(faulty);
-      bench.until(() => end.isDone);
-      expectRemoved(bench, faulty);
+      cluster.until(() => end.isDone);
+      expectRemoved(cluster, faulty);
       faulty.crash();
       faulty.start();
-      expectRemoved(bench, faulty);
+      expectRemoved(cluster, faulty);
     }
   });
 
   test('can be one whose replica record is unreadable', () => {
-    const bench = twoGroups();
-    const faulty = bench.followers(1)[0] as BenchStore;
+    const cluster = twoGroups();
+    const faulty = cluster.followers(1)[0] as HostStore;
     let isUnreadable = true;
     faulty.hooks = {
       logStore: (store) => ({
@@ -307,28 +307,28 @@ describe('a removed replica', () => {
     expect([...faulty.host.unopened()].map(({ raftId }) => raftId)).toEqual([0]);
     const end = destroy(faulty);
     isUnreadable = false;
-    bench.until(() => end.isDone);
-    expectRemoved(bench, faulty);
+    cluster.until(() => end.isDone);
+    expectRemoved(cluster, faulty);
   });
 
   test('removal is refused during creation and is a no-op for an unknown replica', () => {
-    const bench = new Bench().start();
-    const store = bench.store('s1');
+    const cluster = new HostCluster().start();
+    const store = cluster.store('s1');
     expect(destroy(store)).toEqual({ refused: undefined, isDone: true });
-    bench.createGroup(1);
+    cluster.createGroup(1);
     expect(destroy(store).refused).toMatch(/being created: retry later/);
-    bench.until(() => bench.leaderOf(1) !== undefined);
+    cluster.until(() => cluster.leaderOf(1) !== undefined);
     const [one, two] = [destroy(store), destroy(store)];
     expect([one.isDone, two.isDone]).toEqual([false, false]);
-    bench.until(() => one.isDone && two.isDone);
+    cluster.until(() => one.isDone && two.isDone);
   });
 
   test('whose tombstone cannot be written ends the process', () => {
-    const bench = twoGroups();
-    const store = bench.leader(1);
+    const cluster = twoGroups();
+    const store = cluster.leader(1);
     store.log.failNextCommit();
     const end = destroy(store);
-    bench.run(50);
+    cluster.run(50);
     expect(store.fatal.join()).toMatch(/input\/output error/);
     expect(end.isDone).toBe(false);
   });
@@ -336,16 +336,16 @@ describe('a removed replica', () => {
 
 describe('the state machine is notified of the durable index', () => {
   test('monotonically, and only once the state is durable', () => {
-    const bench = twoGroups();
-    const store = bench.followers(1)[0] as BenchStore;
+    const cluster = twoGroups();
+    const store = cluster.followers(1)[0] as HostStore;
     store.state.stall();
-    bench.write('d', 1);
-    bench.run(200);
+    cluster.write('d', 1);
+    cluster.run(200);
     const journal = store.journal(1);
     const { index } = store.replica(1).applied;
     expect(journal.durableTo.at(-1)).toBeLessThan(index);
     store.state.resume();
-    bench.until(() => journal.durableTo.at(-1) === index);
+    cluster.until(() => journal.durableTo.at(-1) === index);
     const steps = journal.durableTo;
     expect(steps).toEqual([...steps].sort((left, right) => left - right));
     store.powerCut();
@@ -355,21 +355,21 @@ describe('the state machine is notified of the durable index', () => {
   });
 
   test('after a snapshot is installed', () => {
-    const bench = new Bench(3, { logKeepBytes: 2_000 }).withLeader();
-    bench.settle();
-    const away = bench.followers()[0] as BenchStore;
+    const cluster = new HostCluster(3, { logKeepBytes: 2_000 }).withLeader();
+    cluster.settle();
+    const away = cluster.followers()[0] as HostStore;
     away.crash();
-    for (let at = 0; at < 60; at++) bench.write(`line ${at} ${'x'.repeat(100)}`);
-    bench.run(100);
+    for (let at = 0; at < 60; at++) cluster.write(`line ${at} ${'x'.repeat(100)}`);
+    cluster.run(100);
     away.start();
-    bench.until(() => away.events.some((event) => event.startsWith('snapshot-installed')));
+    cluster.until(() => away.events.some((event) => event.startsWith('snapshot-installed')));
     expect(away.journal().durableTo[0]).toBe(away.replica().applied.index);
   });
 });
 
 test('apply time is measured per replica', () => {
-  const bench = new Bench();
-  const slow = bench.store('s1');
+  const cluster = new HostCluster();
+  const slow = cluster.store('s1');
   slow.hooks = {
     stateStore: (store) => ({
       pendingBytes: 0,
@@ -388,18 +388,18 @@ test('apply time is measured per replica', () => {
       release: (from, to) => store.release(from, to),
     }),
   };
-  twoGroups(bench);
+  twoGroups(cluster);
   expect(slow.replica(1).applyMs).toBe(6);
   expect(slow.replica(2).applyMs).toBe(0);
 });
 
 test('replica creation that is interrupted by a crash leaves no orphaned state', () => {
-  const bench = twoGroups();
-  const [faulty] = bench.stores as [BenchStore];
+  const cluster = twoGroups();
+  const [faulty] = cluster.stores as [HostStore];
   const incomplete = { gid: 9, incarnation: 1 };
   faulty.log.failNextCommit();
   faulty.host.create(incomplete, 1, [{ raftId: 1, storeId: faulty.id, storeIncarnation: 'x' }], () => {});
-  bench.until(() => faulty.fatal.length > 0);
+  cluster.until(() => faulty.fatal.length > 0);
   expect(keysOf(faulty, 9)).toBe(1);
   faulty.crash();
   expect(keysOf(faulty, 9)).toBe(1);
@@ -408,7 +408,7 @@ test('replica creation that is interrupted by a crash leaves no orphaned state',
   expect(keysOf(faulty, 1)).toBeGreaterThan(0);
   // Cleanup must not delete the state of a replica that is created again immediately.
   faulty.host.create(incomplete, 1, [{ raftId: 1, storeId: faulty.id, storeIncarnation: 'x' }], () => {});
-  bench.run(2_000);
+  cluster.run(2_000);
   expect(keysOf(faulty, 9)).toBeGreaterThan(0);
   expect(faulty.host.replica(9)?.isLeader).toBe(true);
 });

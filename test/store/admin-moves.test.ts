@@ -9,19 +9,21 @@ import {
   shardOf,
 } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Bench, type BenchStore, type RawClient } from './bench.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
+import type { RawClient } from './fixture/raw-client.ts';
+import type { StoreFixture } from './fixture/store.ts';
 
 const SHARDS = 16;
 const ONE = ['s1', 's2', 's3'];
 const TWO = ['s4', 's5', 's6'];
 
-let bench: Bench;
+let cluster: ClusterFixture;
 let client: RawClient;
 let requests = 0;
 
 function sendAdmin(method: string, params: object, from = client): unknown {
   const slot = from.admin(method, { requestId: `r${++requests}`, ...params });
-  bench.until(() => slot.value !== undefined);
+  cluster.until(() => slot.value !== undefined);
   return slot.value;
 }
 
@@ -50,30 +52,30 @@ function status(): StatusPage {
 }
 
 function hasNoOpenMoves(): boolean {
-  return bench.stores.every(
+  return cluster.stores.every(
     (store) => !store.isRunning || store.node.config.shards.every(({ intent }) => intent === undefined),
   );
 }
 
 /** Writes keys to the shards that group 1 has always owned. */
 function write(count: number): void {
-  const writer = bench.client(bench.leader(1));
+  const writer = cluster.client(cluster.leader(1));
   for (let at = 0; at < count; at++) {
     const request = writer.put([`k${at}`], SHARDS, { gid: 1 });
-    bench.until(() => writer.batches.has(request));
+    cluster.until(() => writer.batches.has(request));
   }
   writer.close();
 }
 
 /** Groups 1 and 2 on three stores each, with eight shards each. */
 function twoGroups(): void {
-  bench = new Bench({ count: 6, shardCount: SHARDS }).bootstrap();
-  client = bench.client();
-  bench.until(() => bench.stores.every((store) => store.node.readiness().ready));
+  cluster = new ClusterFixture({ count: 6, shardCount: SHARDS }).bootstrap();
+  client = cluster.client();
+  cluster.until(() => cluster.stores.every((store) => store.node.readiness().ready));
   change('join', { groups: [{ gid: 1, stores: ONE }] });
-  bench.until(hasNoOpenMoves);
+  cluster.until(hasNoOpenMoves);
   change('join', { groups: [{ gid: 2, stores: TWO }] });
-  bench.until(hasNoOpenMoves);
+  cluster.until(hasNoOpenMoves);
 }
 
 describe('a cluster change', () => {
@@ -90,7 +92,7 @@ describe('a cluster change', () => {
     expect(plan.plan?.bytes).toBeGreaterThan(0);
     expect(plan.plan?.bytes).toBe(plan.plan?.moves.reduce((sum, { bytes }) => sum + bytes, 0));
     expect(plan.plan?.seconds).toBe(1);
-    bench.run(500);
+    cluster.run(500);
     expect(config().number).toBe(number);
     expect(change('join', { groups: [{ gid: 3, stores: ONE }], plan: true }).plan?.count).toBe(5);
     expect(change('rebalance', { plan: true })).toMatchObject({
@@ -110,7 +112,7 @@ describe('a cluster change', () => {
     const params = { requestId: 'same', shard, gid: 2, plan: false };
     const first = change('move', params);
     expect(first.plan).toMatchObject({ count: 1, moves: [{ shard, from: 1, to: 2 }] });
-    bench.until(hasNoOpenMoves);
+    cluster.until(hasNoOpenMoves);
     const again = change('move', params);
     expect({ ...again, plan: undefined }).toEqual({ ...first, plan: undefined });
     expect(again.plan?.moves).toMatchObject([{ shard, from: 1, to: 2 }]);
@@ -122,8 +124,8 @@ describe('a cluster change', () => {
   });
 
   test('is forwarded to the controller leader from any store, including plans and rebalances', () => {
-    for (const store of bench.stores) {
-      const other = bench.client(store);
+    for (const store of cluster.stores) {
+      const other = cluster.client(store);
       expect(sendAdmin('leave', { gids: [1], plan: true }, other)).toMatchObject({ ok: true });
       expect(sendAdmin('rebalance', { plan: false }, other)).toMatchObject({
         ok: true,
@@ -149,23 +151,23 @@ describe('moves', () => {
   beforeEach(twoGroups);
 
   test('are listed with their state while open, and on request after they end', () => {
-    for (const id of TWO) bench.store(id).crash();
+    for (const id of TWO) cluster.store(id).crash();
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     const { configNumber: moveId } = change('move', { shard, gid: 2, plan: false });
     const firstMove = (): unknown => moves().moves[0];
-    bench.run(2_000);
+    cluster.run(2_000);
     expect(firstMove()).toMatchObject({ moveId, shard, source: 1, target: 2, state: 'waiting' });
     expect((firstMove() as { problem: string }).problem).toContain('group 2 has no leader');
     change('pause', { moveId });
     expect(firstMove()).toMatchObject({ state: 'paused' });
     change('cancel', { moveId });
     expect(moves().moves.every(({ state }) => state === 'cancelling')).toBe(true);
-    bench.until(hasNoOpenMoves);
+    cluster.until(hasNoOpenMoves);
     expect(moves()).toEqual({ configNumber: config().number, moves: [], next: '' });
-    for (const id of TWO) bench.store(id).start();
-    bench.leader(2);
+    for (const id of TWO) cluster.store(id).start();
+    cluster.leader(2);
     change('move', { shard, gid: 2, plan: false });
-    bench.until(hasNoOpenMoves);
+    cluster.until(hasNoOpenMoves);
     expect(moves().moves).toEqual([]);
     const ended = moves(true).moves;
     expect(ended.at(-1)).toMatchObject({ shard, source: 1, target: 2, state: 'done' });
@@ -173,14 +175,14 @@ describe('moves', () => {
   });
 
   test('are paginated', () => {
-    bench = new Bench({ count: 3, shardCount: 512 }).bootstrap();
-    client = bench.client();
+    cluster = new ClusterFixture({ count: 3, shardCount: 512 }).bootstrap();
+    client = cluster.client();
     change('join', { groups: [{ gid: 1, stores: ['s1'] }] });
-    bench.until(hasNoOpenMoves);
-    bench.store('s1').crash();
-    client = bench.client(bench.store('s2'));
-    bench.leader(0);
-    bench.run(200);
+    cluster.until(hasNoOpenMoves);
+    cluster.store('s1').crash();
+    client = cluster.client(cluster.store('s2'));
+    cluster.leader(0);
+    cluster.run(200);
     change('join', { groups: [{ gid: 2, stores: ['s2'] }] });
     const found: number[] = [];
     for (let after = '', pages = 1; ; pages++) {
@@ -197,15 +199,15 @@ describe('moves', () => {
   });
 
   test('that leave a shard unavailable appear in the status with a fix', () => {
-    const target = bench.leader(2);
+    const target = cluster.leader(2);
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     const { configNumber } = change('move', { shard, gid: 2, plan: false });
     // The source has just reported the freeze.
     const isFrozen = (event: string): boolean =>
       event.startsWith('move-frozen') && event.includes(`"moveId":${configNumber},`);
-    bench.until(() => target.events.some(isFrozen));
-    for (const id of TWO) bench.store(id).crash();
-    bench.run(3_000);
+    cluster.until(() => target.events.some(isFrozen));
+    for (const id of TWO) cluster.store(id).crash();
+    cluster.run(3_000);
     const { problems } = status();
     expect(problems.filter(({ severity }) => severity === 'critical')).toContainEqual({
       severity: 'critical',
@@ -215,29 +217,29 @@ describe('moves', () => {
       command: '',
     });
     expect(problems.map(({ what }) => what).join()).not.toContain('does not serve');
-    for (const id of TWO) bench.store(id).start();
-    bench.until(hasNoOpenMoves);
+    for (const id of TWO) cluster.store(id).start();
+    cluster.until(hasNoOpenMoves);
     expect(config().shards[shard]?.owner).toBe(2);
-    bench.run(1_000);
+    cluster.run(1_000);
     expect(status().problems).toEqual([]);
   });
 
   test('are paginated from one survey of the stores, cached for a second', () => {
     const [first, second] = config().shards.flatMap(({ owner }, shard) => (owner === 1 ? [shard] : []));
-    for (const id of TWO) bench.store(id).crash();
+    for (const id of TWO) cluster.store(id).crash();
     const later = (): number => (result('moves', { all: false, after: '1.0' }) as MovesPage).moves.length;
     change('move', { shard: first, gid: 2, plan: false });
     expect(moves().moves).toHaveLength(1);
     change('move', { shard: second, gid: 2, plan: false });
     expect(later()).toBe(1);
-    bench.run(1_000);
+    cluster.run(1_000);
     expect(later()).toBe(2);
   });
 
   test('that stall for a minute appear in the status with a fix', () => {
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     for (const id of ONE) {
-      const links = bench.linksOf(bench.store(id));
+      const links = cluster.store(id).links;
       const send = links.send.bind(links);
       // Drop all responses to data requests and move steps.
       links.send = (to, lane, kind, body, urgency) =>
@@ -246,9 +248,9 @@ describe('moves', () => {
         send(to, lane, kind, body, urgency);
     }
     const { configNumber: moveId } = change('move', { shard, gid: 2, plan: false });
-    bench.run(55_000);
+    cluster.run(55_000);
     expect(status().problems).toEqual([]);
-    bench.run(20_000);
+    cluster.run(20_000);
     const [problem] = status().problems;
     expect(problem?.severity).toBe('warning');
     expect(problem?.what).toMatch(
@@ -256,7 +258,7 @@ describe('moves', () => {
     );
     expect(problem?.command).toBe(`flotilla cancel ${moveId}/${shard}`);
     change('leave', { gids: [1], plan: false });
-    bench.run(100);
+    cluster.run(100);
     expect(status().problems[0]).toMatchObject({
       command: '',
       next: expect.stringContaining('group 1 is leaving'),
@@ -270,35 +272,35 @@ describe('a group that leaves', () => {
   test('is removed after its last shard moves, and its ID can be reused on other stores', () => {
     write(20);
     const { configNumber } = change('leave', { gids: [2], plan: false });
-    bench.until(() => config().groups.every(({ gid }) => gid !== 2));
-    bench.until(() => TWO.every((id) => bench.store(id).node.host.replica(2) === undefined));
+    cluster.until(() => config().groups.every(({ gid }) => gid !== 2));
+    cluster.until(() => TWO.every((id) => cluster.store(id).node.host.replica(2) === undefined));
     const after = config();
     expect(after.shards.every(({ owner }) => owner === 1)).toBe(true);
     for (const id of TWO) {
-      const store = bench.store(id);
+      const store = cluster.store(id);
       expect(store.events.some((event) => event.startsWith('replica-removed'))).toBe(true);
       expect(store.fatal).toEqual([]);
     }
     change('join', { groups: [{ gid: 2, stores: ['s1', 's4', 's5'] }] });
-    bench.until(hasNoOpenMoves);
+    cluster.until(hasNoOpenMoves);
     const recreated = config().groups.find(({ gid }) => gid === 2);
     expect(recreated?.incarnation).toBeGreaterThan(configNumber);
-    expect(bench.store('s6').node.host.replica(2)).toBeUndefined();
+    expect(cluster.store('s6').node.host.replica(2)).toBeUndefined();
     const shards = config().shards.filter(({ owner }) => owner === 2);
     expect(shards).toHaveLength(8);
   });
 
   test('and rejoins immediately is removed and then recreated on each store, even across a crash', () => {
-    const victim = bench.store('s5');
+    const victim = cluster.store('s5');
     change('leave', { gids: [2], plan: false });
-    bench.until(() => config().groups.every(({ gid }) => gid !== 2));
+    cluster.until(() => config().groups.every(({ gid }) => gid !== 2));
     victim.crash();
     change('join', { groups: [{ gid: 2, stores: TWO }] });
-    bench.until(hasNoOpenMoves);
+    cluster.until(hasNoOpenMoves);
     victim.start();
     const { incarnation } = config().groups.find(({ gid }) => gid === 2) ?? { incarnation: 0 };
-    bench.until(() => victim.node.host.replica(2)?.group.incarnation === incarnation);
-    bench.until(() => victim.node.readiness().ready);
+    cluster.until(() => victim.node.host.replica(2)?.group.incarnation === incarnation);
+    cluster.until(() => victim.node.readiness().ready);
     expect(victim.fatal).toEqual([]);
   });
 });
@@ -316,24 +318,24 @@ describe('load', () => {
       for (let at = 0; ; at++)
         if (shardOf(utf8Encode(`hot${at}`), SHARDS, new Xxh64()) === shard) return `hot${at}`;
     });
-    const busy = (store: BenchStore, seconds: number): void => {
-      const writer = bench.client(store);
+    const busy = (store: StoreFixture, seconds: number): void => {
+      const writer = cluster.client(store);
       for (let at = 0; at < seconds * 5; at++) {
         for (const key of keys) writer.put([key], SHARDS, { gid: 1 });
-        bench.run(200);
+        cluster.run(200);
       }
       writer.close();
     };
-    busy(bench.leader(1), 20);
+    busy(cluster.leader(1), 20);
     const planned = change('rebalance', { plan: true });
     expect(planned.changed).toBe(true);
     expect(planned.plan?.moves.some(({ shard, from }) => from === 1 && shards.includes(shard))).toBe(true);
     expect(sendAdmin('policy', { auto: true })).toMatchObject({ ok: true });
     const before = config().number;
-    busy(bench.leader(1), 40);
-    bench.until(() => config().number > before);
+    busy(cluster.leader(1), 40);
+    cluster.until(() => config().number > before);
     expect(config().cause.length).toBeGreaterThan(0);
-    bench.until(hasNoOpenMoves);
+    cluster.until(hasNoOpenMoves);
     const owners = shards.map((shard) => config().shards[shard]?.owner);
     expect(new Set(owners).size).toBe(2);
     expect(config().shards.filter(({ owner }) => owner === 1)).toHaveLength(8);

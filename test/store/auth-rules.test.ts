@@ -22,18 +22,19 @@ import {
 } from '@flotilla/wire';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { adminRules, commandRules, frameRules, readRules } from '../../packages/store/src/auth/rules.ts';
-import { AuthBench, credentialOf } from './auth-bench.ts';
-import type { RawClient } from './bench.ts';
+import { credentialOf, rawClientOf, secure } from './fixture/auth.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
+import type { RawClient } from './fixture/raw-client.ts';
 
 // Generated from the protocol's tables: alice, who is limited to `a/`, tries every operation on the keys of bob.
 
-let bench: AuthBench;
+let cluster: ClusterFixture;
 let alice: RawClient;
 
 beforeAll(async () => {
-  bench = new AuthBench({ shardCount: 1, groups: [['s1', 's2', 's3']] });
-  await bench.drive(async () => void (await bench.secure()));
-  alice = bench.rawClient('alice');
+  cluster = ClusterFixture.start({ shardCount: 1, groups: [['s1', 's2', 's3']] });
+  await cluster.drive(async () => void (await secure(cluster)));
+  alice = rawClientOf(cluster, 'alice');
 });
 
 const key = utf8Encode('b/key');
@@ -48,7 +49,7 @@ const prepare = (attempt: Attempt, part: Part) =>
   transactionFields(0, { op: Op.prepare, attempt, priority: 1, home: 0, patienceMs: 5_000, part });
 const commit = (attempt: Attempt, ...parts: Part[]) =>
   transactionFields(0, { op: Op.commit, attempt, priority: 1, participants: [], parts });
-const lastIndex = (): number | undefined => bench.leader(1).node.host.replica(1)?.applied.index;
+const lastIndex = (): number | undefined => cluster.leader(1).node.host.replica(1)?.applied.index;
 
 function samples(attempt: Attempt): { readonly [O in Op]: readonly Partial<Command>[] } {
   const own = utf8Encode('a/');
@@ -85,14 +86,14 @@ test.each(Object.entries(Op))('command %s has a rule, and a denied one is not lo
   expect(commandRules[op]).toBeDefined();
   const before = lastIndex();
   for (const sample of samples(attemptOf(alice))[op])
-    expect(bench.command(alice, { ...sample, op })?.status).toBe(Status.denied);
+    expect(alice.command({ ...sample, op })?.status).toBe(Status.denied);
   expect(lastIndex()).toBe(before);
 });
 
 test('an unknown or malformed command is not logged', () => {
   const before = lastIndex();
-  expect(bench.command(alice, { op: 99 as Op })?.status).toBe(Status.denied);
-  expect(bench.command(alice, { op: Op.commit, value: key })).toBeUndefined();
+  expect(alice.command({ op: 99 as Op })?.status).toBe(Status.denied);
+  expect(alice.command({ op: Op.commit, value: key })).toBeUndefined();
   expect(lastIndex()).toBe(before);
 });
 
@@ -111,7 +112,7 @@ test.each(Object.entries(ReadKind))('read %s has a rule', (_, kind) => {
         to: utf8Encode(`${from}z`),
       });
   });
-  const statuses = bench.results(alice, request).map(({ status }) => status);
+  const statuses = alice.results(request).map(({ status }) => status);
   expect(statuses).toEqual([Status.denied, kind === ReadKind.get ? Status.absent : Status.page]);
 });
 
@@ -121,10 +122,10 @@ test('every admin method has a rule, and only two need no role', () => {
 });
 
 test('a frame without a rule gets no answer, and polls and backups are denied', () => {
-  const client = bench.rawClient('alice');
+  const client = rawClientOf(cluster, 'alice');
   for (const kind of Object.values(FrameKind))
     if (frameRules[kind] === undefined) client.frame(kind, (out) => out.u53(0));
-  bench.run(100);
+  cluster.run(100);
   expect(client.frames.map(({ kind }) => kind)).toEqual([FrameKind.welcome]);
   const positions = [{ shard: 0, epoch: 1, depth: 0, revision: 0 }];
   const filter = { kind: FilterKind.key, key };
@@ -132,7 +133,7 @@ test('a frame without a rule gets no answer, and polls and backups are denied', 
     writePoll(out, { request: 1, gid: 1, mayWait: true, bytesMax: 1_000, filter, positions }),
   );
   client.frame(FrameKind.backup, (out) => out.u32(2));
-  bench.run(100);
+  cluster.run(100);
   expect([...client.batches.values()].map(({ status }) => status)).toEqual([
     BatchStatus.denied,
     BatchStatus.denied,
@@ -140,67 +141,68 @@ test('a frame without a rule gets no answer, and polls and backups are denied', 
 });
 
 test('a protocol 1 client gets a refusal for the denied commands of a batch, and results for the others', () => {
-  const client = bench.rawClient('alice', 1);
+  const client = rawClientOf(cluster, 'alice', 1);
   const refused = {
     status: Status.refused,
     why: expect.stringContaining('permission denied for user alice'),
   };
   const ok = { status: Status.ok };
   const request = client.put(['b/1', 'a/1', 'b/2', 'a/2', 'b/3'], 1);
-  expect(bench.results(client, request)).toMatchObject([refused, ok, refused, ok, refused]);
-  expect(bench.results(client, client.get('b/1', 1))).toEqual([refused]);
+  expect(client.results(request)).toMatchObject([refused, ok, refused, ok, refused]);
+  expect(client.results(client.get('b/1', 1))).toEqual([refused]);
 });
 
 test.each([1, 2])('no config of protocol %i contains the hash of a token', async (protocol) => {
-  const client = bench.rawClient('root', protocol);
+  const client = rawClientOf(cluster, 'root', protocol);
   const { id: hash } = credentialOf('bob');
-  await bench.drive(
-    async () => void (await (await bench.connect('root')).admin.auth.addUser(`user${protocol}`)),
+  await cluster.drive(
+    async () =>
+      void (await (await cluster.connect(credentialOf('root'))).admin.auth.addUser(`user${protocol}`)),
   );
   const replies = [
     client.admin('config', {}),
-    client.admin('config', { number: bench.config.number - 1 }),
+    client.admin('config', { number: cluster.config.number - 1 }),
     client.admin('configs', { from: 0, limit: 100 }),
     client.admin('status', { after: '' }),
   ];
-  bench.until(() => replies.every(({ value }) => value?.ok === true));
+  cluster.until(() => replies.every(({ value }) => value?.ok === true));
   const received = (): boolean => client.frames.some(({ body }) => Buffer.from(body).includes(hash));
   expect(client.frames.map(({ kind }) => kind)).toContain(FrameKind.configDelta);
   expect(received()).toBe(false);
   client.admin('authPolicy', {});
-  bench.run(100);
+  cluster.run(100);
   expect(received()).toBe(true);
 });
 
 describe("another user's session ID", () => {
   test('neither yields nor discards its stored results', () => {
-    const bob = bench.rawClient('bob');
+    const bob = rawClientOf(cluster, 'bob');
     const increment = (name: string) => ({
       op: Op.increment,
       key: utf8Encode(name),
       value: utf8Encode('42'),
     });
-    const first = bench.command(bob, increment('b/count'));
+    const first = bob.command(increment('b/count'));
     expect(first?.status).toBe(Status.ok);
     for (const floor of [1, 100])
-      expect(bench.command(alice, increment('a/count'), bob.session, floor)).toEqual({
+      expect(alice.command(increment('a/count'), bob.session, floor)).toEqual({
         status: Status.sessionExpired,
       });
-    expect(bench.command(bob, increment('b/count'))).toEqual(first);
+    expect(bob.command(increment('b/count'))).toEqual(first);
   });
 
   test('cannot abort, commit or replace its transaction', () => {
-    const bob = bench.rawClient('bob');
+    const bob = rawClientOf(cluster, 'bob');
     const attempt = attemptOf(bob);
     const resolve = (commits: boolean) => transactionFields(0, { op: Op.resolve, attempt, commits });
-    const status = () => bench.results(bob, bob.get('b/key', 1))[0]?.status;
-    expect(bench.command(bob, prepare(attempt, writing(key)))?.status).toBe(Status.ok);
+    const status = () => bob.results(bob.get('b/key', 1))[0]?.status;
+    expect(bob.command(prepare(attempt, writing(key)))?.status).toBe(Status.ok);
     const own = writing(utf8Encode('a/key'));
     for (const command of [resolve(false), resolve(true), commit(attempt, own), prepare(attempt, own)])
-      expect(bench.command(alice, command)).toMatchObject({ reason: TransactionFailure.sessionExpired });
+      expect(alice.command(command)).toMatchObject({ reason: TransactionFailure.sessionExpired });
     expect(status()).toBe(Status.notReady);
-    expect(bench.command(bob, resolve(true))?.status).toBe(Status.refused);
-    expect(bench.command(bob, resolve(false))?.status).toBe(Status.ok);
+    expect(bob.command(resolve(true))?.status).toBe(Status.refused);
+    expect(bob.command(resolve(false))?.status).toBe(Status.ok);
     expect(status()).toBe(Status.absent);
   });
 });

@@ -1,8 +1,13 @@
 import { type Db, openBackup } from '@flotilla/client';
 import { describe, expect, test } from 'vitest';
-import { AuthBench, credentialOf, DENIED, OPERATOR, tokenOf } from './auth-bench.ts';
+import { addUsers, credentialOf, DENIED, OPERATOR, secure, tokenOf } from './fixture/auth.ts';
+import { ClusterFixture, TWO_GROUPS } from './fixture/cluster.ts';
+import { recover } from './fixture/recovery.ts';
 import { memoryStore } from './memory-backup-store.ts';
-import { recover } from './recovery-bench.ts';
+
+function startCluster(options: Parameters<typeof ClusterFixture.start>[0] = {}): ClusterFixture {
+  return ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS, ...options });
+}
 
 const denied = (call: Promise<unknown>) => expect(call).rejects.toMatchObject(DENIED);
 const refused = (call: Promise<unknown>, reason: string) => expect(call).rejects.toMatchObject({ reason });
@@ -59,10 +64,13 @@ describe('a user', () => {
   test.each(['directly', 'through a relay'])(
     'has every call on its own prefix and none on another, %s',
     (route) =>
-      new AuthBench({ count: 4 }).drive(async (bench) => {
-        await bench.secure();
-        if (route !== 'directly') bench.block(/^app/, /^s[123]/);
-        const [alice, bob] = [await bench.connect('alice', 's4'), await bench.connect('bob', 's4')];
+      startCluster({ count: 4 }).drive(async (cluster) => {
+        await secure(cluster);
+        if (route !== 'directly') cluster.block(/^app/, /^s[123]/);
+        const [alice, bob] = [
+          await cluster.connect(credentialOf('alice'), 's4'),
+          await cluster.connect(credentialOf('bob'), 's4'),
+        ];
         await bob.atomic(puts(keysOf('b/')));
         const before = await bob.getMany(keysOf('b/'));
         for (const call of callsOn(alice, 'b/')) await denied(call());
@@ -81,10 +89,13 @@ describe('a user', () => {
   test.each(['f', 'flotilla/', 'flotilla/lock'])(
     "with the prefix %s has no access to another's locks and elections",
     (prefix) =>
-      new AuthBench().drive(async (bench) => {
-        const root = await bench.secure();
+      startCluster().drive(async (cluster) => {
+        const root = await secure(cluster);
         await root.admin.auth.grantRole('alice', { read: [prefix], write: [prefix] });
-        const [alice, bob] = [await bench.connect('alice'), await bench.connect('bob')];
+        const [alice, bob] = [
+          await cluster.connect(credentialOf('alice')),
+          await cluster.connect(credentialOf('bob')),
+        ];
         const ttl = 60_000;
         await using lock = await bob.lock('b/job', { ttl });
         await denied(alice.lock('b/other', { ttl }));
@@ -105,9 +116,9 @@ describe('a user', () => {
   );
 
   test('needs both permissions for a write that reveals the record', () =>
-    new AuthBench().drive(async (bench) => {
-      await (await bench.secure()).admin.auth.grantRole('alice', { write: ['w/'], read: ['r/'] });
-      const db = await bench.connect('alice');
+    startCluster().drive(async (cluster) => {
+      await (await secure(cluster)).admin.auth.grantRole('alice', { write: ['w/'], read: ['r/'] });
+      const db = await cluster.connect(credentialOf('alice'));
       await db.put('w/k', '1', { ttl: 60_000 });
       for (const condition of [
         { ifAbsent: true },
@@ -131,9 +142,9 @@ describe('a user', () => {
     }));
 
   test('gets the right result for each call of a partly denied batch', () =>
-    new AuthBench().drive(async (bench) => {
-      await bench.secure();
-      const db = await bench.connect('alice');
+    startCluster().drive(async (cluster) => {
+      await secure(cluster);
+      const db = await cluster.connect(credentialOf('alice'));
       const keys = Array.from({ length: 60 }, (_, at) => `${at % 3 === 0 ? 'b' : 'a'}/${at}`);
       const expected = keys.map((key, at) => (key.startsWith('a') ? `${at}` : DENIED.code));
       const codeOf = ({ code }: { code: string }): string => code;
@@ -146,9 +157,9 @@ describe('a user', () => {
     }));
 
   test('with the monitor role sees the status, but no keys or users, and changes nothing', () =>
-    new AuthBench().drive(async (bench) => {
-      const root = await bench.secure();
-      const db = await bench.connect('alice');
+    startCluster().drive(async (cluster) => {
+      const root = await secure(cluster);
+      const db = await cluster.connect(credentialOf('alice'));
       await denied(db.admin.status());
       await denied(db.admin.config(1));
       await root.admin.auth.grantUser('alice', { roles: ['monitor'] });
@@ -163,71 +174,71 @@ describe('a user', () => {
 
 describe('enabling', () => {
   test('changes no rights before, and needs no reconnect of a client that has become a user', () =>
-    new AuthBench().drive(async (bench) => {
-      const web = await bench.connect({ kind: 'certificate', id: 'web', isTrusted: true });
-      const anonymous = await bench.connect();
+    startCluster().drive(async (cluster) => {
+      const web = await cluster.connect({ kind: 'certificate', id: 'web', isTrusted: true });
+      const anonymous = await cluster.connect();
       await web.atomic(puts(keysOf('a/')));
-      const { auth } = (await bench.addUsers()).admin;
+      const { auth } = (await addUsers(cluster)).admin;
       await auth.grantUser('alice', { certificates: ['web'] });
       for (const db of [web, anonymous]) await db.put('b/k', '1');
       await auth.enable();
       expect((await web.increment('a/0')).value).toBe(2);
       await web.atomic(puts(keysOf('a/')));
       for (const db of [web, anonymous]) await denied(db.put('b/k', '2'));
-      await refused(bench.connect(), 'unauthenticated');
+      await refused(cluster.connect(), 'unauthenticated');
       await auth.disable();
       expect((await anonymous.get('b/k'))?.text()).toBe('1');
     }));
 
   test('needs an admin, who must be the caller, and every store', () =>
-    new AuthBench({ count: 4 }).drive(async (bench) => {
-      const { auth } = (await bench.connect()).admin;
+    startCluster({ count: 4 }).drive(async (cluster) => {
+      const { auth } = (await cluster.connect()).admin;
       await refused(auth.enable(), 'last-admin');
-      const root = await bench.addUsers();
+      const root = await addUsers(cluster);
       await refused(auth.enable(), 'caller-not-admin');
-      bench.store('s4').crash();
+      cluster.store('s4').crash();
       await refused(root.admin.auth.enable(), 'store-unreachable');
       expect((await auth.list()).enabled).toBe(false);
     }));
 
   test('does not succeed until a store that was cut off meanwhile has confirmed it', () =>
-    new AuthBench({ count: 4 }).drive(async (bench) => {
-      const { auth } = (await bench.addUsers()).admin;
-      bench.onApplied = () => bench.block(/^s4/, /^s/);
+    startCluster({ count: 4 }).drive(async (cluster) => {
+      const { auth } = (await addUsers(cluster)).admin;
+      cluster.onApplied = () => cluster.block(/^s4/, /^s/);
       for (const timeout of [3_000, 4_000, 5_000]) {
         await expect(auth.enable({ timeout })).rejects.toMatchObject({
           outcome: 'unknown',
           message: expect.stringContaining('not yet confirmed by s4'),
         });
       }
-      bench.onApplied = undefined;
-      bench.unblock();
+      cluster.onApplied = undefined;
+      cluster.unblock();
       await auth.enable();
-      bench.block(/^s4/, /^s/);
-      bench.store('s4').crash();
-      bench.store('s4').start();
-      await refused(bench.connect(undefined, 's4'), 'unauthenticated');
+      cluster.block(/^s4/, /^s/);
+      cluster.store('s4').crash();
+      cluster.store('s4').start();
+      await refused(cluster.connect(undefined, 's4'), 'unauthenticated');
     }));
 });
 
 describe('revocation', () => {
   test('reaches open connections and waiting watches', () =>
-    new AuthBench().drive(async (bench) => {
-      const root = await bench.secure();
-      const alice = await bench.connect('alice');
+    startCluster().drive(async (cluster) => {
+      const root = await secure(cluster);
+      const alice = await cluster.connect(credentialOf('alice'));
       const watch = alice.watch({ prefix: 'a/' });
       await watch.ready;
       const ended = denied(watch[Symbol.asyncIterator]().next());
-      bench.run(500);
+      cluster.run(500);
       await root.admin.auth.revokeRole('alice', { read: ['a/'] });
-      const revokedAt = bench.time.monoMs();
+      const revokedAt = cluster.time.monoMs();
       await denied(alice.get('a/k'));
       await ended;
-      expect(bench.time.monoMs() - revokedAt).toBeLessThan(100);
+      expect(cluster.time.monoMs() - revokedAt).toBeLessThan(100);
       await alice.put('a/k', '1');
       await root.admin.auth.revokeUser('alice', { tokenIds: [credentialOf('alice').id.slice(0, 12)] });
       await denied(alice.put('a/k', '2'));
-      await refused(bench.connect('alice'), 'unauthenticated');
+      await refused(cluster.connect(credentialOf('alice')), 'unauthenticated');
       await root.admin.auth.disable();
       await denied(alice.put('a/k', '2'));
     }));
@@ -240,24 +251,27 @@ describe('revocation', () => {
   const briefly = { timeout: 500 };
 
   test('stops a store that is cut off from the controller within the maximum age', () =>
-    new AuthBench({ count: 4, groups: [['s4']], authMaxAgeMs: 5_000 }).drive(async (bench) => {
-      const root = await bench.secure();
-      const [alice, bob] = [await bench.connect('alice', 's4'), await bench.connect('bob', 's4')];
+    startCluster({ count: 4, groups: [['s4']], authMaxAgeMs: 5_000 }).drive(async (cluster) => {
+      const root = await secure(cluster);
+      const [alice, bob] = [
+        await cluster.connect(credentialOf('alice'), 's4'),
+        await cluster.connect(credentialOf('bob'), 's4'),
+      ];
       const watch = alice.watch({ key: 'a/late' });
       await watch.ready;
       const ended = denied(watch[Symbol.asyncIterator]().next());
-      bench.run(11_000);
-      bench.block(/^s4/, /^s/);
-      const cutAt = bench.time.monoMs();
+      cluster.run(11_000);
+      cluster.block(/^s4/, /^s/);
+      const cutAt = cluster.time.monoMs();
       expect((await root.admin.auth.removeUser('alice')).message).toContain('not yet confirmed by s4');
       await alice.put('a/k', '1');
-      bench.run(cutAt + 5_000 - bench.time.monoMs());
+      cluster.run(cutAt + 5_000 - cluster.time.monoMs());
       await unconfirmed(alice.get('a/k', briefly));
       await unconfirmed(alice.put('a/k', '2', briefly));
       await unconfirmed(bob.whoami(briefly));
-      expect(bench.store('s4').node.readiness().ready).toBe(false);
-      await (await bench.connect(OPERATOR, 's4')).put('a/late', '1');
-      bench.unblock();
+      expect(cluster.store('s4').node.readiness().ready).toBe(false);
+      await (await cluster.connect(OPERATOR, 's4')).put('a/late', '1');
+      cluster.unblock();
       await bob.put('b/k', '1');
       await denied(alice.get('a/k'));
       await ended;
@@ -266,13 +280,13 @@ describe('revocation', () => {
   test.each([300_000, 0])(
     'holds across a restart without the controller, at a maximum age of %i ms',
     (authMaxAgeMs) =>
-      new AuthBench({ count: 4, groups: [['s4']], authMaxAgeMs }).drive(async (bench) => {
-        await (await bench.secure()).admin.auth.removeUser('bob');
-        for (const store of bench.stores) store.crash();
-        bench.store('s4').start();
-        bench.leader(1);
-        await refused(bench.connect('bob', 's4'), 'unauthenticated');
-        const alice = await bench.connect('alice', 's4');
+      startCluster({ count: 4, groups: [['s4']], authMaxAgeMs }).drive(async (cluster) => {
+        await (await secure(cluster)).admin.auth.removeUser('bob');
+        for (const store of cluster.stores) store.crash();
+        cluster.store('s4').start();
+        cluster.leader(1);
+        await refused(cluster.connect(credentialOf('bob'), 's4'), 'unauthenticated');
+        const alice = await cluster.connect(credentialOf('alice'), 's4');
         if (authMaxAgeMs > 0) return unconfirmed(alice.get('a/k', briefly));
         expect(await alice.get('a/k')).toBeUndefined();
         await denied(alice.get('b/k'));
@@ -280,37 +294,37 @@ describe('revocation', () => {
   );
 });
 
-async function expectProtected(bench: AuthBench, store = 's1'): Promise<void> {
-  const alice = await bench.connect('alice', store);
+async function expectProtected(cluster: ClusterFixture, store = 's1'): Promise<void> {
+  const alice = await cluster.connect(credentialOf('alice'), store);
   expect((await alice.get('a/k'))?.text()).toBe('1');
   await denied(alice.get('b/k'));
-  await refused(bench.connect(undefined, store), 'unauthenticated');
+  await refused(cluster.connect(undefined, store), 'unauthenticated');
 }
 
 describe('users and roles', () => {
   test('are restored from a backup, unless that would lock out the caller or they are skipped', async () => {
     const to = memoryStore();
     let id = '';
-    await new AuthBench().drive(async (bench) => {
-      const root = await bench.secure();
+    await startCluster().drive(async (cluster) => {
+      const root = await secure(cluster);
       await root.put('a/k', '1');
       ({ id } = await root.admin.backup({ to }));
     });
-    // Every bench has the same cluster ID.
+    // Every cluster has the same cluster ID.
     const backup = { from: { ...(await openBackup(to, id)), clusterId: 'lost' } };
-    await new AuthBench().drive(async (bench) => {
-      const db = await bench.connect();
+    await startCluster().drive(async (cluster) => {
+      const db = await cluster.connect();
       await refused(db.admin.restore(backup), 'caller-not-admin');
       expect(await db.count()).toBe(0);
       await db.admin.auth.addUser('ops', { roles: ['admin'], tokens: [tokenOf('ops')] });
-      await (await bench.connect('ops')).admin.restore(backup);
-      await expectProtected(bench);
-      expect(bench.lines('audit')).toContainEqual(
+      await (await cluster.connect(credentialOf('ops'))).admin.restore(backup);
+      await expectProtected(cluster);
+      expect(cluster.lines('audit')).toContainEqual(
         expect.objectContaining({ identity: 'user ops', action: 'restore' }),
       );
     });
-    await new AuthBench().drive(async (bench) => {
-      const db = await bench.connect();
+    await startCluster().drive(async (cluster) => {
+      const db = await cluster.connect();
       await db.admin.restore({ ...backup, skipAuth: true });
       expect([await db.count(), await db.admin.auth.list()]).toEqual([
         1,
@@ -320,32 +334,37 @@ describe('users and roles', () => {
   });
 
   test('survive a recovery from the loss of every controller replica', () =>
-    new AuthBench({ count: 4, groups: [['s4']] }).drive(async (bench) => {
-      await (await bench.secure()).put('a/k', '1');
-      recover(bench, 's4');
-      await expectProtected(bench, 's4');
+    startCluster({ count: 4, groups: [['s4']] }).drive(async (cluster) => {
+      await (await secure(cluster)).put('a/k', '1');
+      recover(cluster, 's4');
+      await expectProtected(cluster, 's4');
     }));
 
   test('of nearly the maximum size reach every store', () =>
-    new AuthBench({ count: 4 }).drive(async (bench) => {
-      const { auth } = (await bench.secure()).admin;
+    startCluster({ count: 4 }).drive(async (cluster) => {
+      const { auth } = (await secure(cluster)).admin;
       const read = Array.from({ length: 250 }, (_, at) => `${at}/`.padEnd(1_024, 'x'));
       expect((await auth.grantRole('alice', { read })).message).toBe('access granted to role alice');
       await refused(auth.grantRole('bob', { read }), 'limit-reached');
-      expect(await (await bench.connect('alice', 's4')).get(read[100] as string)).toBeUndefined();
+      expect(
+        await (await cluster.connect(credentialOf('alice'), 's4')).get(read[100] as string),
+      ).toBeUndefined();
     }));
 });
 
 test('the audit log has changes and denials, at a bounded rate and without keys, values or secrets', () =>
-  new AuthBench({ groups: [['s1']] }).drive(async (bench) => {
-    const root = await bench.secure();
+  startCluster({ groups: [['s1']] }).drive(async (cluster) => {
+    const root = await secure(cluster);
     await refused(root.admin.auth.removeUser('root'), 'last-admin');
     await root.admin.policy({ maintenance: true });
-    const [alice, bob] = [await bench.connect('alice'), await bench.connect('bob')];
+    const [alice, bob] = [
+      await cluster.connect(credentialOf('alice')),
+      await cluster.connect(credentialOf('bob')),
+    ];
     await Promise.allSettled(Array.from({ length: 500 }, () => alice.put('secret-key', 'secret-value')));
     await denied(bob.admin.leave(1));
-    bench.run(1_100);
-    expect(bench.auditRecords().slice(5)).toMatchObject([
+    cluster.run(1_100);
+    expect(cluster.lines('audit', [cluster.store('s1')]).slice(5)).toMatchObject([
       { identity: 'user root', action: 'auth.enable', result: 'ok' },
       { identity: 'user root', action: 'auth.removeUser', result: 'last-admin', details: { name: 'root' } },
       { identity: 'user root', action: 'policy', result: 'ok', details: { maintenance: true } },
@@ -353,6 +372,6 @@ test('the audit log has changes and denials, at a bounded rate and without keys,
       { identity: 'user bob', action: 'leave', result: 'denied' },
       { result: 'denied', omitted: 490 },
     ]);
-    expect(bench.stores.flatMap(({ events }) => events).join()).not.toMatch(/secret|[0-9a-f]{64}/);
-    expect(bench.config.author).toMatch(/^user root at /);
+    expect(cluster.stores.flatMap(({ events }) => events).join()).not.toMatch(/secret|[0-9a-f]{64}/);
+    expect(cluster.config.author).toMatch(/^user root at /);
   }));

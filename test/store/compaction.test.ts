@@ -3,8 +3,8 @@ import type { CompactionFailure, MergeStats, StateCompactor, StateFileUsage } fr
 import type { AdminReply, AdminResults, ChangeResult, StatusProblem } from '@flotilla/wire';
 import { entryFormats } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
-import { Bench } from './bench.ts';
-import { sendAdmin } from './membership.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
+import { sendAdmin } from './fixture/membership.ts';
 
 const MIB = 2 ** 20;
 const MINUTE_MS = 60_000;
@@ -53,35 +53,35 @@ class FakeState implements StateCompactor {
   }
 }
 
-let bench: Bench;
-const state = (id: string): FakeState => bench.store(id).compactor as FakeState;
-const starts = (): number[] => bench.stores.map(({ id }) => state(id).starts);
+let cluster: ClusterFixture;
+const state = (id: string): FakeState => cluster.store(id).compactor as FakeState;
+const starts = (): number[] => cluster.stores.map(({ id }) => state(id).starts);
 
 function start(formatMax: number = entryFormats.max): void {
-  bench = new Bench();
-  for (const store of bench.stores) Object.assign(store, { compactor: new FakeState(), formatMax });
-  bench.serving();
+  cluster = new ClusterFixture();
+  for (const store of cluster.stores) Object.assign(store, { compactor: new FakeState(), formatMax });
+  cluster.serving();
 }
 beforeEach(() => start());
 
 /** Sends the requests at the same time, and repeats those that ask for it. */
 function send(method: string, ...requests: readonly object[]): AdminReply[] {
-  const client = bench.client(bench.stores.find(({ isRunning }) => isRunning));
+  const client = cluster.client(cluster.stores.find(({ isRunning }) => isRunning));
   const slots = requests.map((params) => client.admin(method, params));
-  bench.until(() => slots.every(({ value }) => value !== undefined));
+  cluster.until(() => slots.every(({ value }) => value !== undefined));
   client.close();
   return slots.flatMap(({ value }, at) => {
     const reply = must(value, 'a reply');
     if (reply.ok || reply.retry !== 'backoff') return [reply];
-    bench.run(100);
+    cluster.run(100);
     return send(method, must(requests[at], 'the request'));
   });
 }
 
 function compact(store: string): number {
   const before = state(store).starts;
-  const reply = sendAdmin(bench, 'compact', { store });
-  bench.until(() => state(store).starts > before);
+  const reply = sendAdmin(cluster, 'compact', { store });
+  cluster.until(() => state(store).starts > before);
   return reply.ok ? (reply.result as ChangeResult).configNumber : 0;
 }
 
@@ -97,7 +97,7 @@ test('a compaction reports its progress and result, and a repeated request follo
   expect(send('compaction', { store: 's2', id })).toMatchObject([
     { result: { phase: 'done', bytesBefore: 15 * MIB, bytesAfter: 10 * MIB } },
   ]);
-  expect(bench.store('s2').node.figures().compaction).toMatchObject({
+  expect(cluster.store('s2').node.figures().compaction).toMatchObject({
     isRunning: true,
     results: { done: 1, failed: 0 },
     reclaimedBytes: 5 * MIB,
@@ -111,13 +111,13 @@ test('of simultaneous requests, one starts', () => {
     'compaction-running',
     'ok',
   ]);
-  bench.run(1_000);
+  cluster.run(1_000);
   expect(starts().sort()).toEqual([0, 0, 1]);
 });
 
 test("the controller's next leader waits for a running compaction too", () => {
-  const leader = bench.leader(0);
-  const [first = '', second = ''] = bench.stores.filter((store) => store !== leader).map(({ id }) => id);
+  const leader = cluster.leader(0);
+  const [first = '', second = ''] = cluster.stores.filter((store) => store !== leader).map(({ id }) => id);
   compact(first);
   leader.crash();
   expect(send('compact', { store: second })).toMatchObject([
@@ -129,7 +129,7 @@ test("the controller's next leader waits for a running compaction too", () => {
 
 test('a store that crashes while compacting blocks no other store', () => {
   const id = compact('s3');
-  bench.store('s3').crash();
+  cluster.store('s3').crash();
   expect(send('compaction', { store: 's3', id })).toMatchObject([{ code: 'store-down' }]);
   expect(send('compact', { store: 's3' })).toMatchObject([{ code: 'store-down' }]);
   compact('s2');
@@ -137,9 +137,9 @@ test('a store that crashes while compacting blocks no other store', () => {
 
 test('a restart does not repeat a compaction, but a request does', () => {
   const id = compact('s3');
-  bench.store('s3').crash();
-  bench.store('s3').start();
-  bench.run(MINUTE_MS);
+  cluster.store('s3').crash();
+  cluster.store('s3').start();
+  cluster.run(MINUTE_MS);
   expect(starts()).toEqual([0, 0, 1]);
   expect(send('compaction', { store: 's3', id })).toMatchObject([{ code: 'compaction-interrupted' }]);
   compact('s3');
@@ -153,7 +153,7 @@ test('an unknown store and a cluster of format 1 are refused', () => {
 
 test('the controller orders no compaction by itself, however much a store could free', () => {
   state('s1').freeBytes = 5_000 * MIB;
-  bench.run(2 * MINUTE_MS);
+  cluster.run(2 * MINUTE_MS);
   expect(starts()).toEqual([0, 0, 0]);
 });
 
@@ -161,13 +161,13 @@ test.each([
   [{ maintenance: true }, { maintenance: false }],
   [{ autoCompact: false }, { autoCompact: true }],
 ])('the policy %o suspends only automatic compaction', (suspend, resume) => {
-  const allAre = (isOn: boolean) => () => bench.stores.every(({ id }) => state(id).isAutomatic === isOn);
-  bench.until(allAre(true));
-  sendAdmin(bench, 'policy', suspend);
-  bench.until(allAre(false));
+  const allAre = (isOn: boolean) => () => cluster.stores.every(({ id }) => state(id).isAutomatic === isOn);
+  cluster.until(allAre(true));
+  sendAdmin(cluster, 'policy', suspend);
+  cluster.until(allAre(false));
   compact('s2');
-  sendAdmin(bench, 'policy', resume);
-  bench.until(allAre(true));
+  sendAdmin(cluster, 'policy', resume);
+  cluster.until(allAre(true));
   expect(starts()).toEqual([0, 1, 0]);
 });
 
@@ -180,7 +180,7 @@ test('a failure is reported', () => {
 });
 
 function findings(): StatusProblem[] {
-  const reply = sendAdmin(bench, 'status', { after: '' });
+  const reply = sendAdmin(cluster, 'status', { after: '' });
   return (reply.ok ? (reply.result as AdminResults['status']).problems : []).filter(({ what }) =>
     /merge/.test(what),
   );
@@ -190,24 +190,24 @@ test('jobs that keep failing are a warning until they stop, and a short fault is
   const fail = (seconds: number): void => {
     for (let second = 0; second < seconds; second++) {
       state('s2').failures++;
-      bench.run(1_000);
+      cluster.run(1_000);
     }
   };
   fail(2);
-  bench.run(2_000);
+  cluster.run(2_000);
   expect(findings()).toEqual([]);
   fail(3);
   expect(findings()).toMatchObject([
     { severity: 'warning', what: 'the flushes or merges of store s2 keep failing', evidence: 'EIO' },
   ]);
-  bench.run(16_000);
+  cluster.run(16_000);
   expect(findings()).toEqual([]);
 });
 
 test('merge debt is a finding only when it has lasted for a minute', () => {
   const behind = (isBehind: boolean, ms: number): StatusProblem[] => {
     state('s3').isBehind = isBehind;
-    bench.run(ms);
+    cluster.run(ms);
     return findings();
   };
   expect([behind(true, 50_000), behind(false, 2_000), behind(true, 50_000)]).toEqual([[], [], []]);

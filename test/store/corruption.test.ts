@@ -1,24 +1,24 @@
 import { CorruptionError } from '@flotilla/base';
 import type { ControllerGroup } from '@flotilla/controller';
 import { expect, test, vi } from 'vitest';
-import { Bench } from './bench.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
 
 function corrupt(): never {
   throw new CorruptionError('injected corruption');
 }
 
 test('a change whose plan cannot be read quarantines the controller replica and succeeds when retried', () => {
-  const bench = new Bench().bootstrap();
-  const leader = bench.leader(0);
+  const cluster = new ClusterFixture().bootstrap();
+  const leader = cluster.leader(0);
   const replica = leader.node.host.replica(0);
   vi.spyOn(replica?.machine as ControllerGroup, 'configAt').mockImplementation(corrupt);
   const request = { requestId: 'join', groups: [{ gid: 4, stores: ['s1', 's2', 's3'] }] };
-  const first = bench.client(leader).admin('join', request);
-  bench.until(() => first.value !== undefined);
+  const first = cluster.client(leader).admin('join', request);
+  cluster.until(() => first.value !== undefined);
   expect(first.value).toMatchObject({ ok: false, retry: 'backoff' });
   expect(replica?.broken).toBe('injected corruption');
-  bench.run(3_000);
-  const retry = bench.client(bench.leader(0)).admin('join', request);
-  bench.until(() => retry.value !== undefined);
+  cluster.run(3_000);
+  const retry = cluster.client(cluster.leader(0)).admin('join', request);
+  cluster.until(() => retry.value !== undefined);
   expect(retry.value).toMatchObject({ ok: true });
 });

@@ -5,7 +5,7 @@ import { Executor } from '../../packages/gateway/src/execution/executor.ts';
 import { ValueBudget } from '../../packages/gateway/src/execution/value-budget.ts';
 import type { Operation } from '../../packages/gateway/src/execution/working-set.ts';
 import { OK, ReplyError } from '../../packages/gateway/src/resp/reply.ts';
-import { AuthBench } from './auth-bench.ts';
+import { ClusterFixture, TWO_GROUPS } from './fixture/cluster.ts';
 
 function operation(words: string[]): Operation {
   const call = lookUp(words as [string, ...string[]]);
@@ -15,15 +15,15 @@ function operation(words: string[]): Operation {
 }
 
 test('while all disks are full, commands and pipelines on several keys can read and delete, but not set', () =>
-  new AuthBench().drive(async (bench) => {
-    const db = await bench.connect();
+  ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS }).drive(async (cluster) => {
+    const db = await cluster.connect();
     const executor = new Executor(db, 5_000, new ValueBudget(1_000_000));
     const send = (...commands: string[][]) => executor.run(commands.map(operation));
     // Each half has a key in every shard.
-    const keys = [0, 1].flatMap((at) => [0, 1, 2, 3].map((shard) => `{${bench.keys(shard, 1)[0]}}${at}`));
+    const keys = [0, 1].flatMap((at) => [0, 1, 2, 3].map((shard) => `{${cluster.keys(shard, 1)[0]}}${at}`));
     expect(await send(...keys.map((key) => ['SET', key, '1']))).toEqual(keys.map(() => OK));
-    for (const store of bench.stores) store.freeBytes = 200_000_000;
-    bench.run(1_000);
+    for (const store of cluster.stores) store.freeBytes = 200_000_000;
+    cluster.run(1_000);
 
     expect(await send(...keys.map((key) => ['GET', key]), ['GET', 'absent'])).toEqual([
       ...keys.map(() => '1'),

@@ -3,17 +3,17 @@ import { groupPrefix } from '@flotilla/host';
 import type { StateView } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { type ReplicaReport, replicaReports } from '../../packages/server/src/inspect/index.ts';
-import { Bench } from './bench.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
 
 // Inspects the state of a store that has served writes, with selected rows hidden.
 
 function served(gid: number): { readonly state: StateView; readonly keys: readonly Uint8Array[] } {
-  const bench = new Bench().serving();
-  const store = bench.leader(1);
-  const client = bench.client(store);
-  const put = client.put(['a', 'b', 'c'], bench.shardCount);
-  bench.until(() => client.batches.has(put));
-  bench.run(10_000);
+  const cluster = new ClusterFixture().serving();
+  const store = cluster.leader(1);
+  const client = cluster.client(store);
+  const put = client.put(['a', 'b', 'c'], cluster.shardCount);
+  cluster.until(() => client.batches.has(put));
+  cluster.run(10_000);
   const prefix = groupPrefix(must(store.node.host.replica(gid), 'a replica').group);
   const keys: Uint8Array[] = [];
   store.state.scan(prefix, prefixEnd(prefix), (key) => keys.push(key.slice()) > 0);

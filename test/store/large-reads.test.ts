@@ -2,25 +2,25 @@ import { utf8Encode } from '@flotilla/base';
 import { GetMany } from '@flotilla/client/core';
 import { ReadLevel, Status } from '@flotilla/wire';
 import { beforeAll, expect, test } from 'vitest';
-import { MoveBench } from './moves-bench.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
 
 /** One store leads six groups, each with 3 MB in three values; its client reads 100 MB a second. */
 
 const SHARDS = [0, 1, 2, 3, 4, 5];
 const BYTES_PER_MS = 100_000;
 
-let bench: MoveBench;
+let cluster: ClusterFixture;
 beforeAll(() => {
-  bench = MoveBench.with({ shardCount: SHARDS.length });
-  bench.join(...SHARDS.map((shard) => [shard + 1, 's1'] as const));
-  bench.settled();
+  cluster = ClusterFixture.start({ shardCount: SHARDS.length });
+  cluster.join(...SHARDS.map((shard) => [shard + 1, 's1'] as const));
+  cluster.settled();
   const value = 'v'.repeat(1_000_000);
-  for (const shard of SHARDS) bench.fill(valuesOf(shard).map((key) => [key, value] as const));
+  for (const shard of SHARDS) cluster.fill(valuesOf(shard).map((key) => [key, value] as const));
   let freeAtMs = 0;
-  bench.hub.policy = {
+  cluster.hub.policy = {
     route: (from, _to, bytes) => {
       if (from !== 's1') return 0.3;
-      const now = bench.time.monoMs();
+      const now = cluster.time.monoMs();
       freeAtMs = Math.max(freeAtMs, now) + bytes / BYTES_PER_MS;
       return freeAtMs - now + 0.3;
     },
@@ -28,12 +28,12 @@ beforeAll(() => {
 });
 
 function valuesOf(shard: number): readonly string[] {
-  return bench.keys(shard, 3);
+  return cluster.keys(shard, 3);
 }
 
 function read(keys: readonly string[], done: () => void): void {
   const choice = { level: ReadLevel.linearizable, maxAgeMs: 0 };
-  new GetMany(bench.core, keys.map(utf8Encode), choice, bench.core.deadlineMs(10_000), (all) => {
+  new GetMany(cluster.core, keys.map(utf8Encode), choice, cluster.core.deadlineMs(10_000), (all) => {
     expect(all.failure).toBeUndefined();
     expect(all.results.every((result) => result?.status === Status.record)).toBe(true);
     done();
@@ -41,7 +41,7 @@ function read(keys: readonly string[], done: () => void): void {
 }
 
 function disconnects(): readonly string[] {
-  return bench.store('s1').events.filter((event) => event.startsWith('client-cut'));
+  return cluster.store('s1').events.filter((event) => event.startsWith('client-cut'));
 }
 
 test('a client that consumes its replies can request 18 MB at once over one connection', () => {
@@ -49,7 +49,7 @@ test('a client that consumes its replies can request 18 MB at once over one conn
   read(SHARDS.flatMap(valuesOf), () => {
     isDone = true;
   });
-  expect(bench.until(() => isDone)).toBeLessThan(300);
+  expect(cluster.until(() => isDone)).toBeLessThan(300);
   expect(disconnects()).toEqual([]);
 });
 
@@ -62,9 +62,9 @@ test('concurrent readers share a saturated connection fairly', () => {
       if (!isOver) call(shard);
     });
   for (const shard of SHARDS) call(shard);
-  bench.run(600);
+  cluster.run(600);
   isOver = true;
-  bench.until(() => bench.core.openOperations === 0);
+  cluster.until(() => cluster.core.openOperations === 0);
   expect(Math.min(...counts)).toBeGreaterThan(Math.max(...counts) / 3);
   expect(disconnects()).toEqual([]);
 });

@@ -1,27 +1,28 @@
 import { utf8Encode, Xxh64 } from '@flotilla/base';
 import { parseAdminResult, type StatusPage, shardOf } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
-import { Bench, type BenchStore } from './bench.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
+import type { StoreFixture } from './fixture/store.ts';
 
 // Status reports for an unhealthy cluster: the problem, the evidence and the fix.
 
-let bench: Bench;
+let cluster: ClusterFixture;
 
 beforeEach(() => {
-  bench = new Bench().serving();
+  cluster = new ClusterFixture().serving();
 });
 
 /** Requests the status through a client of the given store. */
-function status(asked: BenchStore = bench.store('s1'), after = ''): StatusPage {
-  const slot = bench.client(asked).admin('status', { after });
-  bench.until(() => slot.value !== undefined);
+function status(asked: StoreFixture = cluster.store('s1'), after = ''): StatusPage {
+  const slot = cluster.client(asked).admin('status', { after });
+  cluster.until(() => slot.value !== undefined);
   const reply = slot.value as unknown as { result: never };
   return parseAdminResult('status', reply.result);
 }
 
 /** Silently blocks traffic in these directions. */
 function cut(...directions: readonly string[]): void {
-  bench.hub.policy = {
+  cluster.hub.policy = {
     route: (from, to) => {
       const way = `${from.split(':')[0]}>${to.split(':')[0]}`;
       return directions.includes(way) ? Number.POSITIVE_INFINITY : 0.3;
@@ -40,20 +41,20 @@ test('a healthy cluster reports no problems', () => {
 
 test('later pages reuse the survey of the first page for a second', () => {
   const isUp = (after: string): boolean | undefined =>
-    status(bench.store('s1'), after).stores.find(({ storeId }) => storeId === 's3')?.up;
+    status(cluster.store('s1'), after).stores.find(({ storeId }) => storeId === 's3')?.up;
   expect(isUp('')).toBe(true);
-  bench.store('s3').crash();
+  cluster.store('s3').crash();
   expect(isUp('1')).toBe(true);
   expect(isUp('')).toBe(false);
-  bench.store('s3').start();
-  bench.run(3_000);
+  cluster.store('s3').start();
+  cluster.run(3_000);
   expect(isUp('1')).toBe(true);
 });
 
 test('a killed store is reported with the groups at risk and the command that starts it', () => {
-  bench.store('s2').crash();
-  bench.until(() => status().health !== 'healthy');
-  bench.run(3_000);
+  cluster.store('s2').crash();
+  cluster.until(() => status().health !== 'healthy');
+  cluster.run(3_000);
   const { health, headline, problems } = status();
   expect([health, headline]).toEqual(['degraded', 'Degraded: store s2 is down; all 16 shards are served.']);
   expect(problems).toHaveLength(1);
@@ -68,8 +69,8 @@ test('a killed store is reported with the groups at risk and the command that st
 });
 
 test('a group without a quorum is reported as unavailable, with the stores that it needs', () => {
-  for (const id of ['s2', 's3']) bench.store(id).crash();
-  bench.run(3_000);
+  for (const id of ['s2', 's3']) cluster.store(id).crash();
+  cluster.run(3_000);
   const { health, headline, problems } = status();
   expect(health).toBe('unavailable');
   expect(headline).toBe(
@@ -86,7 +87,7 @@ test('a group without a quorum is reported as unavailable, with the stores that 
 
 test('an unresponsive store with open connections is reported as hung, not down', () => {
   cut('s3>s1', 's3>s2', 's1>s3', 's2>s3');
-  bench.run(6_000);
+  cluster.run(6_000);
   const { problems } = status();
   expect(problems).toHaveLength(1);
   expect(problems[0]?.what).toBe('store s3 (s3:7400) hangs');
@@ -95,9 +96,9 @@ test('an unresponsive store with open connections is reported as hung, not down'
 
 test('a partition between two stores does not report either as down', () => {
   cut('s1>s2', 's2>s1');
-  bench.run(20_000);
+  cluster.run(20_000);
   for (const id of ['s1', 's2', 's3']) {
-    const { stores, problems, headline } = status(bench.store(id));
+    const { stores, problems, headline } = status(cluster.store(id));
     expect(stores.map(({ up }) => up)).toEqual([true, true, true]);
     expect(problems.map(({ what }) => what)).toEqual([
       'stores s1 and s2 are running but cannot reach each other',
@@ -109,9 +110,9 @@ test('a partition between two stores does not report either as down', () => {
 
 test('a one-way partition is reported with its direction', () => {
   cut('s1>s3');
-  bench.run(6_000);
+  cluster.run(6_000);
   for (const id of ['s1', 's2', 's3']) {
-    const { problems } = status(bench.store(id));
+    const { problems } = status(cluster.store(id));
     expect(problems.map(({ what }) => what)).toEqual([
       'the network from store s1 to store s3 is cut in this direction only',
     ]);
@@ -123,16 +124,16 @@ test('a one-way partition is reported with its direction', () => {
 
 test('a high-latency link is reported as slow, not partitioned', () => {
   const isFar = (...ends: readonly string[]): boolean => ends.every((end) => /^s[13]\b/.test(end));
-  bench.hub.policy = { route: (from, to) => (isFar(from, to) ? 5_000 : 0.3) };
-  bench.run(8_000);
-  const { problems } = status(bench.store('s2'));
+  cluster.hub.policy = { route: (from, to) => (isFar(from, to) ? 5_000 : 0.3) };
+  cluster.run(8_000);
+  const { problems } = status(cluster.store('s2'));
   const ofNetwork = problems.filter(({ what }) => what.includes('network'));
   expect(ofNetwork.map(({ what }) => what)).toEqual(['the network between stores s1 and s3 is very slow']);
   expect(ofNetwork[0]?.evidence).toMatch(/^both receive messages, but neither has had a response for \d s$/);
 });
 
 test('full and nearly full disks are distinguished at the exact thresholds', () => {
-  const store = bench.store('s3');
+  const store = cluster.store('s3');
   const found = (freeBytes: number): string[] => {
     store.freeBytes = freeBytes;
     return status().problems.map(({ what }) => what);
@@ -149,11 +150,11 @@ test('full and nearly full disks are distinguished at the exact thresholds', () 
 });
 
 test('a group whose followers persist nothing is unavailable, and the report names them', () => {
-  const leader = bench.leader(1);
-  const others = bench.stores.filter((store) => store !== leader);
+  const leader = cluster.leader(1);
+  const others = cluster.stores.filter((store) => store !== leader);
   for (const store of others) store.diskMs = 9_000;
-  bench.client(leader).put(['key'], bench.shardCount);
-  bench.run(7_000);
+  cluster.client(leader).put(['key'], cluster.shardCount);
+  cluster.run(7_000);
   const { health, problems } = status(leader);
   expect(health).toBe('unavailable');
   const problem = problems.find(({ what }) => what === 'group 1 is making no progress');
@@ -165,13 +166,13 @@ test('a group whose followers persist nothing is unavailable, and the report nam
 });
 
 test('clock skew is reported with its offset', () => {
-  bench.store('s2').wallOffsetMs = 90_000;
-  bench.run(3_000);
+  cluster.store('s2').wallOffsetMs = 90_000;
+  cluster.run(3_000);
   expect(status().problems.map(({ what }) => what)).toEqual(['the clock of store s2 is 90 s ahead']);
 });
 
 test('a cluster without groups is degraded, and the report shows how to create one', () => {
-  bench = new Bench().bootstrap();
+  cluster = new ClusterFixture().bootstrap();
   const { health, problems } = status();
   expect(health).toBe('degraded');
   expect(problems).toEqual([
@@ -186,11 +187,11 @@ test('a cluster without groups is degraded, and the report shows how to create o
 });
 
 test('mixed versions produce a warning, and small clock skew only advice', () => {
-  const store = bench.store('s2');
+  const store = cluster.store('s2');
   store.crash();
   Object.assign(store, { version: '1.1.0', wallOffsetMs: -500 });
   store.start();
-  bench.run(6_000);
+  cluster.run(6_000);
   const { health, problems } = status();
   expect(health).toBe('degraded');
   expect(problems.map(({ severity, what }) => `${severity}: ${what}`)).toEqual([
@@ -201,10 +202,10 @@ test('mixed versions produce a warning, and small clock skew only advice', () =>
 });
 
 test('high round-trip time is reported once per store pair', () => {
-  bench.hub.policy = {
+  cluster.hub.policy = {
     route: (from, to) => (from.startsWith('client') || to.startsWith('client') ? 0.3 : 60),
   };
-  bench.run(15_000);
+  cluster.run(15_000);
   expect(status().problems.map(({ what }) => what)).toEqual([
     'a round trip between stores s1 and s2 takes 120 ms',
     'a round trip between stores s1 and s3 takes 120 ms',
@@ -213,7 +214,7 @@ test('high round-trip time is reported once per store pair', () => {
 });
 
 test('shards are sorted by load, and the load of a group is the sum over its shards', () => {
-  const client = bench.client(bench.leader(1));
+  const client = cluster.client(cluster.leader(1));
   const hasher = new Xxh64();
   const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
   const counts = new Map<number, number>();
@@ -223,7 +224,7 @@ test('shards are sorted by load, and the load of a group is the sum over its sha
   }
   for (let round = 0; round < 12; round++) {
     client.put(keys, 16);
-    bench.run(1_000);
+    cluster.run(1_000);
   }
   const { hottest, groups } = status();
   expect(hottest.map(({ operations }) => Math.round(operations))).toEqual(

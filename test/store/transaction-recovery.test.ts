@@ -12,8 +12,8 @@ import {
 } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { Step } from '../../packages/client/src/core/transactions/step.ts';
-import { MoveBench } from './moves-bench.ts';
-import { offline, stopAll } from './recovery-bench.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
+import { offline, stopAll } from './fixture/recovery.ts';
 
 // Stores finish the transactions of a client that stopped after a chosen step.
 
@@ -22,20 +22,20 @@ vi.setConfig({ testTimeout: 60_000 });
 
 /** A transaction that writes one key in its home, in group 2, and one in its participant, in group 1. */
 class Transfer {
-  readonly bench = MoveBench.with({ count: 4, shardCount: 2 });
+  readonly cluster = ClusterFixture.start({ count: 4, shardCount: 2 });
   readonly home: number;
   readonly participant: number;
   ttl: TransactionWrite['ttl'] = 0;
   readonly #attempt: Attempt;
 
   constructor() {
-    const { bench } = this;
-    bench.join([1, 's1', 's2', 's3'], [2, 's2', 's3', 's4']);
-    bench.settled();
-    this.home = bench.config.shards.findIndex(({ owner }) => owner === 2);
+    const { cluster } = this;
+    cluster.join([1, 's1', 's2', 's3'], [2, 's2', 's3', 's4']);
+    cluster.settled();
+    this.home = cluster.config.shards.findIndex(({ owner }) => owner === 2);
     this.participant = 1 - this.home;
-    for (const shard of [0, 1]) bench.put(this.#keyIn(shard), 'old');
-    const session = must(bench.core.openSession(), 'a session');
+    for (const shard of [0, 1]) cluster.put(this.#keyIn(shard), 'old');
+    const session = must(cluster.core.openSession(), 'a session');
     this.#attempt = { session: session.id, floor: session.floor, seq: session.take() };
   }
 
@@ -52,17 +52,17 @@ class Transfer {
 
   /** Waits for the locks. */
   values(): (string | undefined)[] {
-    return [0, 1].map((shard) => this.bench.get(this.#keyIn(shard)));
+    return [0, 1].map((shard) => this.cluster.get(this.#keyIn(shard)));
   }
 
   /** The number of intents and decisions. */
   get openItems(): number {
-    const stats = this.bench.stores.map((store) => must(store.node.figures().transactions, 'statistics'));
+    const stats = this.cluster.stores.map((store) => must(store.node.figures().transactions, 'statistics'));
     return stats.reduce((sum, { intents, decisions }) => sum + intents + decisions, 0);
   }
 
   #keyIn(shard: number): string {
-    return must(this.bench.keys(shard, 1)[0], 'a key');
+    return must(this.cluster.keys(shard, 1)[0], 'a key');
   }
 
   #part(shard: number): Part {
@@ -71,10 +71,10 @@ class Transfer {
   }
 
   #send(shard: number, command: TransactionCommand): void {
-    const { bench } = this;
-    const step = new Step(shard, command, bench.core.deadlineMs(), () => {});
-    bench.core.submit(step);
-    bench.until(() => step.result !== undefined);
+    const { cluster } = this;
+    const step = new Step(shard, command, cluster.core.deadlineMs(), () => {});
+    cluster.core.submit(step);
+    cluster.until(() => step.result !== undefined);
     expect(step.result?.status).toBe(Status.ok);
   }
 }
@@ -85,62 +85,62 @@ test.each([
   [65_535, 4_000],
 ])('a dead client that asked for %i ms keeps its locks for %i ms', (patienceMs, blockedMs) => {
   const transfer = new Transfer();
-  const { bench } = transfer;
+  const { cluster } = transfer;
   transfer.prepare(patienceMs);
-  bench.dismissClient();
-  bench.run(blockedMs - 100);
+  cluster.dismissClient();
+  cluster.run(blockedMs - 100);
   expect(transfer.openItems).toBe(1);
-  bench.run(300);
+  cluster.run(300);
   expect(transfer.openItems).toBe(0);
   expect(transfer.values()).toEqual(['old', 'old']);
 });
 
-function fillDisks(bench: MoveBench): void {
-  for (const store of bench.stores) store.freeBytes = 1_000_000;
+function fillDisks(cluster: ClusterFixture): void {
+  for (const store of cluster.stores) store.freeBytes = 1_000_000;
 }
 
 test('an abandoned transaction is aborted while all disks are full', () => {
   const transfer = new Transfer();
   transfer.prepare();
-  fillDisks(transfer.bench);
-  transfer.bench.run(500);
+  fillDisks(transfer.cluster);
+  transfer.cluster.run(500);
   expect(transfer.openItems).toBe(1);
-  transfer.bench.run(4_500);
+  transfer.cluster.run(4_500);
   expect(transfer.openItems).toBe(0);
   expect(transfer.values()).toEqual(['old', 'old']);
 });
 
 test('a committed transaction is completed while all disks are full', () => {
   const transfer = new Transfer();
-  const { bench } = transfer;
+  const { cluster } = transfer;
   transfer.prepare();
-  bench.onApplied = (_store, { group }, { data }) => {
-    if (group.gid === 2 && entryParts(data).some(({ name }) => name === 'commit')) fillDisks(bench);
+  cluster.onApplied = (_store, { group }, { data }) => {
+    if (group.gid === 2 && entryParts(data).some(({ name }) => name === 'commit')) fillDisks(cluster);
   };
   transfer.commit();
-  bench.run(5_000);
+  cluster.run(5_000);
   expect(transfer.openItems).toBe(0);
   expect(transfer.values()).toEqual(['new', 'new']);
 });
 
 test('an offline export installs a committed intent that keeps an expiry', () => {
   const transfer = new Transfer();
-  const { bench, participant } = transfer;
-  const key = must(bench.keys(participant, 1)[0], 'a key');
-  bench.lead(1, 's1');
-  bench.lead(2, 's2');
-  const earliest = Math.floor(bench.time.wallMs()) + 60_000;
-  void new Db(bench.core).put(key, 'old', { ttl: 60_000 });
-  bench.run(500);
+  const { cluster, participant } = transfer;
+  const key = must(cluster.keys(participant, 1)[0], 'a key');
+  cluster.lead(1, 's1');
+  cluster.lead(2, 's2');
+  const earliest = Math.floor(cluster.time.wallMs()) + 60_000;
+  void new Db(cluster.core).put(key, 'old', { ttl: 60_000 });
+  cluster.run(500);
   transfer.ttl = 'keep';
   transfer.prepare();
-  bench.run(100);
+  cluster.run(100);
   // Without a quorum in group 1, s2 keeps both the intent and the decision.
-  for (const id of ['s1', 's3']) bench.store(id).crash();
+  for (const id of ['s1', 's3']) cluster.store(id).crash();
   transfer.commit();
-  stopAll(bench);
+  stopAll(cluster);
   const observer = { note: () => {}, damage: expect.unreachable };
-  const found = [...exportRecords(offline(bench.store('s2')), observer)];
+  const found = [...exportRecords(offline(cluster.store('s2')), observer)];
   const record = must(
     found.find((each) => utf8Decode(each.key) === key),
     'the record',
@@ -151,16 +151,16 @@ test('an offline export installs a committed intent that keeps an expiry', () =>
 
 test('doctor reports an intent older than 15 s, names the deciding group, and stops once it is resolved', () => {
   const transfer = new Transfer();
-  const { bench, home, participant } = transfer;
+  const { cluster, home, participant } = transfer;
   const findings = () =>
-    bench.admin('status', { after: '' }).problems.filter(({ what }) => what.includes('transaction'));
+    cluster.admin('status', { after: '' }).problems.filter(({ what }) => what.includes('transaction'));
   transfer.prepare();
-  const stopped = [bench.store('s3'), bench.store('s4')];
+  const stopped = [cluster.store('s3'), cluster.store('s4')];
   for (const store of stopped) store.crash();
-  bench.run(12_000);
+  cluster.run(12_000);
   expect(findings()).toEqual([]);
-  bench.run(4_000);
-  const { id } = bench.leader(1);
+  cluster.run(4_000);
+  const { id } = cluster.leader(1);
   expect(findings()).toMatchObject([
     {
       severity: 'warning',

@@ -1,12 +1,13 @@
 import { parseAdminResult, type TransitionsPage } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { Bench, type BenchStore } from './bench.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
+import type { StoreFixture } from './fixture/store.ts';
 
 // The Raft role transitions of a store's replicas, requested through any store.
 
-function ask(bench: Bench, asked: BenchStore, store: string, after = ''): unknown {
-  const slot = bench.client(asked).admin('transitions', { store, after });
-  bench.until(() => slot.value !== undefined);
+function ask(cluster: ClusterFixture, asked: StoreFixture, store: string, after = ''): unknown {
+  const slot = cluster.client(asked).admin('transitions', { store, after });
+  cluster.until(() => slot.value !== undefined);
   return slot.value;
 }
 
@@ -15,44 +16,49 @@ function page(reply: unknown): TransitionsPage {
 }
 
 test('every store returns the same transitions for a given store', () => {
-  const bench = new Bench().serving();
-  const leader = bench.leader(1);
-  for (const store of bench.stores) {
-    const { replicas, next } = page(ask(bench, store, leader.id));
+  const cluster = new ClusterFixture().serving();
+  const leader = cluster.leader(1);
+  for (const store of cluster.stores) {
+    const { replicas, next } = page(ask(cluster, store, leader.id));
     expect(next).toBe('');
     expect(replicas.map(({ gid }) => gid)).toEqual([0, 1]);
     const { raftId, transitions } = replicas[1] ?? { raftId: 0, transitions: [] };
     expect(transitions.at(-1)).toMatchObject({ role: 'leader', leaderId: raftId });
-    expect(replicas).toEqual(page(ask(bench, leader, leader.id)).replicas);
+    expect(replicas).toEqual(page(ask(cluster, leader, leader.id)).replicas);
   }
 });
 
 test('a request for a stopped or unknown store fails with an error that names it', () => {
-  const bench = new Bench().serving();
-  const asked = bench.store('s1');
-  bench.store('s3').crash();
-  bench.run(1_000);
+  const cluster = new ClusterFixture().serving();
+  const asked = cluster.store('s1');
+  cluster.store('s3').crash();
+  cluster.run(1_000);
   for (const store of ['s3', 's9']) {
     const message = `store ${store} does not answer store s1`;
-    expect(ask(bench, asked, store)).toMatchObject({ ok: false, code: 'no-answer', retry: 'never', message });
+    expect(ask(cluster, asked, store)).toMatchObject({
+      ok: false,
+      code: 'no-answer',
+      retry: 'never',
+      message,
+    });
   }
 });
 
 test('many groups are paginated within the response size limit', () => {
-  const bench = new Bench().bootstrap();
+  const cluster = new ClusterFixture().bootstrap();
   const groups = Array.from({ length: 20 }, (_, at) => ({ gid: at + 1, stores: ['s1'] }));
-  const joined = bench.client(bench.store('s1')).admin('join', { requestId: 'j', groups });
-  bench.until(() => joined.value !== undefined);
-  bench.until(() => [...bench.store('s1').node.host.replicas()].length === 21);
+  const joined = cluster.client(cluster.store('s1')).admin('join', { requestId: 'j', groups });
+  cluster.until(() => joined.value !== undefined);
+  cluster.until(() => [...cluster.store('s1').node.host.replicas()].length === 21);
   // Fill each ring buffer.
-  for (const { seen } of bench.store('s1').node.host.replicas()) {
+  for (const { seen } of cluster.store('s1').node.host.replicas()) {
     const one = { atMs: 1, role: 'follower', term: 2, leaderId: 3, lastIndex: 4, commitIndex: 5 } as const;
     seen.transitions.splice(0, 32, ...Array.from({ length: 32 }, () => one));
   }
   const seen: number[] = [];
   const sizes: number[] = [];
   for (let after = ''; ; ) {
-    const { replicas, next } = page(ask(bench, bench.store('s2'), 's1', after));
+    const { replicas, next } = page(ask(cluster, cluster.store('s2'), 's1', after));
     seen.push(...replicas.map(({ gid }) => gid));
     sizes.push(replicas.length);
     if (next === '') break;

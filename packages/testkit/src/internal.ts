@@ -9,9 +9,12 @@ export { SimRead, SimWrite } from './workload/calls.ts';
 export { keySpace } from './workload/keys.ts';
 export { Recorder } from './workload/recorder.ts';
 export { Worker } from './workload/worker.ts';
+export { NodeClock, NodeTimers } from './world/node-clock.ts';
+export { ProcessGate } from './world/process-gate.ts';
 export type { SimClient } from './world/sim-client.ts';
 export type { SimStore } from './world/sim-store.ts';
 export { replicaOf } from './world/state-keys.ts';
+export { emptyMetadata, type StoreMetadata, StoreProcess } from './world/store-process.ts';
 
 // Former names, kept for compatibility.
 

@@ -19,9 +19,9 @@ import {
   writeReadHead,
   writeWriteHead,
 } from '@flotilla/wire';
-import { type BenchStore, Bench as HostBench } from '../../host/bench.ts';
+import { HostCluster, type HostStore } from '../../host/cluster.ts';
 import type { Sent } from '../../host/fake-links.ts';
-import { Bench } from '../../store/bench.ts';
+import { ClusterFixture } from '../../store/fixture/cluster.ts';
 import type { Target } from '../fuzz.ts';
 
 /**
@@ -31,7 +31,7 @@ import type { Target } from '../fuzz.ts';
 
 const SHARDS = 16;
 /** The test cluster accumulates state, so it is recreated periodically to isolate inputs and bound memory. */
-const INPUTS_PER_BENCH = 500;
+const INPUTS_PER_CLUSTER = 500;
 
 function framed(kind: number, write: (out: Writer) => void): Uint8Array {
   const out = new Writer();
@@ -68,22 +68,22 @@ const shard = new Xxh64().hash(key) % SHARDS;
 const encodeControl = (method: string, params: object): Uint8Array =>
   new PlainControlCodec().encode({ method, params } as never);
 
-class ServingBench {
-  #bench: Bench | undefined;
+class ServingCluster {
+  #cluster: ClusterFixture | undefined;
   #inputs = 0;
 
-  next(): Bench {
-    if (this.#bench === undefined || ++this.#inputs % INPUTS_PER_BENCH === 0) {
-      this.#bench = new Bench({ shardCount: SHARDS }).serving();
+  next(): ClusterFixture {
+    if (this.#cluster === undefined || ++this.#inputs % INPUTS_PER_CLUSTER === 0) {
+      this.#cluster = new ClusterFixture({ shardCount: SHARDS }).serving();
     }
-    return this.#bench;
+    return this.#cluster;
   }
 
   /** Throws if a store failed, and discards the cluster so that the failure does not affect shrinking. */
-  check(bench: Bench): void {
-    const failures = bench.stores.flatMap(({ fatal }) => fatal);
+  check(cluster: ClusterFixture): void {
+    const failures = cluster.stores.flatMap(({ fatal }) => fatal);
     if (failures.length === 0) return;
-    this.#bench = undefined;
+    this.#cluster = undefined;
     throw new Error(failures.join('; '));
   }
 
@@ -91,13 +91,13 @@ class ServingBench {
     try {
       return work();
     } catch (error) {
-      this.#bench = undefined;
+      this.#cluster = undefined;
       throw error;
     }
   }
 }
 
-const forClients = new ServingBench();
+const forClients = new ServingCluster();
 
 /** Arbitrary frames from a client that has completed the handshake. */
 const clientFrames: Target = {
@@ -123,11 +123,11 @@ const clientFrames: Target = {
   ],
   run: (input) =>
     forClients.guard(() => {
-      const bench = forClients.next();
-      const client = bench.client();
+      const cluster = forClients.next();
+      const client = cluster.client();
       client.raw(sealed(input));
-      bench.run(2);
-      forClients.check(bench);
+      cluster.run(2);
+      forClients.check(cluster);
       const [first] = client.batches.values();
       const responseKind = client.frames.at(-1)?.kind ?? 0;
       const isClosed = client.closed !== undefined;
@@ -136,7 +136,7 @@ const clientFrames: Target = {
     }),
 };
 
-const forPeers = new ServingBench();
+const forPeers = new ServingCluster();
 
 /** Arbitrary first frames on `/peer` and `/client`. */
 const handshakes: Target = {
@@ -158,7 +158,7 @@ const handshakes: Target = {
   ],
   run: (input) =>
     forPeers.guard(() => {
-      const bench = forPeers.next();
+      const cluster = forPeers.next();
       const received = (['/peer', '/client'] as const).map((path) => {
         const kinds: string[] = [];
         const handler: SocketHandler = {
@@ -166,40 +166,40 @@ const handshakes: Target = {
           onMessage: (bytes) => kinds.push(`${bytes[11]}`),
           onClose: () => kinds.push('closed'),
         };
-        const socket = bench.hub.network('stranger').dial('s1:7400', path, handler);
-        bench.run(1);
+        const socket = cluster.hub.network('stranger').dial('s1:7400', path, handler);
+        cluster.run(1);
         socket.send(sealed(input));
-        bench.run(2);
+        cluster.run(2);
         socket.close('done');
         return kinds.slice(0, 2).join(' ');
       });
-      forPeers.check(bench);
+      forPeers.check(cluster);
       return received.join(', ');
     }),
 };
 
 /** Starts a snapshot transfer to a restarted follower and intercepts its frames on the bulk lane. */
 function interruptedSnapshot(): {
-  readonly bench: HostBench;
+  readonly cluster: HostCluster;
   readonly frames: Sent[];
-  readonly follower: BenchStore;
+  readonly follower: HostStore;
 } {
-  const bench = new HostBench(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 }).withLeader();
-  bench.write('first');
-  bench.settle();
-  const follower = bench.followers()[0] as BenchStore;
+  const cluster = new HostCluster(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 }).withLeader();
+  cluster.write('first');
+  cluster.settle();
+  const follower = cluster.followers()[0] as HostStore;
   follower.crash();
-  for (let at = 0; at < 60; at++) bench.write(`line ${at} ${'x'.repeat(100)}`);
-  bench.run(100);
+  for (let at = 0; at < 60; at++) cluster.write(`line ${at} ${'x'.repeat(100)}`);
+  cluster.run(100);
   const frames: Sent[] = [];
-  bench.wires.tap = (frame) => {
+  cluster.wires.tap = (frame) => {
     if (frame.lane !== Lane.bulk || frame.to !== follower.id) return true;
     frames.push(frame);
     return frame.kind === FrameKind.snapshotOffer;
   };
   follower.start();
-  bench.until(() => frames.some(({ kind }) => kind === FrameKind.snapshotChunk));
-  return { bench, frames, follower };
+  cluster.until(() => frames.some(({ kind }) => kind === FrameKind.snapshotChunk));
+  return { cluster, frames, follower };
 }
 
 /** A snapshot stream with corruption that frame checksums do not detect. */
@@ -209,27 +209,27 @@ const snapshots: Target = {
     .frames.slice(0, 2)
     .map(({ kind, body }) => Uint8Array.of(kind, ...body)),
   run(input) {
-    const { bench, frames, follower } = interruptedSnapshot();
+    const { cluster, frames, follower } = interruptedSnapshot();
     const [{ from, to }] = frames as [Sent];
     const kind = input[0] === FrameKind.snapshotOffer ? FrameKind.snapshotOffer : FrameKind.snapshotChunk;
-    bench.wires.replay({
+    cluster.wires.replay({
       from,
       to,
       lane: Lane.bulk,
       kind,
       body: input.length < 2 ? EMPTY_BYTES : input.slice(1),
     });
-    bench.run(5);
+    cluster.run(5);
     const outcome = follower.events.at(-1)?.split(' ')[0] ?? 'silence';
-    bench.wires.tap = () => true;
-    bench.until(() => {
-      const leader = bench.leaderOf();
+    cluster.wires.tap = () => true;
+    cluster.until(() => {
+      const leader = cluster.leaderOf();
       return (
         leader !== undefined && follower.host.replica(1)?.applied.index === leader.replica().applied.index
       );
     });
     if (follower.fatal.length > 0) throw new Error(follower.fatal.join('; '));
-    if (follower.lines().join('\n') !== bench.leader().lines().join('\n'))
+    if (follower.lines().join('\n') !== cluster.leader().lines().join('\n'))
       throw new Error("the follower's state differs from the leader's");
     return outcome;
   },

@@ -2,9 +2,9 @@ import { type Entry, EntryKind, hexEncode, type Prng } from '@flotilla/base';
 import type { HostTuning, Replica } from '@flotilla/host';
 import type { LogStore, StateView } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
-import { type IntegrityTuning, type MoveTuning, StoreNode } from '@flotilla/store';
-import { type MemoryNetwork, MsgpackControlCodec, PeerMesh, RunLengthCompressor } from '@flotilla/transport';
-import { type AddressEntry, entryFormats, type Lineage } from '@flotilla/wire';
+import type { IntegrityTuning, MoveTuning, StoreNode } from '@flotilla/store';
+import { type MemoryNetwork, MsgpackControlCodec } from '@flotilla/transport';
+import { entryFormats, type Lineage } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { DiskImage } from './disk-copies/copy-process.ts';
 import { SimLineageFile } from './disk-copies/sim-lineage-file.ts';
@@ -21,6 +21,7 @@ import type { SimWorld } from './sim-world.ts';
 import { PlainDisk } from './state-disks/plain-disk.ts';
 import type { StateDisk } from './state-disks/state-disk.ts';
 import { drawTinyTables, TableDisk } from './state-disks/table-disk.ts';
+import { emptyMetadata, type StoreMetadata, StoreProcess } from './store-process.ts';
 import { StoreWatch } from './store-watch.ts';
 
 /** Latency of a disk, which holds both the log store and the state store. */
@@ -65,7 +66,6 @@ export interface SimStoreOptions {
 interface ProcessRun {
   readonly gate: ProcessGate;
   readonly network: MemoryNetwork;
-  readonly fabric: PeerMesh;
   readonly node: StoreNode;
   readonly state: StateView;
   /** Fails the next read from the log store or the state store. */
@@ -90,7 +90,6 @@ export class SimStore {
   isSupervised = false;
   /** The newest format that the installed binary supports; read at each start. */
   formatMax: number = entryFormats.max;
-  storageFormat: number = entryFormats.min;
   crashes = 0;
   powerCuts = 0;
   readonly #world: SimWorld;
@@ -100,14 +99,11 @@ export class SimStore {
   readonly #tableRandom: Prng;
   readonly losses: DiskLosses = new DiskLosses();
   readonly #incarnations: Prng;
-  #incarnation: string;
+  #metadata: StoreMetadata;
   readonly #disk: MemoryWorld;
   #clock: NodeClock;
   #log: MemoryLogStore;
   #state: StateDisk;
-  /** Metadata files of the data directory, modelled as immediately durable. */
-  #clusterId: string | undefined;
-  #addressBook: readonly AddressEntry[] = [];
   #lineageFile = new SimLineageFile();
   #process: ProcessRun | undefined;
   #starts = 0;
@@ -123,7 +119,7 @@ export class SimStore {
     this.#diskRandom = this.#random.fork('disk');
     this.#tableRandom = this.#random.fork('tables');
     this.#incarnations = this.#random.fork('incarnation');
-    this.#incarnation = this.#newIncarnation();
+    this.#metadata = emptyMetadata(this.#newIncarnation());
     this.#clock = this.#bootClock(world.time.wallMs() + options.wallOffsetMs);
     this.#disk = {
       timers: world.time,
@@ -157,7 +153,11 @@ export class SimStore {
   }
 
   get incarnation(): string {
-    return this.#incarnation;
+    return this.#metadata.incarnation;
+  }
+
+  get storageFormat(): number {
+    return this.#metadata.storageFormat;
   }
 
   /** The Raft logs on disk. */
@@ -190,39 +190,7 @@ export class SimStore {
     const rare = world.rare.of(`${this.id} ${run}`);
     const watch = new StoreWatch(world.checker, world.contents, this.id, this.losses);
     watch.opens(this.#log);
-    const mesh = new PeerMesh({
-      identity: { storeId: this.id, incarnation: this.#incarnation },
-      address: this.address,
-      clusterId: this.#clusterId ?? '',
-      formats: [this.storageFormat, this.formatMax],
-      seeds: this.#options.seeds.filter((seed) => seed !== this.address),
-      addressBook: this.#addressBook,
-      onAddressBook: (entries) => {
-        this.#addressBook = entries;
-      },
-      lineage: this.#lineageFile.open(this.#log, timers, () => this.freeBytes === 0),
-      // A copy of a disk must never stop the original.
-      onTwin: (reason) => {
-        throw new Error(reason);
-      },
-      network: gated,
-      timers,
-      clock: this.#clock,
-      random: random.fork('fabric'),
-      hasher: world.hasher,
-      compressor: new RunLengthCompressor(),
-      log,
-      rare,
-    });
-    const links = new ObservedLinks({
-      inner: mesh,
-      watch,
-      faults: world.frames,
-      moveFaults: world.moveFrames,
-      deaf: world.deaf,
-      random: random.fork('frames'),
-      timers: world.time,
-    });
+    const lineage = this.#lineageFile.open(this.#log, timers, () => this.freeBytes === 0);
     const { sabotage } = this.#options;
     const logStore = new ObservedLogStore(
       this.#log,
@@ -233,15 +201,36 @@ export class SimStore {
     const state = this.#state.open({ timers, gate, log });
     const changes = world.recordListeners.length === 0 ? undefined : new RecordChanges();
     const stateStore = new ObservedStateStore(state, watch, gate, changes);
-    const node = new StoreNode(
-      {
+    const started = new StoreProcess({
+      metadata: this.#metadata,
+      network: gated,
+      mesh: {
+        seeds: this.#options.seeds.filter((seed) => seed !== this.address),
+        lineage,
+        // A copy of a disk must never stop the original.
+        onTwin: (reason) => {
+          throw new Error(reason);
+        },
+        random: random.fork('fabric'),
+      },
+      observeLinks: (inner) =>
+        new ObservedLinks({
+          inner,
+          watch,
+          faults: world.frames,
+          moveFaults: world.moveFrames,
+          deaf: world.deaf,
+          random: random.fork('frames'),
+          timers: world.time,
+        }),
+      raiseFormatMs: () => this.#syncMs(),
+      ports: {
         clock: this.#clock,
         timers,
         random: random.fork('store'),
         hasher: world.hasher,
         logStore,
         stateStore,
-        links,
         disk: {
           freeBytes: () => this.freeBytes,
           vacantBytes: () => this.freeBytes,
@@ -251,15 +240,11 @@ export class SimStore {
         rare,
         codec: new MsgpackControlCodec(),
       },
-      {
+      options: {
         storeId: this.id,
-        incarnation: this.#incarnation,
         address: this.address,
-        addressVersion: mesh.addressBook().find((entry) => entry.storeId === this.id)?.version ?? run,
-        zone: '',
         region: world.links.regions?.regionOf(this.id),
         version: '1.0.0',
-        clusterId: this.#clusterId,
         bootstrap: this.#options.bootstrap,
         shardCount: this.#options.shardCount,
         tuning: this.#options.tuning,
@@ -272,46 +257,19 @@ export class SimStore {
           rebuildDelayMs: 2_000,
           rebuildCooldownMs: 1_000,
         },
-        onClusterId: (clusterId, done) => {
-          this.#clusterId = clusterId;
-          mesh.setClusterId(clusterId);
-          done();
-        },
         formatMax: this.formatMax,
-        storageFormat: {
-          initial: this.storageFormat,
-          raise: (format, done) => {
-            timers.set(this.#syncMs(), () => {
-              this.storageFormat = format;
-              mesh.requireFormat(format);
-              done();
-            });
-          },
-        },
         onFatal: (reason, code) => this.#exit(gate, reason, code),
         onApplied: (replica, entry) =>
           this.#applied(watch, replica, entry, changes?.take(replica.group) ?? []),
       },
-    );
+    });
     gate.unreadable = (cause) => this.#exit(gate, cause.message, 70);
     const failNextRead = (): void => {
       logStore.failNextRead();
       stateStore.failNextRead();
     };
-    this.#process = { gate, network, fabric: mesh, node, state: state.raw, failNextRead };
-    this.#begin(gated, node, mesh);
-  }
-
-  #begin(network: GatedNetwork, node: StoreNode, mesh: PeerMesh): void {
-    node.start();
-    network.listen(
-      this.address,
-      (socket, path) => (path === '/peer' ? mesh.acceptPeer(socket) : node.acceptClient(socket)),
-      (result) => {
-        if ('failure' in result) throw result.failure;
-        mesh.start();
-      },
-    );
+    this.#process = { gate, network, node: started.node, state: state.raw, failNextRead };
+    started.start();
   }
 
   /** Kills the process. The machine stays up, so its writes survive and its connections are closed. */
@@ -344,8 +302,7 @@ export class SimStore {
     this.powerCut();
     this.losses.loseAll(this.#log);
     this.#wipe();
-    this.#addressBook = [];
-    this.#incarnation = this.#newIncarnation();
+    this.#metadata = emptyMetadata(this.#newIncarnation());
     this.start();
     return true;
   }
@@ -354,10 +311,9 @@ export class SimStore {
     const { shardCount, disk: quality } = this.#options;
     const disk: MemoryWorld = { timers: this.#world.time, delayMs: () => quality.syncMs };
     return {
-      settings: { storeId: this.id, incarnation: this.#incarnation, clusterId: this.#clusterId, shardCount },
-      addressBook: this.#addressBook,
+      settings: { storeId: this.id, shardCount },
+      metadata: { ...this.#metadata },
       lineage: this.lineage,
-      storageFormat: this.storageFormat,
       log: this.#log.copyTo(disk),
       state: this.#state.copyTo(disk),
     };
@@ -454,9 +410,8 @@ export class SimStore {
   #wipe(): void {
     this.#log = new MemoryLogStore(this.#disk);
     this.#state = this.#emptyState();
-    this.#clusterId = undefined;
+    this.#metadata = { ...emptyMetadata(this.incarnation), addressBook: this.#metadata.addressBook };
     this.#lineageFile = new SimLineageFile();
-    this.storageFormat = entryFormats.min;
     this.#copy = undefined;
     this.#applyStall();
   }

@@ -67,9 +67,9 @@ export class CopyFaults {
     }
   }
 
-  #isDetectable({ settings, log }: DiskImage): boolean {
+  #isDetectable({ settings, metadata, log }: DiskImage): boolean {
     return this.#stores.every(({ id, lineage }) => {
-      const peer = lineage?.peers.find(({ incarnation }) => incarnation === settings.incarnation);
+      const peer = lineage?.peers.find(({ incarnation }) => incarnation === metadata.incarnation);
       return id === settings.storeId || (peer?.recorded?.sequence ?? 0) > log.durableCommits;
     });
   }

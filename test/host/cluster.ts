@@ -68,7 +68,7 @@ export interface StoreHooks {
 }
 
 /** One machine with its disk and a host that can be crashed and restarted. */
-export class BenchStore {
+export class HostStore {
   readonly id: string;
   log: MemoryLogStore;
   state: MemoryStateStore;
@@ -86,13 +86,13 @@ export class BenchStore {
   hooks: StoreHooks = {};
   #process: { readonly host: Host; readonly timers: ProcessTimers } | undefined;
   #startCount = 0;
-  readonly #bench: Bench;
+  readonly #cluster: HostCluster;
 
-  constructor(bench: Bench, id: string) {
-    this.#bench = bench;
+  constructor(cluster: HostCluster, id: string) {
+    this.#cluster = cluster;
     this.id = id;
     this.incarnation = `${id}-1`;
-    const disk = { timers: bench.time, delayMs: () => this.diskMs };
+    const disk = { timers: cluster.time, delayMs: () => this.diskMs };
     this.log = new MemoryLogStore(disk);
     this.state = new MemoryStateStore(disk);
   }
@@ -107,7 +107,7 @@ export class BenchStore {
   }
 
   start(): void {
-    const { time, wires, tuning } = this.#bench;
+    const { time, wires, tuning } = this.#cluster;
     const timers = new ProcessTimers(time);
     const state = this.hooks.stateStore?.(this.state) ?? this.state;
     const host = new Host(
@@ -117,7 +117,7 @@ export class BenchStore {
           wallMs: () => time.wallMs() + this.wallOffsetMs,
         },
         timers,
-        random: new Prng(this.#bench.seed).fork(`${this.id} ${++this.#startCount}`),
+        random: new Prng(this.#cluster.seed).fork(`${this.id} ${++this.#startCount}`),
         hasher: new QuickHash(),
         rare: this.hooks.rare,
         logStore: this.hooks.logStore?.(this.log) ?? this.log,
@@ -199,22 +199,22 @@ export class BenchStore {
     if (life === undefined) throw new Error(`${this.id} does not run`);
     this.#process = undefined;
     life.timers.isAlive = false;
-    this.#bench.wires.detach(this.id);
+    this.#cluster.wires.detach(this.id);
   }
 }
 
 /** A cluster on virtual time whose groups use {@link Journal} as their state machine. */
-export class Bench {
+export class HostCluster {
   readonly time = new VirtualTime();
   readonly wires: FakeLinks = new FakeLinks(this.time);
-  readonly stores: readonly BenchStore[];
+  readonly stores: readonly HostStore[];
   readonly tuning: Partial<HostTuning>;
   readonly seed: number;
 
   constructor(count = 3, tuning: Partial<HostTuning> = {}, seed = 1) {
     this.tuning = tuning;
     this.seed = seed;
-    this.stores = Array.from({ length: count }, (_, at) => new BenchStore(this, `s${at + 1}`));
+    this.stores = Array.from({ length: count }, (_, at) => new HostStore(this, `s${at + 1}`));
   }
 
   start(): this {
@@ -223,7 +223,7 @@ export class Bench {
     return this;
   }
 
-  store(id: string): BenchStore {
+  store(id: string): HostStore {
     const store = this.stores.find((each) => each.id === id);
     if (store === undefined) throw new Error(`no store ${id}`);
     return store;
@@ -270,8 +270,8 @@ export class Bench {
   }
 
   /** Returns the store of the serving leader with the highest term. */
-  leaderOf(gid = 1): BenchStore | undefined {
-    let best: BenchStore | undefined;
+  leaderOf(gid = 1): HostStore | undefined {
+    let best: HostStore | undefined;
     let term = -1;
     for (const store of this.stores) {
       const replica = store.isRunning ? store.host.replica(gid) : undefined;
@@ -282,13 +282,13 @@ export class Bench {
     return best;
   }
 
-  leader(gid = 1): BenchStore {
+  leader(gid = 1): HostStore {
     const leader = this.leaderOf(gid);
     if (leader === undefined) throw new Error(`group ${gid} has no leader`);
     return leader;
   }
 
-  followers(gid = 1): BenchStore[] {
+  followers(gid = 1): HostStore[] {
     const leader = this.leader(gid);
     return this.stores.filter((store) => store !== leader && store.isRunning);
   }
