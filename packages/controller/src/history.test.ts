@@ -1,4 +1,4 @@
-import { InvariantError, Prng, prefixEnd, Writer } from '@flotilla/base';
+import { InvariantError, Prng, Writer } from '@flotilla/base';
 import { type ClusterConfig, writeConfig } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { controllerLimits } from './format.ts';
@@ -81,7 +81,7 @@ test('every config reads back unchanged, in any order and after a restart or sna
   expectAll(harness, configs, mixed);
 
   const copy = new ControllerHarness({ prefix: Uint8Array.of(3, 3) });
-  for (const { key, value } of harness.store.rowsBelow(harness.prefix, prefixEnd(harness.prefix))) {
+  for (const [key, value] of harness.store.dump(harness.prefix)) {
     copy.store.put(Uint8Array.of(...copy.prefix, ...key), value);
   }
   copy.reload();
@@ -95,7 +95,7 @@ test('installing a snapshot clears the cached config', () => {
   other.bootstrap(7, 3);
   other.join({ 1: 's1' });
   one.harness.group.configAt(1);
-  for (const { key, value } of other.store.rowsBelow(other.prefix, prefixEnd(other.prefix))) {
+  for (const [key, value] of other.store.dump(other.prefix)) {
     one.harness.store.put(Uint8Array.of(...one.harness.prefix, ...key), value);
   }
   one.harness.group.load();
@@ -108,9 +108,7 @@ test('a change of one shard of a large cluster adds some tens of bytes to the hi
   harness.ok(joinCommand({ 1: 's1', 2: 's2' }));
   harness.doneAll();
   const bytes = (): number =>
-    harness.store
-      .rowsBelow(harness.prefix, prefixEnd(harness.prefix))
-      .reduce((sum, row) => sum + row.key.length + row.value.length, 0);
+    harness.store.dump(harness.prefix).reduce((sum, [key, value]) => sum + key.length + value.length, 0);
   const before = bytes();
   const shard = harness.config.shards.findIndex((each) => each.owner === 1);
   harness.ok({ kind: 'move', shard, gid: 2 });

@@ -1,11 +1,11 @@
 import { hexEncode, Prng, Writer, Xxh64 } from '@flotilla/base';
+import { MemoryStore } from '@flotilla/ports/testing';
 import { DigestSum, MoveStep, sessionLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { prepareBatch } from './commands/prepare.ts';
 import { DataGroup } from './data-group.ts';
 import { moveEntry } from './entries.ts';
 import { Kind } from './records/keys.ts';
-import { MemoryStore } from './testing/memory-store.ts';
 import { bytes, Rig } from './testing/rig.ts';
 import { encode, Workload } from './testing/workload.ts';
 

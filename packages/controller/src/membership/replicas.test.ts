@@ -1,4 +1,4 @@
-import { assert, Prng, prefixEnd } from '@flotilla/base';
+import { assert, Prng } from '@flotilla/base';
 import { applyConfigDelta, diffConfig, MovePhase } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import type { ControllerCommand } from '../commands/command.ts';
@@ -104,7 +104,7 @@ test('a replica copied to another prefix behaves identically', () => {
   source.bootstrap(32, 3);
   for (let step = 0; step < 60; step++) source.run(randomCommand(random, source), `r${step}`);
   const copy = new ControllerHarness({ prefix: Uint8Array.of(9, 9, 9, 9) });
-  for (const { key, value } of source.store.rowsBelow(source.prefix, prefixEnd(source.prefix))) {
+  for (const [key, value] of source.store.dump(source.prefix)) {
     copy.store.put(Uint8Array.of(...copy.prefix, ...key), value);
   }
   copy.reload();

@@ -1,4 +1,5 @@
-import { assert, hexEncode, prefixEnd, Writer } from '@flotilla/base';
+import { assert, hexEncode, Writer } from '@flotilla/base';
+import { MemoryStore } from '@flotilla/ports/testing';
 import { type ClusterConfig, type GroupRecord, MovePhase, type StoreInfo } from '@flotilla/wire';
 import {
   type ControllerCommand,
@@ -11,7 +12,6 @@ import { ControllerGroup } from '../controller-group.ts';
 import { stampControllerEntry } from '../format.ts';
 import { homeOf } from '../planner/intents.ts';
 import { jsonCodec } from './json-codec.ts';
-import { OrderedStore } from './ordered-store.ts';
 
 export interface HarnessOptions {
   readonly prefix?: Uint8Array;
@@ -19,7 +19,7 @@ export interface HarnessOptions {
 
 /** One replica of the controller group, driven command by command. */
 export class ControllerHarness {
-  readonly store: OrderedStore = new OrderedStore();
+  readonly store: MemoryStore = new MemoryStore();
   readonly prefix: Uint8Array;
   group: ControllerGroup;
   index = 0;
@@ -130,8 +130,8 @@ export class ControllerHarness {
 
   /** The whole stored state as text, for comparison. */
   state(): readonly string[] {
-    const rows = this.store.rowsBelow(this.prefix, prefixEnd(this.prefix));
-    return rows.map(({ key, value }) => `${hexEncode(key)}=${hexEncode(value)}`);
+    const rows = this.store.dump(this.prefix);
+    return rows.map(([key, value]) => `${hexEncode(key)}=${hexEncode(value)}`);
   }
 }
 

@@ -14,8 +14,8 @@ import {
 import { describe, expect, test } from 'vitest';
 import { DataGroup } from '../data-group.ts';
 import { moveEntry, timeEntry } from '../entries.ts';
-import { CorruptStore } from '../testing/memory-store.ts';
 import { batchOf, bytes, command, PREFIX, Rig, sessionOf } from '../testing/rig.ts';
+import { CorruptStore } from '../testing/special-stores.ts';
 
 function stampedBatch(rig: Rig): Uint8Array {
   const commands = [

@@ -1,11 +1,11 @@
 import { hexEncode, Prng, type Reader, Writer, Xxh64 } from '@flotilla/base';
+import { MemoryStore } from '@flotilla/ports/testing';
 import { MoveAnswer, sessionLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
 import { DataGroup } from '../data-group.ts';
 import { readShardNames } from '../shards/shard-record.ts';
 import { digestsOf } from '../testing/contents.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
 import { Move } from '../testing/move.ts';
 import { bytes, PREFIX, Rig } from '../testing/rig.ts';
 import { encode, Workload } from '../testing/workload.ts';

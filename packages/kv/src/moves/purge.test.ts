@@ -1,10 +1,10 @@
 import { compareBytes } from '@flotilla/base';
+import { MemoryStore } from '@flotilla/ports/testing';
 import { MoveAnswer, MoveStep } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { KeySpace } from '../records/keys.ts';
 import { ShardState } from '../shards/shard.ts';
 import { contentOf, storedUnder } from '../testing/contents.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
 import { Move } from '../testing/move.ts';
 import { PREFIX, Rig } from '../testing/rig.ts';
 

@@ -1,7 +1,7 @@
 import { Flag, limits, Op, Status, sessionLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { TombstoneCountingStore } from '../testing/memory-store.ts';
 import { bytes, command, Rig, sessionOf } from '../testing/rig.ts';
+import { TombstoneCountingStore } from '../testing/special-stores.ts';
 
 function status(rig: Rig, number = 0): { revision: number; recordCount: number; rowCount: number } {
   const found = [...rig.group.shards()].find((shard) => shard.shard === number);

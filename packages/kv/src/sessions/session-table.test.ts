@@ -1,4 +1,5 @@
 import { Prng, Scratch, Xxh64 } from '@flotilla/base';
+import { MemoryStore } from '@flotilla/ports/testing';
 import { SESSION_BYTES, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { emptyOutcome, type Outcome } from '../commands/outcome.ts';
@@ -6,7 +7,6 @@ import { ChangeIndex } from '../moves/change-index.ts';
 import { getU53 } from '../records/fields.ts';
 import { KeySpace, keyUnder } from '../records/keys.ts';
 import { Shard } from '../shards/shard.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
 import { PREFIX, sessionOf } from '../testing/rig.ts';
 import { SessionRow } from './session-row.ts';
 import { mixSession, SessionTable } from './session-table.ts';

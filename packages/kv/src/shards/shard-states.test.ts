@@ -1,4 +1,5 @@
 import { NewerFormatError, Writer } from '@flotilla/base';
+import { MemoryStore } from '@flotilla/ports/testing';
 import {
   entryFormats,
   MoveAnswer,
@@ -11,7 +12,6 @@ import {
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { GROUP_SHARD, GroupKind, KeySpace } from '../records/keys.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
 import { Move } from '../testing/move.ts';
 import { bytes, command, PREFIX, Rig, sessionOf } from '../testing/rig.ts';
 import { Shard, ShardState } from './shard.ts';

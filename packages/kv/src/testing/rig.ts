@@ -1,4 +1,5 @@
 import { must, Reader, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
+import { MemoryStore } from '@flotilla/ports/testing';
 import {
   beginEntry,
   type Command,
@@ -24,7 +25,6 @@ import { moveEntry, timeEntry } from '../entries.ts';
 import { KeySpace } from '../records/keys.ts';
 import { Shard } from '../shards/shard.ts';
 import { readShard, writeShard } from '../shards/shard-record.ts';
-import { MemoryStore } from './memory-store.ts';
 
 /** Test harness for one data group without consensus: entries are applied immediately. */
 

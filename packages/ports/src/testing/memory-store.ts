@@ -1,18 +1,29 @@
-import { assert, CorruptionError, compareBytes, startsWithBytes } from '@flotilla/base';
-import type { StateSnapshot, StateStore } from '@flotilla/ports';
+import { assert, compareBytes, startsWithBytes } from '@flotilla/base';
+import type { StateSnapshot, StateStore } from '../state-store.ts';
+
+type Visitor = (key: Uint8Array, value: Uint8Array) => boolean;
+
+function visitCopies(key: Uint8Array, value: Uint8Array, visit: Visitor): boolean {
+  const shouldContinue = visit(key, value);
+  key.fill(0xee);
+  value.fill(0xee);
+  return shouldContinue;
+}
 
 /**
- * A minimal in-memory `StateStore` for tests. It overwrites returned buffers on the next call, as the port
- * allows, to expose callers that retain them.
+ * A `StateStore` in two sorted arrays, for tests and models of state machines. It has no commits, snapshots or crashes;
+ * `MemoryStateStore` in the storage package simulates those. It overwrites returned buffers on the next call, as the
+ * port allows, to expose callers that retain them.
  */
 export class MemoryStore implements StateStore {
-  #keys: Uint8Array[] = [];
-  #values: Uint8Array[] = [];
+  /** In ascending order. `values` has the same order. */
+  keys: Uint8Array[] = [];
+  values: Uint8Array[] = [];
   #lent: Uint8Array | undefined;
   readonly #isZeroCopy: boolean;
   #visiting = false;
 
-  /** Pass true to return stored buffers without copying, for benchmarks. */
+  /** Pass true to return stored buffers without copying, where speed matters more. */
   constructor(isZeroCopy = false) {
     this.#isZeroCopy = isZeroCopy;
   }
@@ -32,45 +43,42 @@ export class MemoryStore implements StateStore {
   /** Returns the index of the first key at or above `key`. */
   #lowerBound(key: Uint8Array): number {
     let low = 0;
-    let high = this.#keys.length;
+    let high = this.keys.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareBytes(this.#keys[middle] as Uint8Array, key) < 0) low = middle + 1;
+      if (compareBytes(this.keys[middle] as Uint8Array, key) < 0) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
   #has(at: number, key: Uint8Array): boolean {
-    const there = this.#keys[at];
+    const there = this.keys[at];
     return there !== undefined && compareBytes(there, key) === 0;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#enter();
     const at = this.#lowerBound(key);
-    return this.#has(at, key) ? this.#lend(this.#values[at] as Uint8Array) : undefined;
+    return this.#has(at, key) ? this.#lend(this.values[at] as Uint8Array) : undefined;
   }
 
   scan(
     from: Uint8Array,
     to: Uint8Array | undefined,
-    visit: (key: Uint8Array, value: Uint8Array) => boolean,
+    visit: Visitor,
     options?: { readonly reverse?: boolean },
   ): void {
     this.#enter();
     const begin = this.#lowerBound(from);
-    const end = to === undefined ? this.#keys.length : this.#lowerBound(to);
+    const end = to === undefined ? this.keys.length : this.#lowerBound(to);
     const step = options?.reverse ? -1 : 1;
     this.#visiting = true;
     try {
       for (let at = options?.reverse ? end - 1 : begin; at >= begin && at < end; at += step) {
-        const key = (this.#keys[at] as Uint8Array).slice();
-        const value = (this.#values[at] as Uint8Array).slice();
-        const shouldContinue = visit(key, value);
-        key.fill(0xee);
-        value.fill(0xee);
-        if (!shouldContinue) break;
+        const key = this.keys[at] as Uint8Array;
+        const value = this.values[at] as Uint8Array;
+        if (!(this.#isZeroCopy ? visit(key, value) : visitCopies(key.slice(), value.slice(), visit))) break;
       }
     } finally {
       this.#visiting = false;
@@ -82,10 +90,10 @@ export class MemoryStore implements StateStore {
     assert(key.length <= 1900, () => `a key of ${key.length} bytes`);
     const at = this.#lowerBound(key);
     if (this.#has(at, key)) {
-      this.#values[at] = value.slice();
+      this.values[at] = value.slice();
     } else {
-      this.#keys.splice(at, 0, key.slice());
-      this.#values.splice(at, 0, value.slice());
+      this.keys.splice(at, 0, key.slice());
+      this.values.splice(at, 0, value.slice());
     }
   }
 
@@ -93,16 +101,16 @@ export class MemoryStore implements StateStore {
     this.#enter();
     const at = this.#lowerBound(key);
     if (!this.#has(at, key)) return;
-    this.#keys.splice(at, 1);
-    this.#values.splice(at, 1);
+    this.keys.splice(at, 1);
+    this.values.splice(at, 1);
   }
 
   deleteRange(from: Uint8Array, to: Uint8Array): void {
     this.#enter();
     const begin = this.#lowerBound(from);
     const count = this.#lowerBound(to) - begin;
-    this.#keys.splice(begin, count);
-    this.#values.splice(begin, count);
+    this.keys.splice(begin, count);
+    this.values.splice(begin, count);
   }
 
   /** State machine tests flush explicitly. */
@@ -125,45 +133,10 @@ export class MemoryStore implements StateStore {
   /** Returns all pairs under a prefix with the prefix removed, as in a snapshot. */
   dump(prefix: Uint8Array): [Uint8Array, Uint8Array][] {
     const found: [Uint8Array, Uint8Array][] = [];
-    this.#keys.forEach((key, at) => {
+    this.keys.forEach((key, at) => {
       if (startsWithBytes(key, prefix))
-        found.push([key.slice(prefix.length), (this.#values[at] as Uint8Array).slice()]);
+        found.push([key.slice(prefix.length), (this.values[at] as Uint8Array).slice()]);
     });
     return found;
-  }
-}
-
-/** Simulates tombstones that are never compacted, and counts how many of them scans pass over. */
-export class TombstoneCountingStore extends MemoryStore {
-  tombstonesScanned = 0;
-  readonly #tombstones: Uint8Array[] = [];
-
-  override delete(key: Uint8Array): void {
-    super.delete(key);
-    this.#tombstones.push(key);
-  }
-
-  override scan(
-    from: Uint8Array,
-    to: Uint8Array,
-    visit: (key: Uint8Array, value: Uint8Array) => boolean,
-  ): void {
-    let end = to;
-    super.scan(from, to, (key, value) => {
-      const at = key.slice();
-      const shouldContinue = visit(key, value);
-      if (!shouldContinue) end = at;
-      return shouldContinue;
-    });
-    for (const key of this.#tombstones) {
-      if (compareBytes(from, key) <= 0 && compareBytes(key, end) < 0) this.tombstonesScanned++;
-    }
-  }
-}
-
-/** Fails every get with a checksum error. */
-export class CorruptStore extends MemoryStore {
-  override get(key: Uint8Array): Uint8Array | undefined {
-    throw new CorruptionError(`checksum mismatch for a key of ${key.length} bytes`);
   }
 }
