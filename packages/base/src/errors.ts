@@ -1,7 +1,18 @@
-/** What a caller may do about a failure. */
+/**
+ * Whether repeating a request can help.
+ *
+ * - `backoff`: the same request may succeed after a delay.
+ * - `never`: it will fail again until something else changes.
+ * - `refresh-route`: another store may serve it. The client handles this case, so applications do not see it.
+ */
 export type Retry = 'never' | 'refresh-route' | 'backoff';
 
-/** What a caller may assume about a write that failed. */
+/**
+ * What happened to a write that failed.
+ *
+ * - `not-applied`: nothing changed.
+ * - `unknown`: the write may have been applied, or may still be. Repeat it only with a condition.
+ */
 export type Outcome = 'not-applied' | 'unknown';
 
 export type ErrorDetails = Readonly<Record<string, unknown>>;
@@ -11,9 +22,13 @@ export type ErrorDetails = Readonly<Record<string, unknown>>;
  * it says what failed, where and why, and what to do.
  */
 export abstract class FlotillaError extends Error {
+  /** Identifies the kind of error. Codes do not change between releases; messages may. */
   abstract readonly code: `FLOTILLA_${string}`;
+  /** Whether repeating the request can help. */
   abstract readonly retry: Retry;
+  /** Whether a write may have been applied. */
   readonly outcome: Outcome = 'not-applied';
+  /** Further facts for logs, such as the key or the shard. */
   readonly details: ErrorDetails;
   constructor(message: string, details: ErrorDetails = {}, options?: ErrorOptions) {
     super(message, options);

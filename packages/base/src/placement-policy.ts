@@ -3,7 +3,9 @@ import { groupBy } from './group-by.ts';
 
 /**
  * Where a group's voters and its leader belong. `survive` and `regions` are requirements, and `leaderRegion` is a
- * preference. The controller stores these decisions and texts, so changing one needs a new cluster format.
+ * preference.
+ *
+ * @privateRemarks The controller stores these decisions and texts, so changing one needs a new cluster format.
  */
 export type PlacementPolicy = {
   /** The group keeps its quorum when any one domain of this kind fails. */

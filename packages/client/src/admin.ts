@@ -41,13 +41,20 @@ import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts
 /** Bounds pagination; far above the number of open and recent moves of any cluster. */
 const MOVES_MAX = 16 * limits.shardCountMax;
 
+/**
+ * The result of `status`.
+ *
+ * @interface
+ */
 export type ClusterStatus = Omit<StatusPage, 'next'>;
 
+/** The options of a change that can be previewed. */
 export interface PlanOptions extends CallOptions {
   /** Dry run: changes nothing and returns the expected effect in the result's `plan`. */
   readonly plan?: boolean;
 }
 
+/** The options of `doubleShards`. */
 export interface DoubleShardsOptions extends PlanOptions {
   /** The shard count to double. A call has no effect if this count has been doubled before, so it can be repeated. */
   readonly from: number;
@@ -55,6 +62,7 @@ export interface DoubleShardsOptions extends PlanOptions {
   readonly force?: boolean;
 }
 
+/** The options of `moves`. */
 export interface MovesOptions extends CallOptions {
   /** Also lists recently finished moves. */
   readonly all?: boolean;
@@ -80,8 +88,9 @@ export interface KeyPlace {
   readonly configNumber: number;
 }
 
-/** The cluster administration API. */
+/** Inspects and changes the cluster. It is available as `db.admin`. A `gid` is the ID of a group. */
 export class Admin {
+  /** Manages users and roles. */
   readonly auth: AuthAdmin;
   readonly #core: ClientCore;
 
@@ -152,6 +161,7 @@ export class Admin {
     return this.#call('pause', this.#moveParams(move), options);
   }
 
+  /** Resumes paused moves. */
   resume(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('resume', this.#moveParams(move), options);
   }
@@ -431,6 +441,7 @@ export class Admin {
   }
 }
 
+/** The result of `configs`. `more` is true if later configs exist. */
 export interface ConfigPage {
   readonly configs: readonly ConfigSummary[];
   readonly more: boolean;

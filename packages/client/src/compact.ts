@@ -1,12 +1,19 @@
 import type { CompactionStatus } from '@flotilla/wire';
 import type { CallOptions } from './promise-operations.ts';
 
+/**
+ * The progress of a compaction.
+ *
+ * @interface
+ */
 export type CompactProgress = Pick<CompactionStatus, 'phase' | 'done' | 'total' | 'copiedBytes'>;
 
+/** The options of `compact`. */
 export interface CompactOptions extends CallOptions {
   readonly onProgress?: (progress: CompactProgress) => void;
 }
 
+/** The result of `compact`. */
 export interface CompactResult {
   readonly store: string;
   /** The size of the state on disk. */

@@ -16,19 +16,24 @@ import { connectRules, tlsRules } from './options/rules.ts';
 import { sharedHasher } from './shared-hasher.ts';
 import { publishEvent } from './telemetry.ts';
 
-/** PEM-encoded certificates and key. */
+/** The contents, not the paths, of PEM files. */
 export interface TlsOptions {
   /** The CAs that sign store certificates. No other CA is trusted. */
   readonly ca: string | Uint8Array;
   /** The client certificate. Without it and its key, the cluster requires a token. */
   readonly cert?: string | Uint8Array;
+  /** The private key of `cert`. */
   readonly key?: string | Uint8Array;
   /** `require` refuses any key exchange but X25519MLKEM768, which Node.js 20 lacks. Default: `prefer`. */
   readonly postQuantum?: 'prefer' | 'require' | undefined;
 }
 
+/** The options of {@link connect}. Only `endpoints` is required. */
 export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
-  /** Any stores of the cluster: a list of `host:port`, or `flotilla://host:port,host:port`. */
+  /**
+   * One or more stores of the cluster: a list of `host:port`, or `flotilla://host:port,host:port`. The client
+   * discovers the others.
+   */
   readonly endpoints: string | readonly string[];
   /** Enables TLS. A function is called for each new connection, which allows certificate rotation. */
   readonly tls?: TlsOptions | (() => TlsOptions);
@@ -60,7 +65,10 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
   return endpoints;
 }
 
-/** Connects to a cluster. If no endpoint is usable, rejects with the reason for each. */
+/**
+ * Connects to a cluster. Call it once and share the result. A string is short for `{ endpoints }`. Resolves when one
+ * store has accepted the connection. If none does, the error lists the reason for each endpoint.
+ */
 export async function connect(target: string | ConnectOptions): Promise<Db> {
   const isOptions = typeof target === 'object' && target !== null && !Array.isArray(target);
   const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
@@ -115,7 +123,11 @@ function pemText(pem: string | Uint8Array | undefined): string | undefined {
   return pem === undefined || typeof pem === 'string' ? pem : Buffer.from(pem).toString('utf8');
 }
 
-/** Like {@link connect}, but over the given ports; for in-process clusters. */
+/**
+ * Like {@link connect}, but over the given ports; for in-process clusters.
+ *
+ * @internal
+ */
 export function connectOver(ports: ClientPorts, options: ClientOptions): Promise<Db> {
   return new Promise((resolve, reject) => {
     checkSettings(options);

@@ -20,14 +20,21 @@ import { type Bytes, type KeyInfo, type KeyRecord, type RangeOptions, wholeNumbe
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
 import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
 
+/** The result of `deleteMany` and `deleteRange`. */
 export interface DeletedRange {
+  /** The number of keys that existed and were deleted. */
   readonly deleted: number;
 }
 
+/** The options of `expire` and `persist`: the conditions of a write, `timeout` and `signal`. */
 export type ExpireOptions = Omit<WriteOptions, 'ttl' | 'keepTtl' | 'previous'>;
 
-/** A connected client, created by `connect`. Close it, or declare it with `await using`. */
+/**
+ * A connected client, created by `connect`. It routes, batches and retries calls, and applies each write at most once.
+ * Close it, or declare it with `await using`.
+ */
 export class Db implements AsyncDisposable {
+  /** Inspects and changes the cluster. */
   readonly admin: Admin;
   #scope: Scope;
 
@@ -57,7 +64,7 @@ export class Db implements AsyncDisposable {
     return adminCall(this.#scope.core, 'whoami', {}, options);
   }
 
-  /** Sets the value of a key. */
+  /** Sets the value of a key. Throws `ConflictError` if a condition in `options` does not hold. */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
     return traced('put', write(this.#scope, Op.put, key, value, options));
   }
@@ -67,7 +74,7 @@ export class Db implements AsyncDisposable {
     return traced('putMany', putMany(this.#scope, entries, options));
   }
 
-  /** Appends to the value. An absent key is treated as empty. */
+  /** Atomically appends to the value of a key. An absent key is treated as empty. */
   append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
     return traced('append', write(this.#scope, Op.append, key, value, options));
   }
@@ -85,7 +92,7 @@ export class Db implements AsyncDisposable {
     );
   }
 
-  /** Adds to a decimal 64-bit integer; an absent key counts as 0. */
+  /** Atomically adds `by` (default: 1) to a value that is a decimal 64-bit integer. An absent key counts as 0. */
   increment(key: Bytes, by: number | bigint = 1, options?: WriteOptions): Promise<IncrementResult> {
     return traced('increment', write<IncrementResult>(this.#scope, Op.increment, key, by, options));
   }
@@ -116,6 +123,7 @@ export class Db implements AsyncDisposable {
     return traced('get', get(this.#scope, key, options));
   }
 
+  /** Returns whether a key exists. */
   exists(key: Bytes, options?: ReadOptions): Promise<boolean> {
     return traced(
       'exists',
@@ -158,8 +166,9 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Runs `body` as a strictly serializable transaction, again and again until its reads still hold at the commit. A run that
-   * will be repeated may see inconsistent data, so the body must have no side effects. `timeout` covers all runs.
+   * Runs `body` as a strictly serializable transaction and returns its result. If something that it read has changed
+   * by the commit, `body` runs again. A run that will be repeated may see inconsistent data, so `body` must have no
+   * side effects. `timeout` covers all runs.
    */
   transaction<T>(body: (tx: Tx) => Promise<T>, options: CallOptions = {}): Promise<T> {
     return traced('transaction', runTransaction(this.#scope, body, options));
@@ -194,11 +203,15 @@ export class Db implements AsyncDisposable {
     return acquire(this.#scope, key, value, options);
   }
 
-  /** Waits for the lease on `flotilla/lock/NAME`: indefinitely, unless the options have a `timeout`. */
+  /**
+   * Acquires a lock, which is a lease on the key `flotilla/lock/NAME`. Waits while another client holds it:
+   * indefinitely, unless the options have a `timeout`.
+   */
   async lock(name: Bytes, options: LeaseOptions): Promise<Lease> {
     return waitForLease(this.#scope, lockKey('lock', name), EMPTY_BYTES, options);
   }
 
+  /** Returns the election with this name, whose key is `flotilla/election/NAME`. It sends no request. */
   election(name: Bytes): Election {
     return new Election(this.#scope, name);
   }
@@ -209,6 +222,7 @@ export class Db implements AsyncDisposable {
     return Promise.resolve();
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -1,10 +1,8 @@
 import { type ErrorDetails, FlotillaError, type Outcome, type Retry } from '@flotilla/base';
 import type { ClientFailure } from './core/index.ts';
 
-/**
- * Options of a client error. Each error's `code` is a literal type, so that a `switch` narrows. `retry` says
- * whether a retry can help, and `outcome` whether a write was `not-applied` or is `unknown`.
- */
+// The comment of each class is its entry in the error reference: what happened, then what to do. Each `code` has a
+// literal type, so that a `switch` narrows.
 
 interface ClientErrorOptions {
   readonly outcome?: Outcome;
@@ -24,11 +22,16 @@ abstract class ClientError extends FlotillaError {
 /** The condition of a write: a version (0: absent), presence, or a value. */
 export type Expectation = number | 'present' | 'value';
 
-/** A condition of a write did not hold; nothing was changed. */
+/**
+ * A condition of a write or a check of a transaction did not hold, and nothing was changed. Read the key again before
+ * you retry.
+ */
 export class ConflictError extends ClientError {
   override readonly code = 'FLOTILLA_CONFLICT';
   override readonly retry = 'never';
+  /** The key whose condition did not hold. */
   readonly key: string;
+  /** The condition that did not hold. */
   readonly expected: Expectation;
   /** The current version; 0 if the key is absent. */
   readonly actual: number;
@@ -51,64 +54,77 @@ export class ConflictError extends ClientError {
   }
 }
 
-/** The operation, including its retries, exceeded its deadline. */
+/**
+ * The timeout passed, including all retries. Check `outcome` before you repeat a write. If this is frequent, reduce
+ * the load or increase the timeout.
+ */
 export class DeadlineError extends ClientError {
   override readonly code = 'FLOTILLA_DEADLINE';
   override readonly retry = 'backoff';
 }
 
-/** No store that serves the shard was reachable. */
+/**
+ * No store could serve the call in time: the stores are unreachable, or the key's group has no leader. Retry after a
+ * delay, and check the endpoints and `flotilla status`.
+ */
 export class UnavailableError extends ClientError {
   override readonly code = 'FLOTILLA_UNAVAILABLE';
   override readonly retry = 'backoff';
 }
 
-/** The session expired while the outcome of a write was unknown. Read the key to find out. */
+/**
+ * A write got no response for so long that the client can no longer repeat it safely. Read the key to find out whether
+ * it was applied.
+ */
 export class SessionExpiredError extends ClientError {
   override readonly code = 'FLOTILLA_SESSION_EXPIRED';
   override readonly retry = 'never';
 }
 
-/** A store or this client is at capacity. */
+/** A store or this client is at capacity. Retry after a delay, with fewer concurrent calls. */
 export class OverloadedError extends ClientError {
   override readonly code = 'FLOTILLA_OVERLOADED';
   override readonly retry = 'backoff';
 }
 
-/** An argument is invalid; nothing was sent. */
+/** An argument is invalid or exceeds a limit. Correct the call as the message says. */
 export class InvalidArgumentError extends ClientError {
   override readonly code = 'FLOTILLA_INVALID_ARGUMENT';
   override readonly retry = 'never';
 }
 
-/** The value to increment is not a decimal 64-bit integer. */
+/** `increment` found a value that is not a decimal 64-bit integer. Replace the value, or use another key. */
 export class NotANumberError extends ClientError {
   override readonly code = 'FLOTILLA_NOT_A_NUMBER';
   override readonly retry = 'never';
 }
 
-/** `json()` was called on a value that is not JSON. */
+/** `json()` was called on a value that is not JSON. Read it with `text()` or `value`. */
 export class NotJsonError extends ClientError {
   override readonly code = 'FLOTILLA_NOT_JSON';
   override readonly retry = 'never';
 }
 
-/** An increment would overflow a 64-bit integer. */
+/** The result of `increment` would not fit in a signed 64-bit integer. Reset the counter, or add less. */
 export class OverflowError extends ClientError {
   override readonly code = 'FLOTILLA_OVERFLOW';
   override readonly retry = 'never';
 }
 
-/** An append would exceed the value size limit. */
+/** `append` would make the value larger than 1 MiB. Continue in another key. */
 export class ValueTooLargeError extends ClientError {
   override readonly code = 'FLOTILLA_VALUE_TOO_LARGE';
   override readonly retry = 'never';
 }
 
-/** The cluster rejected the request. `reason` is a stable code. */
+/**
+ * The cluster rejected an admin request or the client's credentials. `reason` names the cause, and the message says
+ * how to remove it.
+ */
 export class RefusedError extends ClientError {
   override readonly code = 'FLOTILLA_REFUSED';
   override readonly retry = 'never';
+  /** A stable code for the cause, such as `unauthenticated` or `upgrade-blocked`. */
   readonly reason: string;
   constructor(message: string, options: ClientErrorOptions = {}) {
     super(message, options);
@@ -116,55 +132,73 @@ export class RefusedError extends ClientError {
   }
 }
 
-/** The user's roles do not allow the call, or its credential has been revoked. */
+/**
+ * The user's roles do not allow the call, or its credential has been revoked. Check the roles with `whoami`, and ask
+ * an administrator for access.
+ */
 export class PermissionDeniedError extends ClientError {
   override readonly code = 'FLOTILLA_PERMISSION_DENIED';
   override readonly retry = 'never';
 }
 
-/** The protocols of client and store are incompatible. */
+/** The client and a store do not understand each other. Upgrade the older of the two. */
 export class ProtocolError extends ClientError {
   override readonly code = 'FLOTILLA_PROTOCOL';
   override readonly retry = 'never';
 }
 
-/** The stores run a version that does not support the request. */
+/** The cluster does not support the request yet. Upgrade the stores and finalize the upgrade. */
 export class UnsupportedError extends ClientError {
   override readonly code = 'FLOTILLA_UNSUPPORTED';
   override readonly retry = 'never';
 }
 
-/** The endpoints belong to a different cluster than expected. */
+/**
+ * The endpoints belong to another cluster than `clusterId`, or than the one that the client first reached. Correct the
+ * endpoints. If the cluster was replaced, connect again.
+ */
 export class ClusterMismatchError extends ClientError {
   override readonly code = 'FLOTILLA_CLUSTER_MISMATCH';
   override readonly retry = 'never';
 }
 
-/** The reason of a lease's signal: the lease has ended, or may have. */
+/**
+ * The reason of a lease's `signal`: the lease has ended, or may have. Stop the work that it protects, and acquire it
+ * again if necessary.
+ */
 export class LeaseLostError extends ClientError {
   override readonly code = 'FLOTILLA_LEASE_LOST';
   override readonly retry = 'never';
 }
 
-/** The changes after a watch's cursor are no longer available. */
+/**
+ * The changes after a watch's cursor are no longer available. Start a new watch without a cursor, then read the keys
+ * again.
+ */
 export class CursorExpiredError extends ClientError {
   override readonly code = 'FLOTILLA_CURSOR_EXPIRED';
   override readonly retry = 'never';
 }
 
-/** The keys of a mirror exceed its `maxKeys` or `maxBytes`. */
+/**
+ * The keys of a mirror exceed its `maxKeys` or `maxBytes`, so it has stopped. Raise the limit, or mirror a longer
+ * prefix.
+ */
 export class MirrorFullError extends ClientError {
   override readonly code = 'FLOTILLA_MIRROR_FULL';
   override readonly retry = 'never';
 }
 
-/** The caller's signal fired; `cause` is its reason. */
+/**
+ * The call's `signal` was aborted; `cause` is its reason. Check `outcome`, because a write that was already sent may
+ * still be applied.
+ */
 export class AbortedError extends ClientError {
   override readonly code = 'FLOTILLA_ABORTED';
   override readonly retry = 'never';
 }
 
-/** The client was closed. */
+/** The client or mirror was closed. Check `outcome` if a write was pending, and connect again to continue. */
 export class ClosedError extends ClientError {
   override readonly code = 'FLOTILLA_CLOSED';
   override readonly retry = 'never';

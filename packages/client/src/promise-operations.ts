@@ -20,21 +20,28 @@ import {
 import type { KeySpace } from './key-space.ts';
 import { type Bytes, KeyRecord, textOf, wholeNumber } from './values.ts';
 
-/** The consistency level of a read. */
-
+/**
+ * The consistency level of a read.
+ *
+ * - `linearizable`: the latest acknowledged value, from the leader.
+ * - `follower`: the same value from the nearest replica, which first asks the leader how far to catch up.
+ * - `stale`: a value that was current at most `maxAge` ago, from the nearest replica that is recent enough.
+ */
 export type ReadName = 'linearizable' | 'follower' | 'stale';
 
+/** The options that calls have in common. */
 export interface CallOptions {
   /** Aborts the call. A write that was sent may still be applied: see the error's `outcome`. */
   readonly signal?: AbortSignal;
-  /** Timeout for the call, including retries, ms. */
+  /** The timeout in ms, including retries. Default: the client's `timeoutMs`. */
   readonly timeout?: number;
 }
 
+/** The options of a read. */
 export interface ReadOptions extends CallOptions {
-  /** Default: `linearizable`. */
+  /** The consistency level. Default: `linearizable`. */
   readonly read?: ReadName;
-  /** With `stale`: the maximum age of the result, ms. */
+  /** With `read: 'stale'`: the maximum age of the result in ms. Default: 5,000. */
   readonly maxAge?: number;
 }
 
@@ -105,13 +112,17 @@ export function runToEnd<
   });
 }
 
-/** `value` is exact up to 2^53; `text` always is. */
+/** The result of `increment`. */
 export interface IncrementResult extends WriteResult {
+  /** The new value. Beyond 2^53 it is rounded; use `text`. */
   readonly value: number;
+  /** The exact new value in decimal. */
   readonly text: string;
 }
 
+/** The result of a write. */
 export interface WriteResult {
+  /** The version that the write produced; 0 if `delete` found no key. */
   readonly version: number;
   /** With the option `previous`: the record before the write, or undefined if there was none. */
   readonly previous?: KeyRecord | undefined;

@@ -7,7 +7,9 @@ export const OPERATION_CHANNEL = 'flotilla:client:operation';
 /** The channel that publishes retries and connection changes, each as a {@link ClientEvent}. */
 export const EVENT_CHANNEL = 'flotilla:client:event';
 
+/** A message on {@link OPERATION_CHANNEL}. */
 export interface OperationMessage {
+  /** The method that was called. */
   readonly operation:
     | 'get'
     | 'getMany'
@@ -25,7 +27,7 @@ export interface OperationMessage {
     | 'persist'
     | 'transaction'
     | 'atomic';
-  /** Includes all retries. */
+  /** The duration of the call, including all retries. */
   readonly durationMs: number;
   /** The error that the caller receives; undefined on success. */
   readonly error: unknown;

@@ -4,7 +4,10 @@ import { InvalidArgumentError, NotJsonError } from './errors.ts';
 
 /** Conversion and validation of keys and values. */
 
-/** Strings are encoded as UTF-8. Bytes are not copied: do not modify them until the call settles. */
+/**
+ * A key or value. Strings are encoded as UTF-8. Bytes are not copied: do not modify them until the call settles. A key
+ * has 1 to 1,024 bytes, and a value at most 1 MiB.
+ */
 export type Bytes = string | Uint8Array;
 
 const encoder = new TextEncoder();
@@ -96,12 +99,13 @@ export function incrementOf(by: number | bigint): Uint8Array {
   return encoder.encode(String(by));
 }
 
+/** A range of keys, which are ordered by their bytes. */
 export interface RangeOptions {
   /** All keys with this prefix. Cannot be combined with `from` or `to`. */
   readonly prefix?: Bytes;
-  /** First key, inclusive. */
+  /** The first key of the range, inclusive. */
   readonly from?: Bytes;
-  /** End, exclusive. */
+  /** The end of the range, exclusive. */
   readonly to?: Bytes;
 }
 
@@ -127,9 +131,13 @@ export function rangeOf(options: RangeOptions): KeyRange {
 
 /** A record without its value. */
 export interface KeyInfo {
+  /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
+  /** The exact key. */
   readonly keyBytes: Uint8Array;
+  /** Increases with each change; compared by `ifVersion`. */
   readonly version: number;
+  /** The version at which the key was created. */
   readonly createVersion: number;
   /** With `withTtl`: the remaining time to live in ms, or `Infinity`. */
   readonly ttl?: number;
@@ -139,10 +147,11 @@ export interface KeyInfo {
 export class KeyRecord {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
+  /** The exact key. */
   readonly keyBytes: Uint8Array;
   /**
-   * Owned by the caller. Like small `Buffer`s, values of up to 512 bytes share a 2 KiB `buffer` with other
-   * values. Use `value.slice()` before transferring or cloning one.
+   * The value, which the caller may modify. Like small `Buffer`s, values of up to 512 bytes share a 2 KiB `buffer`
+   * with other values. Use `value.slice()` before transferring or cloning one.
    */
   readonly value: Uint8Array;
   /** Increases with each change; compared by `ifVersion`. */

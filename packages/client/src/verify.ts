@@ -2,12 +2,14 @@ import type { GroupStatus, VerifyProblem, VerifyStatus } from '@flotilla/wire';
 import { DeadlineError, RefusedError, UnavailableError, UnsupportedError } from './errors.ts';
 import type { CallOptions } from './promise-operations.ts';
 
+/** The options of `verify`. */
 export interface VerifyOptions extends CallOptions {
   /** Check only this group; 0 is the controller group. */
   readonly gid?: number | undefined;
   readonly onProgress?: (progress: VerifyProgress) => void;
 }
 
+/** The progress of `verify`. */
 export interface VerifyProgress {
   /** Replicas to check. */
   readonly total: number;
@@ -16,12 +18,14 @@ export interface VerifyProgress {
   readonly bytes: number;
 }
 
+/** A replica or store that failed the check, or could not be checked. */
 export interface VerifyReportProblem extends Omit<VerifyProblem, 'gid'> {
   readonly store: string;
   /** Absent if the problem concerns the whole store. */
   readonly gid?: number;
 }
 
+/** The result of `verify`. */
 export interface VerifyReport {
   /** `failed`: there is a finding. `incomplete`: there is none, but some replicas could not be checked. */
   readonly result: 'verified' | 'failed' | 'incomplete';

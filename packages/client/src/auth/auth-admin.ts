@@ -24,6 +24,7 @@ export interface RoleGrants {
   readonly write?: readonly Bytes[];
 }
 
+/** The roles and credentials to give to a user. */
 export interface UserGrants {
   /** Names of roles, including the built-in `admin` and `monitor`. */
   readonly roles?: readonly string[];
@@ -33,11 +34,13 @@ export interface UserGrants {
   readonly tokens?: readonly string[];
 }
 
+/** The roles and credentials to take from a user. */
 export interface UserRevocations extends UserGrants {
   /** Selects tokens by the IDs that `list` reports. */
   readonly tokenIds?: readonly string[];
 }
 
+/** A user, with its roles and credentials. */
 export interface UserInfo {
   readonly name: string;
   readonly roles: readonly string[];
@@ -46,12 +49,14 @@ export interface UserInfo {
   readonly tokenIds: readonly string[];
 }
 
+/** A role, with the key prefixes that it may read and write. */
 export interface RoleInfo {
   readonly name: string;
   readonly read: readonly Uint8Array[];
   readonly write: readonly Uint8Array[];
 }
 
+/** The result of `list`. */
 export interface AuthInfo {
   readonly enabled: boolean;
   readonly users: readonly UserInfo[];
@@ -77,6 +82,7 @@ export class AuthAdmin {
     return this.#change({ action: 'disable' }, options);
   }
 
+  /** Returns the users and roles, and whether they are enforced. */
   async list(options: CallOptions = {}): Promise<AuthInfo> {
     const { enabled, users, roles } = await this.#policy(options);
     const prefixOf = (hex: string): Uint8Array => must(hexDecode(hex), 'a prefix is hexadecimal');
@@ -91,15 +97,17 @@ export class AuthAdmin {
     };
   }
 
+  /** Creates a user with these roles and credentials. */
   async addUser(name: string, grants: UserGrants = {}, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#change({ action: 'addUser', user: userOf(name, grants) }, options);
   }
 
+  /** Adds roles or credentials to a user. */
   async grantUser(name: string, grants: UserGrants, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#change({ action: 'grantUser', user: userOf(name, grants) }, options);
   }
 
-  /** Rejects, and revokes nothing, unless the user has all the grants. */
+  /** Removes roles or credentials from a user. Rejects, and revokes nothing, unless the user has all of them. */
   async revokeUser(name: string, grants: UserRevocations, options: CallOptions = {}): Promise<ChangeResult> {
     checkLists(grants, [...userLists, 'tokenIds']);
     const { tokenIds = [], ...rest } = grants;
@@ -116,24 +124,27 @@ export class AuthAdmin {
     );
   }
 
+  /** Deletes a user. */
   removeUser(name: string, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#change({ action: 'removeUser', name }, options);
   }
 
+  /** Creates a role with access to these prefixes. */
   async addRole(name: string, grants: RoleGrants = {}, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#change({ action: 'addRole', role: roleOf(name, grants) }, options);
   }
 
+  /** Adds prefixes to a role. */
   async grantRole(name: string, grants: RoleGrants, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#change({ action: 'grantRole', role: roleOf(name, grants) }, options);
   }
 
-  /** Rejects, and revokes nothing, unless the role was granted exactly these prefixes. */
+  /** Removes prefixes from a role. Rejects, and revokes nothing, unless the role was granted exactly these prefixes. */
   async revokeRole(name: string, grants: RoleGrants, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#change({ action: 'revokeRole', role: roleOf(name, grants) }, options);
   }
 
-  /** Rejects while a user has the role. */
+  /** Deletes a role. Rejects while a user has it. */
   removeRole(name: string, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#change({ action: 'removeRole', name }, options);
   }

@@ -1,23 +1,31 @@
 import { FlotillaError } from '@flotilla/base';
 
+/**
+ * Why a backup cannot be used.
+ *
+ * - `not-found`: there is no such backup, or it was never completed.
+ * - `damaged`: a file is absent or fails a check.
+ * - `bad-signature`: a verification key was given, and the backup has no valid signature by it.
+ * - `newer-format`: a later version of Flotilla wrote the backup.
+ * - `unusable-base`: an incremental backup cannot be based on this backup.
+ * - `storage`: the backup store failed to read or write.
+ */
 export type BackupErrorReason =
-  /** There is no such backup, or it was never completed. */
   | 'not-found'
-  /** A file is absent or fails a check. */
   | 'damaged'
-  /** A verification key was given, and the backup has no valid signature by it. */
   | 'bad-signature'
-  /** A later version of Flotilla wrote the backup. */
   | 'newer-format'
-  /** An incremental backup cannot be based on this backup. */
   | 'unusable-base'
-  /** The backup store failed to read or write. */
   | 'storage';
 
-/** The files of a backup cannot be read or written. */
+/**
+ * The files of a backup cannot be read or written. `reason` names the cause. Repair the storage, or use another
+ * backup.
+ */
 export class BackupError extends FlotillaError {
   override readonly code = 'FLOTILLA_BACKUP';
   override readonly retry = 'never';
+  /** The cause. */
   readonly reason: BackupErrorReason;
   constructor(reason: BackupErrorReason, message: string, options?: ErrorOptions) {
     super(message, { reason }, options);

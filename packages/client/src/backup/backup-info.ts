@@ -31,7 +31,7 @@ export function infoOf({ id, clusterId, time, base, shards }: ManifestContents):
   };
 }
 
-/** Reads only the manifest; `openBackup` verifies the data. */
+/** Describes a complete backup. It reads only the manifest; `openBackup` verifies the data. */
 export async function readBackupInfo(store: BackupStore, id: string): Promise<BackupInfo> {
   return infoOf(await readManifest(store, id));
 }

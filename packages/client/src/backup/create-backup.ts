@@ -20,7 +20,9 @@ import { writePageFile } from './page-file.ts';
 import type { BackupCut, BackupStore } from './ports.ts';
 import { signerOf } from './signature.ts';
 
+/** The options of `backup`. */
 export interface BackupOptions extends BackupWorkOptions {
+  /** Where the backup is written. */
   readonly to: BackupStore;
   /** Makes the backup incremental: the ID of an earlier backup of this cluster in `to`. */
   readonly base?: string | undefined;

@@ -1,5 +1,6 @@
 import { checkSignal } from '../promise-operations.ts';
 
+/** How much of a backup has been copied or verified. */
 export interface BackupProgress {
   /** The ID of the backup. */
   readonly id: string;

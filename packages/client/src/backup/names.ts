@@ -10,6 +10,7 @@ export function newBackupId(now: Date): string {
   return `${now.toISOString().replaceAll(/[-:]/g, '')}-${randomBytes(4).toString('hex')}`;
 }
 
+/** Returns whether a value has the form of a backup ID, such as `20260115T020000.123Z-9f86d081`. */
 export function isBackupId(given: unknown): given is string {
   return typeof given === 'string' && ID.test(given);
 }

@@ -12,6 +12,7 @@ import { shardFileName } from './names.ts';
 import { readPageFile } from './page-file.ts';
 import type { BackupStore, RestoreSource } from './ports.ts';
 
+/** The options of `openBackup`. */
 export interface OpenBackupOptions extends BackupWorkOptions {
   /** An ML-DSA public key in PEM form. A backup without a valid signature by it is rejected. */
   readonly verifyKey?: string | Uint8Array | undefined;

@@ -4,9 +4,9 @@ export type { ShardMark };
 
 /** Where the files of backups are kept. */
 export interface BackupStore {
-  /** Atomic and durable: the file is either absent or complete. */
+  /** Writes a file atomically and durably: it is either absent or complete. */
   write(name: string, data: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Fails with an error whose `code` is `ENOENT` if the file is absent. */
+  /** Reads a file. Fails with an error whose `code` is `ENOENT` if the file is absent. */
   read(name: string): AsyncIterable<Uint8Array>;
 }
 

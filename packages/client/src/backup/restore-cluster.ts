@@ -28,6 +28,7 @@ const SHARDS_AT_ONCE = 8;
 /** Room for the changes that a shard of the lost cluster made after the backup, if the clock cannot provide it. */
 const REVISION_MARGIN = 2 ** 40;
 
+/** How much of a backup has been loaded. */
 export interface RestoreProgress {
   /** Includes the records that an earlier run loaded. */
   readonly records: number;
@@ -37,7 +38,7 @@ export interface RestoreProgress {
   readonly totalBytes: number;
 }
 
-/** `timeout` applies to each step, not to the whole restore. */
+/** The options of `restore`, apart from the backup. `timeout` applies to each step, not to the whole restore. */
 export interface RestoreClusterOptions extends CallOptions {
   /**
    * New versions and fencing tokens exceed this number. Default: the current time in microseconds, or at least the
@@ -49,6 +50,7 @@ export interface RestoreClusterOptions extends CallOptions {
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
 }
 
+/** The result of `restore`. */
 export interface RestoreResult {
   readonly id: string;
   /** False if the cluster already held exactly this backup. */

@@ -17,11 +17,14 @@ import type { Scope } from './scope.ts';
 
 /** Calls that take a list of keys. They validate the whole list before they send anything. */
 
-/** Pairs, such as a `Map`, or an object whose property names are the keys. */
+/**
+ * The records for `putMany`: pairs of key and value, such as a `Map`, or an object whose property names are the keys.
+ */
 export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string, Bytes>>;
 
+/** The options of `putMany`. */
 export interface PutManyOptions extends CallOptions {
-  /** Time to live of every record, ms. */
+  /** The time to live of every record, in ms. */
   readonly ttl?: number;
 }
 

@@ -26,8 +26,11 @@ import type { Scope } from './scope.ts';
 
 /** Calls that read or delete a range of keys. */
 
+/** The options of `scan`, `keys` and `count`. Without `prefix`, `from` and `to`, the range has all keys. */
 export interface ScanRange extends RangeOptions, ReadOptions {
+  /** Scans in descending key order. */
   readonly reverse?: boolean;
+  /** The maximum number of results. Default: no limit. */
   readonly limit?: number;
   /** Resumes a scan: skips all keys up to and including this one, in scan order. */
   readonly after?: Bytes;

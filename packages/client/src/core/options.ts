@@ -3,7 +3,11 @@ import type { Clock, ControlCodec, Failpoints, Hasher, Network, Random, Timers }
 import { isRegionName, limits, REGION_NAME_RULE } from '@flotilla/wire';
 import type { ClientEvent } from './client-event.ts';
 
-/** The core's external dependencies. */
+/**
+ * The core's external dependencies.
+ *
+ * @internal
+ */
 export interface ClientPorts {
   readonly network: Network;
   readonly timers: Timers;
@@ -23,19 +27,26 @@ export interface ClientOptions {
   readonly clusterId?: string;
   /** The client's region. `follower` and `stale` reads prefer replicas on stores with this `--region`. */
   readonly region?: string | undefined;
-  /** One deadline for an operation and all its retries, ms. */
+  /** The timeout of a call without its own `timeout`, in ms. It includes all retries. Default: 10,000. */
   readonly timeoutMs?: number;
-  /** Timeout for the first connection, ms. */
+  /** How long `connect` waits for the first connection, in ms. Default: 5,000. */
   readonly connectTimeoutMs?: number;
-  /** Maximum batch size in bytes. A larger command is sent alone. */
+  /**
+   * The maximum size of a batch of writes, in bytes. A larger write is sent alone. Default: 1 MiB; at most 4,095 KiB.
+   */
   readonly batchBytesMax?: number;
+  /** The maximum number of writes in a batch. Default and maximum: 4,096. */
   readonly batchCommandsMax?: number;
-  /** Maximum in-flight batches per lane of a group. */
+  /**
+   * The maximum number of unanswered batches per group, counted separately for writes and each kind of read. Default:
+   * 8; at most 16.
+   */
   readonly batchesInFlightMax?: number;
-  /** Maximum in-flight commands and reads per connection. */
+  /** The maximum number of unanswered reads and writes per store. Further ones wait. Default and maximum: 4,096. */
   readonly inFlightMax?: number;
-  /** Maximum queued and in-flight operations. Further ones are rejected. */
+  /** The maximum number of unfinished reads and writes. Further ones fail with `OverloadedError`. Default: 65,536. */
   readonly operationsMax?: number;
+  /** The same limit for their total size in bytes. Default: 256 MiB. */
   readonly operationBytesMax?: number;
 }
 

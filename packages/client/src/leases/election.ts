@@ -6,7 +6,7 @@ import { KeyChanges } from './key-changes.ts';
 import type { Lease, LeaseOptions } from './lease.ts';
 import { lockKey, waitForLease } from './lock.ts';
 
-/** Undefined while there is no leader. */
+/** The value and the fencing token of an election's leader. Undefined while there is no leader. */
 export type Leader = { readonly value: Uint8Array; readonly token: number } | undefined;
 
 /** A lock that publishes the value of its holder. */
@@ -24,6 +24,7 @@ export class Election {
     return waitForLease(this.#scope, this.#key, value, options);
   }
 
+  /** Returns the current leader. */
   leader(): Promise<Leader> {
     return this.#read(undefined);
   }

@@ -11,9 +11,9 @@ import { type CallOptions, checkSignal, watchSignal } from '../promise-operation
 import type { Check } from '../transactions/types.ts';
 import { type Bytes, keyOf, textOf, valueBytes, wholeNumber } from '../values.ts';
 
-/** `signal` and `timeout` apply to the acquisition only. */
+/** The options of `lease`, `lock` and `campaign`. `signal` and `timeout` apply to the acquisition only. */
 export type LeaseOptions = CallOptions & {
-  /** How long the record outlives its holder, ms; at least 2,000. */
+  /** How long the record remains after its last renewal, in ms; at least 2,000. */
   readonly ttl: number;
 };
 
@@ -21,10 +21,14 @@ export type LeaseOptions = CallOptions & {
 export interface Lease extends AsyncDisposable {
   /** The fencing token: higher than that of every earlier holder of the same key. */
   readonly token: number;
-  /** Aborts for good when the lease is released, is lost, or was not renewed in time. It is only advisory. */
+  /**
+   * Aborts when the lease is released, is lost, or was not renewed in time. A paused process may notice too late, so
+   * protect writes with `check` or `token`.
+   */
   readonly signal: AbortSignal;
-  /** Makes a transaction fail unless the lease is still held at its commit. */
+  /** A condition that makes a transaction fail unless the lease is still held at its commit. */
   readonly check: Check;
+  /** Stops the renewals and deletes the record. `await using` also releases the lease. */
   release(): Promise<void>;
 }
 

@@ -5,14 +5,17 @@ import { type Bytes, valueBytes, wholeNumber } from '../values.ts';
 import { checkOptions, type OptionRules } from './check.ts';
 import { suggestWrite } from './rules.ts';
 
+/** The options of a write. If a condition (`if…`) does not hold, the write throws `ConflictError`. */
 export interface WriteOptions extends CallOptions {
-  /** Only if the key has this version; 0: only if it is absent. */
+  /** Writes only if the key has this version. 0 means that the key must be absent. */
   readonly ifVersion?: number;
+  /** Writes only if the key is absent. */
   readonly ifAbsent?: boolean;
+  /** Writes only if the key exists. */
   readonly ifPresent?: boolean;
-  /** Only if the key has this value. */
+  /** Writes only if the key has this value. */
   readonly ifValue?: Bytes;
-  /** Time to live, ms. By default the record does not expire. */
+  /** The time to live in ms. By default the record does not expire. */
   readonly ttl?: number;
   /** A put keeps the expiry of the record that it replaces. `append` and `increment` always do. */
   readonly keepTtl?: boolean;

@@ -8,32 +8,45 @@ export type Check = { readonly key: Bytes } & (
   | { readonly value: Bytes }
 );
 
+/** A write of `atomic`. `ttl` is in ms. */
 export type Write =
   | { readonly type: 'put'; readonly key: Bytes; readonly value: Bytes; readonly ttl?: number }
   | { readonly type: 'delete'; readonly key: Bytes };
 
+/** The argument of `atomic`. */
 export interface AtomicRequest {
+  /** Conditions that must all hold. */
   readonly checks?: readonly Check[];
+  /** Applied together, or not at all. */
   readonly writes: readonly Write[];
 }
 
+/** The range of a scan in a transaction. */
 export type TxRange = RangeOptions & { readonly limit?: number; readonly reverse?: boolean };
 
-/** Reads are repeatable and see the transaction's own writes, as records of version 0. Writes wait for the commit. */
+/**
+ * A running transaction. Reads are repeatable and see the transaction's own writes, as records of version 0. Writes
+ * are buffered until the commit.
+ */
 export interface Tx {
+  /** Returns the record of a key, or undefined if it is absent. */
   get(key: Bytes): Promise<KeyRecord | undefined>;
+  /** Returns the records in the order of `keys`. */
   getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]>;
+  /** Iterates over a range in key order. */
   scan(range: TxRange): AsyncIterable<KeyRecord>;
-  /** `keepTtl` keeps the expiry of a key that the transaction has read or written. */
+  /** Sets the value of a key. `keepTtl` keeps the expiry of a key that the transaction has read or written. */
   put(key: Bytes, value: Bytes, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void;
+  /** Deletes a key. */
   delete(key: Bytes): void;
-  /** The commit fails with `ConflictError` unless this holds for the stored record. */
+  /** Adds a condition. The commit fails with `ConflictError` unless it holds for the stored record. */
   check(check: Check): void;
 }
 
-/** A transaction that its caller ends. Disposing of it rolls it back. */
+/** A transaction from `begin`, which the caller ends. Disposing of it rolls it back. */
 export interface OpenTx extends Tx, AsyncDisposable {
-  /** Throws `ConflictError` if a check fails or anything that was read has changed. */
+  /** Applies the writes. Throws `ConflictError` if a check fails or anything that was read has changed. */
   commit(): Promise<void>;
+  /** Discards the writes. */
   rollback(): Promise<void>;
 }

@@ -2,12 +2,14 @@
 export class Emitter<Events> {
   readonly #listeners: { [Name in keyof Events]?: Set<(value: Events[Name]) => void> } = {};
 
+  /** Adds a listener for an event. */
   on<Name extends keyof Events>(name: Name, listener: (value: Events[Name]) => void): this {
     this.#listeners[name] ??= new Set();
     this.#listeners[name].add(listener);
     return this;
   }
 
+  /** Removes a listener. */
   off<Name extends keyof Events>(name: Name, listener: (value: Events[Name]) => void): this {
     this.#listeners[name]?.delete(listener);
     return this;

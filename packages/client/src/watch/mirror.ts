@@ -17,32 +17,44 @@ const BYTES_MAX = 67_108_864;
 /** A reload waits up to this long, so that the mirrors of many clients do not scan at once. */
 const RELOAD_JITTER_MS = 1_000;
 
+/** The options of `mirror`. */
 export interface MirrorOptions {
+  /** The keys to copy. The empty prefix matches every key. */
   readonly prefix: Bytes;
-  /** Default: 100,000. */
+  /** With more keys, the mirror stops with `MirrorFullError`. Default: 100,000. */
   readonly maxKeys?: number;
-  /** Total size of the keys and values. Default: 64 MiB. */
+  /** The same limit for the total size of the keys and values. Default: 64 MiB. */
   readonly maxBytes?: number;
   /** Closes the mirror, or cancels its loading. */
   readonly signal?: AbortSignal;
 }
 
+/** The argument of a mirror's `change` event. */
 export interface MirrorChange {
+  /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
+  /** The exact key. */
   readonly keyBytes: Uint8Array;
-  /** Undefined if the key was deleted. */
+  /** The new record; undefined if the key was deleted. */
   readonly record: KeyRecord | undefined;
-  /** Undefined if the key was created. */
+  /** The replaced record; undefined if the key was created. */
   readonly previous: KeyRecord | undefined;
 }
 
+/** The events of a mirror, with the argument of each. */
 export interface MirrorEvents {
+  /** A key has changed. */
   readonly change: MirrorChange;
   /** The mirror has stopped permanently, for this reason; undefined after `close()`. */
   readonly close: Error | undefined;
 }
 
-/** A local copy of the keys with a prefix, which a watch keeps current. Created by `db.mirror`. */
+/**
+ * A local copy of the keys with a prefix, which a watch keeps current. Created by `db.mirror`. It emits two events:
+ *
+ * - `change`, with a {@link MirrorChange}, after a key has changed.
+ * - `close`, when it has stopped permanently: with the error, or with undefined after `close()`.
+ */
 export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>, Disposable {
   readonly #scope: Scope;
   readonly #filter: WatchFilter;
@@ -56,6 +68,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
   #wake: (() => void) | undefined;
   #error: Error | undefined;
 
+  /** @internal */
   static async open(scope: Scope, options: MirrorOptions): Promise<Mirror> {
     checkOptions('a mirror', options, mirrorRules);
     checkSignal(options.signal);
@@ -98,6 +111,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
     return Math.max(0, this.#scope.core.ports.clock.monoMs() - this.#confirmedAtMs);
   }
 
+  /** The number of records. */
   get size(): number {
     return this.#current.size;
   }
@@ -116,10 +130,12 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
     return this.#current.records();
   }
 
+  /** Stops the updates. Later reads throw `ClosedError`. */
   close(): void {
     this.#end(undefined);
   }
 
+  /** Calls `close` at the end of a `using` block. */
   [Symbol.dispose](): void {
     this.close();
   }

@@ -9,6 +9,7 @@ import { watchRules } from '../options/rules.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { type Bytes, textOf } from '../values.ts';
 
+/** The options of `watch`: either a `prefix` or a `key`. The empty prefix matches every key. */
 export type WatchOptions = ({ readonly prefix: Bytes } | { readonly key: Bytes }) & {
   /** Resumes after this cursor, which must come from a watch of the same key or prefix. */
   readonly cursor?: string | undefined;
@@ -16,9 +17,11 @@ export type WatchOptions = ({ readonly prefix: Bytes } | { readonly key: Bytes }
   readonly signal?: AbortSignal;
 };
 
+/** A change of one key. A `put` has the new `value`. */
 export type WatchEvent = {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
+  /** The exact key. */
   readonly keyBytes: Uint8Array;
   /** For a put, the version of the record. Increases with each change of the key. */
   readonly version: number;

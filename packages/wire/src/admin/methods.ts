@@ -103,6 +103,7 @@ export const moveStates = [
   'done',
   'cancelled',
 ] as const;
+/** @useDeclaredType */
 export type MoveState = (typeof moveStates)[number];
 
 /** One move as its target's leader sees it. */

@@ -32,6 +32,7 @@ export type StatusProblem = {
 };
 
 export const clusterHealths = ['healthy', 'degraded', 'unavailable'] as const;
+/** @useDeclaredType */
 export type ClusterHealth = (typeof clusterHealths)[number];
 
 export type StoreStatus = {
