@@ -2,6 +2,7 @@ packages:
   - examples
   - packages/*
   - test
+  - tools/api-reference
   - tools/oldest-runtime
 
 # Install scripts that may run: the pinned Node itself and the native parts of LMDB and msgpackr.
