@@ -1,6 +1,7 @@
 import { formatRoundedDuration, type StoreId } from '@flotilla/base';
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { isWaitingForUpgrade } from '@flotilla/host';
+import { PeriodicTask } from './node/periodic-task.ts';
 
 const PERIOD_MS = 500;
 /** A replica with pending work and no progress for this long is stuck. */
@@ -29,19 +30,18 @@ export class Health {
   readonly #now: () => number;
   /** Replicas that had pending work at the last sample. */
   #samples = new Map<Replica, Sample>();
-  #lastAt: number;
+  readonly #task: PeriodicTask;
 
   constructor(host: Host, now: () => number) {
     this.#host = host;
     this.#watch = host.watch();
     this.#now = now;
-    this.#lastAt = now();
+    this.#task = new PeriodicTask(now, PERIOD_MS, PERIOD_MS);
   }
 
   tick(): void {
+    if (!this.#task.takeIfDue()) return;
     const now = this.#now();
-    if (now - this.#lastAt < PERIOD_MS) return;
-    this.#lastAt = now;
     const seen = new Map<Replica, Sample>();
     for (const replica of this.#watch()) {
       if (!hasWork(replica)) continue;
@@ -98,7 +98,7 @@ export class Health {
   livenessFailures(): readonly string[] {
     const { logPendingMs } = this.#host.figures();
     const reasons: string[] = [];
-    const stalledMs = this.#now() - this.#lastAt;
+    const stalledMs = this.#task.elapsedMs;
     if (stalledMs > DISK_MS)
       reasons.push(`the event loop of this store has been stalled for ${formatRoundedDuration(stalledMs)}`);
     // Ignore state commits: a large checkpoint can take longer on a healthy disk, and would recur after a

@@ -1,14 +1,17 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host, HostStats } from '@flotilla/host';
 import { isWaitingForUpgrade } from '@flotilla/host';
-import { DataGroup, type TransactionCounts } from '@flotilla/kv';
+import type { TransactionCounts } from '@flotilla/kv';
+import type { ClusterConfig } from '@flotilla/wire';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
 import type { CompactionStats } from './compaction/compaction-driver.ts';
 import type { Health } from './health.ts';
 import type { IntegrityStats } from './integrity/stats.ts';
+import type { LogClock } from './log-clock.ts';
 import type { Moves } from './moves/moves.ts';
 import type { MoveStats } from './moves/stats.ts';
+import { isDataReplica } from './node/data-replicas.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
 import type { OpenTransactionStats } from './transactions/recovery.ts';
@@ -65,27 +68,21 @@ export interface StoreStats {
 }
 
 export interface StatsSources {
-  readonly host: Host;
   readonly health: Health;
   readonly loads: LoadMeter;
-  readonly watch: MoveStallDetector;
+  readonly moveStalls: MoveStallDetector;
   readonly moves: Moves;
   readonly service: RpcService;
-  readonly relayedConnections: number;
-  readonly transactions: TransactionCounts & OpenTransactionStats;
-  readonly integrity: IntegrityStats;
-  readonly lastBackupMs: number | undefined;
-  readonly compaction: CompactionStats;
-  readonly configNumber: number;
-  readonly clockAheadMs: number;
+  readonly integrity: { readonly stats: IntegrityStats };
+  readonly logClock: LogClock;
 }
 
-/** Collects the stats in one pass over all replicas. */
-export function collectStats(sources: StatsSources): StoreStats {
-  const { host, health, loads, watch, moves, service, configNumber, clockAheadMs } = sources;
+/** Collects the core stats in one pass over all replicas. Components add the others through `storeStats`. */
+export function collectStats(host: Host, config: ClusterConfig, sources: StatsSources): StoreStats {
+  const { health, loads, moveStalls, moves, service, integrity, logClock } = sources;
   const lagOf = new Map<StoreId, number>();
   let [leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0];
-  const backups = { lastSuccessMs: sources.lastBackupMs, marks: 0, imageBytes: 0 };
+  const backups = { lastSuccessMs: config.extensions?.lastBackup?.timeMs, marks: 0, imageBytes: 0 };
   const unopened = [...host.unopened()];
   let quarantined = unopened.filter(({ why }) => !isWaitingForUpgrade(why)).length;
   let replicas = unopened.length;
@@ -100,7 +97,7 @@ export function collectStats(sources: StatsSources): StoreStats {
     if (replica.quiet.isQuiesced) quiesced++;
     if (health.stuckMs(replica) > 0) stuck++;
     applyLag = Math.max(applyLag, raft.commitIndex - applied.index);
-    if (replica.machine instanceof DataGroup) {
+    if (isDataReplica(replica)) {
       const { marks, imageBytes } = replica.machine.backups.usage();
       backups.marks += marks;
       backups.imageBytes += imageBytes;
@@ -117,15 +114,12 @@ export function collectStats(sources: StatsSources): StoreStats {
     host: host.figures(),
     service: service.stats,
     moves: moves.stats,
-    watches: service.polls.stats,
     backups,
-    stuckMoves: watch.stuck().length,
+    stuckMoves: moveStalls.stuck().length,
     writesThrottled: moves.throttle.refused,
-    configNumber,
-    clockAheadMs,
+    configNumber: config.number,
+    clockAheadMs: logClock.aheadMs,
     connections: service.connections,
-    relayedConnections: sources.relayedConnections,
-    transactions: sources.transactions,
     inFlight: service.inFlight,
     replicas,
     leaders,
@@ -135,8 +129,7 @@ export function collectStats(sources: StatsSources): StoreStats {
     stuck,
     applyLag,
     lagOf,
-    integrity: sources.integrity,
-    compaction: sources.compaction,
+    integrity: integrity.stats,
     busiest: loads.busiest(BUSIEST_MAX),
   };
 }

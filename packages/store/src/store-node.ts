@@ -1,7 +1,7 @@
 import type { GroupName } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import { type GroupMachine, Host } from '@flotilla/host';
-import { DataGroup, type TransactionCounts } from '@flotilla/kv';
+import { DataGroup } from '@flotilla/kv';
 import type { Socket, SocketHandler, TimerId } from '@flotilla/ports';
 import {
   type ClusterConfig,
@@ -18,8 +18,7 @@ import { checkOptions } from './node/check-options.ts';
 import { StoreComponents } from './node/components.ts';
 import type { StoreContext } from './node/context.ts';
 import { Drain } from './node/drain.ts';
-import { createDrivers, type Driver } from './node/drivers.ts';
-import { PeerRouter } from './node/peer-router.ts';
+import { Lifecycle } from './node/lifecycle.ts';
 import { readinessFailures } from './node/readiness.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { collectStats, type StoreStats } from './stats.ts';
@@ -37,10 +36,8 @@ export class StoreNode {
   readonly #holder: ConfigHolder;
   readonly #context: StoreContext;
   readonly #components: StoreComponents;
-  readonly #drivers: readonly Driver[];
-  readonly #peerRouter: PeerRouter;
+  readonly #lifecycle: Lifecycle;
   readonly #drain: Drain;
-  readonly #transactionCounts: TransactionCounts = { committed: 0, conflicted: 0, aborted: 0 };
   #clusterId: string;
   #timer: TimerId | undefined;
   #stopped = false;
@@ -53,18 +50,17 @@ export class StoreNode {
     this.#holder = new ConfigHolder(ports.stateStore, (cause) => this.#commitFailed(cause));
     this.host = this.#createHost(ports, options);
     this.#context = this.#createContext(ports, options);
-    this.#components = new StoreComponents(this.#context, {
+    this.#lifecycle = new Lifecycle(this.#context);
+    this.#components = new StoreComponents(this.#context, this.#lifecycle, {
       holder: this.#holder,
       shardCount: () => this.#shardCount,
       adoptClusterId: (clusterId, done) => this.#adoptClusterId(clusterId, done),
       commitFailed: (cause) => this.#commitFailed(cause),
       acceptClient: (socket) => this.acceptClient(socket),
     });
-    this.#drivers = createDrivers(this.#context, this.#components);
-    this.#peerRouter = new PeerRouter(this.#context, this.#components);
     this.#drain = new Drain(this.#context, this.#components.service);
     this.#holder.onChange((change) => {
-      this.#reconcile();
+      this.#lifecycle.reconcile();
       this.#components.service.pushConfig(change);
       this.#components.moves.changed();
     });
@@ -96,7 +92,7 @@ export class StoreNode {
   start(): void {
     this.#holder.load();
     this.host.start();
-    this.#reconcile();
+    this.#lifecycle.reconcile();
     this.#scheduleTick();
   }
 
@@ -124,10 +120,7 @@ export class StoreNode {
     if (this.#stopped) return;
     this.#stopped = true;
     if (this.#timer !== undefined) this.#ports.timers.clear(this.#timer);
-    const { service, moves, integrity } = this.#components;
-    service.closeAll('the store stops');
-    moves.stop();
-    integrity.stop();
+    this.#lifecycle.stop();
     this.host.stop();
   }
 
@@ -146,27 +139,11 @@ export class StoreNode {
 
   /** Returns the store's current counters and gauges. */
   figures(): StoreStats {
-    const { health, loads, moveStalls, moves, service, relay, integrity, logClock } = this.#components;
-    return collectStats({
-      host: this.host,
-      health,
-      loads,
-      watch: moveStalls,
-      moves,
-      service,
-      relayedConnections: relay.relayed,
-      transactions: { ...this.#transactionCounts, ...this.#components.transactions.stats() },
-      integrity: integrity.stats,
-      lastBackupMs: this.config.extensions?.lastBackup?.timeMs,
-      compaction: this.#components.compaction.stats(),
-      configNumber: this.config.number,
-      clockAheadMs: logClock.aheadMs,
-    });
+    return { ...collectStats(this.host, this.config, this.#components), ...this.#lifecycle.stats() };
   }
 
   /** Returns the usage of the budgets that all groups share. Usage that remains on an idle store is a leak. */
   budgetsTaken(): Readonly<Record<string, number>> {
-    const { service, forwarding, moves, relay } = this.#components;
     const stats = this.host.figures();
     return {
       uncommittedBytes: stats.uncommittedBytes,
@@ -174,12 +151,7 @@ export class StoreNode {
       inboxBytes: stats.inboxBytes,
       snapshotsSending: stats.snapshotsSending,
       snapshotsReceiving: stats.snapshotsReceiving,
-      requests: service.inFlight,
-      rangeDeleteKeys: service.rangeDeleteKeys,
-      forwardedBytes: forwarding.pendingBytes,
-      recoveryProposals: this.#components.transactions.openProposals,
-      relayedBytes: relay.queuedBytes,
-      ...moves.budgetsTaken(),
+      ...this.#lifecycle.budgetsTaken(),
     };
   }
 
@@ -191,12 +163,10 @@ export class StoreNode {
       onFatal: options.onFatal,
       logTime: () => this.#components.logClock.nowMs(),
       onTurnEnd: () => this.#onTurnEnd(),
-      onFrame: (storeId, _lane, kind, body) => this.#peerRouter.onFrame(storeId, kind, body),
-      onPeer: (storeId, isUp) => this.#peerRouter.onPeer(storeId, isUp),
+      onFrame: (storeId, _lane, kind, body) => this.#lifecycle.onFrame(storeId, kind, body),
+      onPeer: (storeId, isUp) => this.#lifecycle.onPeer(storeId, isUp),
       onApplied: (replica, entry) => {
-        this.#components.integrity.applied(replica);
-        this.#components.service.polls.applied(replica);
-        this.#components.transactions.applied(replica);
+        this.#lifecycle.applied(replica);
         options.onApplied?.(replica, entry);
       },
     });
@@ -239,7 +209,7 @@ export class StoreNode {
           prefix,
           hasher,
           shardCount: this.#shardCount,
-          transactionCounts: this.#transactionCounts,
+          transactionCounts: this.#components.transactions.counts,
           ...(this.#options.pieceBytes === undefined ? {} : { pieceBytes: this.#options.pieceBytes }),
         });
   }
@@ -263,23 +233,14 @@ export class StoreNode {
     if (replica?.broken === undefined && replica?.machine instanceof ControllerGroup) {
       this.#holder.offer(replica.machine.config);
     }
-    this.#components.waitingReads.endTurn();
-    this.#components.service.flush();
-  }
-
-  #reconcile(): void {
-    this.#components.authorizer.reconcile();
-    const { peers, replicas, leaderPlacement } = this.#components;
-    peers.reconcile();
-    replicas.reconcile();
-    leaderPlacement.reconcile(this.config);
+    this.#lifecycle.endTurn();
   }
 
   #scheduleTick(): void {
     this.#timer = this.#ports.timers.set(TICK_MS, () => {
       if (this.#stopped) return;
       this.#scheduleTick();
-      for (const driver of this.#drivers) driver.tick();
+      this.#lifecycle.tick();
     });
   }
 }

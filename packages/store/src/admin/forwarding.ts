@@ -55,6 +55,7 @@ export interface ForwardedRequest {
  * executed at most once: a second execution could report failure for something that the first one did.
  */
 export class Forwarding {
+  readonly acceptsFrames = 'always';
   readonly #links: PeerLinks;
   readonly #timers: Timers;
   readonly #onRequest: (from: StoreId, request: ForwardedRequest) => void;
@@ -82,8 +83,8 @@ export class Forwarding {
     this.#lastId = random.u32() * IDS_PER_RUN;
   }
 
-  get pendingBytes(): number {
-    return this.#pendingBytes;
+  budgetsTaken(): Readonly<Record<string, number>> {
+    return { forwardedBytes: this.#pendingBytes };
   }
 
   request(

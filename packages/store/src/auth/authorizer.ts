@@ -52,7 +52,6 @@ export class Authorizer implements AccessSource {
     return new Access(this, credential, remoteAddress);
   }
 
-  /** Called with each new config, and as the store starts. */
   reconcile(): void {
     const policy = this.#context.config().extensions?.auth;
     if (policy === this.#policy) return;

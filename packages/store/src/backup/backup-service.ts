@@ -1,6 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
 import type { Host, ReadBatch, Refusal, Replica } from '@flotilla/host';
-import { backupEntry, type DataGroup } from '@flotilla/kv';
+import { backupEntry } from '@flotilla/kv';
 import type { PeerLinks } from '@flotilla/ports';
 import {
   type BackupEntry,
@@ -18,6 +18,7 @@ import {
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import { longestRoundTripMs } from '../calls/round-trip.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { BatchOwner } from '../rpc/write-batch.ts';
 
@@ -30,14 +31,14 @@ export interface BackupServiceOptions {
   readonly links: PeerLinks;
   readonly owner: Pick<BatchOwner, 'now' | 'logTime' | 'stampFor' | 'writeNotLeader'>;
   /** Returns the group's replica, or replies with a rejection. */
-  readonly admit: (connection: ClientConnection, request: number, gid: number) => Replica | string;
+  readonly admit: (connection: ClientConnection, request: number, gid: number) => DataReplica | string;
 }
 
 /** A request that awaits its reply. */
 interface Call {
   readonly connection: ClientConnection;
   readonly request: number;
-  readonly replica: Replica;
+  readonly replica: DataReplica;
 }
 
 /** Serves the steps of backups, and holds a group's writes between its `mark` and its `confirm`. */
@@ -49,7 +50,7 @@ export class BackupService {
     this.#options = options;
   }
 
-  onFrame(connection: ClientConnection, body: Uint8Array): void {
+  onRequest(connection: ClientConnection, body: Uint8Array): void {
     const from = new Reader(body);
     const [request, gid, step] = [from.u32(), from.u32(), readBackupRequest(from)];
     connection.inFlight++;
@@ -58,7 +59,7 @@ export class BackupService {
     const call = { connection, request, replica };
     if (step.step === BackupStep.page && connection.isCrowded()) {
       this.#defer(call, 'the client has not read its earlier replies');
-    } else if (!supports(machineOf(replica).format, 'backups')) {
+    } else if (!supports(replica.machine.format, 'backups')) {
       this.#defer(call, 'the group has not switched to format 2 yet');
     } else if (isBackupRead(step)) {
       this.#read(call, step);
@@ -114,7 +115,7 @@ export class BackupService {
     const batch: ReadBatch = {
       evaluate: () => {
         result.reset();
-        machineOf(replica).backups.read(read, owner.logTime(), result);
+        replica.machine.backups.read(read, owner.logTime(), result);
       },
       deliver: () => {
         respond(call, result.bytes.subarray(0, result.length));
@@ -127,7 +128,7 @@ export class BackupService {
       },
     };
     // Every replica that has the mark returns the same pages. Only a linearizable read can prove that it is gone.
-    if (isPage && machineOf(replica).backups.hasMark(read)) {
+    if (isPage && replica.machine.backups.hasMark(read)) {
       host.readNow(replica, batch);
     } else if (replica.isLeader) {
       host.read(replica, batch);
@@ -148,10 +149,6 @@ export class BackupService {
     writeBatchWait(connection.replies, request, BatchStatus.notNow, RETRY_MS, why);
     connection.replied();
   }
-}
-
-function machineOf(replica: Replica): DataGroup {
-  return replica.machine as DataGroup;
 }
 
 function respond({ connection, request }: Call, results: Uint8Array): void {

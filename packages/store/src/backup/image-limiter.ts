@@ -1,8 +1,10 @@
 import type { Replica, ReplicaWatch } from '@flotilla/host';
-import { backupEntry, DataGroup } from '@flotilla/kv';
+import { backupEntry } from '@flotilla/kv';
 import { BackupStep, backupLimits } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import type { StoreContext } from '../node/context.ts';
+import { type DataReplica, ledGroups } from '../node/data-replicas.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
 
 const PERIOD_MS = 1_000;
 
@@ -11,25 +13,22 @@ export class ImageLimiter {
   readonly #context: StoreContext;
   readonly #watch: ReplicaWatch;
   readonly #inFlight = new Set<Replica>();
-  #nextAtMs = 0;
+  readonly #task: PeriodicTask;
 
   constructor(context: StoreContext) {
     this.#context = context;
     this.#watch = context.host.watch();
+    this.#task = new PeriodicTask(context.now, PERIOD_MS);
   }
 
   tick(): void {
-    const nowMs = this.#context.now();
-    if (nowMs < this.#nextAtMs) return;
-    this.#nextAtMs = nowMs + PERIOD_MS;
-    for (const replica of this.#watch()) this.#check(replica);
+    if (!this.#task.takeIfDue()) return;
+    for (const replica of ledGroups(this.#watch())) this.#check(replica);
   }
 
-  #check(replica: Replica): void {
+  #check(replica: DataReplica): void {
     const { host, log } = this.#context;
-    const { isServing, broken, machine } = replica;
-    if (!isServing || broken !== undefined || !(machine instanceof DataGroup)) return;
-    const { attempt, imageBytes } = machine.backups.usage();
+    const { attempt, imageBytes } = replica.machine.backups.usage();
     if (imageBytes === 0 || this.#inFlight.has(replica)) return;
     const isDiskFull = host.hasFullDisk(replica);
     if (imageBytes <= (isDiskFull ? backupLimits.imageBytesOnFullDisk : backupLimits.imageBytes)) return;

@@ -44,6 +44,7 @@ const RESUME_TICKS = 60;
  *    the incarnation does not match.
  */
 export class Bootstrapper {
+  readonly acceptsFrames = 'always';
   readonly #options: BootstrapperOptions;
   #adopting = false;
   #creating = false;
@@ -72,7 +73,8 @@ export class Bootstrapper {
     if (!this.#joined) this.#bootstrap();
   }
 
-  onFrame(from: StoreId, body: Uint8Array): void {
+  onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
+    if (kind !== FrameKind.founding) return false;
     const reader = new Reader(body);
     const clusterId = utf8Decode(reader.bytes16(64));
     const members = readReplicas(reader);
@@ -81,6 +83,7 @@ export class Bootstrapper {
       throw new DecodeError('a bootstrap announcement does not name its sender');
     }
     this.#accept({ clusterId, members });
+    return true;
   }
 
   #joinAny(): void {

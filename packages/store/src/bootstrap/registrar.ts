@@ -1,5 +1,6 @@
 import { type ClusterConfig, clusterFormat, inRegion, type StoreInfo } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 
 const REPEAT_MS = 500;
@@ -8,11 +9,9 @@ const REPEAT_MS = 500;
 export class Registrar {
   readonly #self: StoreInfo;
   readonly #config: () => ClusterConfig;
-  readonly #now: () => number;
+  readonly #task: PeriodicTask;
   readonly #format: Pick<StoreFormat, 'stored'>;
   readonly #command: (command: InternalCommand, done: () => void) => void;
-  #isInFlight = false;
-  #sentAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: {
     readonly self: StoreInfo;
@@ -23,23 +22,20 @@ export class Registrar {
   }) {
     this.#self = options.self;
     this.#config = options.config;
-    this.#now = options.now;
+    this.#task = new PeriodicTask(options.now, REPEAT_MS);
     this.#format = options.format;
     this.#command = options.command;
   }
 
   tick(): void {
-    const now = this.#now();
-    if (this.#isInFlight || now - this.#sentAt < REPEAT_MS || this.#isKnown()) return;
+    if (this.#isKnown()) return;
     const format = clusterFormat(this.#config());
     // The registration promises that no older binary can open this data directory.
     if (this.#format.stored < format) return;
-    this.#isInFlight = true;
-    this.#sentAt = now;
     const { region: _, ...self } = this.#self;
-    this.#command({ kind: 'registerStore', ...inRegion(self, this.#region()), format }, () => {
-      this.#isInFlight = false;
-    });
+    this.#task.runIfDue((done) =>
+      this.#command({ kind: 'registerStore', ...inRegion(self, this.#region()), format }, done),
+    );
   }
 
   /** Format 1 cannot record a region. */

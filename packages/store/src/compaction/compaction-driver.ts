@@ -68,9 +68,9 @@ export class CompactionDriver {
     return { addressVersion, isRunning: this.#running !== undefined, endedId: this.#endedId };
   }
 
-  stats(): CompactionStats {
+  storeStats(): { readonly compaction: CompactionStats } {
     const { fileBytes, freeBytes } = this.#compactor.usage();
-    return {
+    const compaction = {
       fileBytes,
       freeBytes,
       isRunning: this.#running !== undefined,
@@ -78,6 +78,7 @@ export class CompactionDriver {
       reclaimedBytes: this.#reclaimedBytes,
       merges: this.#compactor.stats?.(),
     };
+    return { compaction };
   }
 
   progress(id: number, reply: Respond): void {

@@ -2,6 +2,7 @@ import { formatBytes, plural } from '@flotilla/base';
 import type { MergeStats } from '@flotilla/ports';
 import type { StatusProblem } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
 
 const SAMPLE_MS = 1_000;
 /** Failures are lasting if this many recent samples had one. A job is repeated every second, unless the disk is full. */
@@ -14,19 +15,19 @@ const BEHIND_MS = 60_000;
 export class MergeMonitor {
   readonly #context: Pick<StoreContext, 'storeId' | 'ports' | 'now'>;
   #stats: MergeStats | undefined;
-  #nextAtMs = 0;
+  readonly #task: PeriodicTask;
   #failures = 0;
   #failedAtMs: number[] = [];
   #behindSinceMs: number | undefined;
 
   constructor(context: Pick<StoreContext, 'storeId' | 'ports' | 'now'>) {
     this.#context = context;
+    this.#task = new PeriodicTask(context.now, SAMPLE_MS);
   }
 
   tick(): void {
+    if (!this.#task.takeIfDue()) return;
     const nowMs = this.#context.now();
-    if (nowMs < this.#nextAtMs) return;
-    this.#nextAtMs = nowMs + SAMPLE_MS;
     this.#stats = this.#context.ports.stateCompactor?.stats?.();
     if (this.#stats === undefined) return;
     const { flush, merge, remove } = this.#stats.failures;

@@ -1,6 +1,7 @@
 import { Reader, type StoreId, Writer } from '@flotilla/base';
 import { type Failpoints, Lane, noFailpoints, type PeerLinks } from '@flotilla/ports';
 import { FrameKind, limits } from '@flotilla/wire';
+import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ConfigHolder } from './holder.ts';
 
 const POLL_MS = 1_000;
@@ -13,9 +14,8 @@ export class ConfigSubscriber {
   readonly #links: PeerLinks;
   readonly #holder: ConfigHolder;
   readonly #peers: () => readonly StoreId[];
-  readonly #now: () => number;
+  readonly #polls: PeriodicTask;
   readonly #failpoints: Failpoints;
-  #polledAt: number = Number.NEGATIVE_INFINITY;
   #nextPeer = 0;
 
   constructor(options: {
@@ -28,7 +28,7 @@ export class ConfigSubscriber {
     this.#links = options.links;
     this.#holder = options.holder;
     this.#peers = options.peers;
-    this.#now = options.now;
+    this.#polls = new PeriodicTask(options.now, POLL_MS);
     this.#failpoints = options.rare ?? noFailpoints;
     this.#holder.onChange(({ encoded, delta }) => {
       for (const storeId of this.#peers()) {
@@ -41,33 +41,39 @@ export class ConfigSubscriber {
   }
 
   tick(): void {
-    const now = this.#now();
-    if (now - this.#polledAt < POLL_MS && !this.#failpoints.take('config-asked-again')) return;
-    this.#polledAt = now;
+    if (!this.#polls.takeIfDue() && !this.#failpoints.take('config-asked-again')) return;
+    this.#polls.postpone();
     const peers = this.#peers();
     const peer = peers[this.#nextPeer++ % Math.max(1, peers.length)];
-    if (peer !== undefined) this.poll(peer);
+    if (peer !== undefined) this.#poll(peer);
   }
 
-  /** Sends the local config number. The peer responds if it has a newer config. */
-  poll(storeId: StoreId): void {
-    const out = new Writer(8);
-    out.u53(this.#holder.config.number);
-    this.#links.send(storeId, Lane.consensus, FrameKind.configAsk, out.take(), 'normal');
+  peerUp(storeId: StoreId): void {
+    this.#poll(storeId);
   }
 
-  onPoll(storeId: StoreId, body: Uint8Array): void {
-    if (new Reader(body).u53() < this.#holder.config.number) {
-      this.#push(storeId, FrameKind.config, this.#holder.encoded);
+  onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
+    const holder = this.#holder;
+    switch (kind) {
+      case FrameKind.configAsk:
+        if (new Reader(body).u53() < holder.config.number) this.#push(from, FrameKind.config, holder.encoded);
+        return true;
+      case FrameKind.config:
+        if (body.length <= limits.clientFrameBytes) holder.offerEncoded(body.slice());
+        return true;
+      case FrameKind.configDelta:
+        if (!holder.offerDelta(body)) this.#poll(from);
+        return true;
+      default:
+        return false;
     }
   }
 
-  onConfig(body: Uint8Array): void {
-    if (body.length <= limits.clientFrameBytes) this.#holder.offerEncoded(body.slice());
-  }
-
-  onDelta(storeId: StoreId, body: Uint8Array): void {
-    if (!this.#holder.offerDelta(body)) this.poll(storeId);
+  /** Sends the local config number. The peer responds if it has a newer config. */
+  #poll(storeId: StoreId): void {
+    const out = new Writer(8);
+    out.u53(this.#holder.config.number);
+    this.#links.send(storeId, Lane.consensus, FrameKind.configAsk, out.take(), 'normal');
   }
 
   #push(storeId: StoreId, kind: FrameKind, body: Uint8Array): void {

@@ -1,6 +1,6 @@
 import { formatRoundedDuration } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import { DataGroup, type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
+import { type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
 import {
   type ClusterConfig,
   type DoublingRecord,
@@ -12,6 +12,7 @@ import {
 import { propose } from '../calls/propose.ts';
 import { CopyRateLimiter } from '../moves/throttle/copy-rate-limiter.ts';
 import type { StoreContext } from '../node/context.ts';
+import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
 
 /** The delay after a step that was refused, or that waits for transactions to end. */
 const RETRY_MS = 10;
@@ -69,13 +70,11 @@ export class SplitDriver {
     this.#runs = new Map();
     for (const gid of doubling.pending) {
       const replica = host.replica(gid);
-      if (replica?.isServing !== true || replica.broken !== undefined) continue;
-      const { machine } = replica;
-      if (!(machine instanceof DataGroup) || !supports(machine.format, 'doubling')) continue;
+      if (!isLedGroup(replica) || !supports(replica.machine.format, 'doubling')) continue;
       const known = former.get(replica);
       const run = known?.id === doubling.id ? known : newRun(config, doubling, gid);
       this.#runs.set(replica, run);
-      if (now() >= run.dueAtMs) this.#advance(replica, machine, run, config.depth ?? 0, doubling.paused);
+      if (now() >= run.dueAtMs) this.#advance(replica, run, config.depth ?? 0, doubling.paused);
     }
   }
 
@@ -89,10 +88,14 @@ export class SplitDriver {
     });
   }
 
-  #advance(replica: Replica, machine: DataGroup, run: Run, depth: number, isPaused: boolean): void {
+  #advance(replica: DataReplica, run: Run, depth: number, isPaused: boolean): void {
     const nowMs = this.#context.now();
     let shard = run.shards.at(-1);
-    for (; shard !== undefined && (machine.shard(shard)?.depth ?? 0) > depth; shard = run.shards.at(-1)) {
+    for (
+      ;
+      shard !== undefined && (replica.machine.shard(shard)?.depth ?? 0) > depth;
+      shard = run.shards.at(-1)
+    ) {
       run.shards.pop();
       run.chargedBytes = undefined;
       run.wait = undefined;
@@ -101,8 +104,8 @@ export class SplitDriver {
       this.#report(replica, run);
       return;
     }
-    const status = machine.shard(shard);
-    const obstacle = this.#obstacleOf(replica, machine, shard, status?.split);
+    const status = replica.machine.shard(shard);
+    const obstacle = this.#obstacleOf(replica, shard, status?.split);
     if (obstacle !== run.wait?.obstacle) run.wait = obstacle && { obstacle, sinceMs: nowMs };
     const bytesMax = Math.min(
       this.#limiter.pageBytes,
@@ -112,19 +115,14 @@ export class SplitDriver {
     if (obstacle === 'unfinished transactions') {
       // A copied shard holds off new transactions, so its last step is neither paused nor paced.
       if (status?.split?.hasWoundedIntent === true) this.#tickAfter(RETRY_MS);
-      else this.#step(replica, machine, run, entry);
+      else this.#step(replica, run, entry);
     } else if (obstacle !== undefined || isPaused) run.chargedBytes = undefined;
-    else if (this.#charge(run, status, bytesMax)) this.#step(replica, machine, run, entry);
+    else if (this.#charge(run, status, bytesMax)) this.#step(replica, run, entry);
     else this.#tickAfter(this.#limiter.pageDelayMs(nowMs) || RETRY_MS);
   }
 
-  #obstacleOf(
-    replica: Replica,
-    machine: DataGroup,
-    shard: number,
-    split: SplitStatus | undefined,
-  ): Obstacle | undefined {
-    if (machine.restoring(shard) !== undefined) return 'a restore';
+  #obstacleOf(replica: DataReplica, shard: number, split: SplitStatus | undefined): Obstacle | undefined {
+    if (replica.machine.restoring(shard) !== undefined) return 'a restore';
     if (split?.isCopied === true) return split.hasBackupMark ? 'a backup' : 'unfinished transactions';
     return this.#context.host.hasFullDisk(replica) ? 'disk space' : undefined;
   }
@@ -147,14 +145,14 @@ export class SplitDriver {
     return true;
   }
 
-  #step(replica: Replica, machine: DataGroup, run: Run, entry: SplitEntry): void {
+  #step(replica: DataReplica, run: Run, entry: SplitEntry): void {
     const { now } = this.#context;
-    const before = machine.shard(entry.shard);
+    const before = replica.machine.shard(entry.shard);
     const startedAtMs = now();
     run.dueAtMs = Number.POSITIVE_INFINITY;
     propose(this.#context, replica, splitEntry(entry), () => {
       this.#limiter.applied(now() - startedAtMs);
-      const after = machine.shard(entry.shard);
+      const after = replica.machine.shard(entry.shard);
       const hasChanged =
         after?.depth !== before?.depth || after?.split?.progressBytes !== before?.split?.progressBytes;
       const delayMs = hasChanged ? 0 : RETRY_MS;

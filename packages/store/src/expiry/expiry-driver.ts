@@ -1,6 +1,7 @@
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
+import type { DataGroup } from '@flotilla/kv';
 import { propose } from '../calls/propose.ts';
+import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
 
 export interface ExpiryDriverOptions {
   readonly host: Host;
@@ -36,7 +37,7 @@ export class ExpiryDriver {
   }
 
   #updateDueTime(replica: Replica): void {
-    const dueAt = ledMachine(replica)?.dueAt();
+    const dueAt = isLedGroup(replica) ? replica.machine.dueAt() : undefined;
     if (dueAt === undefined) this.#dueAt.delete(replica.group.gid);
     else this.#dueAt.set(replica.group.gid, dueAt);
   }
@@ -44,13 +45,12 @@ export class ExpiryDriver {
   /** Proposes an entry if this store leads the group, something is due and no such entry is in flight. */
   expire(gid: number): void {
     const replica = this.#options.host.replica(gid);
-    const machine = replica && ledMachine(replica);
-    if (replica === undefined || machine === undefined) {
+    if (!isLedGroup(replica)) {
       this.#dueAt.delete(gid);
       return;
     }
     if (this.#inFlight.has(gid)) return;
-    const entry = this.#entryOf(replica, machine);
+    const entry = this.#entryOf(replica);
     // If the due item was deleted or renewed, the state machine has found the next expiry without waking the
     // group.
     this.#updateDueTime(replica);
@@ -60,7 +60,8 @@ export class ExpiryDriver {
   }
 
   /** Reads stored state. If that is corrupt, only this replica stops. */
-  #entryOf(replica: Replica, machine: DataGroup): Uint8Array | undefined {
+  #entryOf(replica: DataReplica): Uint8Array | undefined {
+    const { machine } = replica;
     let entry: Uint8Array | undefined;
     this.#options.host.attempt(replica, () => {
       if (this.#isDue(machine)) entry = machine.timeEntry(this.#stampOf(machine));
@@ -76,9 +77,4 @@ export class ExpiryDriver {
   #stampOf(machine: DataGroup): number {
     return Math.max(this.#options.nowStamp(), machine.lastStamp);
   }
-}
-
-/** Undefined unless the replica serves as the leader of a data group. */
-function ledMachine({ isServing, broken, machine }: Replica): DataGroup | undefined {
-  return isServing && broken === undefined && machine instanceof DataGroup ? machine : undefined;
 }

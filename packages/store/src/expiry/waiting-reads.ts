@@ -1,6 +1,6 @@
-import type { Host, ReadBatch, Replica } from '@flotilla/host';
-import type { DataGroup } from '@flotilla/kv';
+import type { Host, ReadBatch } from '@flotilla/host';
 import type { Failpoints } from '@flotilla/ports';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { ExpiryDriver } from './expiry-driver.ts';
 
 /** No entry may come, because the record was renewed or locked, the leader changed or its clock stepped back. */
@@ -29,13 +29,13 @@ interface Wait {
  */
 export class WaitingReads {
   readonly #options: WaitingReadsOptions;
-  readonly #waits = new Map<Replica, Wait>();
+  readonly #waits = new Map<DataReplica, Wait>();
 
   constructor(options: WaitingReadsOptions) {
     this.#options = options;
   }
 
-  add(replica: Replica, batch: ReadBatch, time: number): void {
+  add(replica: DataReplica, batch: ReadBatch, time: number): void {
     const untilMs = this.#options.now() + WAIT_MS_MAX;
     const wait = this.#waits.get(replica) ?? { batches: [], untilMs, time, hasAskedForEntry: false };
     wait.batches.push(batch);
@@ -48,7 +48,7 @@ export class WaitingReads {
     if (rare?.take('upkeep-early') === true) expiry.tick();
     for (const [replica, wait] of this.#waits) {
       const { gid } = replica.group;
-      if ((replica.machine as DataGroup).lastStamp >= wait.time) {
+      if (replica.machine.lastStamp >= wait.time) {
         this.#repeat(replica, wait);
       } else if (!wait.hasAskedForEntry && !expiry.hasEntryInFlight(gid)) {
         wait.hasAskedForEntry = true;
@@ -62,7 +62,7 @@ export class WaitingReads {
     for (const [replica, wait] of this.#waits) if (now >= wait.untilMs) this.#repeat(replica, wait);
   }
 
-  #repeat(replica: Replica, { batches }: Wait): void {
+  #repeat(replica: DataReplica, { batches }: Wait): void {
     const { host, now } = this.#options;
     this.#waits.delete(replica);
     for (const batch of batches) {

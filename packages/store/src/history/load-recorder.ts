@@ -1,6 +1,7 @@
 import { forecast, HOUR_MS } from '@flotilla/base';
 import type { Clock, DiskSpace, StateCompactor } from '@flotilla/ports';
 import { LOAD_HISTORY_HOURS, type LoadHistory, type LoadSample } from '@flotilla/wire';
+import { PeriodicTask } from '../node/periodic-task.ts';
 
 const PERIOD_MS = 5_000;
 /** A shorter measurement would mostly describe the start of the process. */
@@ -41,10 +42,11 @@ export class LoadRecorder {
   /** In the order of recording and bounded by count, so that a wrong clock cannot expire them. */
   #samples: readonly LoadSample[];
   #open: OpenHour;
-  #nextAtMs = 0;
+  readonly #task: PeriodicTask;
 
   constructor(options: LoadRecorderOptions) {
     this.#options = options;
+    this.#task = new PeriodicTask(() => options.clock.monoMs(), PERIOD_MS);
     this.#samples = options.storage?.stored ?? [];
     this.#open = this.#openHour();
   }
@@ -56,14 +58,12 @@ export class LoadRecorder {
 
   tick(): void {
     const { clock, work, storage } = this.#options;
-    const nowMs = clock.monoMs();
-    if (nowMs < this.#nextAtMs) return;
-    this.#nextAtMs = nowMs + PERIOD_MS;
+    if (!this.#task.takeIfDue()) return;
     const open = this.#open;
     open.workSum += work();
     open.workCount++;
     if (this.#hour() === open.hour) return;
-    if (nowMs - open.startMs >= MEASURED_MS_MIN) {
+    if (clock.monoMs() - open.startMs >= MEASURED_MS_MIN) {
       const others = this.#samples.filter(({ hour }) => hour !== open.hour);
       this.#samples = [...others, this.#current()].slice(-LOAD_HISTORY_HOURS);
       storage?.save(this.#samples);

@@ -3,6 +3,7 @@ import type { Replica } from '@flotilla/host';
 import type { AdminReply, DigestRequest, StatusProblem, VerifyParams } from '@flotilla/wire';
 import { formatGroup } from '../admin/findings/context.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
 import { Checker } from './checker.ts';
 import { type IntegrityContext, localGids } from './context.ts';
 import { DigestSampler } from './digest-sampler.ts';
@@ -22,8 +23,8 @@ export class Integrity {
   readonly #checker: Checker;
   readonly #runs: VerifyRuns;
   readonly #rebuilder: Rebuilder;
-  #nextPassAtMs: number;
-  #nextTickAtMs = Number.NEGATIVE_INFINITY;
+  readonly #rebuilds: PeriodicTask;
+  readonly #passes: PeriodicTask;
 
   constructor(context: IntegrityContext) {
     this.#context = context;
@@ -32,18 +33,17 @@ export class Integrity {
     this.#runs = new VerifyRuns(context, this.#checker, this.stats);
     this.#rebuilder = new Rebuilder(context, this.#checker, this.stats);
     const { clock, random } = context.ports;
-    const halfMs = Math.floor(Math.min(context.tuning.scrubIntervalMs, FIRST_PASS_MS_MAX) / 2);
-    this.#nextPassAtMs = clock.monoMs() + halfMs + random.fork('scrub').below(halfMs + 1);
+    const { scrubIntervalMs } = context.tuning;
+    const now = (): number => clock.monoMs();
+    const halfMs = Math.floor(Math.min(scrubIntervalMs, FIRST_PASS_MS_MAX) / 2);
+    this.#rebuilds = new PeriodicTask(now, PERIOD_MS);
+    this.#passes = new PeriodicTask(now, scrubIntervalMs, halfMs + random.fork('scrub').below(halfMs + 1));
   }
 
   tick(): void {
-    const { ports, tuning } = this.#context;
-    const nowMs = ports.clock.monoMs();
-    if (nowMs < this.#nextTickAtMs) return;
-    this.#nextTickAtMs = nowMs + PERIOD_MS;
+    if (!this.#rebuilds.takeIfDue()) return;
     this.#rebuilder.tick();
-    if (tuning.scrubIntervalMs === 0 || nowMs < this.#nextPassAtMs) return;
-    this.#nextPassAtMs = nowMs + tuning.scrubIntervalMs;
+    if (this.#context.tuning.scrubIntervalMs === 0 || !this.#passes.takeIfDue()) return;
     for (const gid of localGids(this.#context)) this.#checker.checkInBackground(gid);
   }
 

@@ -1,7 +1,8 @@
 import { groupNameText } from '@flotilla/base';
 import type { Replica, ReplicaWatch } from '@flotilla/host';
-import { DataGroup, ShardState, type ShardStatus } from '@flotilla/kv';
+import { ShardState, type ShardStatus } from '@flotilla/kv';
 import { type ClusterConfig, MoveAnswer, type MoveEntry, MoveStep, MoveStepStatus } from '@flotilla/wire';
+import { ledGroups } from '../node/data-replicas.ts';
 import type { MoveContext } from './context.ts';
 import { moveKey } from './move-order.ts';
 import { MoveReports } from './move-reports.ts';
@@ -68,10 +69,8 @@ export class MoveCleanup {
     this.#seen = newest;
     let found = 0;
     const tooLate: ShardStatus[] = [];
-    for (const replica of replicas) {
-      const { machine } = replica;
-      if (!replica.isServing || replica.broken !== undefined || !(machine instanceof DataGroup)) continue;
-      for (const shard of machine.shards()) {
+    for (const replica of ledGroups(replicas)) {
+      for (const shard of replica.machine.shards()) {
         if (isPausedTooLate(shard, newest)) tooLate.push(shard);
         const cleanupStep = dutyOf(shard, newest, tuning.indexBytesMax);
         if (cleanupStep === undefined) continue;

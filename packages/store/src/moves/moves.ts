@@ -15,6 +15,7 @@ import { WriteThrottle } from './throttle/write-throttle.ts';
  * replicas, cleans up after ended moves, and carries out cancellations for the controller.
  */
 export class Moves {
+  readonly acceptsFrames = 'once-joined';
   readonly throttle: WriteThrottle;
   readonly stats: MoveStats = new MoveStats();
   readonly #context: MoveContext;
@@ -65,7 +66,6 @@ export class Moves {
     this.#wake();
   }
 
-  /** Returns true if the frame belongs to the move protocol. */
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
     return this.#calls.onFrame(from, kind, body);
   }

@@ -9,7 +9,10 @@ import { LoadMeter } from '../admin/status/load-meter.ts';
 import { collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Authorizer } from '../auth/authorizer.ts';
+import { ImageLimiter } from '../backup/image-limiter.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
+import { FirstConfig } from '../bootstrap/first-config.ts';
+import { Registrar } from '../bootstrap/registrar.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import { MergeMonitor } from '../compaction/merge-monitor.ts';
 import type { ConfigHolder } from '../config/holder.ts';
@@ -27,7 +30,10 @@ import { lineageConditions } from '../lineage/conflicts.ts';
 import { LogClock } from '../log-clock.ts';
 import { Moves } from '../moves/moves.ts';
 import { moveTuning } from '../moves/tuning.ts';
+import { AutoRebalance, mayBalance } from '../placement/auto-rebalance.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
+import { LearnerDriver } from '../placement/learner-driver.ts';
+import { MemberDriver } from '../placement/member-driver.ts';
 import { ReplicaReconciler } from '../placement/replica-reconciler.ts';
 import { ClientRelay } from '../relay/client-relay.ts';
 import { RepairDriver } from '../repair/repair-driver.ts';
@@ -38,7 +44,9 @@ import { TransactionRecovery } from '../transactions/recovery.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
 import type { StoreContext } from './context.ts';
+import type { Lifecycle } from './lifecycle.ts';
 import { LogTimeMonitor } from './log-time-monitor.ts';
+import { LogTimeObserver } from './log-time-observer.ts';
 import { PeerSelector } from './peer-selector.ts';
 
 export interface ComponentOptions {
@@ -50,170 +58,194 @@ export interface ComponentOptions {
   readonly acceptClient: (socket: Socket) => SocketHandler | undefined;
 }
 
-/** Creates a store's components and connects them. It has no state or behaviour of its own. */
+/**
+ * Creates a store's components, connects them and registers them. The order of registration is the order in which
+ * they tick and receive every other hook. The members are the components that `StoreNode` also calls directly.
+ */
 export class StoreComponents {
   readonly logClock: LogClock;
-  readonly format: StoreFormat;
-  readonly moves: Moves;
-  readonly splits: SplitDriver;
   readonly authorizer: Authorizer;
-  readonly expiry: ExpiryDriver;
-  readonly waitingReads: WaitingReads;
-  readonly service: RpcService;
-  readonly relay: ClientRelay;
-  readonly transactions: TransactionRecovery;
-  readonly forwarding: Forwarding;
+  readonly moves: Moves;
   readonly integrity: Integrity;
-  readonly compaction: CompactionDriver;
-  readonly merges: MergeMonitor;
-
-  readonly peers: PeerSelector;
-  readonly bootstrapper: Bootstrapper;
-  readonly subscriber: ConfigSubscriber;
-  readonly replicas: ReplicaReconciler;
-  readonly leaderPlacement: LeaderPlacementDriver;
-  readonly repair: RepairDriver;
-  readonly upgrades: UpgradeDriver;
-
-  readonly health: Health;
+  readonly service: RpcService;
+  readonly transactions: TransactionRecovery;
   readonly loads: LoadMeter;
-  readonly loadRecorder: LoadRecorder;
-  readonly spikes: SpikeDetector;
   readonly moveStalls: MoveStallDetector;
-  readonly logTime: LogTimeMonitor;
-  readonly vitals: VitalsCollector;
+  readonly health: Health;
   readonly admin: AdminRouter;
 
   constructor(
     context: StoreContext,
+    lifecycle: Lifecycle,
     { holder, shardCount, adoptClusterId, commitFailed, acceptClient }: ComponentOptions,
   ) {
-    const { ports, options, host, now } = context;
+    const { ports, options, host, config, now } = context;
+    const register = lifecycle.register.bind(lifecycle);
     this.logClock = new LogClock(ports.clock, ports.links, ports.rare);
-    this.format = new StoreFormat(options.storageFormat, options.formatMax);
-    this.moves = new Moves({
-      ...context,
-      random: ports.random.fork('moves'),
-      tuning: { ...moveTuning, ...options.moveTuning },
-    });
-    this.splits = new SplitDriver(context);
-    this.authorizer = new Authorizer(context, {
-      holder,
-      commitFailed,
-      latestConfig: (done) => this.admin.auth.latestConfig(() => done(undefined), done),
-      onChange: () => this.service.polls.recheck(),
-    });
-    this.expiry = new ExpiryDriver({ ...context, nowStamp: () => this.logClock.nowMs() });
-    this.waitingReads = new WaitingReads({ ...context, expiry: this.expiry });
-    this.service = new RpcService({
-      ...context,
-      waitingReads: this.waitingReads,
-      stamps: this.logClock,
-      throttle: this.moves.throttle,
-      wallMs: () => ports.clock.wallMs(),
-      accessOf: (socket) => this.authorizer.accessOf(socket),
-      newSession: sessionIssuer(context, this.logClock),
-      config: () => ({
-        number: holder.config.number,
-        encoded: holder.encoded,
-        protocolMin: clientProtocolMin(holder.config),
-      }),
-      shardCount,
-      knownShards: () => holder.config.shards.length * (holder.config.extensions?.doubling ? 2 : 1),
-      relay: (storeId, client) => this.relay.open(storeId, client),
-      onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
-    });
-    this.relay = new ClientRelay(context, acceptClient);
-    this.transactions = new TransactionRecovery(context, () => this.logClock.nowMs());
-    this.forwarding = new Forwarding(
-      ports.links,
-      ports.timers,
-      ports.random.fork('forwarding'),
-      (from, request) => this.admin.fromStore(from, request.cold, request.hops, request.answer),
-      ports.rare,
+    const format = new StoreFormat(options.storageFormat, options.formatMax);
+    const forwarding = register(
+      new Forwarding(
+        ports.links,
+        ports.timers,
+        ports.random.fork('forwarding'),
+        (from, request) => this.admin.fromStore(from, request.cold, request.hops, request.answer),
+        ports.rare,
+      ),
     );
-    this.integrity = new Integrity({
-      ...context,
-      forwarding: this.forwarding,
-      tuning: { ...integrityTuning, ...options.integrityTuning },
-      replace: (params, done) => this.admin.replace(params, done),
-      reconcileReplicas: () => this.replicas.reconcile(),
-      commitFailed,
-    });
-    this.compaction = new CompactionDriver(context, commitFailed);
-    this.merges = new MergeMonitor(context);
+    register({ conditions: () => diskConditions(options.storeId, ports.disk) });
+    register(new LogTimeObserver(host, this.logClock));
+    register(new PeerSelector(context));
+    register(new LogTimeMonitor(this.logClock, ports.log));
 
-    // Membership and placement
-    this.peers = new PeerSelector(context);
-    this.bootstrapper = new Bootstrapper({
-      ...context,
-      bootstrap: options.bootstrap,
-      random: ports.random.fork('cluster id'),
-      configNumber: () => holder.config.number,
-      adopt: adoptClusterId,
-    });
-    this.subscriber = new ConfigSubscriber({
-      ...context,
-      holder,
-      peers: () => [...host.connectedPeers()].map((peer) => peer.storeId),
-    });
-    this.replicas = new ReplicaReconciler(context);
-    this.leaderPlacement = new LeaderPlacementDriver({ ...context, stamps: this.logClock });
-    this.repair = new RepairDriver({
-      ...context,
-      diskLowBytes: options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes,
-      survey: (done) => this.admin.reports(done),
-      propose: (command) => this.admin.repair(command),
-    });
-    this.upgrades = new UpgradeDriver({ ...context, format: this.format });
+    // Joining the cluster and following its config
+    register(new FirstConfig({ ...context, store: options, formatMax: format.max }));
+    register(new UpgradeDriver({ ...context, format }));
+    register(
+      new Bootstrapper({
+        ...context,
+        bootstrap: options.bootstrap,
+        random: ports.random.fork('cluster id'),
+        configNumber: () => holder.config.number,
+        adopt: adoptClusterId,
+      }),
+    );
+    register(
+      new ConfigSubscriber({
+        ...context,
+        holder,
+        peers: () => [...host.connectedPeers()].map((peer) => peer.storeId),
+      }),
+    );
+    this.authorizer = register(
+      new Authorizer(context, {
+        holder,
+        commitFailed,
+        latestConfig: (done) => this.admin.auth.latestConfig(() => done(undefined), done),
+        onChange: () => this.service.polls.recheck(),
+      }),
+    );
+    const { storeId, incarnation, address, addressVersion, zone, region } = options;
+    const self = { storeId, incarnation, address, addressVersion, zone, region };
+    register(new Registrar({ ...context, self, format }));
+
+    // Placement of shards, leaders and replicas
+    const replicas = register(new ReplicaReconciler(context));
+    this.moves = register(
+      new Moves({
+        ...context,
+        random: ports.random.fork('moves'),
+        tuning: { ...moveTuning, ...options.moveTuning },
+      }),
+    );
+    register(new SplitDriver(context));
+    // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
+    register(new LeaderPlacementDriver({ ...context, stamps: this.logClock }));
+    register(
+      new MemberDriver({ ...context, mayRestartRebuild: (gid) => this.integrity.mayRestartRebuild(gid) }),
+    );
+    register(new LearnerDriver(context));
+
+    // Maintenance
+    this.integrity = register(
+      new Integrity({
+        ...context,
+        forwarding,
+        tuning: { ...integrityTuning, ...options.integrityTuning },
+        replace: (params, done) => this.admin.replace(params, done),
+        reconcileReplicas: () => replicas.reconcile(),
+        commitFailed,
+      }),
+    );
+    register(
+      new RepairDriver({
+        ...context,
+        diskLowBytes: options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes,
+        survey: (done) => this.admin.reports(done),
+        propose: (command) => this.admin.repair(command),
+      }),
+    );
+    const compaction = register(new CompactionDriver(context, commitFailed));
+    register(new MergeMonitor(context));
+    const expiry = register(new ExpiryDriver({ ...context, nowStamp: () => this.logClock.nowMs() }));
+
+    // Clients. Reads that have waited are repeated before the service sends the replies of the turn.
+    const waitingReads = register(new WaitingReads({ ...context, expiry }));
+    this.service = register(
+      new RpcService({
+        ...context,
+        waitingReads,
+        stamps: this.logClock,
+        throttle: this.moves.throttle,
+        wallMs: () => ports.clock.wallMs(),
+        accessOf: (socket) => this.authorizer.accessOf(socket),
+        newSession: sessionIssuer(context, this.logClock),
+        config: () => ({
+          number: holder.config.number,
+          encoded: holder.encoded,
+          protocolMin: clientProtocolMin(holder.config),
+        }),
+        shardCount,
+        knownShards: () => holder.config.shards.length * (holder.config.extensions?.doubling ? 2 : 1),
+        relay: (storeId, client) => relay.open(storeId, client),
+        onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
+      }),
+    );
+    const relay = register(new ClientRelay(context, acceptClient));
+    this.transactions = register(new TransactionRecovery(context, () => this.logClock.nowMs()));
+    register(this.service.polls);
+    register(this.service.backups);
+    register(new ImageLimiter(context));
 
     // Monitoring and administration
-    this.health = new Health(host, now);
-    this.loads = new LoadMeter(host, now);
+    this.loads = register(new LoadMeter(host, now));
     const work = (): number => this.loads.work;
-    this.loadRecorder = new LoadRecorder({
-      ...ports,
-      storage: ports.loadHistory,
-      diskFullBytes: options.tuning?.diskFullBytes ?? hostTuning.diskFullBytes,
-      work,
-      busyMs: options.busyMs ?? (() => 0),
-    });
-    this.spikes = new SpikeDetector({ now, work, expectedWork: () => this.loadRecorder.expectedWork });
-    this.moveStalls = new MoveStallDetector(() => this.moves.progress(), now);
-    this.logTime = new LogTimeMonitor(this.logClock, ports.log);
-    this.vitals = new VitalsCollector(context, {
-      logClock: this.logClock,
-      readMs: () => this.service.stats.readMs,
-      conditions: [
-        () => diskConditions(options.storeId, ports.disk),
-        () => this.integrity.conditions(),
-        () => this.merges.conditions(),
-        () => this.upgrades.conditions(),
-        () => this.repair.conditions(),
-        () => this.splits.conditions(),
-        () => this.logTime.conditions(),
-        () => this.transactions.conditions(),
-        () => restoreConditions(host, context.config()),
-        ...(options.conditionSources ?? []),
-        () => lineageConditions(options.storeId, ports.links.peers()),
-      ],
-    });
+    const loadRecorder = register(
+      new LoadRecorder({
+        ...ports,
+        storage: ports.loadHistory,
+        diskFullBytes: options.tuning?.diskFullBytes ?? hostTuning.diskFullBytes,
+        work,
+        busyMs: options.busyMs ?? (() => 0),
+      }),
+    );
+    const spikes = register(new SpikeDetector({ now, work, expectedWork: () => loadRecorder.expectedWork }));
+    this.moveStalls = register(new MoveStallDetector(() => this.moves.progress(), now));
+    this.health = register(new Health(host, now));
+    const vitals = register(
+      new VitalsCollector(context, {
+        logClock: this.logClock,
+        readMs: () => this.service.stats.readMs,
+        conditions: [
+          () => lifecycle.conditions(),
+          () => restoreConditions(host, context.config()),
+          ...(options.conditionSources ?? []),
+          () => lineageConditions(options.storeId, ports.links.peers()),
+        ],
+      }),
+    );
+    register(
+      new AutoRebalance({
+        now,
+        isDue: () => host.replica(0)?.isServing === true && mayBalance(config()),
+        balance: (done) => this.admin.balance(done),
+      }),
+    );
     this.admin = new AdminRouter({
       ...context,
-      format: this.format,
+      format,
       authorizer: this.authorizer,
-      forwarding: () => this.forwarding,
+      forwarding: () => forwarding,
       integrity: this.integrity,
-      compaction: this.compaction,
+      compaction,
       health: this.health,
       loads: this.loads,
-      loadHistory: () => this.loadRecorder.history(),
-      hasSpike: () => this.spikes.hasSpike,
+      loadHistory: () => loadRecorder.history(),
+      hasSpike: () => spikes.hasSpike,
       oldClients: () => this.service.oldClients(),
       keys: this.service.keys,
       watch: this.moveStalls,
       moves: () => this.moves.progress(),
-      vitals: () => this.vitals.collect(),
+      vitals: () => vitals.collect(),
       usage: () =>
         collectUsage({ host, stats: this.service.stats, nowMs: now(), process: options.processUsage?.() }),
     });

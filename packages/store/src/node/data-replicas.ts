@@ -7,3 +7,13 @@ export type DataReplica = Replica & { readonly machine: DataGroup };
 export function isDataReplica(replica: Replica | undefined): replica is DataReplica {
   return replica?.machine instanceof DataGroup;
 }
+
+/** Whether the replica leads a data group and has applied all entries of earlier terms, so that a driver may act on it. */
+export function isLedGroup(replica: Replica | undefined): replica is DataReplica {
+  return replica?.isServing === true && isDataReplica(replica);
+}
+
+/** Selects the replicas that satisfy {@link isLedGroup}. Each is tested when the caller reaches it. */
+export function* ledGroups(replicas: Iterable<Replica>): Generator<DataReplica> {
+  for (const replica of replicas) if (isLedGroup(replica)) yield replica;
+}

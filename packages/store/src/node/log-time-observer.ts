@@ -1,6 +1,6 @@
 import type { Host, ReplicaWatch } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
 import type { LogClock } from '../log-clock.ts';
+import { isDataReplica } from './data-replicas.ts';
 
 /** Feeds the log clock with the peers' clock offsets and the latest timestamp of any local group. */
 export class LogTimeObserver {
@@ -17,8 +17,8 @@ export class LogTimeObserver {
 
   tick(): void {
     this.#logClock.observe([...this.#host.connectedPeers()].map((peer) => peer.storeId));
-    for (const { machine } of this.#watch()) {
-      if (machine instanceof DataGroup) this.#newestTime = Math.max(this.#newestTime, machine.newestTime);
+    for (const replica of this.#watch()) {
+      if (isDataReplica(replica)) this.#newestTime = Math.max(this.#newestTime, replica.machine.newestTime);
     }
     this.#logClock.advanceTo(this.#newestTime);
   }

@@ -8,18 +8,21 @@ export class PeerSelector {
     this.#context = context;
   }
 
-  /** Called with each new config, and as the store starts. */
   reconcile(): void {
     const { links, config } = this.#context;
     for (const store of config().stores) links.learn(store.storeId, store.address, store.addressVersion);
-    this.select();
+    this.#select();
   }
 
   tick(): void {
-    if (this.#isIsolated()) this.select();
+    if (this.#isIsolated()) this.#select();
   }
 
-  select(): void {
+  peerUp(): void {
+    this.#select();
+  }
+
+  #select(): void {
     const { links, config, options } = this.#context;
     const isIsolated = this.#isIsolated();
     const storeIds = isIsolated

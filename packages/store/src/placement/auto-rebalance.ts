@@ -1,3 +1,6 @@
+import type { ClusterConfig } from '@flotilla/wire';
+import { PeriodicTask } from '../node/periodic-task.ts';
+
 const PERIOD_MS = 30_000;
 
 export interface AutoRebalanceOptions {
@@ -14,25 +17,20 @@ export interface AutoRebalanceOptions {
  */
 export class AutoRebalance {
   readonly #options: AutoRebalanceOptions;
-  #nextAt: number;
-  #busy = false;
+  readonly #task: PeriodicTask;
 
   constructor(options: AutoRebalanceOptions) {
     this.#options = options;
-    this.#nextAt = options.now() + PERIOD_MS;
+    this.#task = new PeriodicTask(options.now, PERIOD_MS, PERIOD_MS);
   }
 
   tick(): void {
-    const { now, isDue, balance } = this.#options;
-    if (!isDue()) {
-      this.#nextAt = now() + PERIOD_MS;
-      return;
-    }
-    if (this.#busy || now() < this.#nextAt) return;
-    this.#nextAt = now() + PERIOD_MS;
-    this.#busy = true;
-    balance(() => {
-      this.#busy = false;
-    });
+    if (this.#options.isDue()) this.#task.runIfDue(this.#options.balance);
+    else this.#task.postpone();
   }
+}
+
+/** Whether the config allows a rebalance by load. */
+export function mayBalance({ policy, shards }: ClusterConfig): boolean {
+  return policy.auto && shards.every(({ intent }) => intent === undefined);
 }

@@ -24,8 +24,8 @@ export class LeaderPlacementDriver {
     this.#options = options;
   }
 
-  /** Called with each new config, and as the store starts. */
-  reconcile({ stores, controller, groups }: ClusterConfig): void {
+  reconcile(): void {
+    const { stores, controller, groups } = this.#options.config();
     this.#draining = new Set(stores.flatMap((store) => (store.draining ? [store.storeId] : [])));
     this.#leaving = new Map([controller, ...groups].map(({ gid, change }) => [gid, change?.remove ?? 0]));
   }

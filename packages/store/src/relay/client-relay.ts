@@ -15,11 +15,12 @@ function keyOf({ peer, id, kind }: TunnelName): string {
  * tunnel belongs to a client connection at both ends, so the connection limit bounds their number.
  */
 export class ClientRelay implements TunnelOwner {
+  readonly acceptsFrames = 'once-joined';
   readonly links: PeerLinks;
   readonly now: () => number;
   queuedBytes = 0;
   /** Connections that this store relays to others. */
-  relayed = 0;
+  #relayed = 0;
   readonly #context: StoreContext;
   readonly #accept: (socket: Socket) => SocketHandler | undefined;
   readonly #tunnels = new Map<string, Tunnel>();
@@ -39,16 +40,15 @@ export class ClientRelay implements TunnelOwner {
     if (!this.#isMember(peer)) return undefined;
     const end = new ClientEnd(this, { peer, id: ++this.#lastId, kind: FrameKind.relayRequest }, client);
     this.#tunnels.set(keyOf(end.name), end);
-    this.relayed++;
+    this.#relayed++;
     return end;
   }
 
   ended(tunnel: Tunnel): void {
     this.#tunnels.delete(keyOf(tunnel.name));
-    if (tunnel instanceof ClientEnd) this.relayed--;
+    if (tunnel instanceof ClientEnd) this.#relayed--;
   }
 
-  /** Returns true if the frame belongs to a tunnel. */
   onFrame(peer: StoreId, kind: number, body: Uint8Array): boolean {
     if (kind !== FrameKind.relayRequest && kind !== FrameKind.relayReply) return false;
     const frame = decodeRelayFrame(body);
@@ -67,6 +67,14 @@ export class ClientRelay implements TunnelOwner {
 
   tick(): void {
     for (const tunnel of this.#tunnels.values()) tunnel.tick();
+  }
+
+  storeStats(): { readonly relayedConnections: number } {
+    return { relayedConnections: this.#relayed };
+  }
+
+  budgetsTaken(): Readonly<Record<string, number>> {
+    return { relayedBytes: this.queuedBytes };
   }
 
   #isMember(peer: StoreId): boolean {

@@ -1,5 +1,4 @@
 import { Reader, Writer } from '@flotilla/base';
-import type { Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import {
   BatchStatus,
@@ -15,6 +14,7 @@ import {
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { openAccess } from '../auth/open-access.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { ClientReadBatch } from './read-batch.ts';
 import type { BatchOwner } from './write-batch.ts';
@@ -60,7 +60,7 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
   const owner = { now: () => machine.nowMs, logTime: () => 0, readAnswered: () => {} };
   const work = new ClientReadBatch(
     owner as unknown as BatchOwner,
-    { machine } as unknown as Replica,
+    { machine } as unknown as DataReplica,
     connection as unknown as ClientConnection,
     {
       head: {

@@ -1,6 +1,5 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
-import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
+import type { ReadBatch, Refusal } from '@flotilla/host';
 import {
   BatchStatus,
   beginResults,
@@ -16,6 +15,7 @@ import {
   writeWait,
 } from '@flotilla/wire';
 import { checkRead } from '../auth/check-requests.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { BatchOwner } from './write-batch.ts';
 
@@ -34,7 +34,7 @@ const EXPIRED_BYTES_UNTIMED = 4_194_304;
  */
 export class ClientReadBatch implements ReadBatch {
   readonly #owner: BatchOwner;
-  readonly #replica: Replica;
+  readonly #replica: DataReplica;
   readonly #connection: ClientConnection;
   readonly #head: ReadHead;
   readonly #body: Uint8Array;
@@ -51,7 +51,7 @@ export class ClientReadBatch implements ReadBatch {
 
   constructor(
     owner: BatchOwner,
-    replica: Replica,
+    replica: DataReplica,
     connection: ClientConnection,
     request: {
       readonly head: ReadHead;
@@ -89,8 +89,6 @@ export class ClientReadBatch implements ReadBatch {
     this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
     const { machine } = this.#replica;
     try {
-      if (!(machine instanceof DataGroup))
-        throw new DecodeError('the controller group does not serve key reads');
       const lengthAt = beginResults(out, this.#head.request);
       const from = new Reader(this.#body, this.#bodyAt);
       const read = emptyRead();

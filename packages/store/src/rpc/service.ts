@@ -28,6 +28,7 @@ import { KeySampler } from '../doubling/key-sampler.ts';
 import type { WaitingReads } from '../expiry/waiting-reads.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
+import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
 import { PollService } from '../watch/poll-service.ts';
 import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
@@ -117,7 +118,11 @@ export class RpcService implements BatchOwner {
     return connection;
   }
 
-  /** Sends one reply frame per connection at the end of a turn. */
+  endTurn(): void {
+    this.flush();
+  }
+
+  /** Sends one reply frame per connection. */
   flush(): void {
     for (const connection of this.#withReplies) connection.flush();
     this.#withReplies.clear();
@@ -138,12 +143,12 @@ export class RpcService implements BatchOwner {
     return count;
   }
 
-  get rangeDeleteKeys(): number {
-    return this.#rangeDeletes.keys;
+  budgetsTaken(): Readonly<Record<string, number>> {
+    return { requests: this.inFlight, rangeDeleteKeys: this.#rangeDeletes.keys };
   }
 
-  closeAll(reason: string): void {
-    for (const connection of [...this.#connections]) connection.close(reason);
+  stop(): void {
+    for (const connection of [...this.#connections]) connection.close('the store stops');
   }
 
   now(): number {
@@ -175,7 +180,7 @@ export class RpcService implements BatchOwner {
     this.stats.readAnswered(arrivedAtMs, this.#options.now);
   }
 
-  awaitLogTime(replica: Replica, batch: ReadBatch, time: number): void {
+  awaitLogTime(replica: DataReplica, batch: ReadBatch, time: number): void {
     this.#options.waitingReads.add(replica, batch, time);
   }
 
@@ -192,7 +197,7 @@ export class RpcService implements BatchOwner {
         if (protocolSupports(connection.protocol, 'watches')) this.polls.onPoll(connection, body);
         break;
       case FrameKind.backup:
-        if (protocolSupports(connection.protocol, 'backups')) this.backups.onFrame(connection, body);
+        if (protocolSupports(connection.protocol, 'backups')) this.backups.onRequest(connection, body);
         break;
       case FrameKind.admin:
         this.#options.onAdmin(connection, body);
@@ -231,7 +236,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     const { entry, denials } = checked;
-    const group = replica.machine as DataGroup;
+    const group = replica.machine;
     if (isSupportedFormat(entry[0]) && entry[0] > group.format) {
       // The config is ahead of a group until its leader has proposed the upgrade entry.
       const why = `the group has not switched to format ${entry[0]} yet`;
@@ -291,14 +296,8 @@ export class RpcService implements BatchOwner {
       else work.refused({ kind: 'not-leader' });
       this.flush();
     };
-    const { machine } = replica;
     const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
-    if (
-      isServedHere &&
-      machine instanceof DataGroup &&
-      machine.prefetcher.reads(body, from.at, head.count, loaded)
-    )
-      return;
+    if (isServedHere && replica.machine.prefetcher.reads(body, from.at, head.count, loaded)) return;
     this.#serve(replica, work, connection, head);
   }
 
@@ -345,9 +344,9 @@ export class RpcService implements BatchOwner {
     request: number,
     gid: number,
     timeLeftMs: number,
-  ): Replica | EarlyRejection {
+  ): DataReplica | EarlyRejection {
     const { replies } = connection;
-    const replica = gid === 0 ? undefined : this.#options.host.replica(gid);
+    const replica = this.#options.host.replica(gid);
     let why: EarlyRejection;
     if (connection.inFlight > limits.inFlightRequests) {
       const what = `this connection has ${limits.inFlightRequests} requests in flight`;
@@ -356,7 +355,7 @@ export class RpcService implements BatchOwner {
     } else if (timeLeftMs === 0) {
       writeBatchStatus(replies, request, BatchStatus.expired);
       why = 'expired';
-    } else if (replica === undefined || replica.broken !== undefined) {
+    } else if (!isDataReplica(replica) || replica.broken !== undefined) {
       writeBatchStatus(replies, request, BatchStatus.noGroup);
       why = 'no-group';
     } else {

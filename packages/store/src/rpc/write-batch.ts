@@ -10,6 +10,7 @@ import {
   writeBatchWait,
 } from '@flotilla/wire';
 import { type Denials, insertDenials } from '../auth/check-writes.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from './client-connection.ts';
 
 /** What batches need from the service. */
@@ -23,7 +24,7 @@ export interface BatchOwner {
   rangesEnded(keys: number): void;
   readAnswered(arrivedAtMs: number): void;
   /** Repeats the reads once the group's log time has reached `time`. */
-  awaitLogTime(replica: Replica, batch: ReadBatch, time: number): void;
+  awaitLogTime(replica: DataReplica, batch: ReadBatch, time: number): void;
 }
 
 /** A proposal of a client's write batch. The entry is the client's bytes, without a copy. */

@@ -1,8 +1,9 @@
 import { formatRoundedDuration, plural, type StoreId } from '@flotilla/base';
 import type { Replica, ReplicaWatch } from '@flotilla/host';
-import { DataGroup, type Decision, type Intent } from '@flotilla/kv';
+import type { DataGroup, Decision, Intent, TransactionCounts } from '@flotilla/kv';
 import { Op, Status, type StatusProblem, TransactionFailure } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
+import { isDataReplica, isLedGroup, ledGroups } from '../node/data-replicas.ts';
 import { ShardCalls } from './shard-calls.ts';
 
 const RETRY_MS = 100;
@@ -17,17 +18,14 @@ export interface OpenTransactionStats {
   readonly oldestIntentMs: number;
 }
 
-function machineOf(replica: Replica | undefined): DataGroup | undefined {
-  const isLed = replica?.isServing === true && replica.broken === undefined;
-  return isLed && replica.machine instanceof DataGroup ? replica.machine : undefined;
-}
-
 /**
  * Finishes transactions without their clients. The leader of a home resolves each decision's participants and then
  * drops it. The leader of a participant settles each intent that is overdue or in the way of an older transaction. Every
  * step can be repeated, so a new leader simply starts again from the replicated state.
  */
 export class TransactionRecovery {
+  /** The local state machines count into this. */
+  readonly counts: TransactionCounts = { committed: 0, conflicted: 0, aborted: 0 };
   readonly #context: StoreContext;
   readonly #logTime: () => number;
   readonly #calls: ShardCalls;
@@ -47,15 +45,13 @@ export class TransactionRecovery {
     this.#watch = context.host.watch();
   }
 
-  get openProposals(): number {
-    return this.#calls.proposer.open;
+  budgetsTaken(): Readonly<Record<string, number>> {
+    return { recoveryProposals: this.#calls.proposer.open };
   }
 
-  /** Called after each applied entry. */
   applied(replica: Replica): void {
-    const { machine } = replica;
-    if (!(machine instanceof DataGroup) || !machine.transactions.hasUrgentWork) return;
-    machine.transactions.hasUrgentWork = false;
+    if (!isDataReplica(replica) || !replica.machine.transactions.hasUrgentWork) return;
+    replica.machine.transactions.hasUrgentWork = false;
     if (!replica.isLeader) return;
     this.#groups.add(replica.group.gid);
     if (this.#isScheduled) return;
@@ -67,8 +63,8 @@ export class TransactionRecovery {
   }
 
   tick(): void {
-    for (const replica of this.#watch()) {
-      if (machineOf(replica)?.transactions.mayHaveOpen === true) this.#groups.add(replica.group.gid);
+    for (const replica of ledGroups(this.#watch())) {
+      if (replica.machine.transactions.mayHaveOpen) this.#groups.add(replica.group.gid);
     }
     const resolved = this.#resolved;
     this.#resolved = [];
@@ -79,7 +75,6 @@ export class TransactionRecovery {
     if (this.#groups.size > 0) this.#work();
   }
 
-  /** Returns true if the frame belongs to transaction recovery. */
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
     return this.#calls.proposer.peerCall.onFrame(from, kind, body);
   }
@@ -88,18 +83,20 @@ export class TransactionRecovery {
     this.#calls.proposer.peerCall.peerDown(storeId);
   }
 
-  stats(): OpenTransactionStats {
+  storeStats(): { readonly transactions: TransactionCounts & OpenTransactionStats } {
     const open = this.#open();
     const intents = open.flatMap((group) => group.intents);
     const oldest = intents.reduce(
       (time, { preparedAt }) => Math.min(time, preparedAt),
       Number.POSITIVE_INFINITY,
     );
-    return {
+    const transactions = {
+      ...this.counts,
       intents: intents.length,
       decisions: open.reduce((sum, { decisions }) => sum + decisions.length, 0),
       oldestIntentMs: Math.max(0, this.#logTime() - oldest),
     };
+    return { transactions };
   }
 
   conditions(): readonly StatusProblem[] {
@@ -125,8 +122,9 @@ export class TransactionRecovery {
   #open(): ReturnType<DataGroup['transactions']['open']>[] {
     const open = [];
     for (const gid of this.#groups) {
-      const table = machineOf(this.#context.host.replica(gid))?.transactions;
-      if (table?.mayHaveOpen === true) open.push(table.open());
+      const replica = this.#context.host.replica(gid);
+      if (isLedGroup(replica) && replica.machine.transactions.mayHaveOpen)
+        open.push(replica.machine.transactions.open());
       else this.#groups.delete(gid);
     }
     return open;

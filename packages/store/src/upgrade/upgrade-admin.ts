@@ -1,12 +1,12 @@
 import { formatList, type StoreId } from '@flotilla/base';
 import { incarnationName } from '@flotilla/controller';
 import type { Host } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
 import type { ControlValue } from '@flotilla/ports';
 import { type AdminReply, type ClusterConfig, encodeUpgradeStatus, type UpgradeStatus } from '@flotilla/wire';
 import type { Changes } from '../admin/changes.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
+import { isDataReplica } from '../node/data-replicas.ts';
 import { decodeFormatReport, encodeFormatReport, type FormatReport } from './format-report.ts';
 import type { StoreFormat } from './store-format.ts';
 import { makeUpgradeStatus } from './upgrade-status.ts';
@@ -100,9 +100,9 @@ export class UpgradeAdmin {
     const { incarnation, host, format, config } = this.#options;
     // A store without a config may have no identity on disk yet.
     if (Number.isInteger(raiseTo) && config().number > 0) format.raise(raiseTo as number);
-    const groups = [...host.replicas()].flatMap(({ group, machine }) =>
-      machine instanceof DataGroup ? [{ ...group, format: machine.format }] : [],
-    );
+    const groups = [...host.replicas()]
+      .filter(isDataReplica)
+      .map(({ group, machine }) => ({ ...group, format: machine.format }));
     return { incarnation, formatMax: format.max, storageFormat: format.stored, groups };
   }
 }

@@ -1,7 +1,8 @@
 import type { Replica, ReplicaWatch } from '@flotilla/host';
-import { DataGroup, upgradeEntry } from '@flotilla/kv';
+import { upgradeEntry } from '@flotilla/kv';
 import { type ClusterConfig, clusterFormat, type StatusProblem } from '@flotilla/wire';
 import { type ProposalContext, propose } from '../calls/propose.ts';
+import { type DataReplica, ledGroups } from '../node/data-replicas.ts';
 import type { StoreFormat } from './store-format.ts';
 
 export interface UpgradeDriverOptions extends ProposalContext {
@@ -31,7 +32,7 @@ export class UpgradeDriver {
     // The watch skips quiesced groups, and a new config does not wake them.
     const replicas = format === this.#checkedFormat ? this.#watch() : this.#options.host.replicas();
     this.#checkedFormat = format;
-    for (const replica of replicas) this.#upgrade(replica, format);
+    for (const replica of ledGroups(replicas)) this.#upgrade(replica, format);
   }
 
   /** The controller's leader reminds the operator once every store supports a newer format. */
@@ -53,10 +54,9 @@ export class UpgradeDriver {
     ];
   }
 
-  #upgrade(replica: Replica, format: number): void {
+  #upgrade(replica: DataReplica, format: number): void {
     const { machine } = replica;
-    if (!(machine instanceof DataGroup) || machine.format >= format) return;
-    if (!replica.isServing || this.#proposing.has(replica)) return;
+    if (machine.format >= format || this.#proposing.has(replica)) return;
     this.#proposing.add(replica);
     const settled = (): void => {
       this.#proposing.delete(replica);

@@ -1,6 +1,5 @@
 import { Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
-import type { DataGroup } from '@flotilla/kv';
 import {
   BatchStatus,
   beginResults,
@@ -10,6 +9,7 @@ import {
   writeBatchWait,
 } from '@flotilla/wire';
 import { checkPoll } from '../auth/check-requests.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 
 /** How long a poll waits for the leader to confirm its leadership. */
@@ -19,7 +19,7 @@ const CONFIRM_MS = 3_000;
 export interface OpenPoll {
   readonly poll: Poll;
   readonly connection: ClientConnection;
-  readonly replica: Replica;
+  readonly replica: DataReplica;
   readonly arrivedAt: number;
 }
 
@@ -61,7 +61,7 @@ export class PollRead implements ReadBatch {
     const lengthAt = beginResults(out, poll.request);
     out.u32(Math.floor(this.#startedAt - arrivedAt));
     const bytesMax = connection.isCrowded() ? 0 : Math.min(poll.bytesMax, POLL_BYTES_MAX);
-    this.#events = (replica.machine as DataGroup).polls.read(poll, bytesMax, out);
+    this.#events = replica.machine.polls.read(poll, bytesMax, out);
     endResults(out, lengthAt);
   }
 

@@ -1,6 +1,6 @@
 import { Reader, type Writer } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
-import { DataGroup, feedName } from '@flotilla/kv';
+import { feedName } from '@flotilla/kv';
 import {
   BatchStatus,
   POLL_WAIT_MS,
@@ -10,6 +10,8 @@ import {
   writeBatchWait,
 } from '@flotilla/wire';
 import { checkPoll } from '../auth/check-requests.ts';
+import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import { type OpenPoll, type PollOwner, PollRead, pollReplied } from './poll-read.ts';
 
@@ -55,7 +57,7 @@ function pollBytes({ filter, positions }: Poll): number {
 export class PollService implements PollOwner {
   readonly #options: PollServiceOptions;
   readonly #waiting = new Map<Replica, Waiting>();
-  #releaseAt = 0;
+  readonly #release: PeriodicTask;
   #openPolls = 0;
   #openBytes = 0;
   #eventsSent = 0;
@@ -63,18 +65,19 @@ export class PollService implements PollOwner {
 
   constructor(options: PollServiceOptions) {
     this.#options = options;
+    this.#release = new PeriodicTask(options.now, POLL_WAIT_MS);
   }
 
-  get stats(): WatchStats {
+  storeStats(): { readonly watches: WatchStats } {
     let [feeds, historyBytes] = [0, 0];
-    for (const { isLeader, machine } of this.#options.host.replicas()) {
-      if (!isLeader || !(machine instanceof DataGroup)) continue;
-      const { usage } = machine.polls;
+    for (const replica of this.#options.host.replicas()) {
+      if (!replica.isLeader || !isDataReplica(replica)) continue;
+      const { usage } = replica.machine.polls;
       feeds += usage.feeds;
       historyBytes += usage.historyBytes;
     }
     const counts = { polls: this.#openPolls, eventsSent: this.#eventsSent, pollsRefused: this.#pollsRefused };
-    return { ...counts, feeds, historyBytes };
+    return { watches: { ...counts, feeds, historyBytes } };
   }
 
   /** Handles a poll frame. Throws `DecodeError` if it is malformed. */
@@ -85,7 +88,7 @@ export class PollService implements PollOwner {
     this.#openPolls++;
     this.#openBytes += pollBytes(poll);
     const open = { poll, connection, replica, arrivedAt: this.#options.now() };
-    if (!poll.mayWait || !(replica.machine as DataGroup).polls.isIdle(poll)) {
+    if (!poll.mayWait || !replica.machine.polls.isIdle(poll)) {
       this.#answer(open);
       return;
     }
@@ -101,8 +104,8 @@ export class PollService implements PollOwner {
   /** Called after each entry. The polls that it concerns are answered in the same turn. */
   applied(replica: Replica): void {
     const byFeed = this.#waiting.get(replica)?.byFeed;
-    if (byFeed === undefined) return;
-    for (const name of (replica.machine as DataGroup).changedFeeds) {
+    if (byFeed === undefined || !isDataReplica(replica)) return;
+    for (const name of replica.machine.changedFeeds) {
       const polls = byFeed.get(name);
       if (polls === undefined) continue;
       byFeed.delete(name);
@@ -116,8 +119,7 @@ export class PollService implements PollOwner {
    */
   tick(): void {
     const { host, now, flush } = this.#options;
-    const isDue = now() >= this.#releaseAt;
-    if (isDue) this.#releaseAt = now() + POLL_WAIT_MS;
+    const isDue = this.#release.takeIfDue();
     for (const [replica, { term, byFeed }] of this.#waiting) {
       const isRunning = replica.broken === undefined && host.replica(replica.group.gid) === replica;
       const isLeader = isRunning && replica.isLeader && replica.raft.term === term;
@@ -134,7 +136,7 @@ export class PollService implements PollOwner {
 
   /** Ends all waits at the next tick, so that a watch learns at once that its permission was revoked. */
   recheck(): void {
-    this.#releaseAt = 0;
+    this.#release.makeDue();
   }
 
   writeNotLeader(out: Writer, request: number, replica: Replica): void {
@@ -152,10 +154,10 @@ export class PollService implements PollOwner {
   }
 
   /** Returns the poll's replica, or rejects the poll. */
-  #admit(connection: ClientConnection, poll: Poll): Replica | undefined {
+  #admit(connection: ClientConnection, poll: Poll): DataReplica | undefined {
     const { replies } = connection;
     const replica = this.#options.host.replica(poll.gid);
-    if (replica === undefined || replica.broken !== undefined || !(replica.machine instanceof DataGroup)) {
+    if (!isDataReplica(replica) || replica.broken !== undefined) {
       writeBatchStatus(replies, poll.request, BatchStatus.noGroup);
     } else if (!replica.isLeader) {
       this.writeNotLeader(replies, poll.request, replica);

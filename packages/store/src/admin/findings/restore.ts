@@ -1,13 +1,13 @@
 import type { Host } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
 import type { ClusterConfig, StatusProblem } from '@flotilla/wire';
+import { isDataReplica } from '../../node/data-replicas.ts';
 
 export const RESTORE_IN_PROGRESS = 'a restore is in progress';
 
 /** A restore closes shard 0 first and opens it last, so the leader of that shard reports for the cluster. */
 export function restoreConditions(host: Host, { shards }: ClusterConfig): readonly StatusProblem[] {
   const replica = host.replica(shards[0]?.owner ?? 0);
-  if (replica?.isLeader !== true || !(replica.machine instanceof DataGroup)) return [];
+  if (!isDataReplica(replica) || !replica.isLeader) return [];
   const backupId = replica.machine.restoring(0);
   if (backupId === undefined) return [];
   return [

@@ -1,4 +1,5 @@
 import type { MoveProgress, MoveState } from '@flotilla/wire';
+import { PeriodicTask } from '../../node/periodic-task.ts';
 
 const PERIOD_MS = 5_000;
 /** A move without progress for this long is reported to the operator. */
@@ -35,17 +36,17 @@ export class MoveStallDetector {
   readonly #moves: () => readonly MoveProgress[];
   readonly #now: () => number;
   #seen = new Map<string, Sample>();
-  #lastAt: number = Number.NEGATIVE_INFINITY;
+  readonly #task: PeriodicTask;
 
   constructor(moves: () => readonly MoveProgress[], now: () => number) {
     this.#moves = moves;
     this.#now = now;
+    this.#task = new PeriodicTask(now, PERIOD_MS);
   }
 
   tick(): void {
+    if (!this.#task.takeIfDue()) return;
     const now = this.#now();
-    if (now - this.#lastAt < PERIOD_MS) return;
-    this.#lastAt = now;
     const seen = new Map<string, Sample>();
     const moves = this.#moves().filter((move) => !isPausedOrEnded(move));
     const anyRuns = moves.some(({ state }) => state !== 'waiting');

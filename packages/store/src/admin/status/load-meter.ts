@@ -1,6 +1,8 @@
 import { assert } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
-import { DataGroup, type ShardLoad } from '@flotilla/kv';
+import type { DataGroup, ShardLoad } from '@flotilla/kv';
+import { ledGroups } from '../../node/data-replicas.ts';
+import { PeriodicTask } from '../../node/periodic-task.ts';
 
 const PERIOD_MS = 5_000;
 /** Time constant of the exponential moving average. */
@@ -48,26 +50,21 @@ interface Sample {
  */
 export class LoadMeter {
   readonly #host: Host;
-  readonly #now: () => number;
+  readonly #task: PeriodicTask;
   #samples = new Map<Replica, Sample>();
-  #lastAt: number;
   #work = 0;
 
   constructor(host: Host, now: () => number) {
     this.#host = host;
-    this.#now = now;
-    this.#lastAt = now();
+    this.#task = new PeriodicTask(now, PERIOD_MS, PERIOD_MS);
   }
 
   tick(): void {
-    const now = this.#now();
-    const elapsedMs = now - this.#lastAt;
-    if (elapsedMs < PERIOD_MS) return;
-    this.#lastAt = now;
+    const { elapsedMs } = this.#task;
+    if (!this.#task.takeIfDue()) return;
     const samples = new Map<Replica, Sample>();
-    for (const replica of this.#host.replicas()) {
+    for (const replica of ledGroups(this.#host.replicas())) {
       const { machine } = replica;
-      if (!replica.isServing || !(machine instanceof DataGroup)) continue;
       // Skip groups without shards: sampling a thousand of them would dominate an idle store's allocations.
       const [served] = machine.loads();
       if (served === undefined) continue;

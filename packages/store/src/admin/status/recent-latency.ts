@@ -1,14 +1,14 @@
 import type { Histogram } from '@flotilla/base';
+import { PeriodicTask } from '../../node/periodic-task.ts';
 
 const PERIOD_MS = 5_000;
 
 /** Derives the latency of the last few seconds from a cumulative histogram. */
 export class RecentLatency {
   readonly #totals: () => Histogram;
-  readonly #now: () => number;
+  readonly #task: PeriodicTask;
   #counts: readonly number[] = [];
   #sum = 0;
-  #seenAt: number;
   /** 0 without samples. */
   meanMs = 0;
   /** Rounded up to a bucket bound; 0 without samples. */
@@ -16,13 +16,11 @@ export class RecentLatency {
 
   constructor(totals: () => Histogram, now: () => number) {
     this.#totals = totals;
-    this.#now = now;
-    this.#seenAt = now();
+    this.#task = new PeriodicTask(now, PERIOD_MS, PERIOD_MS);
   }
 
   tick(): void {
-    if (this.#now() - this.#seenAt < PERIOD_MS) return;
-    this.#seenAt = this.#now();
+    if (!this.#task.takeIfDue()) return;
     const { counts, sum, bounds } = this.#totals();
     const latest = counts.map((count, at) => count - (this.#counts[at] ?? 0));
     const samples = latest.reduce((total, count) => total + count, 0);

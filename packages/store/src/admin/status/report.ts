@@ -1,9 +1,10 @@
 import { Reader, type StoreId, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
-import { DataGroup, ShardState } from '@flotilla/kv';
+import { ShardState } from '@flotilla/kv';
 import type { ReplicaRole } from '@flotilla/wire';
 import { limits } from '@flotilla/wire';
 import type { Health } from '../../health.ts';
+import { isDataReplica } from '../../node/data-replicas.ts';
 import { decodeConditions, encodeConditions } from '../conditions.ts';
 import type { StuckMove } from '../moves/stall-detector.ts';
 import type { ReplyFields } from '../survey.ts';
@@ -67,13 +68,13 @@ function roleOf(replica: Replica): ReplicaRole {
 }
 
 function reportOf(replica: Replica, { loads, health }: ReportInputs): ReplicaReport {
-  const { machine, raft } = replica;
+  const { raft } = replica;
   const matches = new Map<number, number>();
   const serving: ShardReport[] = [];
   const frozen: number[] = [];
   if (replica.isLeader) {
     for (const [id, progress] of raft.status().progress) matches.set(id, progress.match);
-    for (const { shard, state, recordBytes } of machine instanceof DataGroup ? machine.shards() : []) {
+    for (const { shard, state, recordBytes } of isDataReplica(replica) ? replica.machine.shards() : []) {
       if (state === ShardState.frozen) frozen.push(shard);
       if (state !== ShardState.serving) continue;
       serving.push({ shard, bytes: recordBytes, rate: loads.rate(replica, shard) });
@@ -125,9 +126,9 @@ export function makeReport(inputs: ReportInputs): StoreReport {
       stuck: '',
     });
   }
-  const hasBackup = [...host.replicas()].some(
-    ({ isLeader, machine }) => isLeader && machine instanceof DataGroup && machine.backups.usage().marks > 0,
-  );
+  const hasBackup = [...host.replicas()]
+    .filter(isDataReplica)
+    .some(({ isLeader, machine }) => isLeader && machine.backups.usage().marks > 0);
   return {
     storeId,
     vitals,

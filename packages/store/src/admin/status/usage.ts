@@ -1,7 +1,8 @@
 import { Reader, Writer } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
-import { DataGroup, ShardState } from '@flotilla/kv';
+import { ShardState } from '@flotilla/kv';
 import { limits, type StoreCounters } from '@flotilla/wire';
+import { isDataReplica } from '../../node/data-replicas.ts';
 import type { ServiceStats } from '../../rpc/service-stats.ts';
 
 /** Figures that only the console shows. A store collects them only when a survey asks for them. */
@@ -35,8 +36,8 @@ interface UsageSources {
 
 export function collectUsage({ host, stats, nowMs, process }: UsageSources): Usage {
   const shards: ShardSize[] = [];
-  for (const { isLeader, machine } of host.replicas()) {
-    if (!isLeader || !(machine instanceof DataGroup)) continue;
+  for (const { isLeader, machine } of [...host.replicas()].filter(isDataReplica)) {
+    if (!isLeader) continue;
     for (const { shard, state, recordCount, recordBytes } of machine.shards()) {
       if (state === ShardState.serving || state === ShardState.frozen)
         shards.push({ shard, keys: recordCount, bytes: recordBytes });

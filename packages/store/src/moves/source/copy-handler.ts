@@ -1,8 +1,8 @@
 import { type GroupName, groupNameText, sameGroup } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
+import type { Host } from '@flotilla/host';
 import type { Failpoints, Timers } from '@flotilla/ports';
 import { type CopyRequestBody, CopyRequestKind, type MoveReply, MoveReplyStatus } from '@flotilla/wire';
+import { type DataReplica, isDataReplica } from '../../node/data-replicas.ts';
 import type { WriteThrottle } from '../throttle/write-throttle.ts';
 
 /** Maximum number of queued requests. Further callers retry or use another replica. */
@@ -75,11 +75,10 @@ export class CopyHandler {
 
   #read(group: GroupName, request: CopyRequestBody): MoveReply {
     const replica = this.#replica(group);
-    const machine = replica?.machine;
-    if (replica === undefined || !(machine instanceof DataGroup)) return NO_REPLICA;
+    if (replica === undefined) return NO_REPLICA;
     let reply = NO_REPLICA;
     this.#options.host.attempt(replica, () => {
-      reply = machine.answer(request);
+      reply = replica.machine.answer(request);
     });
     return reply;
   }
@@ -94,9 +93,9 @@ export class CopyHandler {
     return isNoted ? reply : { verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS };
   }
 
-  #replica(group: GroupName): Replica | undefined {
+  #replica(group: GroupName): DataReplica | undefined {
     const replica = this.#options.host.replica(group.gid);
-    const isHealthy = replica?.broken === undefined && replica !== undefined;
+    const isHealthy = isDataReplica(replica) && replica.broken === undefined;
     return isHealthy && sameGroup(replica.group, group) ? replica : undefined;
   }
 }

@@ -3,7 +3,6 @@ import type { Proposal, Replica } from '@flotilla/host';
 import { MoveAnswer, writeMoveOutcome } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import type { MoveContext } from '../context.ts';
-import type { LedGroup } from '../led-group.ts';
 import type { MoveOrder } from '../move-order.ts';
 import { FirstAssignments } from './first-assignments.ts';
 
@@ -16,7 +15,7 @@ const order: MoveOrder = {
   isPaused: false,
   isCancelling: false,
 };
-const scene = { replica: {} as Replica } as LedGroup;
+const leader = {} as Replica;
 
 let proposed: Proposal[];
 let isOverloaded: boolean;
@@ -46,8 +45,8 @@ beforeEach(() => {
 });
 
 test('proposes one activation per shard at a time and wakes the driver when it is applied', () => {
-  assignments.activate(scene, order);
-  assignments.activate(scene, order);
+  assignments.activate(leader, order);
+  assignments.activate(leader, order);
   expect(proposed.length).toBe(1);
   writeMoveOutcome(proposed[0]?.out() as Writer, { answer: MoveAnswer.active });
   proposed[0]?.applied(1);
@@ -56,9 +55,9 @@ test('proposes one activation per shard at a time and wakes the driver when it i
 
 test('does not retry an overloaded group before the next tick', () => {
   isOverloaded = true;
-  assignments.activate(scene, order);
+  assignments.activate(leader, order);
   expect(wakes).toBe(0);
   isOverloaded = false;
-  assignments.activate(scene, order);
+  assignments.activate(leader, order);
   expect(proposed.length).toBe(2);
 });

@@ -1,6 +1,6 @@
+import type { Replica } from '@flotilla/host';
 import { type MoveEntry, MoveStep, MoveStepStatus } from '@flotilla/wire';
 import type { MoveContext } from '../context.ts';
-import type { LedGroup } from '../led-group.ts';
 import { type MoveOrder, moveKey } from '../move-order.ts';
 import { proposeStep } from '../step-proposal.ts';
 
@@ -21,7 +21,7 @@ export class FirstAssignments {
     this.#wake = wake;
   }
 
-  activate({ replica }: LedGroup, order: MoveOrder): void {
+  activate(replica: Replica, order: MoveOrder): void {
     const key = moveKey(order);
     if (this.#open.has(key) || this.#open.size >= OPEN_MAX) return;
     this.#open.add(key);

@@ -1,7 +1,7 @@
 import { ShardState, type ShardStatus } from '@flotilla/kv';
 import { type ClusterConfig, clusterFormat, type MoveProgress, type MoveState } from '@flotilla/wire';
+import { type DataReplica, isLedGroup } from '../../node/data-replicas.ts';
 import type { MoveContext } from '../context.ts';
-import { type LedGroup, ledGroupOf } from '../led-group.ts';
 import type { MoveCalls } from '../move-calls.ts';
 import { groupOf, type MoveOrder, moveKey } from '../move-order.ts';
 import { MoveReports } from '../move-reports.ts';
@@ -24,7 +24,7 @@ interface TrackedMove {
   /** The config number under which the source or target closed the move. */
   closedAt: number;
   /** As of the last planning pass. */
-  led: LedGroup;
+  led: DataReplica;
   shard: ShardStatus | undefined;
 }
 
@@ -84,7 +84,7 @@ export class MoveDriver {
     this.#config = config;
     const moving: TrackedMove[] = [];
     const served: MoveOrder[] = [];
-    const ledGroups = new Map<number, LedGroup | undefined>();
+    const ledGroups = new Map<number, DataReplica | undefined>();
     for (const order of orders) {
       const { target } = order;
       if (!ledGroups.has(target)) ledGroups.set(target, this.#ledTarget(config, target));
@@ -110,8 +110,8 @@ export class MoveDriver {
   }
 
   /** A group takes no shard before it has switched to the cluster format, so it can store whatever the source holds. */
-  #ledTarget(config: ClusterConfig, gid: number): LedGroup | undefined {
-    const led = ledGroupOf(this.#context.host, groupOf(config, gid));
+  #ledTarget(config: ClusterConfig, gid: number): DataReplica | undefined {
+    const led = this.#ledGroup(config, gid);
     return led !== undefined && led.machine.format >= clusterFormat(config) ? led : undefined;
   }
 
@@ -136,7 +136,7 @@ export class MoveDriver {
   }
 
   /** Returns undefined unless this store leads the target. */
-  #track(order: MoveOrder, led: LedGroup | undefined): TrackedMove | undefined {
+  #track(order: MoveOrder, led: DataReplica | undefined): TrackedMove | undefined {
     const key = moveKey(order);
     let each = this.#tracked.get(key);
     if (led === undefined) {
@@ -240,13 +240,20 @@ export class MoveDriver {
     });
   }
 
+  /** Returns undefined unless this store leads the config's incarnation of the group. */
+  #ledGroup(config: ClusterConfig, gid: number): DataReplica | undefined {
+    const replica = this.#context.host.replica(gid);
+    const isLed = isLedGroup(replica) && replica.group.incarnation === groupOf(config, gid)?.incarnation;
+    return isLed ? replica : undefined;
+  }
+
   /** Returns undefined if this store does not lead the target or the source is not in the config. */
   #runInputs({ order }: TrackedMove) {
     const config = this.#context.config();
     const source = groupOf(config, order.source);
-    const led = ledGroupOf(this.#context.host, groupOf(config, order.target));
+    const led = this.#ledGroup(config, order.target);
     if (led === undefined || source === undefined) return undefined;
-    return { ...led, source, isHeldBack: order.isPaused || order.isCancelling };
+    return { replica: led, source, isHeldBack: order.isPaused || order.isCancelling };
   }
 
   #step(each: TrackedMove): void {

@@ -1,6 +1,4 @@
 import { backoffMs } from '@flotilla/base';
-import type { Replica } from '@flotilla/host';
-import type { DataGroup } from '@flotilla/kv';
 import {
   type FrozenState,
   type GroupRecord,
@@ -11,6 +9,7 @@ import {
   type MoveStepReply,
   MoveStepStatus,
 } from '@flotilla/wire';
+import type { DataReplica } from '../../node/data-replicas.ts';
 import { BackOff } from '../backoff.ts';
 import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
@@ -42,8 +41,7 @@ export interface MoveRunOptions {
 
 /** The target's leader replica and the move's state in the current config. */
 export interface RunInputs {
-  readonly replica: Replica;
-  readonly machine: DataGroup;
+  readonly replica: DataReplica;
   readonly source: GroupRecord;
   /** The move is paused or being cancelled, which suspends copying and freezing. */
   readonly isHeldBack: boolean;
@@ -153,7 +151,7 @@ export class MoveRun {
   }
 
   #position(): CopyPosition | undefined {
-    return copyPositionOf(this.#inputs.machine.shard(this.order.shard), this.order.moveId);
+    return copyPositionOf(this.#inputs.replica.machine.shard(this.order.shard), this.order.moveId);
   }
 
   #withPosition(work: (position: CopyPosition) => void): void {
@@ -166,8 +164,8 @@ export class MoveRun {
   }
 
   #view(): MoveView {
-    const { machine, replica, isHeldBack } = this.#inputs;
-    const shard = machine.shard(this.order.shard);
+    const { replica, isHeldBack } = this.#inputs;
+    const shard = replica.machine.shard(this.order.shard);
     const isComplete = copyPositionOf(shard, this.order.moveId)?.isComplete === true;
     if (isComplete && !this.#wasComplete) this.log.copyComplete(this.#now);
     this.#wasComplete = isComplete;
