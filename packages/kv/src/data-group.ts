@@ -36,6 +36,7 @@ import { MergedScan } from './commands/merged-scan.ts';
 import { Prefetcher } from './commands/prefetcher.ts';
 import { executeRead, type ReadContext } from './commands/shard-reads.ts';
 import { timeEntry } from './entries.ts';
+import { ItemWriter } from './items/item-writer.ts';
 import { MoveApplier } from './moves/applier.ts';
 import { ChangeIndex } from './moves/change-index.ts';
 import { CopyReader } from './moves/copy-reader.ts';
@@ -134,9 +135,10 @@ export class DataGroup {
     this.#gid = options.gid;
     this.#store = store;
     this.#changes = new ChangeIndex(store);
-    this.#records = new RecordTable(store, hasher, this.#changes, keys.nameAt);
+    const writer = new ItemWriter(store, hasher, this.#changes);
+    this.#records = new RecordTable(store, hasher, writer);
     const rowCacheBytes = options.rowCacheBytes ?? ROW_CACHE_BYTES;
-    this.#sessions = new SessionTable(store, hasher, this.#changes, rowCacheBytes);
+    this.#sessions = new SessionTable(store, hasher, writer, rowCacheBytes);
     this.#purge = new Purge(store, keys);
     this.#groupKey = keys.head(GROUP_SHARD, 0, GroupKind.group);
     this.#shardHead = keys.head(GROUP_SHARD, 0, GroupKind.shard);
@@ -144,7 +146,7 @@ export class DataGroup {
     this.#lookup = new ShardLookup(options.gid, this.#shards);
     this.prefetcher = new Prefetcher(store, this.#lookup);
     const executor = new Executor(store, this.#records);
-    const systemItems = new SystemItems(store, hasher, this.#changes);
+    const systemItems = new SystemItems(store, hasher, writer);
     this.#systemItems = systemItems;
     this.#watches = new WatchTable(systemItems);
     this.polls = new PollReader(this.#lookup, this.#shards);
@@ -188,14 +190,14 @@ export class DataGroup {
     const target = new MoveTarget(
       store,
       hasher,
-      this.#records,
+      writer,
       () => this.#format,
       (shard) => this.#loadServing(shard),
     );
     this.#moves = new MoveApplier(this.#shards, this.#sessions, this.#purge, source, target);
     this.#splits = new SplitApplier({
       store,
-      hasher,
+      writer,
       shards: this.#shards,
       sessions: this.#sessions,
       items: systemItems,
@@ -351,7 +353,6 @@ export class DataGroup {
         this.#store,
         this.#records,
         this.#sessions,
-        this.#changes,
         shard,
         now,
         this.#format,

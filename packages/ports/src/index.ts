@@ -10,6 +10,7 @@ export type { LogFields, LogLevel, LogSink } from './observe.ts';
 export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';
 export { Lane } from './peers.ts';
 export type { Clock, Random, TimerId, Timers } from './platform.ts';
+export { scanPage } from './scan-page.ts';
 export type { StateCheck } from './state-check.ts';
 export type {
   CompactionFailure,

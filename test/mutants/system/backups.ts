@@ -1,14 +1,14 @@
 import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
 
-const items = changeOf('kv/system/system-items.ts');
+const mark = changeOf('kv/backup/mark.ts');
 const pages = changeOf('kv/backup/page-reader.ts');
-const records = changeOf('kv/records/record-table.ts');
 const restore = changeOf('kv/restore/applier.ts');
 const rounds = changeOf('client/core/backup/cut-rounds.ts');
 const service = changeOf('store/backup/backup-service.ts');
 const source = changeOf('kv/moves/source.ts');
 const table = changeOf('kv/backup/backup-table.ts');
+const writer = changeOf('kv/items/item-writer.ts');
 
 /** Three stores and two groups. Only the clients have faults. */
 const backup: World = { workload: 'backup', seconds: 3, thinkMs: 20, faults: [] };
@@ -30,9 +30,9 @@ const rows: readonly Row[] = [
     'a write to a marked shard saves the former record',
     ['backup'],
     backup,
-    records(
-      'stored.length);\n    if (shard.mark !== undefined) this.#saveImage(shard.mark);',
-      'stored.length);',
+    writer(
+      'if (mark !== undefined)',
+      'if (mark !== undefined && (item.kind !== ItemKind.record || stored === undefined))',
     ),
   ],
   [
@@ -40,9 +40,9 @@ const rows: readonly Row[] = [
     'a removal from a marked shard saves the record',
     ['backup'],
     backup,
-    records(
-      'REMOVED_PER_WEIGHT));\n    if (shard.mark !== undefined) this.#saveImage(shard.mark);',
-      'REMOVED_PER_WEIGHT));',
+    writer(
+      'if (mark !== undefined)',
+      'if (mark !== undefined && (item.kind !== ItemKind.record || stored !== undefined))',
     ),
   ],
   [
@@ -57,21 +57,21 @@ const rows: readonly Row[] = [
     'a marked shard saves an intent before it is resolved',
     ['bank'],
     backup,
-    items('name[0] === SystemItemType.intent || name[0]', 'name[0]'),
+    mark('name[0] === SystemItemType.intent || name[0]', 'name[0]'),
   ],
   [
     'backup-misses-dropped-decisions',
     'a marked shard saves a decision before it is dropped',
     ['bank'],
     backup,
-    items(' || name[0] === SystemItemType.decision', ''),
+    mark(' || name[0] === SystemItemType.decision', ''),
   ],
   [
     'backup-includes-later-decisions',
     'pages skip the intents and decisions that were created after the mark',
     ['bank'],
     backup,
-    pages('systemItemRevision(stored) <= revision', 'systemItemRevision(stored) > 0'),
+    pages('itemRevision(ItemKind.system, stored) <= revision', 'itemRevision(ItemKind.system, stored) > 0'),
   ],
   [
     'backup-lets-marked-shards-move',

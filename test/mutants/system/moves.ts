@@ -1,3 +1,4 @@
+import { ItemKind } from '@flotilla/wire';
 import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { hot, idle, moving, movingLong } from './worlds.ts';
@@ -6,7 +7,6 @@ const batch = changeOf('kv/commands/batch.ts');
 const copyReader = changeOf('kv/moves/copy-reader.ts');
 const dataGroup = changeOf('kv/data-group.ts');
 const applier = changeOf('kv/moves/applier.ts');
-const sessions = changeOf('kv/sessions/session-table.ts');
 const driver = changeOf('store/moves/target/move-driver.ts');
 const cleanup = changeOf('store/moves/cleanup.ts');
 const shard = changeOf('kv/shards/shard.ts');
@@ -32,7 +32,7 @@ function servedWhile(file: typeof batch, state: 'frozen' | 'importing'): ReturnT
   return [...secondState, ...calls.map((call) => file(call, `${call}, '${state}'`))];
 }
 
-const pageOfRows = 'if (next === undefined && kind <= ItemKind.row) {';
+const skipRows = copyReader('const used =', `if (kind === ${ItemKind.row}) return true; const used =`);
 const skipDigestCheck = target(
   'if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {',
   'if (false) {',
@@ -67,19 +67,13 @@ const rows: readonly Row[] = [
     { ...movingLong, thinkMs: 25 },
     ...servedWhile(dataGroup, 'importing'),
   ],
-  [
-    'rows-left-behind',
-    'session rows are copied with the records',
-    ['digest'],
-    moving,
-    copyReader(pageOfRows, 'if (false) {'),
-  ],
+  ['rows-left-behind', 'session rows are copied with the records', ['digest'], moving, skipRows],
   [
     'rows-left-behind-and-nothing-compared',
     'session rows are copied with the records, and the copy is verified against its source',
     ['shard content'],
     moving,
-    copyReader(pageOfRows, 'if (false) {'),
+    skipRows,
     skipDigestCheck,
   ],
   [
@@ -97,7 +91,10 @@ const rows: readonly Row[] = [
     'incremental changes include session rows',
     ['digest'],
     moving,
-    sessions('    if (shard.openExport !== undefined) {', '    if (false) {'),
+    changeOf('kv/items/item-writer.ts')(
+      'if (openExport !== undefined)',
+      'if (openExport !== undefined && item.kind !== ItemKind.row)',
+    ),
   ],
   [
     'changes-without-removals',
@@ -114,20 +111,14 @@ const rows: readonly Row[] = [
     'a target applies all changes that it accepts',
     ['digest'],
     moving,
-    target(
-      '      if (isRecord) this.#applyRecord(shard, item);\n      else this.#applyRow(shard, item);\n',
-      '',
-    ),
+    target('this.#applyChange(shard, item);', ''),
   ],
   [
     'round-of-changes-lost-and-nothing-compared',
     'a target applies all changes that it accepts, and the copy is verified against its source',
     ['shard content'],
     moving,
-    target(
-      '      if (isRecord) this.#applyRecord(shard, item);\n      else this.#applyRow(shard, item);\n',
-      '',
-    ),
+    target('this.#applyChange(shard, item);', ''),
     skipDigestCheck,
   ],
   [
@@ -136,8 +127,8 @@ const rows: readonly Row[] = [
     ['digest'],
     movingLong,
     target(
-      '    if (this.#records.storedRevision >= item.revision) return;\n',
-      '    if (this.#records.storedRevision < item.revision) return;\n',
+      'if (item.revision >= change.revision) return;',
+      'if (item.revision >= change.revision !== (item.kind === ItemKind.record)) return;',
     ),
   ],
   [
@@ -155,9 +146,9 @@ const rows: readonly Row[] = [
     'each copy stores its keys under its own generation',
     ['digest', 'shard content', 'state-machine safety', 'no error'],
     movingLong,
-    shard(
-      'this.#keys.head(this.number, generation, Kind.record)',
-      'this.#keys.head(this.number, 1, Kind.record)',
+    changeOf('kv/shards/shard-copy.ts')(
+      'this.keys.head(this.number, generation, Kind.record)',
+      'this.keys.head(this.number, 1, Kind.record)',
     ),
   ],
   [

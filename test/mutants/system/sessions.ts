@@ -128,10 +128,7 @@ const rows: readonly Row[] = [
     'a record expires after its TTL',
     ['liveness'],
     still,
-    executor(
-      'records.write(shard.revision, createVersion, expiresAt, head, tail);',
-      'records.write(shard.revision, createVersion, 0 * expiresAt, head, tail);',
-    ),
+    executor('records.write(expiresAt, head, tail);', 'records.write(0 * expiresAt, head, tail);'),
   ],
   [
     'records-that-expire-too-soon',

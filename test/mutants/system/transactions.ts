@@ -11,7 +11,6 @@ const parts = changeOf('client/core/transactions/parts.ts');
 const prepare = changeOf('kv/commands/prepare.ts');
 const reads = changeOf('kv/commands/shard-reads.ts');
 const recovery = changeOf('store/transactions/recovery.ts');
-const systemItems = changeOf('kv/system/system-items.ts');
 const table = changeOf('kv/transactions/transaction-table.ts');
 const validator = changeOf('kv/transactions/validator.ts');
 
@@ -547,7 +546,10 @@ const moves: readonly Row[] = [
     'intents and decisions that change during a move are copied again',
     ['digest'],
     moving,
-    systemItems('if (shard.openExport === undefined) return;', 'if (shard.number >= 0) return;'),
+    changeOf('kv/items/item-writer.ts')(
+      'if (openExport !== undefined)',
+      'if (openExport !== undefined && item.kind !== ItemKind.system)',
+    ),
   ],
   [
     'transaction-settled-by-a-former-owner',
@@ -565,8 +567,8 @@ const moves: readonly Row[] = [
     ['its own version'],
     stateMachine,
     applier(
-      'for (const { key, value, ttl } of writes) {\n      shard.revision++;',
-      'shard.revision++;\n    for (const { key, value, ttl } of writes) {',
+      'for (const { key, value, ttl } of writes) {\n      shard.advanceRevision();',
+      'shard.advanceRevision();\n    for (const { key, value, ttl } of writes) {',
     ),
   ],
 ];

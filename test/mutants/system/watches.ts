@@ -5,9 +5,9 @@ const dataGroup = changeOf('kv/data-group.ts');
 const feeds = changeOf('kv/watch/shard-feeds.ts');
 const poller = changeOf('client/core/watch/poller.ts');
 const pollReader = changeOf('kv/watch/poll-reader.ts');
-const records = changeOf('kv/records/record-table.ts');
 const stream = changeOf('client/core/watch/watch-stream.ts');
 const table = changeOf('kv/watch/watch-table.ts');
+const writer = changeOf('kv/items/item-writer.ts');
 
 /** Three stores and two groups. Only the clients have faults. */
 const watch: World = { workload: 'watch', seconds: 3, thinkMs: 40, faults: [] };
@@ -30,21 +30,21 @@ const rows: readonly Row[] = [
     'every removal of a watched record emits an event',
     ['watch'],
     watch,
-    records('if (matching !== undefined) shard.feeds?.emit(matching, this.#now, 0, key, EMPTY_BYTES);', ''),
+    writer('if (matching !== undefined) shard.feeds?.emit(matching, now, 0, item.name, EMPTY_BYTES);', ''),
   ],
   [
     'watch-misses-an-overwritten-expiry',
     'overwriting an expired record emits its deletion first',
     ['watch'],
     watch,
-    records('if (this.isExpired) feeds.emit(matching, this.#now, 0, this.#key, EMPTY_BYTES);', ''),
+    writer('if (isExpired) feeds?.emit(matching, now, 0, name, EMPTY_BYTES);', ''),
   ],
   [
     'watch-events-share-a-revision',
     'each event takes its own revision, also within a range delete',
     ['watch'],
     watch,
-    feeds('if (this.shard.revision === this.history.lastRevision) this.shard.revision++;', ''),
+    feeds('if (this.#shard.revision() === this.history.lastRevision) this.#shard.advanceRevision();', ''),
   ],
   [
     'watch-feeds-lost-in-a-move',
@@ -106,7 +106,7 @@ const rows: readonly Row[] = [
     'a new feed covers only the changes after its creation',
     ['does not hide the changes'],
     stateMachine,
-    feeds('feed.floor = this.shard.revision;', ''),
+    feeds('feed.floor = this.#shard.revision();', ''),
   ],
   [
     'watch-cursor-of-another-cluster',

@@ -1,5 +1,5 @@
 import { assert, Reader, Writer } from '@flotilla/base';
-import type { Hasher, StateView } from '@flotilla/ports';
+import { type Hasher, type StateView, scanPage } from '@flotilla/ports';
 import { limits, SNAPSHOT_CHUNK_ITEMS_MAX } from '@flotilla/wire';
 import { PREFIX_BYTES } from '../replica/layout.ts';
 
@@ -21,16 +21,12 @@ export function scanItems(
   bytesMax: number,
 ): Omit<Chunk, 'digest'> {
   const out = new Writer(Math.max(bytesMax, 64));
-  let next: Uint8Array | undefined;
   let count = 0;
-  view.scan(from, to, (key, value) => {
+  const next = scanPage(view, from, to, (key, value) => {
     assert(key.length > PREFIX_BYTES, 'a key of a replica is longer than its prefix');
     const suffix = key.subarray(PREFIX_BYTES);
     const isFull = count === SNAPSHOT_CHUNK_ITEMS_MAX || out.length + itemBytes(suffix, value) > bytesMax;
-    if (count++ > 0 && isFull) {
-      next = key.slice();
-      return false;
-    }
+    if (count++ > 0 && isFull) return false;
     out.bytes16(suffix);
     out.bytes32(value);
     return true;

@@ -147,12 +147,10 @@ export class BackupTable {
     });
   }
 
-  /** Drops any mark, and refuses further marks up to `attempt`. */
+  /** Closes the attempts up to `attempt`, and drops the images of any mark. */
   #close(shard: Shard, attempt: number, index: number): void {
     const fields = shard.mark?.fields;
     if (fields !== undefined && fields.imageBytes > 0) this.#purge.drop(shard.number, fields.index, index);
-    shard.mark = undefined;
-    shard.backupAttempt = attempt;
-    shard.dirty = true;
+    shard.closeBackup(attempt);
   }
 }

@@ -1,7 +1,9 @@
 import type { Reader, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import type { Digest } from '@flotilla/wire';
+import { type Digest, ItemKind } from '@flotilla/wire';
+import type { ItemHandle } from '../items/item-handle.ts';
 import { type KeySpace, Kind, keyUnder } from '../records/keys.ts';
+import { SystemItemType } from '../system/system-format.ts';
 
 /** What a mark records about its shard. */
 export interface MarkFields {
@@ -32,15 +34,19 @@ export class Mark {
     this.systemHead = keys.head(shard, fields.index, Kind.systemImage);
   }
 
-  /** Saves the item at `key`, which has `revision`, under `head` unless it is newer than the mark. */
-  saveImage(store: StateStore, head: Uint8Array, key: Uint8Array, revision: number): void {
-    if (revision > this.fields.revision) return;
-    const stored = store.get(key)?.slice();
+  /** Saves an item that is about to change, unless it is newer than the mark. */
+  saveImage(store: StateStore, item: ItemHandle): void {
+    if (!item.exists || item.revision > this.fields.revision || !isInBackups(item)) return;
+    const stored = store.get(item.key)?.slice();
     if (stored === undefined) return;
-    const name = key.subarray(head.length);
-    store.put(keyUnder(head, name), stored);
-    this.fields.imageBytes += name.length + stored.length;
+    store.put(keyUnder(item.kind === ItemKind.record ? this.recordHead : this.systemHead, item.name), stored);
+    this.fields.imageBytes += item.name.length + stored.length;
   }
+}
+
+function isInBackups({ kind, name }: ItemHandle): boolean {
+  if (kind !== ItemKind.system) return kind === ItemKind.record;
+  return name[0] === SystemItemType.intent || name[0] === SystemItemType.decision;
 }
 
 export function writeMarkFields(out: Writer, fields: MarkFields): void {

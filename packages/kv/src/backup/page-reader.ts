@@ -1,11 +1,17 @@
 import { compareBytes, EMPTY_BYTES, type Writer } from '@flotilla/base';
-import type { StateStore } from '@flotilla/ports';
+import { type StateStore, scanPage } from '@flotilla/ports';
 import { type BackupPageRead, ItemKind, writeBackupRecord, writeBackupSystemItem } from '@flotilla/wire';
-import { cursorAt } from '../moves/cursor.ts';
+import { cursorAt } from '../items/cursor.ts';
+import { itemRevision } from '../items/item-codec.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import { recordCreateVersion, recordExpiresAt, recordValue, recordVersion } from '../records/record-table.ts';
+import {
+  recordCreateVersion,
+  recordExpiresAt,
+  recordValue,
+  recordVersion,
+} from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
-import { payloadOf, SystemItemType, systemItemRevision } from '../system/system-items.ts';
+import { payloadOf, SystemItemType } from '../system/system-format.ts';
 import type { Mark } from './mark.ts';
 
 /** A page that omits values or skips newer items reads at most this multiple of its size. */
@@ -58,12 +64,12 @@ export function writeMarkedPage(
     liveHead: shard.systemHead,
     liveEnd: keyUnder(shard.systemHead, Uint8Array.of(SystemItemType.decision + 1)),
     imageHead: mark.systemHead,
-    isInCut: (stored) => systemItemRevision(stored) <= revision,
+    isInCut: (stored) => itemRevision(ItemKind.system, stored) <= revision,
     write(name, stored) {
       writeBackupSystemItem(out, {
         type: name[0] === SystemItemType.intent ? 'intent' : 'decision',
         id: name.subarray(1),
-        revision: systemItemRevision(stored),
+        revision: itemRevision(ItemKind.system, stored),
         payload: payloadOf(stored),
       });
     },
@@ -167,18 +173,14 @@ class Merger {
     imagesMax: number,
   ): { images: Image[]; unread: Uint8Array | undefined } {
     const images: Image[] = [];
-    let unread: Uint8Array | undefined;
     let bytes = 0;
-    this.#store.scan(keyUnder(head, from), kindPrefixEnd(head), (key, stored) => {
+    const next = scanPage(this.#store, keyUnder(head, from), kindPrefixEnd(head), (key, stored) => {
+      if (bytes >= this.#pageBytes || images.length === imagesMax) return false;
       const name = key.slice(head.length);
-      if (bytes >= this.#pageBytes || images.length === imagesMax) {
-        unread = name;
-        return false;
-      }
       images.push({ name, stored: stored.slice() });
       bytes += name.length + stored.length;
       return true;
     });
-    return { images, unread };
+    return { images, unread: next?.subarray(head.length) };
   }
 }

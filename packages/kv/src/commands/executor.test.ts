@@ -2,7 +2,7 @@ import { EMPTY_BYTES, utf8Decode } from '@flotilla/base';
 import { type Command, Flag, limits, Op, ReadKind, type Result, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Kind } from '../records/keys.ts';
-import { recordExpiresAt } from '../records/record-table.ts';
+import { recordExpiresAt } from '../records/record-format.ts';
 import { bytes, command, PREFIX, Rig, sessionOf } from '../testing/rig.ts';
 
 function textOf(result: Result): string {

@@ -1,9 +1,10 @@
 import { compareBytes, EMPTY_BYTES, equalBytes, unreachable } from '@flotilla/base';
-import type { StateStore } from '@flotilla/ports';
+import { type StateStore, scanPage } from '@flotilla/ports';
 import { type Command, Flag, limits, Op, Status, type TransactionCommand } from '@flotilla/wire';
 import { setU16, setU32 } from '../records/fields.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import { isExpired, type RecordTable, recordExpiresAt } from '../records/record-table.ts';
+import { isExpired, recordExpiresAt } from '../records/record-format.ts';
+import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import { addDecimals } from './decimal.ts';
 import { emptyOutcome, type Outcome } from './outcome.ts';
@@ -43,8 +44,7 @@ export class Executor {
   }
 
   run(shard: Shard, command: SessionCommand, now: number): void {
-    shard.revision++;
-    shard.dirty = true;
+    shard.advanceRevision();
     if (command.op === Op.deleteRange) {
       this.#deleteRange(shard, command, now);
       return;
@@ -108,11 +108,10 @@ export class Executor {
     extra: Uint8Array = EMPTY_BYTES,
   ): void {
     const records = this.#records;
-    const createVersion = records.version === 0 ? shard.revision : records.createVersion;
     // Clamp an overflowing expiry time, because apply must not fail.
     const expiresAt =
       (command.flags & Flag.ttl) === 0 ? kept : Math.min(now + command.ttl, Number.MAX_SAFE_INTEGER);
-    records.write(shard.revision, createVersion, expiresAt, head, tail);
+    records.write(expiresAt, head, tail);
     this.#setOutcome(Status.ok, shard.revision, extra);
   }
 
@@ -159,17 +158,14 @@ export class Executor {
     let next = EMPTY_BYTES;
     let bytes = 0;
     if (compareBytes(from, to) < 0) {
-      this.#store.scan(from, to, (key, record) => {
-        const name = key.slice(head.length);
-        if (names.length === countMax || bytes >= limits.removedBytes) {
-          next = name;
-          return false;
-        }
+      const rest = scanPage(this.#store, from, to, (key, record) => {
+        if (names.length === countMax || bytes >= limits.removedBytes) return false;
         bytes += record.length;
-        names.push(name);
+        names.push(key.slice(head.length));
         if (!isExpired(recordExpiresAt(record), now)) live++;
         return true;
       });
+      if (rest !== undefined) next = rest.subarray(head.length);
       for (const name of names) {
         this.#records.find(shard, name, now);
         this.#records.remove();

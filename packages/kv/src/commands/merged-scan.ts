@@ -3,7 +3,7 @@ import type { StateStore } from '@flotilla/ports';
 import { beginPage, endPage, limits, type Read, ReadKind } from '@flotilla/wire';
 import { getU32 } from '../records/fields.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
-import { isExpired, recordExpiresAt, recordValueBytes } from '../records/record-table.ts';
+import { isExpired, recordExpiresAt, recordValueBytes } from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
 import {
   cutoffOf,

@@ -18,13 +18,13 @@ import {
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import {
   isExpired,
-  type RecordTable,
   recordCreateVersion,
   recordExpiresAt,
   recordValue,
   recordValueBytes,
   recordVersion,
-} from '../records/record-table.ts';
+} from '../records/record-format.ts';
+import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import { keySpan, rangeSpan, type Span } from '../transactions/spans.ts';

@@ -1,16 +1,15 @@
 import { CorruptionError, prefixEnd, Scratch } from '@flotilla/base';
 import type { Hasher, StateCheck, StateView } from '@flotilla/ports';
 import { DigestSum } from '@flotilla/wire';
+import { addStoredHash, matchesHash } from '../items/item-codec.ts';
 import { changeWeight } from '../moves/change-index.ts';
-import { getU32 } from '../records/fields.ts';
 import { expiryKey, GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
-import { isValidRecord, recordExpiresAt, recordVersion } from '../records/record-table.ts';
+import { isValidRecord, recordExpiresAt, recordVersion } from '../records/record-format.ts';
 import { isValidRow } from '../sessions/session-row.ts';
 import { Shard } from '../shards/shard.ts';
 import { readShard } from '../shards/shard-record.ts';
-import { isValidSystemItem } from '../system/system-items.ts';
+import { isValidSystemItem } from '../system/system-format.ts';
 
-const HASH_BYTES = 8;
 const itemScratch = new Scratch();
 
 /** The items of a shard are wrong or missing although their checksums are valid, so a read would not notice. */
@@ -127,8 +126,7 @@ export class ShardCheck implements StateCheck {
     this.#require(isValidRecord(value), 'a record is malformed');
     this.#require(this.#addItem(this.#records, name, value), 'a record does not match its hash');
     this.#recordCount++;
-    if (recordVersion(value) <= (this.#shard.mark?.fields.revision ?? 0))
-      this.#marked.add(this.#hasher.high, this.#hasher.low);
+    if (recordVersion(value) <= (this.#shard.mark?.fields.revision ?? 0)) addStoredHash(this.#marked, value);
     const expiresAt = recordExpiresAt(value);
     if (expiresAt !== 0)
       this.#add(this.#expectedExpiries, expiryKey(this.#shard.expiryHead, expiresAt, name));
@@ -136,12 +134,11 @@ export class ShardCheck implements StateCheck {
 
   /** Returns whether the recomputed hash equals the one at the end of the stored item. */
   #addItem(sum: DigestSum, name: Uint8Array, stored: Uint8Array): boolean {
-    const hashAt = stored.length - HASH_BYTES;
-    const item = itemScratch.take(name.length + hashAt);
+    const item = itemScratch.take(name.length + stored.length);
     item.set(name);
-    item.set(stored.subarray(0, hashAt), name.length);
-    this.#add(sum, item);
-    return this.#hasher.low === getU32(stored, hashAt) && this.#hasher.high === getU32(stored, hashAt + 4);
+    item.set(stored, name.length);
+    addStoredHash(sum, stored);
+    return matchesHash(this.#hasher, item);
   }
 
   #add(sum: DigestSum, bytes: Uint8Array): void {

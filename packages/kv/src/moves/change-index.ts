@@ -1,6 +1,8 @@
 import { assert, Scratch } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { type LiveItemKind, limits } from '@flotilla/wire';
+import { ItemKind, type LiveItemKind, limits } from '@flotilla/wire';
+import { itemRevision } from '../items/item-codec.ts';
+import type { ItemHandle } from '../items/item-handle.ts';
 import { getOrdered, getU32, setOrdered, setU32 } from '../records/fields.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
 import type { OpenExport } from '../shards/shard.ts';
@@ -20,6 +22,8 @@ import type { OpenExport } from '../shards/shard.ts';
 
 /** Fixed overhead per entry. An entry's weight is this plus the size of its item. */
 const CHANGE_BYTES = 64;
+/** Limits the reads that the tombstones of one delta cause to 16 MiB. */
+const REMOVED_PER_WEIGHT = 64;
 const KIND_AT = 8;
 const NAME_AT = 9;
 const VALUE_BYTES = 4;
@@ -54,6 +58,11 @@ export function changeWeight(value: Uint8Array): number {
   return CHANGE_BYTES + getU32(value, 0);
 }
 
+/** The target reads each record or system item that a tombstone removes, so the tombstone weighs a part of it. */
+function tombstoneBytes({ kind, storedBytes }: ItemHandle): number {
+  return kind === ItemKind.row ? 0 : Math.floor(storedBytes / REMOVED_PER_WEIGHT);
+}
+
 export class ChangeIndex {
   readonly #store: StateStore;
   readonly #scratch = new Scratch();
@@ -62,26 +71,18 @@ export class ChangeIndex {
     this.#store = store;
   }
 
-  /**
-   * Records that an item was written or deleted at `revision`. `former` is its previous revision, or 0 if it
-   * did not exist. Byte counts include the name and the stored item.
-   */
-  record(
-    open: OpenExport,
-    kind: LiveItemKind,
-    name: Uint8Array,
-    former: number,
-    formerBytes: number,
-    revision: number,
-    bytes: number,
-  ): void {
+  /** Records that `item` is about to be replaced by `stored`, or deleted at `shardRevision` if `stored` is undefined. */
+  record(open: OpenExport, item: ItemHandle, stored: Uint8Array | undefined, shardRevision: number): void {
+    const { kind, name, revision: former } = item;
+    const revision = stored === undefined ? shardRevision : itemRevision(kind, stored);
+    const bytes = name.length + (stored?.length ?? tombstoneBytes(item));
     assert(revision > open.r0, () => `change at revision ${revision} is not after export start ${open.r0}`);
     const length = open.head.length + NAME_AT + name.length;
     if (former > open.r0) {
       const key = this.#scratch.take(length);
       this.#writeKey(key, open, former, kind, name);
       this.#store.delete(key);
-      addWeight(open, former, -CHANGE_BYTES - formerBytes);
+      addWeight(open, former, -CHANGE_BYTES - name.length - item.storedBytes);
     }
     const entry = this.#scratch.take(length + VALUE_BYTES);
     this.#writeKey(entry, open, revision, kind, name);

@@ -1,19 +1,12 @@
 import { assert, EMPTY_BYTES, hexEncode, Writer } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
-import {
-  ItemKind,
-  type LiveItemKind,
-  limits,
-  sealDelta,
-  writeDeletedItem,
-  writeItem,
-  writePage,
-} from '@flotilla/wire';
-import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import { limits, sealDelta, writeDeletedItem, writeItem, writePage } from '@flotilla/wire';
+import { itemRevision } from '../items/item-codec.ts';
+import { deletedKindOf } from '../items/item-kinds.ts';
+import { scanItems } from '../items/item-scan.ts';
+import { keyUnder } from '../records/keys.ts';
 import type { OpenExport, Shard } from '../shards/shard.ts';
 import type { ChangeIndex, ListLimit } from './change-index.ts';
-import { cursorAt } from './cursor.ts';
-import { deletedKindOf, itemHead, itemRevision } from './item-kinds.ts';
 
 /**
  * Reads pages and deltas of an exported shard from the current state. No read view is held between pages, and
@@ -55,48 +48,17 @@ export class CopyReader {
   ): Uint8Array {
     const pageBytesMax = Math.min(bytesMax, this.#chunkBytes);
     const head = { moveId, shard: shard.number, cursor, view: shard.revision };
-    const kind = cursor[0] ?? ItemKind.record;
-    const name = cursor.subarray(1);
     const write = (items: Writer): { readonly next: Uint8Array; readonly isLast: boolean } => {
-      const bounds = { begin: items.length, end: items.length + pageBytesMax };
-      let next: Uint8Array | undefined;
-      if (kind <= ItemKind.record) {
-        const from = kind === ItemKind.record ? name : EMPTY_BYTES;
-        next = this.#fill(items, bounds, shard.recordHead, ItemKind.record, from);
-      }
-      if (next === undefined && kind <= ItemKind.row) {
-        const from = kind === ItemKind.row ? name : EMPTY_BYTES;
-        next = this.#fill(items, bounds, shard.rowHead, ItemKind.row, from);
-      }
-      if (next === undefined && kind <= ItemKind.system) {
-        const from = kind === ItemKind.system ? name : EMPTY_BYTES;
-        next = this.#fill(items, bounds, shard.systemHead, ItemKind.system, from);
-      }
+      const begin = items.length;
+      const next = scanItems(this.#store, shard, cursor, (kind, name, stored) => {
+        const used = items.length - begin;
+        if (used > 0 && used + ITEM_HEAD_BYTES + name.length + stored.length > pageBytesMax) return false;
+        writeItem(items, kind, name, stored);
+        return true;
+      });
       return { next: next ?? EMPTY_BYTES, isLast: next === undefined };
     };
     return writePage(head, pageBytesMax, write, this.#hasher);
-  }
-
-  /** Appends items starting at `name`. Returns the cursor of the first item that does not fit, if any. */
-  #fill(
-    items: Writer,
-    bounds: { readonly begin: number; readonly end: number },
-    head: Uint8Array,
-    kind: LiveItemKind,
-    name: Uint8Array,
-  ): Uint8Array | undefined {
-    let next: Uint8Array | undefined;
-    this.#store.scan(keyUnder(head, name), kindPrefixEnd(head), (key, stored) => {
-      const itemBytes = ITEM_HEAD_BYTES + key.length - head.length + stored.length;
-      const name = key.subarray(head.length);
-      if (items.length > bounds.begin && items.length + itemBytes > bounds.end) {
-        next = cursorAt(kind, name);
-        return false;
-      }
-      writeItem(items, kind, name, stored);
-      return true;
-    });
-    return next;
   }
 
   /** Returns the next chunk of changes after revision `from`. */
@@ -121,7 +83,7 @@ export class CopyReader {
     const deleted = new Set<string>();
     for (let at = changes.length - 1; at >= 0; at--) {
       const { revision, kind, name } = changes[at] as (typeof changes)[number];
-      const stored = this.#store.get(keyUnder(itemHead(shard, kind), name));
+      const stored = this.#store.get(keyUnder(shard.headOf(kind), name));
       if (stored === undefined) {
         const known = `${kind} ${hexEncode(name)}`;
         if (deleted.has(known)) continue;

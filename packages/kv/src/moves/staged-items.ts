@@ -8,11 +8,11 @@ import {
   SESSION_BYTES,
   supports,
 } from '@flotilla/wire';
-import { getU32 } from '../records/fields.ts';
-import { type EncodedRecord, isValidRecord } from '../records/record-table.ts';
+import { itemRevision, matchesHash } from '../items/item-codec.ts';
+import { liveKindOf } from '../items/item-kinds.ts';
+import { isValidRecord } from '../records/record-format.ts';
 import { isValidRow } from '../sessions/session-row.ts';
-import { isValidSystemItem } from '../system/system-items.ts';
-import { itemRevision, liveKindOf } from './item-kinds.ts';
+import { isValidSystemItem } from '../system/system-format.ts';
 
 /**
  * Decodes the items of a page or delta for staging. All items are verified before any is stored, so one
@@ -20,10 +20,10 @@ import { itemRevision, liveKindOf } from './item-kinds.ts';
  * detects corruption on the source's disk. Items are views into the chunk.
  */
 
-const HASH_BYTES = 8;
-
-export interface PresentItem extends EncodedRecord {
+export interface PresentItem {
   readonly kind: LiveItemKind;
+  readonly name: Uint8Array;
+  readonly stored: Uint8Array;
   readonly revision: number;
 }
 
@@ -75,13 +75,8 @@ function readItem(from: Reader, hasher: Hasher): StagedItem | undefined {
       const name = from.raw(nameBytes);
       const stored = from.raw(storedBytes);
       if (!isValidItem(kind, stored)) return undefined;
-      const hashAt = from.at - HASH_BYTES;
-      hasher.hash(from.bytes.subarray(nameAt, hashAt));
-      const { high: hashHi, low: hashLo } = hasher;
-      const isSame = getU32(from.bytes, hashAt) === hashLo && getU32(from.bytes, hashAt + 4) === hashHi;
-      if (!isSame) return undefined;
-      const revision = itemRevision(kind, stored);
-      return { kind, name, stored, hashHi, hashLo, revision };
+      if (!matchesHash(hasher, from.bytes.subarray(nameAt, from.at))) return undefined;
+      return { kind, name, stored, revision: itemRevision(kind, stored) };
     }
     default:
       // Unknown bytes are refused; a known kind without a case does not compile.

@@ -1,4 +1,4 @@
-import { compareBytes, DecodeError, equalBytes } from '@flotilla/base';
+import { compareBytes, DecodeError, equalBytes, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
   type Abort,
@@ -16,13 +16,11 @@ import {
   type Page,
   supports,
 } from '@flotilla/wire';
-import { keyUnder } from '../records/keys.ts';
-import type { RecordTable } from '../records/record-table.ts';
-import { subtractStoredRow } from '../sessions/session-row.ts';
+import { compareToCursor, cursorEnd } from '../items/cursor.ts';
+import { ItemHandle } from '../items/item-handle.ts';
+import { isLiveKind, liveKindOf } from '../items/item-kinds.ts';
+import type { ItemWriter } from '../items/item-writer.ts';
 import { type Shard, ShardState, type Staging } from '../shards/shard.ts';
-import { subtractSystemItem } from '../system/system-items.ts';
-import { compareToCursor, cursorEnd } from './cursor.ts';
-import { isLiveKind, itemHead, itemRevision, liveKindOf } from './item-kinds.ts';
 import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
 
 /**
@@ -37,21 +35,22 @@ import { type PresentItem, readItems, type StagedItem } from './staged-items.ts'
 export class MoveTarget {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
-  readonly #records: RecordTable;
+  readonly #writer: ItemWriter;
+  readonly #item = new ItemHandle(new Scratch());
   readonly #format: () => number;
   readonly #activated: (shard: Shard) => void;
 
   constructor(
     store: StateStore,
     hasher: Hasher,
-    records: RecordTable,
+    writer: ItemWriter,
     format: () => number,
     activated: (shard: Shard) => void,
   ) {
     this.#activated = activated;
     this.#store = store;
     this.#hasher = hasher;
-    this.#records = records;
+    this.#writer = writer;
     this.#format = format;
   }
 
@@ -85,10 +84,8 @@ export class MoveTarget {
     const items = readItems(page.items, this.#hasher, this.#format());
     if (items === undefined || !isOrderedRange(items, page) || !isKnownCursor(page, this.#format())) return;
     // Nothing is staged at or beyond the cursor, so no lookup is needed.
-    for (const item of items) {
-      if (item.kind === ItemKind.record) this.#records.add(shard, item);
-      else this.#addRow(shard, item);
-    }
+    for (const { kind, name, stored } of items)
+      this.#writer.replace(shard, this.#item.select(shard, kind, name), stored);
     const next = page.isLast ? cursorEnd(this.#format()) : page.next.slice();
     shard.moveCursor(next, page.isLast);
   }
@@ -106,36 +103,19 @@ export class MoveTarget {
     const items = readItems(delta.items, this.#hasher, this.#format());
     if (items === undefined) return;
     for (const item of items) {
-      const kind = liveKindOf(item.kind);
-      const isRecord = kind === ItemKind.record;
       // A later page covers this item and will be at least as recent as this delta.
-      if (compareToCursor(kind, item.name, staging.cursor) >= 0) continue;
-      if (isRecord) this.#applyRecord(shard, item);
-      else this.#applyRow(shard, item);
+      if (compareToCursor(liveKindOf(item.kind), item.name, staging.cursor) >= 0) continue;
+      this.#applyChange(shard, item);
     }
     shard.movePos(delta.to);
   }
 
   /** The higher revision wins. */
-  #applyRecord(shard: Shard, item: StagedItem): void {
-    this.#records.find(shard, item.name, 0);
-    if (this.#records.storedRevision >= item.revision) return;
-    if (item.kind === ItemKind.record) this.#records.adopt(item);
-    else this.#records.remove();
-  }
-
-  /** Applies a session row or a system item. */
-  #applyRow(shard: Shard, item: StagedItem): void {
-    const kind = liveKindOf(item.kind);
-    const key = keyUnder(itemHead(shard, kind), item.name);
-    const stored = this.#store.get(key);
-    if (stored !== undefined) {
-      if (itemRevision(kind, stored) >= item.revision) return;
-      if (kind === ItemKind.row) subtractStoredRow(shard, stored);
-      else subtractSystemItem(shard, stored);
-    }
-    if ('stored' in item) this.#addRow(shard, item);
-    else if (stored !== undefined) this.#store.delete(key);
+  #applyChange(shard: Shard, change: StagedItem): void {
+    const item = this.#item.select(shard, liveKindOf(change.kind), change.name);
+    item.describe(this.#store.get(item.key));
+    if (item.revision >= change.revision) return;
+    this.#writer.replace(shard, item, 'stored' in change ? change.stored : undefined);
   }
 
   activate(shard: Shard, step: Activate): MoveOutcome {
@@ -160,12 +140,6 @@ export class MoveTarget {
     if (isServingBy(shard, moveId)) return { answer: MoveAnswer.active };
     if (moveId > 0) shard.raiseFence(moveId);
     return { answer: MoveAnswer.aborted };
-  }
-
-  #addRow(shard: Shard, row: PresentItem): void {
-    if (row.kind === ItemKind.row) shard.rowCount++;
-    shard.rows.add(row.hashHi, row.hashLo);
-    this.#store.put(keyUnder(itemHead(shard, row.kind), row.name), row.stored);
   }
 }
 

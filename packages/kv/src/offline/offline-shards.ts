@@ -1,13 +1,15 @@
 import { EMPTY_BYTES, keyAfter, Writer } from '@flotilla/base';
-import type { Hasher, StateStore, StateView } from '@flotilla/ports';
+import { type Hasher, type StateStore, type StateView, scanPage } from '@flotilla/ports';
+import { ItemWriter } from '../items/item-writer.ts';
 import { ChangeIndex } from '../moves/change-index.ts';
 import { KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
-import { recordExpiresAt, recordValue } from '../records/record-table.ts';
+import { recordExpiresAt, recordValue } from '../records/record-format.ts';
 import { Shard, ShardState } from '../shards/shard.ts';
 import { readShard, writeShard } from '../shards/shard-record.ts';
 import type { ShardStatus } from '../shards/shard-status.ts';
 import { addSplitPoint, loadSplitPoints } from '../split/split-points.ts';
-import { SystemItems, SystemItemType } from '../system/system-items.ts';
+import { SystemItemType } from '../system/system-format.ts';
+import { SystemItems } from '../system/system-items.ts';
 
 /** Reads and changes the shards of a stopped replica, outside the log and the rules of moves. */
 
@@ -46,12 +48,13 @@ export function assignShards(
   for (const number of new Set([...known, ...assignment.epochs.keys()])) {
     const shard = new Shard(number, keys);
     const epoch = assignment.epochs.get(number);
-    if (epoch !== undefined) {
+    if (epoch === undefined) {
+      shard.raiseFence(assignment.fence);
+    } else {
       const stored = store.get(shard.key);
       if (stored !== undefined) readShard(stored, shard);
       serve(group, shard, epoch, assignment);
     }
-    shard.fence = assignment.fence;
     const out = new Writer(128);
     writeShard(out, shard);
     store.put(shard.key, out.take());
@@ -59,36 +62,23 @@ export function assignShards(
 }
 
 function serve(
-  group: StoredGroup,
+  { store, hasher }: StoredGroup,
   shard: Shard,
   epoch: number,
   { depth, fence, revision, index }: ShardAssignment,
 ): void {
+  const items = new SystemItems(store, hasher, new ItemWriter(store, hasher, new ChangeIndex(store)));
   const mayLackDepth = shard.state === ShardState.absent || shard.staging?.isComplete === false;
   if (shard.state === ShardState.absent) shard.activateEmpty(fence, epoch, index);
-  if (shard.state === ShardState.importing) dropWatchItems(group, shard);
-  shard.state = ShardState.serving;
-  shard.moveId = fence;
-  shard.epoch = epoch;
-  shard.revision = revision;
-  shard.hintGid = 0;
-  shard.hintEpoch = 0;
-  shard.openExport = undefined;
-  shard.staging = undefined;
-  shard.mark = undefined;
-  shard.split = undefined;
-  if (mayLackDepth) raiseDepth(group, shard, depth);
-}
-
-function raiseDepth({ store, hasher }: StoredGroup, shard: Shard, depth: number): void {
-  const items = new SystemItems(store, hasher, new ChangeIndex(store));
+  if (shard.state === ShardState.importing) dropWatchItems(items, shard);
+  shard.recover(fence, epoch, revision);
+  if (!mayLackDepth) return;
   loadSplitPoints(store, shard);
   while (shard.depth < depth) addSplitPoint(items, shard);
 }
 
 /** The items of a staged copy are from different revisions, so its history may have gaps. */
-function dropWatchItems({ store, hasher }: StoredGroup, shard: Shard): void {
-  const items = new SystemItems(store, hasher, new ChangeIndex(store));
+function dropWatchItems(items: SystemItems, shard: Shard): void {
   for (const type of [SystemItemType.feed, SystemItemType.event]) {
     const ids: Uint8Array[] = [];
     items.scan(shard, type, EMPTY_BYTES, (id) => ids.push(id.slice()) > 0);
@@ -113,23 +103,24 @@ export function* storedRecords(
   const head = new KeySpace(prefix).head(shard, generation, Kind.record);
   let from = head;
   let to = kindPrefixEnd(head);
-  for (let bytes = PAGE_BYTES; bytes >= PAGE_BYTES; ) {
+  for (;;) {
     const page: StoredRecord[] = [];
-    bytes = 0;
-    const visit = (key: Uint8Array, stored: Uint8Array): boolean => {
+    let bytes = 0;
+    const take = (key: Uint8Array, stored: Uint8Array): boolean => {
+      if (bytes >= PAGE_BYTES) return false;
       page.push({
         key: Uint8Array.from(key.subarray(head.length)),
         value: Uint8Array.from(recordValue(stored)),
         expiresAt: recordExpiresAt(stored),
       });
       bytes += key.length + stored.length;
-      if (bytes < PAGE_BYTES) return true;
-      if (reverse) to = Uint8Array.from(key);
-      else from = keyAfter(key);
-      return false;
+      return true;
     };
     try {
-      state.scan(from, to, visit, { reverse });
+      const next = scanPage(state, from, to, take, { reverse });
+      if (next === undefined) return;
+      if (reverse) to = keyAfter(next);
+      else from = next;
     } finally {
       yield* page;
     }

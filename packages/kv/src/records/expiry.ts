@@ -1,8 +1,8 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { ItemKind, SESSION_BYTES, sessionLimits } from '@flotilla/wire';
-import type { ChangeIndex } from '../moves/change-index.ts';
-import { rowDueAt, storedRowRevision, subtractStoredRow } from '../sessions/session-row.ts';
+import { ItemHandle } from '../items/item-handle.ts';
+import { rowDueAt } from '../sessions/session-row.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import { heldExpiry } from '../transactions/shard-transactions.ts';
@@ -78,7 +78,6 @@ export function removeExpired(
   store: StateStore,
   records: RecordTable,
   sessions: SessionTable,
-  changes: ChangeIndex,
   shard: Shard,
   now: number,
   format: number,
@@ -88,8 +87,7 @@ export function removeExpired(
   if (shard.nextDue > now) return 0;
   let bytes = 0;
   const names: Uint8Array[] = [];
-  const expiredRows: { readonly session: Uint8Array; readonly revision: number; readonly bytes: number }[] =
-    [];
+  const rows: ItemHandle[] = [];
   const count = collectExpired(
     store,
     shard,
@@ -98,32 +96,20 @@ export function removeExpired(
     itemsMax,
     (name) => names.push(name),
     (session, stored) => {
-      expiredRows.push({
-        session,
-        revision: storedRowRevision(stored),
-        bytes: SESSION_BYTES + stored.length,
-      });
-      subtractStoredRow(shard, stored);
+      const row = new ItemHandle().select(shard, ItemKind.row, session);
+      row.describe(stored);
+      rows.push(row);
     },
   );
   if (count > 0) {
-    shard.revision++;
-    shard.dirty = true;
+    shard.advanceRevision();
     for (const name of names) {
       records.find(shard, name, now);
       bytes += records.storedBytes;
       records.remove();
       if (bytes >= bytesMax) break;
     }
-    const open = shard.openExport;
-    for (const { session, revision, bytes } of expiredRows) {
-      if (open !== undefined) {
-        changes.record(open, ItemKind.row, session, revision, bytes, shard.revision, SESSION_BYTES);
-      }
-      store.delete(keyUnder(shard.rowHead, session));
-      sessions.evict(shard, session);
-      shard.split?.mirrorDelete(store, ItemKind.row, session);
-    }
+    for (const row of rows) sessions.delete(shard, row);
   }
   findNextDue(store, shard, shard.nextDue);
   return bytes;

@@ -159,17 +159,11 @@ export class RestoreApplier {
     const { writes } = prepareIn(intent).part;
     for (const { key } of writes) this.#checkPlacement(shard, key);
     for (const { key, value, ttl } of writes) {
-      shard.revision++;
-      shard.dirty = true;
+      shard.advanceRevision();
       records.find(shard, key, time);
       this.#work += records.storedBytes + ITEM_WORK;
-      if (value === undefined) {
-        records.remove();
-        continue;
-      }
-      const createVersion = records.version === 0 ? shard.revision : records.createVersion;
-      const expiresAt = records.expiryOf(ttl);
-      records.write(shard.revision, createVersion, expiresAt, EMPTY_BYTES, value);
+      if (value === undefined) records.remove();
+      else records.write(records.expiryOf(ttl), EMPTY_BYTES, value);
     }
   }
 

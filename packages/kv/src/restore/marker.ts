@@ -1,7 +1,8 @@
 import { EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { type Digest, limits, RestorePhase, restoreLimits } from '@flotilla/wire';
 import type { Shard } from '../shards/shard.ts';
-import { type SystemItems, SystemItemType } from '../system/system-items.ts';
+import { SystemItemType } from '../system/system-format.ts';
+import type { SystemItems } from '../system/system-items.ts';
 
 /**
  * The system item that records the restore of a shard. It stays after the restore has finished.
@@ -41,7 +42,7 @@ export function writeMarker(
   shard: Shard,
   marker: Omit<RestoreMarker, 'digest'> | undefined,
 ): void {
-  shard.revision++;
+  shard.advanceRevision();
   if (marker === undefined) {
     items.delete(shard, SystemItemType.restore, EMPTY_BYTES);
   } else {

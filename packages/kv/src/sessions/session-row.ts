@@ -1,8 +1,10 @@
 import { assert, EMPTY_BYTES, type Scratch } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { SESSION_BYTES, sessionLimits, sessionOpenedAt } from '@flotilla/wire';
+import { ItemKind, SESSION_BYTES, sessionLimits, sessionOpenedAt } from '@flotilla/wire';
 import { isStoredStatus, type Outcome, toStoredStatus } from '../commands/outcome.ts';
-import { getU16, getU32, getU53, isU53, setU16, setU32, setU53 } from '../records/fields.ts';
+import { HASH_BYTES, itemRevision, sealItem } from '../items/item-codec.ts';
+import { ItemHandle } from '../items/item-handle.ts';
+import { getU16, getU53, isU53, setU16, setU53 } from '../records/fields.ts';
 import type { Shard } from '../shards/shard.ts';
 import { StoredResults } from './stored-results.ts';
 
@@ -11,13 +13,11 @@ import { StoredResults } from './stored-results.ts';
  * which no command executes.
  *
  * Stored: floor u53 · revision u53 · (seq - floor u16 · status u8 · version u53 · [extra])… · item hash u64,
- * with results in ascending seq order. Bit 7 of the status indicates an extra: length u16 · bytes. The item
- * hash covers the session ID and the rest of the row. The encoding depends only on the content, so replicas
- * that flush at different times store identical bytes.
+ * with results in ascending seq order. Bit 7 of the status indicates an extra: length u16 · bytes.
+ * The encoding depends only on the content, so replicas that flush at different times store identical bytes.
  */
 const HEAD_BYTES = 16;
 const RESULT_BYTES = 11;
-const HASH_BYTES = 8;
 const HAS_EXTRA = 0x80;
 /** Approximate memory overhead of a row, for cache accounting. */
 const ROW_MEMORY_BYTES = 400;
@@ -30,7 +30,8 @@ export class SessionRow {
   readonly shard: Shard;
   readonly generation: number;
   readonly session: Uint8Array;
-  readonly key: Uint8Array;
+  /** The row as it is stored, which is older than this object while `dirty` is set. */
+  readonly item: ItemHandle;
   floor = 0;
   /** Revision of the last command that touched the row. */
   revision = 0;
@@ -38,17 +39,12 @@ export class SessionRow {
   /** Bytes charged to the cache for this row. */
   countedBytes = 0;
   readonly #results = new StoredResults();
-  /** The stored row as reflected in the shard's digest and change index; 0 until the row is first stored. */
-  storedRevision = 0;
-  storedBytes = 0;
-  #hashHi = 0;
-  #hashLo = 0;
 
-  constructor(shard: Shard, session: Uint8Array, key: Uint8Array) {
+  constructor(shard: Shard, session: Uint8Array) {
     this.shard = shard;
     this.generation = shard.generation;
     this.session = session;
-    this.key = key;
+    this.item = new ItemHandle().select(shard, ItemKind.row, session);
   }
 
   get memoryBytes(): number {
@@ -72,7 +68,7 @@ export class SessionRow {
     this.revision = revision;
   }
 
-  /** Encodes the row into `scratch` and updates the shard's row digest. */
+  /** Encodes the row into `scratch`. */
   encode(hasher: Hasher, scratch: Scratch): Uint8Array {
     const { count, extraCount, extraBytes } = this.#results;
     const length =
@@ -83,17 +79,7 @@ export class SessionRow {
     setU53(item, SESSION_BYTES + 8, this.revision);
     let end = SESSION_BYTES + HEAD_BYTES;
     for (let index = 0; index < count; index++) end = this.#encodeResult(item, end, index);
-    hasher.hash(item.subarray(0, end));
-    setU32(item, end, hasher.low);
-    setU32(item, end + 4, hasher.high);
-    const { rows } = this.shard;
-    if (this.storedBytes > 0) rows.subtract(this.#hashHi, this.#hashLo);
-    this.storedRevision = this.revision;
-    this.storedBytes = length - SESSION_BYTES;
-    this.#hashHi = hasher.high;
-    this.#hashLo = hasher.low;
-    rows.add(this.#hashHi, this.#hashLo);
-    return item.subarray(SESSION_BYTES);
+    return sealItem(hasher, item, SESSION_BYTES);
   }
 
   #encodeResult(item: Uint8Array, at: number, index: number): number {
@@ -112,7 +98,7 @@ export class SessionRow {
     const end = stored.length - HASH_BYTES;
     assert(end >= HEAD_BYTES, () => `stored session row is too short: ${stored.length} bytes`);
     this.floor = getU53(stored, 0);
-    this.revision = storedRowRevision(stored);
+    this.revision = itemRevision(ItemKind.row, stored);
     let at = HEAD_BYTES;
     while (at < end) {
       const seq = this.floor + getU16(stored, at);
@@ -128,21 +114,14 @@ export class SessionRow {
       this.#results.add(seq, { status: toStoredStatus(status & ~HAS_EXTRA), version, extra });
     }
     assert(at === end, 'a stored session row ends inside a result');
-    this.storedRevision = this.revision;
-    this.storedBytes = stored.length;
-    this.#hashLo = getU32(stored, end);
-    this.#hashHi = getU32(stored, end + 4);
+    this.item.describe(stored);
   }
-}
-
-export function storedRowRevision(stored: Uint8Array): number {
-  return getU53(stored, 8);
 }
 
 /** Returns whether the bytes are a well-formed stored session row. */
 export function isValidRow(stored: Uint8Array): boolean {
   const end = stored.length - HASH_BYTES;
-  if (end < HEAD_BYTES || !isU53(stored, 0) || !isU53(stored, 8) || storedRowRevision(stored) === 0)
+  if (end < HEAD_BYTES || !isU53(stored, 0) || !isU53(stored, 8) || itemRevision(ItemKind.row, stored) === 0)
     return false;
   let next = 0;
   let at = HEAD_BYTES;
@@ -157,11 +136,4 @@ export function isValidRow(stored: Uint8Array): boolean {
     if ((status & HAS_EXTRA) !== 0) at += at + 2 > end ? 2 : 2 + getU16(stored, at);
   }
   return at === end;
-}
-
-/** Subtracts a stored row from the shard's digest and row count. */
-export function subtractStoredRow(shard: Shard, stored: Uint8Array): void {
-  const at = stored.length - HASH_BYTES;
-  shard.rows.subtract(getU32(stored, at + 4), getU32(stored, at));
-  shard.rowCount--;
 }

@@ -1,11 +1,12 @@
-import { Prng, Scratch, Xxh64 } from '@flotilla/base';
+import { must, Prng, Scratch, Xxh64 } from '@flotilla/base';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { SESSION_BYTES, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { emptyOutcome, type Outcome } from '../commands/outcome.ts';
+import { ItemWriter } from '../items/item-writer.ts';
 import { ChangeIndex } from '../moves/change-index.ts';
 import { getU53 } from '../records/fields.ts';
-import { KeySpace, keyUnder } from '../records/keys.ts';
+import { KeySpace } from '../records/keys.ts';
 import { Shard } from '../shards/shard.ts';
 import { PREFIX, sessionOf } from '../testing/rig.ts';
 import { SessionRow } from './session-row.ts';
@@ -42,7 +43,9 @@ class Table {
   readonly table: SessionTable;
 
   constructor(bytesMax = 1 << 20) {
-    this.table = new SessionTable(this.store, new Xxh64(), new ChangeIndex(this.store), bytesMax);
+    const hasher = new Xxh64();
+    const writer = new ItemWriter(this.store, hasher, new ChangeIndex(this.store));
+    this.table = new SessionTable(this.store, hasher, writer, bytesMax);
   }
 
   write(session: Uint8Array, seq: number, version: number): void {
@@ -97,8 +100,10 @@ describe('the cache of session rows', () => {
     const session = sessionOf(1000);
     rows.write(session, 0, 1);
     rows.table.flush();
-    rows.store.delete(keyUnder(rows.shard.rowHead, session));
-    rows.table.evict(rows.shard, session);
+    rows.table.delete(
+      rows.shard,
+      must(rows.table.find(rows.shard, session, mixSession(session)), 'the row').item,
+    );
     expect(rows.table.find(rows.shard, session, mixSession(session))).toBeUndefined();
   });
 
@@ -139,8 +144,7 @@ describe('the cache of session rows', () => {
 
 describe('a session row', () => {
   function row(shard: Shard): SessionRow {
-    const session = sessionOf(1000);
-    return new SessionRow(shard, session, keyUnder(shard.rowHead, session));
+    return new SessionRow(shard, sessionOf(1000));
   }
 
   test('has an encoding that depends only on its content', () => {
@@ -175,18 +179,15 @@ describe('a session row', () => {
   });
 
   test('contributes only its latest encoding to the digest', () => {
-    const hasher = new Xxh64();
-    const often = serving();
-    const once = serving();
-    const busy = row(often);
+    const often = new Table();
+    const once = new Table();
     for (let seq = 0; seq < 5; seq++) {
-      busy.storeResult(seq, 0, seq, ok(seq));
-      busy.encode(hasher, new Scratch());
+      for (const rows of [often, once]) rows.write(sessionOf(1000), seq, seq);
+      often.table.flush();
     }
-    const lazy = row(once);
-    for (let seq = 0; seq < 5; seq++) lazy.storeResult(seq, 0, seq, ok(seq));
-    lazy.encode(hasher, new Scratch());
-    expect(often.rows.value()).toEqual(once.rows.value());
+    once.table.flush();
+    expect(often.shard.rows.value()).toEqual(once.shard.rows.value());
+    expect([often.shard.rowCount, once.shard.rowCount]).toEqual([1, 1]);
   });
 
   test('stays small as its floor advances', () => {

@@ -1,9 +1,9 @@
 import { assert, equalBytes, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
-import { ItemKind, SESSION_BYTES } from '@flotilla/wire';
-import type { ChangeIndex } from '../moves/change-index.ts';
+import { ItemKind } from '@flotilla/wire';
+import { ItemHandle } from '../items/item-handle.ts';
+import type { ItemWriter } from '../items/item-writer.ts';
 import { getU32 } from '../records/fields.ts';
-import { keyUnder } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 import { rowDueAt, SessionRow } from './session-row.ts';
 
@@ -22,7 +22,8 @@ const rowScratch = new Scratch();
 export class SessionTable {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
-  readonly #changes: ChangeIndex;
+  readonly #writer: ItemWriter;
+  readonly #lookup = new ItemHandle(new Scratch());
   readonly #bytesMax: number;
   #young: Map<number, SessionRow> = new Map();
   #old: Map<number, SessionRow> = new Map();
@@ -31,8 +32,8 @@ export class SessionTable {
   /** Mirroring a row reads the store, which the flush at the end of a storage transaction must not do. */
   #hasRowToMirror = false;
 
-  constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex, bytesMax: number) {
-    this.#changes = changes;
+  constructor(store: StateStore, hasher: Hasher, writer: ItemWriter, bytesMax: number) {
+    this.#writer = writer;
     this.#store = store;
     this.#hasher = hasher;
     this.#bytesMax = bytesMax;
@@ -47,17 +48,16 @@ export class SessionTable {
       if (row !== undefined && isRowOf(row, shard, session)) this.#insert(slot, row);
     }
     if (row !== undefined && isRowOf(row, shard, session)) return row;
-    const key = keyUnder(shard.rowHead, session);
-    const stored = this.#store.get(key);
+    const stored = this.#store.get(this.#lookup.select(shard, ItemKind.row, session).key);
     if (stored === undefined) return undefined;
-    const read = new SessionRow(shard, session.slice(), key);
+    const read = new SessionRow(shard, session.slice());
     read.decode(stored);
     this.#insert(slot, read);
     return read;
   }
 
   create(shard: Shard, session: Uint8Array, mix: number): SessionRow {
-    const row = new SessionRow(shard, session.slice(), keyUnder(shard.rowHead, session));
+    const row = new SessionRow(shard, session.slice());
     this.#insert(slotOf(shard, mix), row);
     shard.rowCount++;
     const dueAt = rowDueAt(session);
@@ -91,28 +91,15 @@ export class SessionTable {
   }
 
   #write(row: SessionRow): void {
-    const { shard, session, storedRevision, storedBytes } = row;
+    const { shard, item } = row;
     assert(
       row.generation === shard.generation,
       () => `dirty session row belongs to stale generation ${row.generation}`,
     );
-    const stored = row.encode(this.#hasher, rowScratch);
-    this.#store.put(row.key, stored);
+    // `create` has counted a new row, and the writer counts it again.
+    if (!item.exists) shard.rowCount--;
+    this.#writer.replace(shard, item, row.encode(this.#hasher, rowScratch));
     row.dirty = false;
-    shard.split?.mirrorPut(this.#store, this.#hasher, ItemKind.row, session, stored);
-    if (shard.openExport !== undefined) {
-      const former = SESSION_BYTES + storedBytes;
-      const now = SESSION_BYTES + stored.length;
-      this.#changes.record(
-        shard.openExport,
-        ItemKind.row,
-        session,
-        storedRevision,
-        former,
-        row.revision,
-        now,
-      );
-    }
     this.#count(row);
   }
 
@@ -138,9 +125,10 @@ export class SessionTable {
     this.#youngBytes = 0;
   }
 
-  /** Evicts a row that was deleted from the store. No row may be dirty. */
-  evict(shard: Shard, session: Uint8Array): void {
-    const slot = slotOf(shard, mixSession(session));
+  /** Deletes a stored row from the store and the cache. No row may be dirty. */
+  delete(shard: Shard, item: ItemHandle): void {
+    this.#writer.replace(shard, item, undefined);
+    const slot = slotOf(shard, mixSession(item.name));
     this.#youngBytes -= this.#young.get(slot)?.countedBytes ?? 0;
     this.#young.delete(slot);
     this.#old.delete(slot);

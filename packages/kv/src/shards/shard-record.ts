@@ -4,6 +4,7 @@ import { readMarkFields, writeMarkFields } from '../backup/mark.ts';
 import { KeySpace } from '../records/keys.ts';
 import type { Split } from '../split/split.ts';
 import { Shard, ShardState } from './shard.ts';
+import type { ShardCopy } from './shard-copy.ts';
 
 /**
  * The stored record of a shard:
@@ -100,14 +101,14 @@ function readCopy(from: Reader, shard: Shard): void {
   };
 }
 
-function writeTotals(out: Writer, shard: Shard): void {
+function writeTotals(out: Writer, shard: ShardCopy): void {
   writeDigests(out, shard);
   out.u53(shard.recordCount);
   out.u53(shard.recordBytes);
   out.u53(shard.rowCount);
 }
 
-function readTotals(from: Reader, shard: Shard): void {
+function readTotals(from: Reader, shard: ShardCopy): void {
   for (const sum of [shard.records, shard.rows]) {
     sum.hi = from.u32();
     sum.lo = from.u32();

@@ -1,15 +1,26 @@
 import { assert, compareBytes, must } from '@flotilla/base';
-import { DigestSum, type SplitPoint } from '@flotilla/wire';
+import type { SplitPoint } from '@flotilla/wire';
 import { Mark, type MarkFields } from '../backup/mark.ts';
-import { GroupKind, type KeySpace, Kind } from '../records/keys.ts';
+import { GROUP_SHARD, GroupKind, type KeySpace, Kind } from '../records/keys.ts';
 import { Split } from '../split/split.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import type { ShardFeeds } from '../watch/shard-feeds.ts';
+import { ShardCopy } from './shard-copy.ts';
 
 /**
- * State of one shard in one group. Unless noted otherwise, fields are replicated: identical on all replicas,
- * stored in the shard record and included in snapshots. This file defines the state transitions; `MoveSource`,
- * `MoveTarget` and `SplitApplier` decide which one an entry triggers.
+ * What a group has of a shard.
+ *
+ * - Absent: no copy. Only the fence and the redirect hint remain.
+ * - Importing: an incomplete copy that a move is staging. Clients wait.
+ * - Serving: the copy that clients read and write. At most one group of the cluster is in this state.
+ * - Frozen: the final copy of a move's source. It never changes, and clients are redirected.
+ *
+ *     Absent                     → Serving     `activateEmpty`; `finishSplit`, for the upper half
+ *     Absent, Importing, Frozen  → Importing   `beginImport`
+ *     Importing                  → Serving     `activate`
+ *     Serving                    → Frozen      `freeze`
+ *     Importing, Frozen          → Absent      `becomeAbsent`
+ *     any with a copy            → Serving     `recover`, only while the store is stopped
  */
 export const ShardState = { absent: 0, importing: 1, serving: 2, frozen: 3 } as const;
 export type ShardState = (typeof ShardState)[keyof typeof ShardState];
@@ -38,64 +49,99 @@ export interface Staging {
   pos: number;
 }
 
-export class Shard {
-  readonly number: number;
+/**
+ * One shard in one group. The methods are its transitions and `check` asserts its invariants. `MoveSource`, `MoveTarget`,
+ * `SplitApplier` and `BackupTable` decide which transition an entry triggers.
+ *
+ * The totals of `ShardCopy` describe the staged items while Importing, and are 0 while Absent.
+ */
+export class Shard extends ShardCopy {
+  // Replicated fields. They are stored in the shard record, and are equal on all replicas at equal log indexes.
+
   state: ShardState = ShardState.absent;
-  /** Highest move ID closed in this group. Never decreases and is never deleted. */
+  /**
+   * The highest ID of a move or split that is closed in this group. A step with an ID up to it cannot start or activate a
+   * copy. In all states. No entry lowers it and it outlives the copy, because a step may be delayed for any time.
+   */
   fence = 0;
-  /** Redirect hint for clients; 0 if unknown. */
+  /**
+   * The group and epoch to which clients are redirected.
+   *
+   * - Frozen: the target of the move, and `epoch + 1`.
+   * - Absent, Importing: as of the last freeze, so possibly outdated; 0 if there was none.
+   * - Serving: 0.
+   */
   hintGid = 0;
   hintEpoch = 0;
-  /** The move that activated the copy (Serving), is importing it (Importing) or froze it (Frozen). */
+  /**
+   * - Importing: the move that stages the copy. Invariant: `moveId > fence`.
+   * - Serving: the move or split that activated the copy. Invariant: `moveId <= fence`.
+   * - Frozen: the move that froze the copy. Invariant: `moveId <= fence`.
+   * - Absent: 0.
+   */
   moveId = 0;
+  /**
+   * Increases with every move and split.
+   *
+   * - Serving: the epoch that requests must name.
+   * - Importing: the epoch at which the copy will serve.
+   * - Frozen: the epoch at which it served.
+   * - Absent: 0.
+   */
   epoch = 0;
-  /** Log index of the entry that created this copy. */
-  generation = 0;
+  /**
+   * - Serving: the number of the last change. It never decreases, across moves and splits, and no item has a higher one.
+   * - Frozen: final. The target activates at exactly this revision.
+   * - Importing, Absent: 0. The progress of an import is `staging.pos`.
+   */
   revision = 0;
-  /** Lower bound on the shard's log time, carried across moves. When Frozen, the shard's final time. */
+  /**
+   * - Serving: the shard's log time is the higher of this and the group's, so it does not go back after a move or restore.
+   * - Frozen: the shard's final log time, which becomes the target's floor.
+   * - Importing, Absent: 0.
+   */
   timeFloor = 0;
-  readonly records: DigestSum = new DigestSum();
-  /** Covers the session rows and the system items. */
-  readonly rows: DigestSum = new DigestSum();
-  recordCount = 0;
-  /** Keys and values, without overhead. */
-  recordBytes = 0;
-  rowCount = 0;
+  /**
+   * - Serving: set while a move copies the shard. Invariant: `openExport.moveId > fence`.
+   * - Frozen: always set, because the target still needs the last changes. Invariant: `openExport.moveId === moveId`.
+   * - Importing, Absent: undefined.
+   *
+   * Invariant: `openExport.r0 <= revision`.
+   */
   openExport: OpenExport | undefined = undefined;
+  /** Invariant: set exactly while Importing. */
   staging: Staging | undefined = undefined;
-  /** The highest backup attempt that has reached this copy; 0 if none has. */
+  /** The highest backup attempt that has reached this copy, or 0. No attempt up to it can mark the copy again. */
   backupAttempt = 0;
-  /** Set while that attempt needs the shard. A marked shard cannot freeze. */
+  /** Set while `backupAttempt` needs the shard. Invariant: only while Serving, so a mark delays a freeze. */
   mark: Mark | undefined = undefined;
-  /** Set while a serving copy is being divided. It cannot move meanwhile. */
+  /** Set while the copy is being divided. Invariant: only while Serving, and never together with `openExport`. */
   split: Split | undefined = undefined;
 
-  /** Lower bound on the next expiry time, used to skip expiry scans. Not replicated. */
-  nextDue: number = Number.POSITIVE_INFINITY;
-  /** Reads and commands of this replica since it was loaded, and the bytes that they touched; not replicated. */
+  // Indexes of the system items. They are rebuilt whenever the shard starts to serve, and are empty in all other states.
+
+  /** The intents and decisions. May be undefined if there are none. */
+  transactions: ShardTransactions | undefined = undefined;
+  /** The feeds and events. Undefined if there are none. */
+  feeds: ShardFeeds | undefined = undefined;
+  /** The ID of the backup that is being restored. While it is set, clients wait and nothing expires. */
+  restoring: string | undefined = undefined;
+  /** The splits that produced the shard, oldest first. */
+  splitPoints: readonly SplitPoint[] = [];
+
+  // Local fields. They differ between replicas, so no result may depend on them.
+
+  /** Reads and commands since the group was loaded, and the bytes that they touched. */
   operations = 0;
   trafficBytes = 0;
-  /** The intents and decisions among the system items of a serving copy. Undefined until the first one. */
-  transactions: ShardTransactions | undefined = undefined;
-  /** The feeds and events of a serving copy, if it has any. */
-  feeds: ShardFeeds | undefined = undefined;
-  /** The backup being restored into a serving copy, according to its system items. Clients wait meanwhile. */
-  restoring: string | undefined = undefined;
-  /** The splits that produced a serving copy, oldest first, according to its system items. */
-  splitPoints: readonly SplitPoint[] = [];
-  /** Whether the stored shard record is out of date. */
+  /** Whether the stored shard record is out of date. Every change of a replicated field must set it. */
   dirty = false;
-  recordHead: Uint8Array = new Uint8Array(0);
-  rowHead: Uint8Array = new Uint8Array(0);
-  expiryHead: Uint8Array = new Uint8Array(0);
-  systemHead: Uint8Array = new Uint8Array(0);
+  /** The key of the shard record. */
   readonly key: Uint8Array;
-  readonly #keys: KeySpace;
 
   constructor(number: number, keys: KeySpace) {
-    this.number = number;
-    this.#keys = keys;
-    const head = keys.head(0xffff, 0, GroupKind.shard);
+    super(number, keys);
+    const head = keys.head(GROUP_SHARD, 0, GroupKind.shard);
     this.key = new Uint8Array(head.length + 2);
     this.key.set(head, 0);
     this.key[head.length] = number >>> 8;
@@ -119,6 +165,12 @@ export class Shard {
     return liveGenerations;
   }
 
+  /** Takes the revision for the next change of an item. */
+  advanceRevision(): void {
+    this.revision++;
+    this.dirty = true;
+  }
+
   /** Starts serving an empty copy. This is the only activation that needs no source group. */
   activateEmpty(moveId: number, epoch: number, index: number): void {
     assert(this.state === ShardState.absent, () => `shard ${this.number} already has a copy here`);
@@ -138,17 +190,24 @@ export class Shard {
   }
 
   setExport(moveId: number, r0: number, index: number, bytes: number): void {
-    const head = this.#keys.head(this.number, index, Kind.change);
+    const head = this.keys.head(this.number, index, Kind.change);
     this.openExport = { moveId, r0, index, bytes, head, talliedTo: r0, tallied: bytes };
   }
 
   setMark(fields: MarkFields): void {
-    this.mark = new Mark(this.#keys, this.number, fields);
+    this.mark = new Mark(this.keys, this.number, fields);
+  }
+
+  /** Drops any mark, and refuses further marks up to `attempt`. */
+  closeBackup(attempt: number): void {
+    this.mark = undefined;
+    this.backupAttempt = attempt;
+    this.dirty = true;
   }
 
   /** Opens two empty halves, this shard and `upper`, under a new generation. */
   openSplit(upper: number, generation: number): Split {
-    const split = new Split(new Shard(this.number, this.#keys), new Shard(upper, this.#keys));
+    const split = new Split(new ShardCopy(this.number, this.keys), new ShardCopy(upper, this.keys));
     split.lower.useGeneration(generation);
     split.upper.useGeneration(generation);
     this.split = split;
@@ -163,7 +222,7 @@ export class Shard {
     this.#serveHalf(split.lower, this, id);
   }
 
-  #serveHalf(half: Shard, parent: Shard, id: number): void {
+  #serveHalf(half: ShardCopy, parent: Shard, id: number): void {
     const { epoch, revision, timeFloor, backupAttempt, splitPoints } = parent;
     this.#beginCopy(id, epoch + 1, half.generation);
     this.revision = revision;
@@ -240,6 +299,24 @@ export class Shard {
     this.#clearHint();
   }
 
+  /**
+   * Serves the copy as it is, even an incomplete or frozen one, and abandons its move, backup and split. This bypasses the
+   * move protocol, so it is safe only for a recovery, which assigns all shards at once under a new cluster ID.
+   */
+  recover(fence: number, epoch: number, revision: number): void {
+    assert(this.state !== ShardState.absent, () => `shard ${this.number} has no copy here`);
+    this.state = ShardState.serving;
+    this.moveId = fence;
+    this.epoch = epoch;
+    this.revision = revision;
+    this.openExport = undefined;
+    this.staging = undefined;
+    this.mark = undefined;
+    this.split = undefined;
+    this.#closeMove(fence);
+    this.#clearHint();
+  }
+
   /** Drops the copy, keeping the fence and the redirect hint. */
   becomeAbsent(): void {
     assert(this.state !== ShardState.serving, () => `shard ${this.number} is served here`);
@@ -290,15 +367,6 @@ export class Shard {
     this.staging = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;
     this.dirty = true;
-  }
-
-  /** Selects the generation for subsequent reads and writes. */
-  useGeneration(generation: number): void {
-    this.generation = generation;
-    this.recordHead = this.#keys.head(this.number, generation, Kind.record);
-    this.rowHead = this.#keys.head(this.number, generation, Kind.row);
-    this.expiryHead = this.#keys.head(this.number, generation, Kind.expiry);
-    this.systemHead = this.#keys.head(this.number, generation, Kind.system);
   }
 
   /** Asserts the invariants. Runs after every move step and whenever the shard record is read or written. */

@@ -1,6 +1,7 @@
 import type { StateView } from '@flotilla/ports';
 import { DigestSum } from '@flotilla/wire';
-import { getOrdered, getU32 } from '../records/fields.ts';
+import { addStoredHash } from '../items/item-codec.ts';
+import { getOrdered } from '../records/fields.ts';
 import { GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
 import { loadSplitPoints } from '../split/split-points.ts';
 import { Shard } from './shard.ts';
@@ -13,8 +14,6 @@ export interface StoredShard extends ShardStatus {
   readonly isWhole: boolean;
 }
 
-const HASH_BYTES = 8;
-
 /** Counts and digests computed from one stored copy of a shard. */
 class Copy {
   readonly records = new DigestSum();
@@ -25,8 +24,7 @@ class Copy {
   /** Records, rows and system items end with their item hash, so no rehashing is needed. */
   add(kind: number, value: Uint8Array): void {
     if (kind !== Kind.record && kind !== Kind.row && kind !== Kind.system) return;
-    const at = value.length - HASH_BYTES;
-    (kind === Kind.record ? this.records : this.rows).add(getU32(value, at + 4), getU32(value, at));
+    addStoredHash(kind === Kind.record ? this.records : this.rows, value);
     if (kind === Kind.record) this.recordCount++;
     else if (kind === Kind.row) this.rowCount++;
   }

@@ -1,6 +1,7 @@
-import type { Hasher, StateStore } from '@flotilla/ports';
+import type { StateStore } from '@flotilla/ports';
 import { limits, type SplitEntry } from '@flotilla/wire';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
+import type { ItemWriter } from '../items/item-writer.ts';
 import type { Purge } from '../moves/purge.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
@@ -12,7 +13,7 @@ import { addSplitPoint } from './split-points.ts';
 
 export interface SplitApplierOptions {
   readonly store: StateStore;
-  readonly hasher: Hasher;
+  readonly writer: ItemWriter;
   readonly shards: ShardTable;
   readonly sessions: SessionTable;
   readonly items: SystemItems;
@@ -31,12 +32,13 @@ export class SplitApplier {
   }
 
   apply(index: number, entry: SplitEntry): void {
-    const { store, hasher, shards, sessions, transactions } = this.#options;
+    const { store, writer, shards, sessions, transactions } = this.#options;
     const shard = shards.get(entry.shard);
     if (shard === undefined || !this.#matches(shard, entry)) return;
     sessions.flush();
     const split = shard.split ?? shard.openSplit(shard.number + shards.countAt(shard.depth), index);
-    split.copy(store, hasher, shard, entry.bytesMax);
+    for (const { kind, name, stored } of split.advance(store, shard, entry.bytesMax))
+      writer.copyToHalves(split, kind, name, stored);
     shard.dirty = true;
     if (!shard.isAboutToSplit) return;
     // An intent is resolved in one shard, so it cannot be divided.

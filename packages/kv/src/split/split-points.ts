@@ -2,7 +2,8 @@ import { EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import type { SplitPoint } from '@flotilla/wire';
 import type { Shard } from '../shards/shard.ts';
-import { payloadOf, type SystemItems, SystemItemType, systemItemKey } from '../system/system-items.ts';
+import { payloadOf, SystemItemType } from '../system/system-format.ts';
+import { type SystemItems, systemItemKey } from '../system/system-items.ts';
 
 /**
  * The system item that lists the splits that produced a shard. As an item it moves with the shard, so moves need not know
@@ -30,6 +31,6 @@ export function addSplitPoint(items: SystemItems, shard: Shard): void {
     out.u32(epoch);
     out.u53(revision);
   }
-  shard.revision++;
+  shard.advanceRevision();
   items.put(shard, SystemItemType.splits, EMPTY_BYTES, out.take());
 }

@@ -146,8 +146,7 @@ export class TransactionApplier {
   #record(shard: Shard, { session, floor, seq }: Attempt, outcome: Outcome): Outcome {
     const mix = mixSession(session);
     const row = this.#sessions.find(shard, session, mix) ?? this.#sessions.create(shard, session, mix);
-    shard.revision++;
-    shard.dirty = true;
+    shard.advanceRevision();
     row.storeResult(seq, floor, shard.revision, outcome);
     this.#sessions.touch(row);
     return outcome;
@@ -253,19 +252,13 @@ export class TransactionApplier {
     const records = this.#records;
     const now = this.#now(shard);
     for (const { key, value, ttl } of writes) {
-      shard.revision++;
-      shard.dirty = true;
+      shard.advanceRevision();
       records.find(shard, key, now);
       const bytes = key.length + records.storedBytes + (value?.length ?? 0);
       this.#work += bytes;
       shard.trafficBytes += bytes;
-      if (value === undefined) {
-        records.remove();
-        continue;
-      }
-      const createVersion = records.version === 0 ? shard.revision : records.createVersion;
-      const expiresAt = records.expiryOf(ttl);
-      records.write(shard.revision, createVersion, expiresAt, EMPTY_BYTES, value);
+      if (value === undefined) records.remove();
+      else records.write(records.expiryOf(ttl), EMPTY_BYTES, value);
     }
   }
 

@@ -12,7 +12,8 @@ import {
 } from '@flotilla/wire';
 import { getU53, setOrdered, setU53 } from '../records/fields.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
-import { type SystemItems, SystemItemType } from '../system/system-items.ts';
+import { SystemItemType } from '../system/system-format.ts';
+import type { SystemItems } from '../system/system-items.ts';
 import { type Decision, type Intent, ShardTransactions } from './shard-transactions.ts';
 import { checkSpans, SpanSet, writeSpans } from './spans.ts';
 
@@ -113,7 +114,7 @@ export class TransactionTable {
     const payload = new Uint8Array(BODY_AT + body.length);
     setU53(payload, 0, now);
     payload.set(body, BODY_AT);
-    shard.revision++;
+    shard.advanceRevision();
     this.#items.put(shard, SystemItemType.intent, idOf(prepare.attempt), payload);
     this.#indexIntent(shard, prepare, now, payload.length);
   }
@@ -128,7 +129,7 @@ export class TransactionTable {
     const payload = must(this.#items.get(shard, SystemItemType.intent, id), 'the stored intent').slice();
     table.intents.delete(name);
     table.intentBytes -= intent.bytes;
-    shard.revision++;
+    shard.advanceRevision();
     this.#items.delete(shard, SystemItemType.intent, id);
     return prepareIn(payload);
   }
@@ -149,14 +150,14 @@ export class TransactionTable {
     const out = new Writer(32 + 2 * participants.length);
     writeAttempt(out, attempt);
     for (const participant of participants) out.u16(participant);
-    shard.revision++;
+    shard.advanceRevision();
     this.#items.put(shard, SystemItemType.decision, idOf(attempt), out.take());
     this.#indexDecision(shard, attempt, participants);
   }
 
   dropDecision(shard: Shard, attempt: Attempt): void {
     if (shard.transactions?.decisions.delete(nameOf(attempt)) !== true) return;
-    shard.revision++;
+    shard.advanceRevision();
     this.#items.delete(shard, SystemItemType.decision, idOf(attempt));
   }
 

@@ -10,7 +10,8 @@ import {
 } from '@flotilla/wire';
 import { failedTransaction, type Outcome } from '../commands/outcome.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import { isExpired, type RecordTable, recordExpiresAt, recordVersion } from '../records/record-table.ts';
+import { isExpired, recordExpiresAt, recordVersion } from '../records/record-format.ts';
+import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import { heldExpiry, type Intent } from './shard-transactions.ts';
 

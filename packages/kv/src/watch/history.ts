@@ -1,8 +1,8 @@
 import { Reader, Scratch } from '@flotilla/base';
 import { eventWeight, limits, type ShardEvent } from '@flotilla/wire';
 import { getOrdered, getU16, setOrdered, setU16, setU53 } from '../records/fields.ts';
-import type { Shard } from '../shards/shard.ts';
-import { type SystemItems, SystemItemType } from '../system/system-items.ts';
+import { SystemItemType } from '../system/system-format.ts';
+import type { WatchedShard } from './watched-shard.ts';
 
 const KEY_AT = 26;
 const payloadScratch = new Scratch();
@@ -21,16 +21,14 @@ export interface StoredEvent extends ShardEvent {
  *   id: revision u64, big-endian      payload: time u53 · offset u53 · createVersion u53 · key bytes16 · value
  */
 export class History {
-  readonly #items: SystemItems;
-  readonly #shard: Shard;
+  readonly #shard: WatchedShard;
   #oldest: Pick<StoredEvent, 'revision' | 'time' | 'offset'> | undefined;
   #endOffset = 0;
   #lastRevision = 0;
 
-  constructor(items: SystemItems, shard: Shard) {
-    this.#items = items;
+  constructor(shard: WatchedShard) {
     this.#shard = shard;
-    items.last(shard, SystemItemType.event, (id, payload) => {
+    shard.last(SystemItemType.event, (id, payload) => {
       const last = decode(id, payload);
       this.#lastRevision = last.revision;
       this.#endOffset = last.offset + eventWeight(last);
@@ -55,7 +53,7 @@ export class History {
 
   /** Stores an event at the shard's current revision. */
   append(time: number, createVersion: number, key: Uint8Array, value: Uint8Array): void {
-    const { revision } = this.#shard;
+    const revision = this.#shard.revision();
     const offset = this.#endOffset;
     const payload = payloadScratch.take(KEY_AT + key.length + value.length);
     setU53(payload, 0, time);
@@ -64,7 +62,7 @@ export class History {
     setU16(payload, 24, key.length);
     payload.set(key, KEY_AT);
     payload.set(value, KEY_AT + key.length);
-    this.#items.put(this.#shard, SystemItemType.event, idOf(revision), payload);
+    this.#shard.put(SystemItemType.event, idOf(revision), payload);
     this.#oldest ??= { revision, time, offset };
     this.#endOffset += eventWeight({ revision, createVersion, key, value });
     this.#lastRevision = revision;
@@ -72,9 +70,7 @@ export class History {
 
   /** Visits the events from a revision on, until `visit` returns false. Their bytes are valid only during the call. */
   scan(revision: number, visit: (event: StoredEvent) => boolean): void {
-    this.#items.scan(this.#shard, SystemItemType.event, idOf(revision), (id, payload) =>
-      visit(decode(id, payload)),
-    );
+    this.#shard.scan(SystemItemType.event, idOf(revision), (id, payload) => visit(decode(id, payload)));
   }
 
   /** Removes the oldest events for as long as `shouldRemove` returns true. It receives the weight that remains. */
@@ -88,9 +84,8 @@ export class History {
     });
     for (const revision of revisions) {
       // A move cannot split a revision between deltas, so each removal takes its own.
-      this.#shard.revision++;
-      this.#shard.dirty = true;
-      this.#items.delete(this.#shard, SystemItemType.event, idOf(revision));
+      this.#shard.advanceRevision();
+      this.#shard.delete(SystemItemType.event, idOf(revision));
     }
     const last = revisions.at(-1);
     if (last !== undefined) this.#findOldest(last + 1);

@@ -1,10 +1,10 @@
 import { EMPTY_BYTES, must } from '@flotilla/base';
 import { decodeFilter, encodeFilter, FilterKind, type WatchFilter, watchLimits } from '@flotilla/wire';
-import type { Shard } from '../shards/shard.ts';
-import { type SystemItems, SystemItemType } from '../system/system-items.ts';
+import { SystemItemType } from '../system/system-format.ts';
 import { Feed } from './feed.ts';
 import { FilterIndex } from './filter-index.ts';
 import { History } from './history.ts';
+import type { WatchedShard } from './watched-shard.ts';
 
 /** A full history is trimmed this far below its limit, so that one update of the floors covers many events. */
 const TRIM_SLACK_BYTES = 16_384;
@@ -22,22 +22,20 @@ export interface FeedActivity {
 
 /** The feeds and events of one serving shard. */
 export class ShardFeeds {
-  readonly shard: Shard;
   readonly history: History;
-  readonly #items: SystemItems;
+  readonly #shard: WatchedShard;
   readonly #activity: FeedActivity;
   readonly #index = new FilterIndex<Feed>();
   /** The feeds of each kind, least recently renewed first. */
   readonly #byKind = { [FilterKind.key]: new Set<Feed>(), [FilterKind.prefix]: new Set<Feed>() };
 
   /** Loads the stored feeds. */
-  constructor(items: SystemItems, shard: Shard, activity: FeedActivity) {
-    this.shard = shard;
-    this.history = new History(items, shard);
-    this.#items = items;
+  constructor(shard: WatchedShard, activity: FeedActivity) {
+    this.#shard = shard;
+    this.history = new History(shard);
     this.#activity = activity;
     const feeds: Feed[] = [];
-    items.scan(shard, SystemItemType.feed, EMPTY_BYTES, (id, payload) => {
+    shard.scan(SystemItemType.feed, EMPTY_BYTES, (id, payload) => {
       const feed = new Feed(must(decodeFilter(id), 'the filter of a stored feed'), this.history.lastRevision);
       feed.decode(payload);
       this.#index.add(feed);
@@ -83,14 +81,14 @@ export class ShardFeeds {
       this.#remove(oldest);
     }
     const feed = new Feed(filter, 0);
-    feed.floor = this.shard.revision;
+    feed.floor = this.#shard.revision();
     this.#index.add(feed);
     return feed;
   }
 
   renew(feed: Feed, now: number): void {
     feed.renewedAt = now;
-    feed.renewedRevision = this.shard.revision + 1;
+    feed.renewedRevision = this.#shard.revision() + 1;
     const feeds = this.#byKind[feed.kind];
     feeds.delete(feed);
     feeds.add(feed);
@@ -102,8 +100,8 @@ export class ShardFeeds {
    * events of one revision apart.
    */
   takeRevision(): number {
-    if (this.shard.revision === this.history.lastRevision) this.shard.revision++;
-    return this.shard.revision;
+    if (this.#shard.revision() === this.history.lastRevision) this.#shard.advanceRevision();
+    return this.#shard.revision();
   }
 
   /** Records a change of a key that matches `feeds`. A `createVersion` of 0 means that it was deleted. */
@@ -164,20 +162,15 @@ export class ShardFeeds {
   }
 
   #save(feed: Feed): void {
-    this.#advance();
-    this.#items.put(this.shard, SystemItemType.feed, encodeFilter(feed), feed.encode());
+    this.#shard.advanceRevision();
+    this.#shard.put(SystemItemType.feed, encodeFilter(feed), feed.encode());
   }
 
   #remove(feed: Feed): void {
-    this.#advance();
-    this.#items.delete(this.shard, SystemItemType.feed, encodeFilter(feed));
+    this.#shard.advanceRevision();
+    this.#shard.delete(SystemItemType.feed, encodeFilter(feed));
     this.#index.delete(feed);
     this.#byKind[feed.kind].delete(feed);
     this.#activity.changed.add(feed.name);
-  }
-
-  #advance(): void {
-    this.shard.revision++;
-    this.shard.dirty = true;
   }
 }

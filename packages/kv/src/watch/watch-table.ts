@@ -13,9 +13,10 @@ import {
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { SystemItems } from '../system/system-items.ts';
 import { type FeedActivity, ShardFeeds } from './shard-feeds.ts';
+import type { WatchedShard } from './watched-shard.ts';
 
 /**
- * Applies the commands of watches, and maintains `Shard.feeds` for the shards of a group. `RecordTable` emits the
+ * Applies the commands of watches, and maintains `Shard.feeds` for the shards of a group. `ItemWriter` emits the
  * events.
  */
 export class WatchTable {
@@ -33,7 +34,8 @@ export class WatchTable {
 
   /** Loads the feeds of a serving shard. */
   load(shard: Shard): void {
-    this.#attach(new ShardFeeds(this.#items, shard, this.#activity));
+    const feeds = this.#loadFeeds(shard);
+    shard.feeds = feeds.isEmpty ? undefined : feeds;
   }
 
   /** Called after a move step. A shard that is no longer served emits no events. */
@@ -74,7 +76,7 @@ export class WatchTable {
 
   /** Creates or renews a feed. The result's version is the position of a watch that starts now. */
   #open(shard: Shard, filter: WatchFilter, now: number, out: Writer | undefined): void {
-    shard.feeds ??= new ShardFeeds(this.#items, shard, this.#activity);
+    shard.feeds ??= this.#loadFeeds(shard);
     const feed = shard.feeds.get(filter) ?? shard.feeds.add(filter, now);
     if (feed === undefined) {
       if (out !== undefined) writeStatus(out, Status.tooManyFeeds);
@@ -96,14 +98,24 @@ export class WatchTable {
   }
 
   /** Removes up to `itemsMax` expired feeds and events of a serving shard. Returns their number. */
-  expire({ feeds }: Shard, now: number, itemsMax: number): number {
+  expire(shard: Shard, now: number, itemsMax: number): number {
+    const { feeds } = shard;
     if (feeds === undefined || feeds.dueAt > now) return 0;
     const count = feeds.expire(now, itemsMax);
-    this.#attach(feeds);
+    if (feeds.isEmpty) shard.feeds = undefined;
     return count;
   }
 
-  #attach(feeds: ShardFeeds): void {
-    feeds.shard.feeds = feeds.isEmpty ? undefined : feeds;
+  #loadFeeds(shard: Shard): ShardFeeds {
+    const items = this.#items;
+    const watched: WatchedShard = {
+      revision: () => shard.revision,
+      advanceRevision: () => shard.advanceRevision(),
+      scan: (type, fromId, visit) => items.scan(shard, type, fromId, visit),
+      last: (type, visit) => items.last(shard, type, visit),
+      put: (type, id, payload) => items.put(shard, type, id, payload),
+      delete: (type, id) => items.delete(shard, type, id),
+    };
+    return new ShardFeeds(watched, this.#activity);
   }
 }

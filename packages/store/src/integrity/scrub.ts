@@ -2,7 +2,7 @@ import { CorruptionError, DecodeError, keyAfter } from '@flotilla/base';
 import { controllerCheck } from '@flotilla/controller';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
 import { groupMetadataRange, ShardCheck, ShardMismatchError } from '@flotilla/kv';
-import type { StateCheck, StateSnapshot, StateView } from '@flotilla/ports';
+import { type StateCheck, type StateSnapshot, type StateView, scanPage } from '@flotilla/ports';
 import { type CheckDone, type IntegrityContext, type Problem, schedule, unchecked } from './context.ts';
 
 /** Fixed costs, in bytes, so that a slice of small items or empty shards is short as well. */
@@ -130,18 +130,13 @@ export class Scrub {
     from: Uint8Array,
     to: Uint8Array | undefined,
   ): Uint8Array | undefined {
-    let next: Uint8Array | undefined;
-    view.scan(from, to, (key, value) => {
-      if (this.#isSliceFull) {
-        next = key.slice();
-        return false;
-      }
+    return scanPage(view, from, to, (key, value) => {
+      if (this.#isSliceFull) return false;
       check.visit(key, value);
       this.#hooks.onRead(key.length + value.length);
       this.#sliceCost += ITEM_COST + key.length + value.length;
       return true;
     });
-    return next;
   }
 
   get #isSliceFull(): boolean {

@@ -95,7 +95,7 @@ export const allBounds: readonly Bounds[] = [
     patches: [
       {
         file: 'packages/kv/src/moves/staged-items.ts',
-        find: 'if (!isSame) return undefined;',
+        find: 'if (!matchesHash(hasher, from.bytes.subarray(nameAt, from.at))) return undefined;',
         replace: '',
       },
     ],

@@ -1,19 +1,21 @@
 import type { FaultyVariant } from '../models.ts';
-import { batch, noRowDigest, patch, shard } from '../move/variants/variant.ts';
+import { batch, noRowDigest, patch, shard, writer } from '../move/variants/variant.ts';
+import type { Patch } from '../patches.ts';
 import type { ViolationKind } from './violations.ts';
 
 const split = 'kv/src/split/split.ts';
 const applier = 'kv/src/split/applier.ts';
-const records = 'kv/src/records/record-table.ts';
 const transactions = 'kv/src/transactions/applier.ts';
 
 /** Disables the digest check, which would otherwise stop the replica before a client sees the effect. */
 const noDigest = patch(applier, '!split.addsUpTo(shard)', 'false');
-const noMirroredWrites = patch(
-  records,
-  'shard.split?.mirrorPut(this.#store, this.#hasher, ItemKind.record, key, stored);',
-  '',
-);
+
+/** Leaves out the changes that satisfy a condition on `item` and `stored`. */
+function notMirrored(condition: string): Patch {
+  return patch(writer, 'if (split !== undefined)', `if (split !== undefined && !(${condition}))`);
+}
+
+const noMirroredWrites = notMirrored('item.kind === ItemKind.record && stored !== undefined');
 
 export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind })[] = [
   {
@@ -35,21 +37,14 @@ export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind 
     rule: 'a deletion behind the cursor is repeated in its half',
     harm: 'wrong content',
     bounds: 'range',
-    patches: [patch(records, 'shard.split?.mirrorDelete(this.#store, ItemKind.record, key);', ''), noDigest],
+    patches: [notMirrored('item.kind === ItemKind.record && stored === undefined'), noDigest],
   },
   {
     name: 'rows-not-mirrored',
     rule: 'a changed session row is repeated in both halves',
     harm: 'executed twice',
     bounds: 'appends',
-    patches: [
-      patch(
-        'kv/src/sessions/session-table.ts',
-        'shard.split?.mirrorPut(this.#store, this.#hasher, ItemKind.row, session, stored);',
-        '',
-      ),
-      noDigest,
-    ],
+    patches: [notMirrored('item.kind === ItemKind.row && stored !== undefined'), noDigest],
   },
   {
     name: 'cursor-item-mirrored',
@@ -125,8 +120,8 @@ export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind 
     patches: [
       patch(
         'kv/src/moves/target.ts',
-        'this.#addRow(shard, item); } const next',
-        'if (item.kind === ItemKind.row || item.name[0] !== 7) this.#addRow(shard, item); } const next',
+        'const { kind, name, stored } of items)',
+        'const { kind, name, stored } of items) if (kind !== ItemKind.system || name[0] !== 7)',
       ),
       noRowDigest,
     ],

@@ -13,6 +13,7 @@ import {
   source,
   target,
   type Variant,
+  writer,
 } from './variant.ts';
 
 /** Variants that make a copy incomplete or incorrect. */
@@ -76,8 +77,9 @@ export const copies: readonly Variant[] = [
         `const items = readItems(delta.items, this.#hasher, this.#format());
     if (items === undefined) return;
     const isRepeat = items.some((item) => {
-      const row = item.kind === ItemKind.row ? this.#store.get(keyUnder(shard.rowHead, item.name)) : undefined;
-      return row !== undefined && itemRevision(ItemKind.row, row) >= item.revision;
+      const row = item.kind === ItemKind.row ? this.#store.get(this.#item.select(shard, ItemKind.row, item.name).key) : undefined;
+      this.#item.describe(row);
+      return row !== undefined && this.#item.revision >= item.revision;
     });
     if (isRepeat) {
       staging.pos = delta.to;
@@ -133,9 +135,9 @@ export const copies: readonly Variant[] = [
     bounds: 'deletes',
     patches: [
       patch(
-        'kv/src/records/record-table.ts',
-        'this.#recordChange(shard, key, shard.revision, Math.floor(this.#storedBytes / REMOVED_PER_WEIGHT));',
-        '{}',
+        writer,
+        'if (openExport !== undefined)',
+        'if (openExport !== undefined && (item.kind !== ItemKind.record || stored !== undefined))',
       ),
       noDigest,
     ],

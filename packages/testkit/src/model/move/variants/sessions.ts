@@ -1,3 +1,4 @@
+import { ItemKind } from '@flotilla/wire';
 import {
   batch,
   copyReader,
@@ -52,8 +53,8 @@ export const sessions: readonly Variant[] = [
     patches: [
       patch(
         copyReader,
-        'const stored = this.#store.get(keyUnder(itemHead(shard, kind), name));',
-        'if (kind !== ItemKind.record) continue;\n      const stored = this.#store.get(keyUnder(itemHead(shard, kind), name));',
+        'const stored = this.#store.get(keyUnder(shard.headOf(kind), name));',
+        `if (kind !== ${ItemKind.record}) continue; const stored = this.#store.get(keyUnder(shard.headOf(kind), name));`,
       ),
       noRowDigest,
     ],
@@ -64,7 +65,7 @@ export const sessions: readonly Variant[] = [
     harm: 'executed twice',
     bounds: 'one-write',
     patches: [
-      patch(copyReader, 'if (next === undefined && kind <= ItemKind.row) {', 'if (false) {'),
+      patch(copyReader, 'const used =', `if (kind === ${ItemKind.row}) return true; const used =`),
       noRowDigest,
     ],
   },

@@ -29,6 +29,7 @@ export const lookup = 'kv/src/shards/shard-lookup.ts';
 export const shard = 'kv/src/shards/shard.ts';
 export const index = 'kv/src/moves/change-index.ts';
 export const copyReader = 'kv/src/moves/copy-reader.ts';
+export const writer = 'kv/src/items/item-writer.ts';
 export const duties = 'store/src/moves/cleanup.ts';
 
 const digests = 'if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {';

@@ -1,0 +1,48 @@
+import type { Hasher } from '@flotilla/ports';
+import { type DigestSum, ItemKind, type LiveItemKind } from '@flotilla/wire';
+import { getU32, getU53, setU32 } from '../records/fields.ts';
+
+/**
+ * A shard consists of items: records, session rows and system items. Each has a name, and stored bytes that contain the
+ * revision of its last change and end with its hash:
+ *
+ *   record (`record-format`):       flags u8 · revision u53 · … · hash u64
+ *   session row (`session-row`):    floor u53 · revision u53 · … · hash u64
+ *   system item (`system-format`):  revision u53 · … · hash u64
+ *
+ * The hash covers the name and the stored bytes before it. A digest is a sum of such hashes, so a write can subtract the
+ * former item without hashing it again. Encoders build the name and the stored bytes in one buffer, and hash them in one call.
+ */
+export const HASH_BYTES = 8;
+
+export function itemRevision(kind: LiveItemKind, stored: Uint8Array): number {
+  if (kind === ItemKind.record) return getU53(stored, 1);
+  return getU53(stored, kind === ItemKind.row ? 8 : 0);
+}
+
+export function storedHashHi(stored: Uint8Array): number {
+  return getU32(stored, stored.length - HASH_BYTES + 4);
+}
+
+export function storedHashLo(stored: Uint8Array): number {
+  return getU32(stored, stored.length - HASH_BYTES);
+}
+
+export function addStoredHash(sum: DigestSum, stored: Uint8Array): void {
+  sum.add(storedHashHi(stored), storedHashLo(stored));
+}
+
+/** `item` is a name followed by stored bytes. Fills in their hash, and returns the stored bytes. */
+export function sealItem(hasher: Hasher, item: Uint8Array, nameBytes: number): Uint8Array {
+  const hashAt = item.length - HASH_BYTES;
+  hasher.hash(item.subarray(0, hashAt));
+  setU32(item, hashAt, hasher.low);
+  setU32(item, hashAt + 4, hasher.high);
+  return item.subarray(nameBytes);
+}
+
+/** `item` is a name followed by stored bytes. Returns whether they match the hash at their end. */
+export function matchesHash(hasher: Hasher, item: Uint8Array): boolean {
+  hasher.hash(item.subarray(0, item.length - HASH_BYTES));
+  return hasher.low === storedHashLo(item) && hasher.high === storedHashHi(item);
+}

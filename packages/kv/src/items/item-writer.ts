@@ -1,0 +1,163 @@
+import { EMPTY_BYTES, Scratch } from '@flotilla/base';
+import type { Hasher, StateStore } from '@flotilla/ports';
+import { ItemKind, type LiveItemKind } from '@flotilla/wire';
+import type { ChangeIndex } from '../moves/change-index.ts';
+import { expiryKey } from '../records/keys.ts';
+import { encodeRecord, recordValue } from '../records/record-format.ts';
+import type { Shard } from '../shards/shard.ts';
+import type { ShardCopy } from '../shards/shard-copy.ts';
+import type { Split } from '../split/split.ts';
+import { ItemHandle } from './item-handle.ts';
+
+/**
+ * The only code that stores or deletes an item of a shard.
+ *
+ * Moves, backups, splits and watches all run while the shard keeps serving, and each must learn of every change. A missed
+ * change shows much later, as a copy with the wrong digest or as a lost event. `RecordTable`, `SessionTable` and `SystemItems`
+ * therefore write through this class. A caller has two duties: it advances the shard's revision first, and it passes a handle
+ * that describes the item as it is stored now.
+ *
+ * A change takes these steps. Steps 1, 2, 4 and 5 each test one field of the shard, and do nothing while it is undefined.
+ *
+ * 1. Move (`openExport`). The item's entry in the change index moves to the new revision. The former entry is found by the
+ *    former revision, so this comes before step 3.
+ * 2. Backup (`mark`). The former bytes are saved as an image. They are read from the store, so this too comes before step 3.
+ * 3. The item is stored or deleted. The digests, the counts, the expiry index and the handle are updated with it.
+ * 4. Split (`split`). If the copy has passed the item, step 3 is repeated in the halves. The other steps are not: a half has
+ *    no export or mark, and it receives the parent's events as items.
+ * 5. Watch (`feeds`). A change of a matching record appends an event. Two events cannot share a revision, so an event may
+ *    advance the shard's. A write reports its event's revision as the record's version, so it reserves that revision before it
+ *    encodes the record. A removal emits its event before step 1, so that its tombstone has the final revision.
+ *
+ * Two consequences are easy to miss:
+ *
+ * - An event is a system item, so step 5 enters this class again. The recursion ends there, because only records have events.
+ *   `SystemItems` has its own handle and buffers, so the record's remain valid.
+ * - Session rows are written back, at the latest in the hook that ends a storage transaction, where the store must not be
+ *   read. Steps 1 and 3 need only the handle, and step 2 skips rows. Step 4 does read, so `SessionTable` flushes the rows of a
+ *   splitting shard at the end of each entry.
+ *
+ * A list of observers for each shard would hide this order, and would add an indirect call to every write. Each observer's state
+ * is also part of the shard record or of the items, so a list would have to be rebuilt after every load and transition.
+ */
+export class ItemWriter {
+  readonly #store: StateStore;
+  readonly #hasher: Hasher;
+  readonly #changes: ChangeIndex;
+  readonly #inHalf = new ItemHandle(new Scratch());
+
+  constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex) {
+    this.#store = store;
+    this.#hasher = hasher;
+    this.#changes = changes;
+  }
+
+  /**
+   * Writes a record whose value is `head` followed by `tail`. Its version is the shard's revision afterwards. `createVersion`
+   * is 0 if the key is absent or has expired. `now` is the shard's log time.
+   */
+  writeRecord(
+    shard: Shard,
+    item: ItemHandle,
+    now: number,
+    createVersion: number,
+    expiresAt: number,
+    head: Uint8Array,
+    tail: Uint8Array,
+  ): void {
+    const { feeds } = shard;
+    const { name } = item;
+    const matching = feeds?.matching(name);
+    if (matching !== undefined) {
+      const isExpired = item.exists && createVersion === 0;
+      if (isExpired) feeds?.emit(matching, now, 0, name, EMPTY_BYTES);
+      feeds?.takeRevision();
+    }
+    const created = createVersion === 0 ? shard.revision : createVersion;
+    const stored = encodeRecord(this.#hasher, name, shard.revision, created, expiresAt, head, tail);
+    this.replace(shard, item, stored);
+    if (matching !== undefined) feeds?.emit(matching, now, created, name, recordValue(stored));
+  }
+
+  /** Removes a record, if it is stored. */
+  removeRecord(shard: Shard, item: ItemHandle, now: number): void {
+    if (!item.exists) return;
+    const matching = shard.feeds?.matching(item.name);
+    if (matching !== undefined) shard.feeds?.emit(matching, now, 0, item.name, EMPTY_BYTES);
+    this.replace(shard, item, undefined);
+  }
+
+  /**
+   * Stores an encoded item, or deletes the item if `stored` is undefined. The bytes must not be borrowed from the store. It
+   * emits no event, so a record comes here directly only from a move or a restore.
+   */
+  replace(shard: Shard, item: ItemHandle, stored: Uint8Array | undefined): void {
+    if (stored === undefined && !item.exists) return;
+    const { openExport, mark, split } = shard;
+    shard.dirty = true;
+    if (openExport !== undefined) this.#changes.record(openExport, item, stored, shard.revision);
+    if (mark !== undefined) mark.saveImage(this.#store, item);
+    this.#replaceIn(shard, item, stored);
+    if (split !== undefined) this.#mirror(split, item, stored);
+  }
+
+  /** Adds an item of the parent at the cursor of its split to the halves. */
+  copyToHalves(split: Split, kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): void {
+    for (const half of split.halvesOf(this.#hasher, kind, name, stored)) {
+      this.#replaceInHalf(split, half, this.#inHalf.select(half, kind, name), stored);
+    }
+  }
+
+  #mirror(split: Split, { kind, name }: ItemHandle, stored: Uint8Array | undefined): void {
+    if (!split.hasPassed(kind, name)) {
+      if (stored !== undefined) split.noteWriteAhead(name, stored);
+      return;
+    }
+    // The half of an event depends on its payload, so a deletion looks in both.
+    const halves =
+      stored === undefined ? [split.lower, split.upper] : split.halvesOf(this.#hasher, kind, name, stored);
+    for (const half of halves) {
+      const item = this.#inHalf.select(half, kind, name);
+      item.describe(this.#store.get(item.key));
+      if (stored !== undefined || item.exists) this.#replaceInHalf(split, half, item, stored);
+    }
+  }
+
+  #replaceInHalf(split: Split, half: ShardCopy, item: ItemHandle, stored: Uint8Array | undefined): void {
+    const events = split.isUpperEvent(half, item.kind, item.name) ? split.upperEvents : undefined;
+    events?.subtract(item.hashHi, item.hashLo);
+    this.#replaceIn(half, item, stored);
+    events?.add(item.hashHi, item.hashLo);
+  }
+
+  #replaceIn(copy: ShardCopy, item: ItemHandle, stored: Uint8Array | undefined): void {
+    const formerExpiry = item.expiresAt;
+    if (item.exists) count(copy, item, -1);
+    item.describe(stored);
+    if (stored === undefined) {
+      this.#store.delete(item.key);
+    } else {
+      count(copy, item, 1);
+      this.#store.put(item.key, stored);
+    }
+    const { name, expiresAt } = item;
+    if (expiresAt === formerExpiry) return;
+    if (formerExpiry !== 0) this.#store.delete(expiryKey(copy.expiryHead, formerExpiry, name));
+    if (expiresAt === 0) return;
+    this.#store.put(expiryKey(copy.expiryHead, expiresAt, name), EMPTY_BYTES);
+    if (expiresAt < copy.nextDue) copy.nextDue = expiresAt;
+  }
+}
+
+/** Adds an item to the totals of a copy, or subtracts it. */
+function count(copy: ShardCopy, item: ItemHandle, sign: 1 | -1): void {
+  const digest = item.kind === ItemKind.record ? copy.records : copy.rows;
+  if (sign > 0) digest.add(item.hashHi, item.hashLo);
+  else digest.subtract(item.hashHi, item.hashLo);
+  if (item.kind === ItemKind.record) {
+    copy.recordCount += sign;
+    copy.recordBytes += sign * (item.name.length + item.valueBytes);
+  } else if (item.kind === ItemKind.row) {
+    copy.rowCount += sign;
+  }
+}

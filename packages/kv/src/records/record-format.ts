@@ -1,0 +1,75 @@
+import { Scratch } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import { ItemKind, limits } from '@flotilla/wire';
+import { HASH_BYTES, itemRevision, sealItem } from '../items/item-codec.ts';
+import { getU53, isU53, setU53 } from './fields.ts';
+
+/** Stored record: flags u8 · version u53 · createVersion u53 · [expiresAt u53] · value · item hash u64. */
+const HAS_EXPIRY = 1;
+const EXPIRES_AT = 17;
+export const RECORD_BYTES_MIN: number = EXPIRES_AT + HASH_BYTES;
+
+const itemScratch = new Scratch();
+
+/** Returns the stored record, which is valid until the next call. Its value is `head` followed by `tail`. */
+export function encodeRecord(
+  hasher: Hasher,
+  key: Uint8Array,
+  version: number,
+  createVersion: number,
+  expiresAt: number,
+  head: Uint8Array,
+  tail: Uint8Array,
+): Uint8Array {
+  const keyLength = key.length;
+  const begin = keyLength + (expiresAt === 0 ? EXPIRES_AT : EXPIRES_AT + 8);
+  const item = itemScratch.take(begin + head.length + tail.length + HASH_BYTES);
+  item.set(key, 0);
+  item[keyLength] = expiresAt === 0 ? 0 : HAS_EXPIRY;
+  setU53(item, keyLength + 1, version);
+  setU53(item, keyLength + 9, createVersion);
+  if (expiresAt !== 0) setU53(item, keyLength + EXPIRES_AT, expiresAt);
+  if (head.length > 0) item.set(head, begin);
+  item.set(tail, begin + head.length);
+  return sealItem(hasher, item, keyLength);
+}
+
+export function recordVersion(record: Uint8Array): number {
+  return itemRevision(ItemKind.record, record);
+}
+
+export function recordCreateVersion(record: Uint8Array): number {
+  return getU53(record, 9);
+}
+
+/** 0 when the record does not expire. */
+export function recordExpiresAt(record: Uint8Array): number {
+  return (record[0] as number) === 0 ? 0 : getU53(record, EXPIRES_AT);
+}
+
+function valueAt(record: Uint8Array): number {
+  return (record[0] as number) === 0 ? EXPIRES_AT : EXPIRES_AT + 8;
+}
+
+export function recordValue(record: Uint8Array): Uint8Array {
+  return record.subarray(valueAt(record), record.length - HASH_BYTES);
+}
+
+export function recordValueBytes(record: Uint8Array): number {
+  return record.length - HASH_BYTES - valueAt(record);
+}
+
+/** Returns whether the bytes are a well-formed stored record. */
+export function isValidRecord(stored: Uint8Array): boolean {
+  const flags = stored[0];
+  if (flags !== 0 && flags !== HAS_EXPIRY) return false;
+  const valueBytes = recordValueBytes(stored);
+  if (valueBytes < 0 || valueBytes > limits.valueBytes) return false;
+  if (!isU53(stored, 1) || !isU53(stored, 9)) return false;
+  if (flags === HAS_EXPIRY && !isU53(stored, EXPIRES_AT)) return false;
+  return recordCreateVersion(stored) > 0 && recordCreateVersion(stored) <= recordVersion(stored);
+}
+
+export function isExpired(expiresAt: number, now: number): boolean {
+  return expiresAt !== 0 && now >= expiresAt;
+}

@@ -1,0 +1,13 @@
+import type { SystemItemType } from '../system/system-format.ts';
+
+type Visit<T> = (id: Uint8Array, payload: Uint8Array) => T;
+
+/** What feeds and events need from their shard: its revision, and the methods of `SystemItems` for it. */
+export interface WatchedShard {
+  revision(): number;
+  advanceRevision(): void;
+  scan(type: SystemItemType, fromId: Uint8Array, visit: Visit<boolean>): void;
+  last(type: SystemItemType, visit: Visit<void>): void;
+  put(type: SystemItemType, id: Uint8Array, payload: Uint8Array): void;
+  delete(type: SystemItemType, id: Uint8Array): void;
+}
