@@ -1,41 +1,23 @@
-import { assert, DecodeError, NewerFormatError, Reader, unreachable, Writer } from '@flotilla/base';
+import { assert, type Writer } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
   backupLimits,
   type CopyRequestBody,
-  depthOfField,
-  ENTRY_FORMAT,
-  EntryBody,
-  type EntryHead,
-  entryBodyOf,
-  everyShard,
-  isBackupRead,
-  isSupportedFormat,
   limits,
-  MoveAnswer,
   type MoveReply,
   type Read,
-  readBackupRequest,
-  readEntryHead,
-  readMoveEntry,
-  readSplitEntry,
-  readTimeBody,
   type ShardDigests,
-  Status,
-  shardOfField,
-  type TimeShare,
-  writeMoveOutcome,
-  writeRefused,
-  writeStatus,
+  supports,
 } from '@flotilla/wire';
 import { BackupTable } from './backup/backup-table.ts';
-import { BatchApplier, writeRestoring } from './commands/batch.ts';
-import { isWellFormedBatch } from './commands/batch-validation.ts';
+import { BatchApplier } from './commands/batch.ts';
 import { Executor } from './commands/executor.ts';
-import { MergedScan } from './commands/merged-scan.ts';
 import { Prefetcher } from './commands/prefetcher.ts';
-import { executeRead, type ReadContext } from './commands/shard-reads.ts';
-import { timeEntry } from './entries.ts';
+import type { ReadContext } from './commands/shard-reads.ts';
+import { EntryApplier } from './group/entry-applier.ts';
+import { GroupReader } from './group/group-reader.ts';
+import { GroupRecord } from './group/group-record.ts';
+import { TimeEntries } from './group/time-entries.ts';
 import { ItemWriter } from './items/item-writer.ts';
 import { MoveApplier } from './moves/applier.ts';
 import { ChangeIndex } from './moves/change-index.ts';
@@ -43,16 +25,15 @@ import { CopyReader } from './moves/copy-reader.ts';
 import { Purge } from './moves/purge.ts';
 import { MoveSource } from './moves/source.ts';
 import { MoveTarget } from './moves/target.ts';
-import { countExpired, findNextDue, removeExpired } from './records/expiry.ts';
-import { getU53, setU53 } from './records/fields.ts';
-import { GROUP_SHARD, GroupKind, KeySpace, kindPrefixEnd } from './records/keys.ts';
+import { findNextDue } from './records/expiry.ts';
+import { KeySpace } from './records/keys.ts';
 import { RecordTable } from './records/record-table.ts';
 import { RestoreApplier } from './restore/applier.ts';
 import { loadMarker } from './restore/marker.ts';
 import { SessionTable } from './sessions/session-table.ts';
 import { type Shard, ShardState } from './shards/shard.ts';
 import { ShardLookup } from './shards/shard-lookup.ts';
-import { readShard, writeShard } from './shards/shard-record.ts';
+import { writeShard } from './shards/shard-record.ts';
 import { isKnown, type ShardLoad, type ShardStatus, statusOf } from './shards/shard-status.ts';
 import { ShardTable } from './shards/shard-table.ts';
 import { SplitApplier } from './split/applier.ts';
@@ -92,8 +73,6 @@ export interface DataGroupOptions {
   readonly transactionCounts?: TransactionCounts;
 }
 
-/** The group record: format u8 · last timestamp u53. */
-const GROUP_BYTES = 9;
 const ROW_CACHE_BYTES = 8 * 1024 * 1024;
 
 export class DataGroup {
@@ -102,142 +81,110 @@ export class DataGroup {
   readonly polls: PollReader;
   readonly backups: BackupTable;
   readonly prefetcher: Prefetcher;
-  readonly #gid: number;
   readonly #store: StateStore;
+  readonly #group: GroupRecord;
   readonly #shards: ShardTable;
-  readonly #lookup: ShardLookup;
   readonly #records: RecordTable;
   readonly #sessions: SessionTable;
-  readonly #batches: BatchApplier;
-  readonly #watches: WatchTable;
   readonly #systemItems: SystemItems;
-  readonly #changes: ChangeIndex;
+  readonly #watches: WatchTable;
   readonly #purge: Purge;
   readonly #moves: MoveApplier;
-  readonly #splits: SplitApplier;
-  readonly #groupKey: Uint8Array;
-  readonly #shardHead: Uint8Array;
-  readonly #writer: Writer = new Writer(256);
-  #lastTimestamp = 0;
-  #storedTimestamp = 0;
-  #format: number = ENTRY_FORMAT;
-  #storedFormat: number = ENTRY_FORMAT;
-  /** First shard of the next time entry. Rotates so that busy shards cannot starve the others. */
-  #nextExpiryShard = 0;
+  readonly #timeEntries: TimeEntries;
+  readonly #entries: EntryApplier;
+  readonly #reader: GroupReader;
 
   constructor(options: DataGroupOptions) {
     assert(
       options.shardCount > 0 && options.shardCount <= limits.shardCountMax,
       () => `${options.shardCount} shards (1 to ${limits.shardCountMax} are allowed)`,
     );
-    const { store, hasher } = options;
+    const { gid, store, hasher, shardCount, pieceBytes } = options;
     const keys = new KeySpace(options.prefix.slice());
-    this.#gid = options.gid;
-    this.#store = store;
-    this.#changes = new ChangeIndex(store);
-    const writer = new ItemWriter(store, hasher, this.#changes);
-    this.#records = new RecordTable(store, hasher, writer);
-    const rowCacheBytes = options.rowCacheBytes ?? ROW_CACHE_BYTES;
-    this.#sessions = new SessionTable(store, hasher, writer, rowCacheBytes);
-    this.#purge = new Purge(store, keys);
-    this.#groupKey = keys.head(GROUP_SHARD, 0, GroupKind.group);
-    this.#shardHead = keys.head(GROUP_SHARD, 0, GroupKind.shard);
-    this.#shards = new ShardTable(options.shardCount, keys);
-    this.#lookup = new ShardLookup(options.gid, this.#shards);
-    this.prefetcher = new Prefetcher(store, this.#lookup);
-    const executor = new Executor(store, this.#records);
-    const systemItems = new SystemItems(store, hasher, writer);
-    this.#systemItems = systemItems;
-    this.#watches = new WatchTable(systemItems);
-    this.polls = new PollReader(this.#lookup, this.#shards);
-    this.transactions = new TransactionTable(systemItems);
-    this.reservations = new ReservationGate(this.#shards, this.transactions);
-    const transactions = new TransactionApplier({
+    const group = new GroupRecord(gid, store, keys);
+    const shards = new ShardTable(shardCount, keys);
+    const lookup = new ShardLookup(gid, shards);
+    const purge = new Purge(store, keys);
+    const format = (): number => group.format;
+    const activated = (shard: Shard): void => this.#loadServing(shard);
+
+    const changes = new ChangeIndex(store);
+    const writer = new ItemWriter(store, hasher, changes);
+    const records = new RecordTable(store, hasher, writer);
+    const sessions = new SessionTable(store, hasher, writer, options.rowCacheBytes ?? ROW_CACHE_BYTES);
+    const items = new SystemItems(store, hasher, writer);
+    const watches = new WatchTable(items);
+    const transactions = new TransactionTable(items);
+    const backups = new BackupTable(
       store,
-      shards: this.#shards,
-      records: this.#records,
-      sessions: this.#sessions,
-      table: this.transactions,
-      counts: options.transactionCounts,
-      format: () => this.#format,
-    });
-    const restores = new RestoreApplier({
+      shards,
+      purge,
+      pieceBytes ?? backupLimits.pageBytes,
+      () => group.time,
+    );
+
+    const counts = options.transactionCounts;
+    const batches = new BatchApplier(
+      lookup,
+      shardCount,
+      sessions,
+      new Executor(store, records),
+      new TransactionApplier({ store, shards, records, sessions, table: transactions, counts, format }),
+      watches,
+      new RestoreApplier({ hasher, shardCount, records, items, watches }),
       hasher,
-      shardCount: options.shardCount,
-      records: this.#records,
-      items: systemItems,
-      watches: this.#watches,
-    });
-    this.#batches = new BatchApplier(
-      this.#lookup,
-      options.shardCount,
-      this.#sessions,
-      executor,
+    );
+    const copyReader = new CopyReader(store, hasher, changes, pieceBytes ?? limits.importPieceBytes);
+    const target = new MoveTarget(store, hasher, writer, format, activated);
+    const moves = new MoveApplier(shards, sessions, purge, new MoveSource(changes, copyReader), target);
+    const splits = new SplitApplier({
+      store,
+      writer,
+      shards,
+      sessions,
+      items,
       transactions,
-      this.#watches,
-      restores,
-      hasher,
-    );
-    this.backups = new BackupTable(
-      store,
-      this.#shards,
-      this.#purge,
-      options.pieceBytes ?? backupLimits.pageBytes,
-      () => this.#lastTimestamp,
-    );
-    const pieceBytes = options.pieceBytes ?? limits.importPieceBytes;
-    const source = new MoveSource(this.#changes, new CopyReader(store, hasher, this.#changes, pieceBytes));
-    const target = new MoveTarget(
-      store,
-      hasher,
-      writer,
-      () => this.#format,
-      (shard) => this.#loadServing(shard),
-    );
-    this.#moves = new MoveApplier(this.#shards, this.#sessions, this.#purge, source, target);
-    this.#splits = new SplitApplier({
-      store,
-      writer,
-      shards: this.#shards,
-      sessions: this.#sessions,
-      items: systemItems,
-      transactions: this.transactions,
-      purge: this.#purge,
-      activated: (shard) => this.#loadServing(shard),
+      purge,
+      activated,
     });
+    const timeEntries = new TimeEntries({ store, group, shards, records, sessions, watches, backups });
+
+    this.transactions = transactions;
+    this.reservations = new ReservationGate(shards, transactions);
+    this.polls = new PollReader(lookup, shards);
+    this.backups = backups;
+    this.prefetcher = new Prefetcher(store, lookup);
+    this.#store = store;
+    this.#group = group;
+    this.#shards = shards;
+    this.#records = records;
+    this.#sessions = sessions;
+    this.#systemItems = items;
+    this.#watches = watches;
+    this.#purge = purge;
+    this.#moves = moves;
+    this.#timeEntries = timeEntries;
+    this.#entries = new EntryApplier({
+      gid,
+      group,
+      shards,
+      sessions,
+      watches,
+      batches,
+      timeEntries,
+      moves,
+      backups,
+      splits,
+    });
+    this.#reader = new GroupReader(store, group, lookup, records);
   }
 
   /** Rebuilds in-memory state from storage, discarding unflushed changes. Must be called first. */
   load(): void {
-    this.#shards.clear();
     this.#sessions.clear();
     this.transactions.clear();
-    this.#lastTimestamp = 0;
-    this.#storedTimestamp = 0;
-    this.#format = ENTRY_FORMAT;
-    this.#storedFormat = ENTRY_FORMAT;
-    const group = this.#store.get(this.#groupKey);
-    if (group !== undefined) {
-      const format = group[0];
-      if (!isSupportedFormat(format)) {
-        throw new NewerFormatError(
-          `the state of group ${this.#gid} has format ${format} and needs a newer version of Flotilla`,
-          { format },
-        );
-      }
-      this.#format = format;
-      this.#storedFormat = format;
-      this.#lastTimestamp = getU53(group, 1);
-      this.#storedTimestamp = this.#lastTimestamp;
-    }
-    const head = this.#shardHead;
-    const shardCount = this.#shards.countMax(this.#format);
-    this.#store.scan(head, kindPrefixEnd(head), (key, value) => {
-      const number = (key[head.length] as number) * 256 + (key[head.length + 1] as number);
-      assert(number < shardCount, () => `stored shard ${number} is out of range for ${shardCount} shards`);
-      readShard(value, this.#shards.getOrCreate(number));
-      return true;
-    });
+    this.#group.load();
+    this.#shards.load(this.#store, this.#group.format);
     for (const shard of this.#shards.known) {
       if (shard.state === ShardState.serving) this.#loadServing(shard);
     }
@@ -247,7 +194,7 @@ export class DataGroup {
   /** Rebuilds the in-memory state of a serving shard from its items, after a load, a move or a split. */
   #loadServing(shard: Shard): void {
     findNextDue(this.#store, shard, 0);
-    if (this.#format === ENTRY_FORMAT) return;
+    if (!supports(this.#group.format, 'systemItems')) return;
     this.transactions.load(shard);
     this.#watches.load(shard);
     loadMarker(this.#systemItems, shard);
@@ -261,17 +208,17 @@ export class DataGroup {
 
   /** The format whose rules apply follows. Only an upgrade entry raises it, so all replicas switch at one index. */
   get format(): number {
-    return this.#format;
+    return this.#group.format;
   }
 
   /** Highest log time applied. */
   get lastStamp(): number {
-    return this.#lastTimestamp;
+    return this.#group.time;
   }
 
   /** Highest log time of the group or any shard. A shard may come from a group whose log time is ahead. */
   get newestTime(): number {
-    let newest = this.#lastTimestamp;
+    let newest = this.#group.time;
     for (const { timeFloor } of this.#shards.known) if (timeFloor > newest) newest = timeFloor;
     return newest;
   }
@@ -281,125 +228,7 @@ export class DataGroup {
    * `MoveOutcome` of a move step. Throws `NewerFormatError` before changing any state.
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
-    this.#watches.beginEntry();
-    // Raft's own entries are empty.
-    if (entry.length === 0) return;
-    const format = entry[0];
-    if (!isSupportedFormat(format)) {
-      throw new NewerFormatError(
-        `entry ${index} of group ${this.#gid} has format ${format} and needs a newer version of Flotilla`,
-        { index, format },
-      );
-    }
-    const head = tryDecode(() => readEntryHead(entry));
-    if (head === undefined) return;
-    const kind = entryBodyOf(head);
-    if (kind === undefined || (format > this.#format && kind !== EntryBody.upgrade)) {
-      refuseAll(head.count, out);
-      return;
-    }
-    switch (kind) {
-      case EntryBody.clientBatch:
-        this.#applyBatch(entry, head, out);
-        break;
-      case EntryBody.time:
-        this.#applyTime(index, entry, head);
-        break;
-      case EntryBody.move:
-        this.#applyMove(index, entry, head, out);
-        break;
-      case EntryBody.backup:
-        this.#applyBackup(index, entry, head, out);
-        break;
-      case EntryBody.split:
-        this.#applySplit(index, entry, head);
-        break;
-      case EntryBody.upgrade:
-        this.#format = Math.max(this.#format, format);
-        break;
-      default:
-        unreachable(kind);
-    }
-    this.#watches.endEntry();
-    this.#sessions.endEntry();
-  }
-
-  #advance(head: EntryHead): void {
-    if (head.stamp > this.#lastTimestamp) this.#lastTimestamp = head.stamp;
-  }
-
-  #applyBatch(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
-    if (!isWellFormedBatch(entry, head.bodyAt, head.count)) {
-      refuseAll(head.count, out);
-      return;
-    }
-    this.#advance(head);
-    this.#batches.apply(entry, head, this.#lastTimestamp, out);
-  }
-
-  #applyTime(index: number, entry: Uint8Array, head: EntryHead): void {
-    const shares = tryDecode(() => readTimeBody(new Reader(entry, head.bodyAt)));
-    if (shares === undefined) return;
-    this.#advance(head);
-    this.#sessions.flush();
-    let left = limits.removedBytes;
-    let watchItemsLeft: number = limits.timeEntryItems;
-    for (const share of shares) {
-      const shard = this.#shards.get(share.shard);
-      if (shard === undefined || !mayExpire(shard)) continue;
-      const now = this.#now(shard);
-      this.backups.expire(shard, now, index);
-      left -= removeExpired(
-        this.#store,
-        this.#records,
-        this.#sessions,
-        shard,
-        now,
-        this.#format,
-        share.items,
-        left,
-      );
-      watchItemsLeft -= this.#watches.expire(shard, now, watchItemsLeft);
-      if (left <= 0) return;
-    }
-  }
-
-  #applyBackup(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
-    const step = tryDecode(() => readBackupRequest(new Reader(entry, head.bodyAt)));
-    if (step === undefined || isBackupRead(step)) return;
-    this.#advance(head);
-    this.backups.apply(index, step, out);
-  }
-
-  #applySplit(index: number, entry: Uint8Array, head: EntryHead): void {
-    const step = tryDecode(() => readSplitEntry(new Reader(entry, head.bodyAt)));
-    if (step === undefined) return;
-    this.#advance(head);
-    this.#splits.apply(index, step);
-  }
-
-  #applyMove(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
-    const step = tryDecode(() => {
-      const from = new Reader(entry, head.bodyAt);
-      const read = readMoveEntry(from);
-      from.expectEnd();
-      return read;
-    });
-    if (step === undefined) {
-      if (out !== undefined) writeMoveOutcome(out, { answer: MoveAnswer.stale });
-      return;
-    }
-    this.#advance(head);
-    const outcome = this.#moves.apply(index, step, this.#lastTimestamp, this.#format, out !== undefined);
-    this.#watches.afterMove(this.#shards.get(step.shard));
-    if (out !== undefined) writeMoveOutcome(out, outcome);
-  }
-
-  /**
-   * Returns the shard's log time, which never decreases, even after a move to a group whose time is behind.
-   */
-  #now(shard: Shard): number {
-    return Math.max(shard.timeFloor, this.#lastTimestamp);
+    this.#entries.apply(index, entry, out);
   }
 
   /**
@@ -422,21 +251,8 @@ export class DataGroup {
   /** Writes the state that `apply` buffered in memory. Called before the storage transaction ends. */
   flush(): void {
     this.#sessions.flush();
-    const writer = this.#writer;
-    for (const shard of this.#shards.known) {
-      if (!shard.dirty) continue;
-      writer.reset();
-      writeShard(writer, shard);
-      this.#store.put(shard.key, writer.finish());
-      shard.dirty = false;
-    }
-    if (this.#storedTimestamp === this.#lastTimestamp && this.#storedFormat === this.#format) return;
-    const group = new Uint8Array(GROUP_BYTES);
-    group[0] = this.#format;
-    setU53(group, 1, this.#lastTimestamp);
-    this.#store.put(this.#groupKey, group);
-    this.#storedFormat = this.#format;
-    this.#storedTimestamp = this.#lastTimestamp;
+    this.#shards.flush(this.#store);
+    this.#group.flush();
   }
 
   /** Total size of the expired records looked up. The size of a get response does not reflect this work. */
@@ -446,88 +262,17 @@ export class DataGroup {
 
   /** Executes one read on the applied state and writes one result. */
   read(read: Read, out: Writer, context?: ReadContext): void {
-    if (read.otherShards !== undefined) {
-      this.#readMerged(read, out, context);
-      return;
-    }
-    const shard = this.#admitRead(read.shard, read.epoch, out);
-    if (shard === undefined) return;
-    const before = out.length;
-    executeRead(this.#store, this.#records, shard, read, this.#now(shard), context, out);
-    shard.operations++;
-    shard.trafficBytes += read.key.length + out.length - before;
-  }
-
-  /** Whatever stands in the way of one shard, the client learns it from a scan of that shard alone. */
-  #readMerged(read: Read, out: Writer, context: ReadContext | undefined): void {
-    const before = out.length;
-    const shards: Shard[] = [];
-    const isAdmitted = everyShard(read, (field, epoch) => {
-      const shard = this.#admitRead(field, epoch, out);
-      return shard !== undefined && shards.push(shard) > 0;
-    });
-    if (
-      isAdmitted &&
-      new MergedScan(this.#store, read, (shard) => this.#now(shard), context).run(shards, out)
-    ) {
-      for (const shard of shards) shard.operations++;
-      return;
-    }
-    out.length = before;
-    writeStatus(out, Status.notMerged);
-  }
-
-  /** Returns the shard that a read names, or writes why it cannot be read here. */
-  #admitRead(field: number, epoch: number, out: Writer): Shard | undefined {
-    // Also at format 1, in which every new group and replica of a doubled cluster starts.
-    const shard = this.#lookup.find(shardOfField(field), depthOfField(field), epoch, out);
-    if (shard?.restoring === undefined) return shard;
-    writeRestoring(out);
-    return undefined;
+    this.#reader.read(read, out, context);
   }
 
   /** Returns the earliest log time at which an item may expire, or undefined if none will. */
   dueAt(): number | undefined {
-    let dueAt = Number.POSITIVE_INFINITY;
-    for (const shard of this.#shards.known) {
-      if (!mayExpire(shard)) continue;
-      // Expiry uses the shard's own time if that is ahead of the group's.
-      const next = Math.min(shard.nextDue, upkeepDueAt(shard));
-      const due = next <= shard.timeFloor ? 0 : next;
-      if (due < dueAt) dueAt = due;
-    }
-    return dueAt === Number.POSITIVE_INFINITY ? undefined : dueAt;
+    return this.#timeEntries.dueAt();
   }
 
   /** Returns the time entry for the leader to propose, or undefined if nothing has expired by `stamp`. */
   timeEntry(stamp: number): Uint8Array | undefined {
-    this.#sessions.flush();
-    const shares: TimeShare[] = [];
-    let left: number = limits.timeEntryItems;
-    const { known } = this.#shards;
-    const first = known.findIndex((shard) => shard.number >= this.#nextExpiryShard);
-    for (let turn = 0; turn < known.length && left > 0; turn++) {
-      const shard = known[(Math.max(first, 0) + turn) % known.length] as Shard;
-      const now = Math.max(stamp, this.#now(shard));
-      if (!mayExpire(shard)) continue;
-      const items = this.#countDue(shard, now, left);
-      if (items > 0) shares.push({ shard: shard.number, items });
-      left -= items;
-    }
-    if (shares[0] === undefined) return undefined;
-    // Only the first shard is guaranteed progress: large records may exhaust the entry's byte budget.
-    this.#nextExpiryShard = shares[0].shard + 1;
-    return timeEntry(shares, stamp);
-  }
-
-  /** Feeds, events and marks do not use the item limit of a time entry, so together they count as one item. */
-  #countDue(shard: Shard, now: number, itemsMax: number): number {
-    const upkeep = upkeepDueAt(shard) <= now ? 1 : 0;
-    if (shard.nextDue > now) return upkeep;
-    const items = countExpired(this.#store, shard, now, this.#format, itemsMax);
-    // `nextDue` was stale: the record has since been deleted or lost its expiry.
-    if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
-    return Math.max(items, upkeep);
+    return this.#timeEntries.next(stamp);
   }
 
   /** Returns undefined for a shard that this group has never seen (Absent with fence 0). */
@@ -559,7 +304,7 @@ export class DataGroup {
   /** Writes the log time and all shard records, which include their digests. Equal on all replicas at equal indexes. */
   writeSummary(out: Writer): void {
     this.#sessions.flush();
-    out.u53(this.#lastTimestamp);
+    out.u53(this.#group.time);
     for (const shard of this.#shards.known) {
       if (!isKnown(shard)) continue;
       out.u16(shard.number);
@@ -574,32 +319,4 @@ export class DataGroup {
     this.#sessions.flush();
     return { records: shard.records.value(), rows: shard.rows.value() };
   }
-}
-
-/** A restore needs the records that it has loaded, expired or not, to match the backup's digest. */
-function mayExpire({ state, restoring }: Shard): boolean {
-  return state === ShardState.serving && restoring === undefined;
-}
-
-/** When a feed, an event or the mark of the shard expires next. */
-function upkeepDueAt({ feeds, mark }: Shard): number {
-  return Math.min(
-    feeds?.dueAt ?? Number.POSITIVE_INFINITY,
-    mark?.fields.expiresAt ?? Number.POSITIVE_INFINITY,
-  );
-}
-
-/** Returns the result of `read`, or undefined on a decode error. */
-function tryDecode<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
-}
-
-function refuseAll(count: number, out: Writer | undefined): void {
-  if (out === undefined) return;
-  for (let at = 0; at < count; at++) writeRefused(out, 'the batch cannot be decoded');
 }

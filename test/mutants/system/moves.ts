@@ -5,7 +5,7 @@ import { hot, idle, moving, movingLong } from './worlds.ts';
 
 const batch = changeOf('kv/commands/batch.ts');
 const copyReader = changeOf('kv/moves/copy-reader.ts');
-const dataGroup = changeOf('kv/data-group.ts');
+const reader = changeOf('kv/group/group-reader.ts');
 const applier = changeOf('kv/moves/applier.ts');
 const driver = changeOf('store/moves/target/move-driver.ts');
 const cleanup = changeOf('store/moves/cleanup.ts');
@@ -58,14 +58,14 @@ const rows: readonly Row[] = [
     'a frozen shard answers no reads',
     ['linearizability', 'scans'],
     { ...hot, faults: ['deaf', 'move-leader'] },
-    ...servedWhile(dataGroup, 'frozen'),
+    ...servedWhile(reader, 'frozen'),
   ],
   [
     'reads-before-the-activation',
     'a shard that is being imported answers no reads',
     ['linearizability', 'scans'],
     { ...movingLong, thinkMs: 25 },
-    ...servedWhile(dataGroup, 'importing'),
+    ...servedWhile(reader, 'importing'),
   ],
   ['rows-left-behind', 'session rows are copied with the records', ['digest'], moving, skipRows],
   [

@@ -66,18 +66,11 @@ const rows: readonly Row[] = [
     'every replica takes the time from the log entries',
     ['state-machine safety', 'shard content'],
     still,
-    dataGroup(
-      '    this.#batches.apply(entry, head, this.#lastTimestamp, out);',
-      '    this.#batches.apply(entry, head, Math.floor(this.#wallMs()), out);',
+    changeOf('kv/group/entry-applier.ts')(
+      'batches.apply(entry, head, group.time, out);',
+      'batches.apply(entry, head, Math.floor((this.#options as any).wallMs()), out);',
     ),
-    dataGroup(
-      '  readonly #gid: number;\n  readonly #store',
-      '  readonly #wallMs: () => number;\n  readonly #gid: number;\n  readonly #store',
-    ),
-    dataGroup(
-      '    this.#gid = options.gid;\n',
-      '    this.#gid = options.gid;\n    this.#wallMs = (options as any).wallMs;\n',
-    ),
+    dataGroup('new EntryApplier({', 'new EntryApplier({ wallMs: (options as any).wallMs,'),
     storeNode(
       '          gid: group.gid,\n',
       '          gid: group.gid,\n          ...({ wallMs: () => this.#ports.clock.wallMs() } as object),\n',

@@ -536,10 +536,7 @@ const moves: readonly Row[] = [
     'the target of a move rebuilds the locks and decisions of the shard',
     ['serializability', 'liveness'],
     moving,
-    dataGroup(
-      'this.#format, (shard) => this.#loadServing(shard)',
-      'this.#format, (shard) => findNextDue(store, shard, 0)',
-    ),
+    dataGroup('writer, format, activated', 'writer, format, (shard) => findNextDue(store, shard, 0)'),
   ],
   [
     'transaction-items-not-among-the-changes',

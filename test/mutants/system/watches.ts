@@ -52,8 +52,8 @@ const rows: readonly Row[] = [
     ['watch'],
     moving,
     dataGroup(
-      'this.#format, (shard) => this.#loadServing(shard)',
-      'this.#format, (shard) => {\n        this.#loadServing(shard);\n        shard.feeds = undefined;\n      }',
+      'writer, format, activated',
+      'writer, format, (shard) => {\n        this.#loadServing(shard);\n        shard.feeds = undefined;\n      }',
     ),
   ],
   [

@@ -1,4 +1,4 @@
-import { compareBytes, DecodeError, equalBytes, Scratch } from '@flotilla/base';
+import { compareBytes, equalBytes, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
   type Abort,
@@ -21,6 +21,7 @@ import { ItemHandle } from '../items/item-handle.ts';
 import { isLiveKind, liveKindOf } from '../items/item-kinds.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import { type Shard, ShardState, type Staging } from '../shards/shard.ts';
+import { tryDecode } from '../try-decode.ts';
 import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
 
 /**
@@ -206,14 +207,4 @@ function importProgress(shard: Shard, moveId: number): MoveOutcome {
   if (staging === undefined) return activeOrStale(shard, moveId);
   const { cursor, isComplete, pos } = staging;
   return { answer: MoveAnswer.staged, cursor, isComplete, pos };
-}
-
-/** Returns the result of `read`, or undefined on a decode error. */
-function tryDecode<T>(read: () => T | undefined): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
 }

@@ -1,6 +1,9 @@
+import { assert, Writer } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
 import { limits, supports } from '@flotilla/wire';
-import type { KeySpace } from '../records/keys.ts';
+import { GROUP_SHARD, GroupKind, type KeySpace, kindPrefixEnd } from '../records/keys.ts';
 import { Shard } from './shard.ts';
+import { readShard, writeShard } from './shard-record.ts';
 
 /**
  * The shards known to a group. The table is sparse, because a store has many groups and each holds few of the
@@ -10,6 +13,7 @@ export class ShardTable {
   readonly #shardCount: number;
   readonly #keys: KeySpace;
   readonly #byNumber: Map<number, Shard> = new Map();
+  readonly #writer: Writer = new Writer(256);
   /** Sorted by shard number, so that behaviour does not depend on insertion order. */
   #known: Shard[] = [];
 
@@ -55,8 +59,29 @@ export class ShardTable {
     return this.#known.some(({ split }) => split?.lower.generation === generation);
   }
 
-  clear(): void {
+  /** Replaces all shards by the stored shard records. `format` is the group's. */
+  load(store: StateStore, format: number): void {
     this.#byNumber.clear();
     this.#known = [];
+    const head = this.#keys.head(GROUP_SHARD, 0, GroupKind.shard);
+    const shardCount = this.countMax(format);
+    store.scan(head, kindPrefixEnd(head), (key, value) => {
+      const number = (key[head.length] as number) * 256 + (key[head.length + 1] as number);
+      assert(number < shardCount, () => `stored shard ${number} is out of range for ${shardCount} shards`);
+      readShard(value, this.getOrCreate(number));
+      return true;
+    });
+  }
+
+  /** Stores the shard records that have changed. Session rows must be flushed first, because they change the digests. */
+  flush(store: StateStore): void {
+    const writer = this.#writer;
+    for (const shard of this.#known) {
+      if (!shard.dirty) continue;
+      writer.reset();
+      writeShard(writer, shard);
+      store.put(shard.key, writer.finish());
+      shard.dirty = false;
+    }
   }
 }

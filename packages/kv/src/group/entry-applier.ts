@@ -1,0 +1,148 @@
+import { NewerFormatError, Reader, unreachable, type Writer } from '@flotilla/base';
+import {
+  EntryBody,
+  type EntryHead,
+  entryBodyOf,
+  isBackupRead,
+  isSupportedFormat,
+  MoveAnswer,
+  readBackupRequest,
+  readEntryHead,
+  readMoveEntry,
+  readSplitEntry,
+  readTimeBody,
+  writeMoveOutcome,
+  writeRefused,
+} from '@flotilla/wire';
+import type { BackupTable } from '../backup/backup-table.ts';
+import type { BatchApplier } from '../commands/batch.ts';
+import { isWellFormedBatch } from '../commands/batch-validation.ts';
+import type { MoveApplier } from '../moves/applier.ts';
+import type { SessionTable } from '../sessions/session-table.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import type { SplitApplier } from '../split/applier.ts';
+import { tryDecode } from '../try-decode.ts';
+import type { WatchTable } from '../watch/watch-table.ts';
+import type { GroupRecord } from './group-record.ts';
+import type { TimeEntries } from './time-entries.ts';
+
+export interface EntryApplierOptions {
+  readonly gid: number;
+  readonly group: GroupRecord;
+  readonly shards: ShardTable;
+  readonly sessions: SessionTable;
+  readonly watches: WatchTable;
+  readonly batches: BatchApplier;
+  readonly timeEntries: TimeEntries;
+  readonly moves: MoveApplier;
+  readonly backups: BackupTable;
+  readonly splits: SplitApplier;
+}
+
+/** Decodes log entries and passes each to the applier of its kind. An undecodable entry changes nothing, not even log time. */
+export class EntryApplier {
+  readonly #options: EntryApplierOptions;
+
+  constructor(options: EntryApplierOptions) {
+    this.#options = options;
+  }
+
+  apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
+    const { gid, group, sessions, watches } = this.#options;
+    watches.beginEntry();
+    // Raft's own entries are empty.
+    if (entry.length === 0) return;
+    const format = entry[0];
+    if (!isSupportedFormat(format)) {
+      throw new NewerFormatError(
+        `entry ${index} of group ${gid} has format ${format} and needs a newer version of Flotilla`,
+        { index, format },
+      );
+    }
+    const head = tryDecode(() => readEntryHead(entry));
+    if (head === undefined) return;
+    const kind = entryBodyOf(head);
+    if (kind === undefined || (format > group.format && kind !== EntryBody.upgrade)) {
+      refuseAll(head.count, out);
+      return;
+    }
+    switch (kind) {
+      case EntryBody.clientBatch:
+        this.#applyBatch(entry, head, out);
+        break;
+      case EntryBody.time:
+        this.#applyTime(index, entry, head);
+        break;
+      case EntryBody.move:
+        this.#applyMove(index, entry, head, out);
+        break;
+      case EntryBody.backup:
+        this.#applyBackup(index, entry, head, out);
+        break;
+      case EntryBody.split:
+        this.#applySplit(index, entry, head);
+        break;
+      case EntryBody.upgrade:
+        group.format = Math.max(group.format, format);
+        break;
+      default:
+        unreachable(kind);
+    }
+    watches.endEntry();
+    sessions.endEntry();
+  }
+
+  #applyBatch(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
+    if (!isWellFormedBatch(entry, head.bodyAt, head.count)) {
+      refuseAll(head.count, out);
+      return;
+    }
+    const { group, batches } = this.#options;
+    group.advanceTime(head.stamp);
+    batches.apply(entry, head, group.time, out);
+  }
+
+  #applyTime(index: number, entry: Uint8Array, head: EntryHead): void {
+    const shares = tryDecode(() => readTimeBody(new Reader(entry, head.bodyAt)));
+    if (shares === undefined) return;
+    this.#options.group.advanceTime(head.stamp);
+    this.#options.timeEntries.apply(index, shares);
+  }
+
+  #applyBackup(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
+    const step = tryDecode(() => readBackupRequest(new Reader(entry, head.bodyAt)));
+    if (step === undefined || isBackupRead(step)) return;
+    this.#options.group.advanceTime(head.stamp);
+    this.#options.backups.apply(index, step, out);
+  }
+
+  #applySplit(index: number, entry: Uint8Array, head: EntryHead): void {
+    const step = tryDecode(() => readSplitEntry(new Reader(entry, head.bodyAt)));
+    if (step === undefined) return;
+    this.#options.group.advanceTime(head.stamp);
+    this.#options.splits.apply(index, step);
+  }
+
+  #applyMove(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
+    const step = tryDecode(() => {
+      const from = new Reader(entry, head.bodyAt);
+      const read = readMoveEntry(from);
+      from.expectEnd();
+      return read;
+    });
+    if (step === undefined) {
+      if (out !== undefined) writeMoveOutcome(out, { answer: MoveAnswer.stale });
+      return;
+    }
+    const { group, moves, shards, watches } = this.#options;
+    group.advanceTime(head.stamp);
+    const outcome = moves.apply(index, step, group.time, group.format, out !== undefined);
+    watches.afterMove(shards.get(step.shard));
+    if (out !== undefined) writeMoveOutcome(out, outcome);
+  }
+}
+
+function refuseAll(count: number, out: Writer | undefined): void {
+  if (out === undefined) return;
+  for (let at = 0; at < count; at++) writeRefused(out, 'the batch cannot be decoded');
+}

@@ -1,0 +1,61 @@
+import { NewerFormatError } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
+import { ENTRY_FORMAT, isSupportedFormat } from '@flotilla/wire';
+import { getU53, setU53 } from '../records/fields.ts';
+import { GROUP_SHARD, GroupKind, type KeySpace } from '../records/keys.ts';
+import type { Shard } from '../shards/shard.ts';
+
+const RECORD_BYTES = 9;
+
+/** The state of a group that belongs to no shard. Stored: format u8 · log time u53. */
+export class GroupRecord {
+  /** The format whose rules apply follows. Never decreases. */
+  format: number = ENTRY_FORMAT;
+  /** The highest timestamp of an applied entry. */
+  time = 0;
+  readonly #gid: number;
+  readonly #store: StateStore;
+  readonly #key: Uint8Array;
+  #storedFormat: number = ENTRY_FORMAT;
+  #storedTime = 0;
+
+  constructor(gid: number, store: StateStore, keys: KeySpace) {
+    this.#gid = gid;
+    this.#store = store;
+    this.#key = keys.head(GROUP_SHARD, 0, GroupKind.group);
+  }
+
+  advanceTime(stamp: number): void {
+    if (stamp > this.time) this.time = stamp;
+  }
+
+  /** Returns the shard's log time, which never decreases, even after a move to a group whose time is behind. */
+  timeOf(shard: Shard): number {
+    return Math.max(shard.timeFloor, this.time);
+  }
+
+  load(): void {
+    const stored = this.#store.get(this.#key);
+    const format = stored === undefined ? ENTRY_FORMAT : stored[0];
+    if (!isSupportedFormat(format)) {
+      throw new NewerFormatError(
+        `the state of group ${this.#gid} has format ${format} and needs a newer version of Flotilla`,
+        { format },
+      );
+    }
+    this.format = format;
+    this.time = stored === undefined ? 0 : getU53(stored, 1);
+    this.#storedFormat = this.format;
+    this.#storedTime = this.time;
+  }
+
+  flush(): void {
+    if (this.#storedTime === this.time && this.#storedFormat === this.format) return;
+    const stored = new Uint8Array(RECORD_BYTES);
+    stored[0] = this.format;
+    setU53(stored, 1, this.time);
+    this.#store.put(this.#key, stored);
+    this.#storedFormat = this.format;
+    this.#storedTime = this.time;
+  }
+}

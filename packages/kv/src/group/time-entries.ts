@@ -1,0 +1,105 @@
+import type { StateStore } from '@flotilla/ports';
+import { limits, type TimeShare } from '@flotilla/wire';
+import type { BackupTable } from '../backup/backup-table.ts';
+import { timeEntry } from '../entries.ts';
+import { countExpired, findNextDue, removeExpired } from '../records/expiry.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import type { SessionTable } from '../sessions/session-table.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import type { WatchTable } from '../watch/watch-table.ts';
+import type { GroupRecord } from './group-record.ts';
+
+export interface TimeEntriesOptions {
+  readonly store: StateStore;
+  readonly group: GroupRecord;
+  readonly shards: ShardTable;
+  readonly records: RecordTable;
+  readonly sessions: SessionTable;
+  readonly watches: WatchTable;
+  readonly backups: BackupTable;
+}
+
+/** Plans and applies time entries, which remove what has expired: records, session rows, feeds, events and marks. */
+export class TimeEntries {
+  readonly #options: TimeEntriesOptions;
+  /** First shard of the next time entry. Rotates so that busy shards cannot starve the others. */
+  #nextShard = 0;
+
+  constructor(options: TimeEntriesOptions) {
+    this.#options = options;
+  }
+
+  apply(index: number, shares: readonly TimeShare[]): void {
+    const { store, group, shards, records, sessions, watches, backups } = this.#options;
+    sessions.flush();
+    let left = limits.removedBytes;
+    let watchItemsLeft: number = limits.timeEntryItems;
+    for (const share of shares) {
+      const shard = shards.get(share.shard);
+      if (shard === undefined || !mayExpire(shard)) continue;
+      const now = group.timeOf(shard);
+      backups.expire(shard, now, index);
+      left -= removeExpired(store, records, sessions, shard, now, group.format, share.items, left);
+      watchItemsLeft -= watches.expire(shard, now, watchItemsLeft);
+      if (left <= 0) return;
+    }
+  }
+
+  dueAt(): number | undefined {
+    let dueAt = Number.POSITIVE_INFINITY;
+    for (const shard of this.#options.shards.known) {
+      if (!mayExpire(shard)) continue;
+      // Expiry uses the shard's own time if that is ahead of the group's.
+      const next = Math.min(shard.nextDue, upkeepDueAt(shard));
+      const due = next <= shard.timeFloor ? 0 : next;
+      if (due < dueAt) dueAt = due;
+    }
+    return dueAt === Number.POSITIVE_INFINITY ? undefined : dueAt;
+  }
+
+  next(stamp: number): Uint8Array | undefined {
+    const { group, shards, sessions } = this.#options;
+    sessions.flush();
+    const shares: TimeShare[] = [];
+    let left: number = limits.timeEntryItems;
+    const { known } = shards;
+    const first = known.findIndex((shard) => shard.number >= this.#nextShard);
+    for (let turn = 0; turn < known.length && left > 0; turn++) {
+      const shard = known[(Math.max(first, 0) + turn) % known.length] as Shard;
+      const now = Math.max(stamp, group.timeOf(shard));
+      if (!mayExpire(shard)) continue;
+      const items = this.#countDue(shard, now, left);
+      if (items > 0) shares.push({ shard: shard.number, items });
+      left -= items;
+    }
+    if (shares[0] === undefined) return undefined;
+    // Only the first shard is guaranteed progress: large records may exhaust the entry's byte budget.
+    this.#nextShard = shares[0].shard + 1;
+    return timeEntry(shares, stamp);
+  }
+
+  /** Feeds, events and marks do not use the item limit of a time entry, so together they count as one item. */
+  #countDue(shard: Shard, now: number, itemsMax: number): number {
+    const { store, group } = this.#options;
+    const upkeep = upkeepDueAt(shard) <= now ? 1 : 0;
+    if (shard.nextDue > now) return upkeep;
+    const items = countExpired(store, shard, now, group.format, itemsMax);
+    // `nextDue` was stale: the record has since been deleted or lost its expiry.
+    if (items === 0) findNextDue(store, shard, shard.nextDue);
+    return Math.max(items, upkeep);
+  }
+}
+
+/** A restore needs the records that it has loaded, expired or not, to match the backup's digest. */
+function mayExpire({ state, restoring }: Shard): boolean {
+  return state === ShardState.serving && restoring === undefined;
+}
+
+/** When a feed, an event or the mark of the shard expires next. */
+function upkeepDueAt({ feeds, mark }: Shard): number {
+  return Math.min(
+    feeds?.dueAt ?? Number.POSITIVE_INFINITY,
+    mark?.fields.expiresAt ?? Number.POSITIVE_INFINITY,
+  );
+}
