@@ -1,4 +1,3 @@
-import { ItemKind } from '@flotilla/wire';
 import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { hot, idle, moving, movingLong } from './worlds.ts';
@@ -32,7 +31,8 @@ function servedWhile(file: typeof batch, state: 'frozen' | 'importing'): ReturnT
   return [...secondState, ...calls.map((call) => file(call, `${call}, '${state}'`))];
 }
 
-const skipRows = copyReader('const used =', `if (kind === ${ItemKind.row}) return true; const used =`);
+/** 2 is `ItemKind.row`, which the patched file does not import. */
+const skipRows = copyReader('const used =', 'if (kind === 2) return true; const used =');
 const skipDigestCheck = target(
   'if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {',
   'if (false) {',

@@ -1,4 +1,3 @@
-import { ItemKind } from '@flotilla/wire';
 import {
   batch,
   copyReader,
@@ -11,6 +10,9 @@ import {
   target,
   type Variant,
 } from './variant.ts';
+
+/** `ItemKind.row`. This file must not import the code under test. */
+const ROW = 2;
 
 /** Variants that break exactly-once execution or monotonic log time. */
 export const sessions: readonly Variant[] = [
@@ -54,7 +56,7 @@ export const sessions: readonly Variant[] = [
       patch(
         copyReader,
         'const stored = this.#store.get(keyUnder(shard.headOf(kind), name));',
-        `if (kind !== ${ItemKind.record}) continue; const stored = this.#store.get(keyUnder(shard.headOf(kind), name));`,
+        `if (kind === ${ROW}) continue; const stored = this.#store.get(keyUnder(shard.headOf(kind), name));`,
       ),
       noRowDigest,
     ],
@@ -65,7 +67,7 @@ export const sessions: readonly Variant[] = [
     harm: 'executed twice',
     bounds: 'one-write',
     patches: [
-      patch(copyReader, 'const used =', `if (kind === ${ItemKind.row}) return true; const used =`),
+      patch(copyReader, 'const used =', `if (kind === ${ROW}) return true; const used =`),
       noRowDigest,
     ],
   },
