@@ -2,6 +2,7 @@ import { EMPTY_BYTES, utf8Encode } from '@flotilla/base';
 import {
   type Attempt,
   adminMethods,
+  adminSpecs,
   BatchStatus,
   CheckKind,
   type Command,
@@ -21,7 +22,7 @@ import {
   writeReadHead,
 } from '@flotilla/wire';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { adminRules, commandRules, frameRules, readRules } from '../../packages/store/src/auth/rules.ts';
+import { commandRules, frameRules, readRules } from '../../packages/store/src/auth/rules.ts';
 import { credentialOf, rawClientOf, secure } from './fixture/auth.ts';
 import { ClusterFixture } from './fixture/cluster.ts';
 import type { RawClient } from './fixture/raw-client.ts';
@@ -116,9 +117,11 @@ test.each(Object.entries(ReadKind))('read %s has a rule', (_, kind) => {
   expect(statuses).toEqual([Status.denied, kind === ReadKind.get ? Status.absent : Status.page]);
 });
 
-test('every admin method has a rule, and only two need no role', () => {
-  expect(Object.keys(adminRules).sort()).toEqual(adminMethods.toSorted());
-  expect(adminMethods.filter((method) => adminRules[method] === 'user').sort()).toEqual(['config', 'whoami']);
+test('only two admin methods need no role', () => {
+  expect(adminMethods.filter((method) => adminSpecs[method].access === 'user').sort()).toEqual([
+    'config',
+    'whoami',
+  ]);
 });
 
 test('a frame without a rule gets no answer, and polls and backups are denied', () => {

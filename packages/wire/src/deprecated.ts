@@ -1,3 +1,7 @@
+import { adminSpecs } from './admin/methods.ts';
+import type { VerifyParams } from './admin/verify.ts';
+import { type Fields, readFields } from './control-fields.ts';
+
 // Former names, kept for compatibility.
 
 export {
@@ -74,3 +78,8 @@ export {
   /** @deprecated Use `writeHeartbeats`. */
   writeHeartbeats as writeBeats,
 } from './replication/raft-frames.ts';
+
+/** @deprecated Use `parseAdminRequest`. */
+export function readVerifyParams(params: Fields): VerifyParams {
+  return readFields(adminSpecs.verify.params, params, 'params.');
+}

@@ -4,8 +4,22 @@ export * from './admin/envelope.ts';
 export type { KeySample } from './admin/key-sample.ts';
 export * from './admin/load-history.ts';
 export * from './admin/methods.ts';
-export * from './admin/parse-request.ts';
-export * from './admin/parse-result.ts';
+export * from './admin/parse.ts';
+export {
+  type ChangeResult,
+  CONFIG_SUMMARIES_MAX,
+  type ConfigSummary,
+  type MembersResult,
+  MOVES_PER_PAGE,
+  type MovePlan,
+  type MoveProgress,
+  type MoveState,
+  type MovesPage,
+  moveStates,
+  PLAN_MOVES_MAX,
+  type PlannedReplica,
+  type PlannedShard,
+} from './admin/results.ts';
 export * from './admin/status.ts';
 export * from './admin/transitions.ts';
 export * from './admin/upgrade-status.ts';
@@ -47,6 +61,7 @@ export * from './connection/frames.ts';
 export * from './connection/handshake.ts';
 export * from './connection/lineage.ts';
 export * from './connection/relay.ts';
+export * as controlFields from './control-fields.ts';
 export * from './data/commands.ts';
 export * from './data/placement.ts';
 export * from './data/reads.ts';

@@ -1,9 +1,8 @@
 import { hexDecode, must, utf8Decode } from '@flotilla/base';
 import type { LogFields } from '@flotilla/ports';
-import { type AdminRequest, type AuthChange, PERMISSION_DENIED } from '@flotilla/wire';
+import { type AdminRequest, type AuthChange, adminSpecs, PERMISSION_DENIED } from '@flotilla/wire';
 import { failure, type Respond } from '../admin/replies.ts';
 import type { Access } from './access.ts';
-import { adminRules } from './rules.ts';
 
 /**
  * Checks an admin request at the store that the client is connected to, before any forwarding. Returns the function
@@ -19,7 +18,7 @@ export function checkAdmin(access: Access, request: AdminRequest, reply: Respond
   const { method, params } = request;
   const action = method === 'changeAuth' ? `auth.${params.change.action}` : method;
   // Earlier configs are the history.
-  const rule = adminRules[method === 'config' && params.number !== undefined ? 'configs' : method];
+  const rule = adminSpecs[method === 'config' && params.number !== undefined ? 'configs' : method].access;
   const level = rule === 'change' ? 'admin' : rule;
   if (!access.has(level)) {
     reply(failure(PERMISSION_DENIED, access.deny(action, level)));

@@ -1,6 +1,5 @@
 import { prefixEnd } from '@flotilla/base';
 import {
-  type AdminMethod,
   CheckKind,
   type Command,
   decodeFilter,
@@ -19,7 +18,7 @@ import type { KeySet } from './key-set.ts';
 import { Level, type Rights } from './rights.ts';
 import { ownsSession } from './session-owner.ts';
 
-/** What each operation requires. A new opcode, read kind or admin method does not compile without a row here. */
+/** What each operation requires. A new opcode or read kind does not compile without a row here. */
 
 /** What a denied caller lacks. */
 export type Need = 'read' | 'write' | 'session' | Exclude<keyof typeof Level, 'none'>;
@@ -35,46 +34,6 @@ export const frameRules: Readonly<Record<number, 'open' | 'by-method' | 'by-key'
   [FrameKind.read]: 'by-key',
   [FrameKind.poll]: 'by-key',
   [FrameKind.backup]: 'admin',
-};
-
-/** A `change` needs the admin role, and is recorded in the audit log. */
-export const adminRules: { readonly [M in AdminMethod]: 'user' | 'monitor' | 'admin' | 'change' } = {
-  whoami: 'user',
-  // Clients route by it.
-  config: 'user',
-  configs: 'monitor',
-  status: 'monitor',
-  moves: 'monitor',
-  transitions: 'monitor',
-  loadHistory: 'monitor',
-  compaction: 'monitor',
-  upgradeStatus: 'monitor',
-  verify: 'admin',
-  // The reply contains keys.
-  sampleKeys: 'admin',
-  authPolicy: 'admin',
-  changeAuth: 'change',
-  join: 'change',
-  leave: 'change',
-  move: 'change',
-  rebalance: 'change',
-  doubleShards: 'change',
-  pause: 'change',
-  resume: 'change',
-  cancel: 'change',
-  policy: 'change',
-  replace: 'change',
-  setReplicas: 'change',
-  setLearners: 'change',
-  setPlacement: 'change',
-  cancelReplace: 'change',
-  drain: 'change',
-  undrain: 'change',
-  forget: 'change',
-  recordBackup: 'change',
-  transferLeader: 'change',
-  compact: 'change',
-  finalizeUpgrade: 'change',
 };
 
 /** Every other flag is a condition, whose outcome reveals the record. */

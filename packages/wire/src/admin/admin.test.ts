@@ -64,6 +64,8 @@ test('errors name the path of the invalid field', () => {
   const bad: [ControlValue, string][] = [
     ['join', 'request is not an object'],
     [{ method: 'fly', params: {} }, 'method is not'],
+    [{ method: 'constructor', params: {} }, 'method is not'],
+    [{ method: ['whoami'], params: {} }, 'method is not'],
     [{ method: 'leave', params: { requestId: 'r', gids: [1, 0] } }, 'params.gids[1]'],
     [
       { method: 'join', params: { requestId: 'r', groups: [{ gid: 1, stores: 's1' }] } },
@@ -165,6 +167,21 @@ test('a status page is parsed and validated', () => {
   } as unknown as ControlValue;
   expect(() => parseAdminResult('status', ahead)).toThrow('result.stores[0].clockAheadMs is not a number');
   expect(() => parseAdminResult('status', { ...page, health: 'fine' })).toThrow('result.health');
+});
+
+test('a paused doubling has its code even if the store sends none', () => {
+  const paused = { severity: 'advice', what: 'doubling 7 is paused', evidence: '', next: '', command: '' };
+  const head = { health: 'healthy', headline: '', clusterId: 'c', configNumber: 7, shardCount: 4, next: '' };
+  const problems = [paused, { ...paused, what: 'store s1 is empty' }];
+  const page = parseAdminResult('status', {
+    ...head,
+    problems,
+    stores: [],
+    groups: [],
+    moves: [],
+    hottest: [],
+  });
+  expect(page.problems.map(({ code }) => code)).toEqual(['doubling-paused', undefined]);
 });
 
 test('a page of transitions is parsed up to its limits', () => {

@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import type { MoveProgress } from './methods.ts';
+import type { MoveProgress } from './results.ts';
 import type { StatusPage } from './status.ts';
 
 /** The console feed. A store sends the page one binary JSON message per second. */

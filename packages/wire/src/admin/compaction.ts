@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import { count, fields, oneOf } from '../control-fields.ts';
+import { count, enumOf, resultOf } from '../control-fields.ts';
 
 export type CompactionParams = {
   readonly store: StoreId;
@@ -30,14 +30,11 @@ export type CompactionStatus = {
   readonly bytesAfter: number;
 };
 
-export function readCompactionStatus(value: ControlValue): CompactionStatus {
-  const result = fields(value, 'result');
-  return {
-    phase: oneOf(result.phase, 'result.phase', phases),
-    done: count(result.done, 'result.done'),
-    total: count(result.total, 'result.total'),
-    copiedBytes: count(result.copiedBytes, 'result.copiedBytes'),
-    bytesBefore: count(result.bytesBefore, 'result.bytesBefore'),
-    bytesAfter: count(result.bytesAfter, 'result.bytesAfter'),
-  };
-}
+export const readCompactionStatus: (value: ControlValue) => CompactionStatus = resultOf<CompactionStatus>({
+  phase: enumOf(phases),
+  done: count,
+  total: count,
+  copiedBytes: count,
+  bytesBefore: count,
+  bytesAfter: count,
+});

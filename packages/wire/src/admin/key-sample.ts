@@ -1,5 +1,5 @@
 import type { ControlValue } from '@flotilla/ports';
-import { bytes, count, fields } from '../control-fields.ts';
+import { bytes, count, resultOf } from '../control-fields.ts';
 
 /** The most frequent key and hash tag in a sample of one shard's requests. A key without a tag is its own tag. */
 export type KeySample = {
@@ -11,13 +11,10 @@ export type KeySample = {
   readonly tagCount: number;
 };
 
-export function readKeySample(value: ControlValue): KeySample {
-  const sample = fields(value, 'result');
-  return {
-    size: count(sample.size, 'result.size'),
-    key: bytes(sample.key, 'result.key'),
-    keyCount: count(sample.keyCount, 'result.keyCount'),
-    tag: bytes(sample.tag, 'result.tag'),
-    tagCount: count(sample.tagCount, 'result.tagCount'),
-  };
-}
+export const readKeySample: (value: ControlValue) => KeySample = resultOf<KeySample>({
+  size: count,
+  key: bytes,
+  keyCount: count,
+  tag: bytes,
+  tagCount: count,
+});

@@ -1,21 +1,57 @@
 import type { StoreId } from '@flotilla/base';
-import type { AuthChange, Identity } from '../auth/messages.ts';
-import type { ClusterPolicy } from '../config/config.ts';
-import type { PlacementChange } from '../config/placement-policies.ts';
-import type { CompactionParams, CompactionStatus } from './compaction.ts';
-import type { KeySample } from './key-sample.ts';
-import type { StatusPage } from './status.ts';
-import type { TransitionsPage, TransitionsParams } from './transitions.ts';
-import type { UpgradeStatus } from './upgrade-status.ts';
-import type { VerifyParams, VerifyStatus } from './verify.ts';
+import type { ControlValue } from '@flotilla/ports';
+import {
+  type AuthChange,
+  type Identity,
+  readAuthChange,
+  readEncodedPolicy,
+  readIdentity,
+} from '../auth/messages.ts';
+import { backupLimits } from '../backup/backup-messages.ts';
+import { type ClusterPolicy, learnerLimits } from '../config/config.ts';
+import { type PlacementChange, placementChange } from '../config/placement-policies.ts';
+import {
+  bytes,
+  count,
+  countUpTo,
+  flag,
+  groupId,
+  invalidField,
+  listOf,
+  optionalOf,
+  record,
+  resultOf,
+  type Schema,
+  storeId,
+  text,
+  textUpTo,
+} from '../control-fields.ts';
+import { limits } from '../limits.ts';
+import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
+import { type KeySample, readKeySample } from './key-sample.ts';
+import {
+  type ChangeResult,
+  CONFIG_SUMMARIES_MAX,
+  type ConfigSummary,
+  changeResult,
+  configSummary,
+  type MembersResult,
+  type MovesPage,
+  membersResult,
+  movesPage,
+} from './results.ts';
+import { readStatusPage, type StatusPage } from './status.ts';
+import { readTransitionsPage, type TransitionsPage, type TransitionsParams } from './transitions.ts';
+import { readUpgradeStatus, type UpgradeStatus } from './upgrade-status.ts';
+import { readVerifyStatus, type VerifyParams, type VerifyStatus } from './verify.ts';
 
 /**
- * The params and results of admin requests. Any store accepts them and forwards them to the leader of the controller group.
+ * The admin methods. Each has a row in `AdminParams`, `AdminResults` and `adminSpecs`. Any store accepts a request,
+ * and forwards it if another store must serve it.
  *
  * Params and results are plain data. A config is sent in its own binary format (`config.ts`), because it
- * would exceed the element limit of control values. Both sides validate their input with the `parse…`
- * functions, which throw `DecodeError` with the path of the invalid field. The shapes are type aliases
- * because an interface is not assignable to `ControlValue`.
+ * would exceed the element limit of control values. The shapes are type aliases because an interface is not
+ * assignable to `ControlValue`.
  */
 
 /** Mutating requests carry a client-generated ID, so that a retry receives the original response. */
@@ -37,102 +73,6 @@ type MoveName = {
 export type JoinGroup = {
   readonly gid: number;
   readonly stores: readonly StoreId[];
-};
-
-/** The result of a mutating request. */
-export type ChangeResult = {
-  /** Number of the config that holds the change. */
-  readonly configNumber: number;
-  /** False if the cluster was already in the requested state. */
-  readonly changed: boolean;
-  /** A human-readable summary of the effect. */
-  readonly message: string;
-  /** The resulting shard moves, if any. With `plan: true`, they have not been started. */
-  readonly plan: MovePlan | undefined;
-};
-
-export type MovePlan = {
-  /** The first `PLAN_MOVES_MAX` moves, by shard. */
-  readonly moves: readonly PlannedShard[];
-  readonly count: number;
-  /** Keys and values of all moving shards, as last reported by their leaders. */
-  readonly bytes: number;
-  /** Estimated duration at the current rate limit. */
-  readonly seconds: number;
-};
-
-export type PlannedShard = {
-  readonly shard: number;
-  /** 0 if the shard is unassigned. */
-  readonly from: number;
-  readonly to: number;
-  readonly bytes: number;
-};
-
-/** A planned replica replacement. */
-export type PlannedReplica = {
-  readonly gid: number;
-  readonly from: StoreId;
-  readonly to: StoreId;
-};
-
-/** The result of a membership change. */
-export type MembersResult = Omit<ChangeResult, 'plan'> & {
-  /** The first of the resulting replacements. With `plan: true`, they have not been started. */
-  readonly replicas: readonly PlannedReplica[];
-};
-
-export type ConfigSummary = {
-  readonly number: number;
-  readonly cause: string;
-  readonly author: string;
-  readonly atMs: number;
-};
-
-export const moveStates = [
-  /** The move is queued, or its source or target is unreachable. */
-  'waiting',
-  'copying',
-  'catching-up',
-  /** The source is frozen, the target not active yet. */
-  'cutting-over',
-  /** The target serves; the config does not show it yet. */
-  'serving',
-  'paused',
-  'cancelling',
-  'done',
-  'cancelled',
-] as const;
-/** @useDeclaredType */
-export type MoveState = (typeof moveStates)[number];
-
-/** One move as its target's leader sees it. */
-export type MoveProgress = {
-  readonly moveId: number;
-  readonly shard: number;
-  /** 0: a first assignment. */
-  readonly source: number;
-  readonly target: number;
-  readonly state: MoveState;
-  /** Copied so far, of about `totalBytes`. */
-  readonly bytes: number;
-  readonly totalBytes: number;
-  readonly bytesPerSecond: number;
-  /** Undefined while there is no estimate. */
-  readonly etaMs: number | undefined;
-  /** From the source's freeze to the target's activation, as the target measured it. */
-  readonly pauseMs: number | undefined;
-  /** Time since the current driver started the move; once finished, its total duration. */
-  readonly ageMs: number;
-  /** Why the move is stalled; empty otherwise. */
-  readonly problem: string;
-};
-
-/** One page of moves. Request the next with `after: next`. */
-export type MovesPage = {
-  readonly configNumber: number;
-  readonly moves: readonly MoveProgress[];
-  readonly next: string;
 };
 
 export interface AdminParams {
@@ -223,9 +163,127 @@ export type AdminRequest = {
   readonly [M in AdminMethod]: { readonly method: M; readonly params: AdminParams[M] };
 }[AdminMethod];
 
-/** Summaries per response, at four values each; well below the element limit of control values. */
-export const CONFIG_SUMMARIES_MAX = 500;
+export interface AdminSpec<M extends AdminMethod> {
+  /** The role that a caller needs. A `change` needs the admin role, and is recorded in the audit log. */
+  readonly access: 'user' | 'monitor' | 'admin' | 'change';
+  readonly params: Schema<AdminParams[M]>;
+  readonly result: (value: ControlValue) => AdminResults[M];
+}
+
 export const REQUEST_ID_LENGTH_MAX = 64;
-/** Moves per plan and per page, chosen to stay below the element limit of control values. */
-export const PLAN_MOVES_MAX = 500;
-export const MOVES_PER_PAGE = 200;
+
+const change: Schema<Change> = { requestId: textUpTo(REQUEST_ID_LENGTH_MAX) };
+// Older clients omit `plan`.
+const planned: Schema<Change & Planned> = {
+  ...change,
+  plan: (value, where) => value !== undefined && flag(value, where),
+};
+const shard = countUpTo(limits.shardCountMax - 1);
+const moveName: Schema<Change & MoveName> = { ...change, moveId: count, shard: optionalOf(shard) };
+const joinGroup = record<JoinGroup>({ gid: dataGroupId, stores: listOf(limits.storesMax, storeId) });
+
+function dataGroupId(value: ControlValue, where: string): number {
+  const gid = groupId(value, where);
+  if (gid === 0) throw invalidField(where, 'the id of a data group: 0 is the controller group');
+  return gid;
+}
+
+export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
+  // Shards
+  join: {
+    access: 'change',
+    params: { ...planned, groups: listOf(limits.groupsMax, joinGroup) },
+    result: changeResult,
+  },
+  leave: {
+    access: 'change',
+    params: { ...planned, gids: listOf(limits.groupsMax, dataGroupId) },
+    result: changeResult,
+  },
+  move: { access: 'change', params: { ...planned, shard, gid: dataGroupId }, result: changeResult },
+  rebalance: { access: 'change', params: planned, result: changeResult },
+  doubleShards: {
+    access: 'change',
+    params: { ...planned, from: countUpTo(limits.shardCountMax), force: flag },
+    result: changeResult,
+  },
+  pause: { access: 'change', params: moveName, result: changeResult },
+  resume: { access: 'change', params: moveName, result: changeResult },
+  cancel: { access: 'change', params: moveName, result: changeResult },
+  moves: { access: 'monitor', params: { all: flag, after: text }, result: movesPage },
+  // The reply contains keys.
+  sampleKeys: { access: 'admin', params: { shard }, result: readKeySample },
+
+  // Replicas and stores
+  replace: {
+    access: 'change',
+    params: { ...planned, gid: groupId, from: storeId, to: storeId },
+    result: membersResult,
+  },
+  cancelReplace: { access: 'change', params: { ...change, gid: groupId }, result: membersResult },
+  setReplicas: {
+    access: 'change',
+    params: { ...planned, gid: groupId, stores: listOf(limits.replicasPerGroup, storeId) },
+    result: changeResult,
+  },
+  setLearners: {
+    access: 'change',
+    params: { ...planned, gid: groupId, stores: listOf(learnerLimits.perGroup, storeId) },
+    result: changeResult,
+  },
+  setPlacement: { access: 'change', params: { ...planned, ...placementChange }, result: changeResult },
+  drain: { access: 'change', params: { ...planned, store: storeId }, result: membersResult },
+  undrain: { access: 'change', params: { ...change, store: storeId }, result: membersResult },
+  forget: { access: 'change', params: { ...change, store: storeId }, result: changeResult },
+  transferLeader: {
+    access: 'change',
+    params: { ...change, gid: groupId, store: storeId },
+    result: resultOf({ leader: storeId }),
+  },
+  transitions: { access: 'monitor', params: { store: storeId, after: text }, result: readTransitionsPage },
+  loadHistory: { access: 'monitor', params: { store: storeId }, result: resultOf({ history: bytes }) },
+  verify: {
+    access: 'admin',
+    params: { store: storeId, run: textUpTo(64), gid: optionalOf(groupId) },
+    result: readVerifyStatus,
+  },
+  compact: { access: 'change', params: { store: storeId }, result: changeResult },
+  compaction: { access: 'monitor', params: { store: storeId, id: count }, result: readCompactionStatus },
+
+  // The cluster
+  policy: {
+    access: 'change',
+    params: {
+      ...change,
+      auto: optionalOf(flag),
+      moveBytesPerSecond: optionalOf(count),
+      movesPerStore: optionalOf(countUpTo(limits.movesPerStoreMax)),
+      autoCompact: optionalOf(flag),
+      replaceAfterMs: optionalOf(count),
+      maintenance: optionalOf(flag),
+    },
+    result: changeResult,
+  },
+  recordBackup: {
+    access: 'change',
+    params: { ...change, id: textUpTo(backupLimits.idLength), timeMs: count },
+    result: changeResult,
+  },
+  // Clients route by it.
+  config: { access: 'user', params: { number: optionalOf(count) }, result: resultOf({ config: bytes }) },
+  configs: {
+    access: 'monitor',
+    params: { from: count, limit: countUpTo(CONFIG_SUMMARIES_MAX) },
+    result: resultOf({ configs: listOf(CONFIG_SUMMARIES_MAX, configSummary), more: flag }),
+  },
+  status: { access: 'monitor', params: { after: text }, result: readStatusPage },
+  upgradeStatus: { access: 'monitor', params: {}, result: readUpgradeStatus },
+  finalizeUpgrade: { access: 'change', params: {}, result: changeResult },
+
+  // Access control
+  whoami: { access: 'user', params: {}, result: readIdentity },
+  authPolicy: { access: 'admin', params: {}, result: resultOf({ policy: optionalOf(readEncodedPolicy) }) },
+  changeAuth: { access: 'change', params: { ...change, change: readAuthChange }, result: changeResult },
+};
+
+export const adminMethods = Object.keys(adminSpecs) as readonly AdminMethod[];

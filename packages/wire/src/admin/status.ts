@@ -1,15 +1,19 @@
-import { GID_MAX, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import {
   count,
-  fields,
+  countUpTo,
+  enumOf,
   finiteNumber,
   flag,
-  list,
-  oneOf,
-  optional,
+  groupId,
+  listOf,
+  optionalOf,
+  record,
+  resultOf,
   storeId,
   text,
+  textUpTo,
 } from '../control-fields.ts';
 import { limits } from '../limits.ts';
 
@@ -29,6 +33,8 @@ export type StatusProblem = {
   readonly next: string;
   /** A command for that action, with placeholders in capitals; empty if there is none. */
   readonly command: string;
+  /** Identifies the problems that programs react to. So far there is only `doubling-paused`. */
+  readonly code?: string | undefined;
 };
 
 export const clusterHealths = ['healthy', 'degraded', 'unavailable'] as const;
@@ -137,116 +143,93 @@ export type StatusPage = {
   readonly next: string;
 };
 
+const problemFields = record<StatusProblem>({
+  severity: enumOf(severities),
+  what: text,
+  evidence: text,
+  next: text,
+  command: text,
+  code: optionalOf(textUpTo(64)),
+});
+
+/** Stores of version 0.2.0 send no code. */
 function problem(value: ControlValue, where: string): StatusProblem {
-  const found = fields(value, where);
-  return {
-    severity: oneOf(found.severity, `${where}.severity`, severities),
-    what: text(found.what, `${where}.what`),
-    evidence: text(found.evidence, `${where}.evidence`),
-    next: text(found.next, `${where}.next`),
-    command: text(found.command, `${where}.command`),
-  };
+  const found = problemFields(value, where);
+  return /^doubling \d+ is paused$/.test(found.what) ? { ...found, code: 'doubling-paused' } : found;
 }
 
-function storeStatus(value: ControlValue, where: string): StoreStatus {
-  const status = fields(value, where);
-  return {
-    storeId: storeId(status.storeId, `${where}.storeId`),
-    incarnation: text(status.incarnation, `${where}.incarnation`),
-    address: text(status.address, `${where}.address`),
-    zone: text(status.zone, `${where}.zone`),
-    region: optional(status.region, (each) => text(each, `${where}.region`)),
-    node: optional(status.node, (each) => text(each, `${where}.node`)),
-    up: flag(status.up, `${where}.up`),
-    replicas: count(status.replicas, `${where}.replicas`),
-    leaders: count(status.leaders, `${where}.leaders`),
-    version: text(status.version, `${where}.version`, 64),
-    clockAheadMs: finiteNumber(status.clockAheadMs, `${where}.clockAheadMs`),
-    roundTripMs: finiteNumber(status.roundTripMs, `${where}.roundTripMs`),
-    syncMs: finiteNumber(status.syncMs, `${where}.syncMs`),
-    writeMs: finiteNumber(status.writeMs, `${where}.writeMs`),
-    readMs: finiteNumber(status.readMs, `${where}.readMs`),
-    diskFreeBytes: count(status.diskFreeBytes, `${where}.diskFreeBytes`),
-    diskTotalBytes: count(status.diskTotalBytes, `${where}.diskTotalBytes`),
-  };
-}
+const storeStatus = record<StoreStatus>({
+  storeId,
+  incarnation: text,
+  address: text,
+  zone: text,
+  region: optionalOf(text),
+  node: optionalOf(text),
+  up: flag,
+  replicas: count,
+  leaders: count,
+  version: textUpTo(64),
+  clockAheadMs: finiteNumber,
+  roundTripMs: finiteNumber,
+  syncMs: finiteNumber,
+  writeMs: finiteNumber,
+  readMs: finiteNumber,
+  diskFreeBytes: count,
+  diskTotalBytes: count,
+});
 
-const roles = ['leader', 'follower', 'candidate', 'learner', 'unknown'] as const;
+const replicaStatus = record<ReplicaStatus>({
+  raftId: count,
+  storeId,
+  role: enumOf(['leader', 'follower', 'candidate', 'learner', 'unknown']),
+  match: count,
+});
 
-function replicaStatus(value: ControlValue, where: string): ReplicaStatus {
-  const status = fields(value, where);
-  return {
-    raftId: count(status.raftId, `${where}.raftId`),
-    storeId: storeId(status.storeId, `${where}.storeId`),
-    role: oneOf<ReplicaRole>(status.role, `${where}.role`, roles),
-    match: count(status.match, `${where}.match`),
-  };
-}
+const replicaStatuses = listOf(4 * limits.replicasPerGroup, replicaStatus);
 
-function groupStatus(value: ControlValue, where: string): GroupStatus {
-  const status = fields(value, where);
-  const replicasMax = 4 * limits.replicasPerGroup;
-  return {
-    gid: count(status.gid, `${where}.gid`, GID_MAX),
-    incarnation: count(status.incarnation, `${where}.incarnation`),
-    leader: storeId(status.leader, `${where}.leader`),
-    term: count(status.term, `${where}.term`),
-    replicas: list(status.replicas, `${where}.replicas`, replicasMax, replicaStatus),
-    incoming: optional(status.incoming, (each) => replicaStatus(each, `${where}.incoming`)),
-    learners: optional(status.learners, (each) =>
-      list(each, `${where}.learners`, replicasMax, replicaStatus),
-    ),
-    shards: count(status.shards, `${where}.shards`),
-    operations: finiteNumber(status.operations, `${where}.operations`),
-    commitIndex: count(status.commitIndex, `${where}.commitIndex`),
-    appliedIndex: count(status.appliedIndex, `${where}.appliedIndex`),
-    shardsNotServing: list(
-      status.shardsNotServing,
-      `${where}.shardsNotServing`,
-      limits.shardCountMax,
-      (value, where) => count(value, where),
-    ),
-  };
-}
+const groupStatus = record<GroupStatus>({
+  gid: groupId,
+  incarnation: count,
+  leader: storeId,
+  term: count,
+  replicas: replicaStatuses,
+  incoming: optionalOf(replicaStatus),
+  learners: optionalOf(replicaStatuses),
+  shards: count,
+  operations: finiteNumber,
+  commitIndex: count,
+  appliedIndex: count,
+  shardsNotServing: listOf(limits.shardCountMax, count),
+});
 
-function moveStatus(value: ControlValue, where: string): MoveStatus {
-  const status = fields(value, where);
-  return {
-    moveId: count(status.moveId, `${where}.moveId`),
-    shard: count(status.shard, `${where}.shard`),
-    source: count(status.source, `${where}.source`),
-    target: count(status.target, `${where}.target`),
-    phase: oneOf(status.phase, `${where}.phase`, ['moving', 'cancelling'] as const),
-    paused: flag(status.paused, `${where}.paused`),
-  };
-}
+const moveStatus = record<MoveStatus>({
+  moveId: count,
+  shard: count,
+  source: count,
+  target: count,
+  phase: enumOf(['moving', 'cancelling']),
+  paused: flag,
+});
 
-function hotShard(value: ControlValue, where: string): HotShard {
-  const shard = fields(value, where);
-  return {
-    shard: count(shard.shard, `${where}.shard`),
-    gid: count(shard.gid, `${where}.gid`, GID_MAX),
-    operations: finiteNumber(shard.operations, `${where}.operations`),
-    cpuMs: finiteNumber(shard.cpuMs, `${where}.cpuMs`),
-    bytes: count(shard.bytes, `${where}.bytes`),
-  };
-}
+const hotShard = record<HotShard>({
+  shard: count,
+  gid: groupId,
+  operations: finiteNumber,
+  cpuMs: finiteNumber,
+  bytes: count,
+});
 
-/** Client side: the result of `status`. */
-export function readStatusPage(value: ControlValue): StatusPage {
-  const page = fields(value, 'result');
-  return {
-    health: oneOf(page.health, 'result.health', clusterHealths),
-    headline: text(page.headline, 'result.headline'),
-    clusterId: text(page.clusterId, 'result.clusterId'),
-    configNumber: count(page.configNumber, 'result.configNumber'),
-    shardCount: count(page.shardCount, 'result.shardCount', limits.shardCountMax),
-    ...optional(page.splitShards, (shards) => ({ splitShards: count(shards, 'result.splitShards') })),
-    problems: list(page.problems, 'result.problems', limits.groupsMax, problem),
-    stores: list(page.stores, 'result.stores', limits.storesMax, storeStatus),
-    groups: list(page.groups, 'result.groups', limits.groupsMax, groupStatus),
-    moves: list(page.moves, 'result.moves', limits.shardCountMax, moveStatus),
-    hottest: list(page.hottest, 'result.hottest', HOT_SHARDS_MAX, hotShard),
-    next: text(page.next, 'result.next'),
-  };
-}
+export const readStatusPage: (value: ControlValue) => StatusPage = resultOf<StatusPage>({
+  health: enumOf(clusterHealths),
+  headline: text,
+  clusterId: text,
+  configNumber: count,
+  shardCount: countUpTo(limits.shardCountMax),
+  splitShards: optionalOf(count),
+  problems: listOf(limits.groupsMax, problem),
+  stores: listOf(limits.storesMax, storeStatus),
+  groups: listOf(limits.groupsMax, groupStatus),
+  moves: listOf(limits.shardCountMax, moveStatus),
+  hottest: listOf(HOT_SHARDS_MAX, hotShard),
+  next: text,
+});

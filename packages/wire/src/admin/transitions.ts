@@ -1,6 +1,6 @@
-import { GID_MAX, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import { count, fields, finiteNumber, list, oneOf, text } from '../control-fields.ts';
+import { count, enumOf, finiteNumber, groupId, listOf, record, resultOf, text } from '../control-fields.ts';
 
 /** The recent Raft role transitions of a store's replicas, for troubleshooting. */
 
@@ -35,33 +35,23 @@ export const TRANSITIONS_MAX = 32;
 /** At about 400 values per replica, a page stays below the element limit of control values. */
 export const TRANSITION_REPLICAS_PER_PAGE = 8;
 
-function transition(value: ControlValue, where: string): Transition {
-  const found = fields(value, where);
-  return {
-    atMs: finiteNumber(found.atMs, `${where}.atMs`),
-    role: oneOf(found.role, `${where}.role`, raftRoles),
-    term: count(found.term, `${where}.term`),
-    leaderId: count(found.leaderId, `${where}.leaderId`),
-    lastIndex: count(found.lastIndex, `${where}.lastIndex`),
-    commitIndex: count(found.commitIndex, `${where}.commitIndex`),
-  };
-}
+const transition = record<Transition>({
+  atMs: finiteNumber,
+  role: enumOf(raftRoles),
+  term: count,
+  leaderId: count,
+  lastIndex: count,
+  commitIndex: count,
+});
 
-function replica(value: ControlValue, where: string): ReplicaTransitions {
-  const found = fields(value, where);
-  return {
-    gid: count(found.gid, `${where}.gid`, GID_MAX),
-    incarnation: count(found.incarnation, `${where}.incarnation`),
-    raftId: count(found.raftId, `${where}.raftId`),
-    transitions: list(found.transitions, `${where}.transitions`, TRANSITIONS_MAX, transition),
-  };
-}
+const replica = record<ReplicaTransitions>({
+  gid: groupId,
+  incarnation: count,
+  raftId: count,
+  transitions: listOf(TRANSITIONS_MAX, transition),
+});
 
-/** Client side: the result of `transitions`. */
-export function readTransitionsPage(value: ControlValue): TransitionsPage {
-  const page = fields(value, 'result');
-  return {
-    replicas: list(page.replicas, 'result.replicas', TRANSITION_REPLICAS_PER_PAGE, replica),
-    next: text(page.next, 'result.next'),
-  };
-}
+export const readTransitionsPage: (value: ControlValue) => TransitionsPage = resultOf<TransitionsPage>({
+  replicas: listOf(TRANSITION_REPLICAS_PER_PAGE, replica),
+  next: text,
+});

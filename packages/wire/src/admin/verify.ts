@@ -1,6 +1,18 @@
-import { GID_MAX, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import { count, type Fields, fields, list, oneOf, optional, storeId, text } from '../control-fields.ts';
+import {
+  count,
+  enumOf,
+  type Fields,
+  fields,
+  groupId,
+  list,
+  listOf,
+  readFields,
+  record,
+  resultOf,
+  textUpTo,
+} from '../control-fields.ts';
 
 /** The first request with a new `run` starts the checks on `store`. Repeating it returns their progress. */
 export type VerifyParams = {
@@ -58,48 +70,25 @@ export type DigestSample = {
   readonly digest: string;
 };
 
-export function readVerifyParams(params: Fields): VerifyParams {
-  return {
-    store: storeId(params.store, 'params.store'),
-    run: text(params.run, 'params.run', 64),
-    gid: optional(params.gid, (value) => count(value, 'params.gid', GID_MAX)),
-  };
-}
+const problem = record<VerifyProblem>({
+  gid: groupId,
+  kind: enumOf(problemKinds),
+  detail: textUpTo(VERIFY_DETAIL_LENGTH_MAX),
+});
 
-export function readVerifyStatus(value: ControlValue): VerifyStatus {
-  const result = fields(value, 'result');
-  return {
-    total: count(result.total, 'result.total'),
-    done: count(result.done, 'result.done'),
-    verified: count(result.verified, 'result.verified'),
-    bytes: count(result.bytes, 'result.bytes'),
-    problems: list(result.problems, 'result.problems', VERIFY_PROBLEMS_MAX, readProblem),
-  };
-}
-
-function readProblem(value: ControlValue, where: string): VerifyProblem {
-  const problem = fields(value, where);
-  return {
-    gid: count(problem.gid, `${where}.gid`, GID_MAX),
-    kind: oneOf(problem.kind, `${where}.kind`, problemKinds),
-    detail: text(problem.detail, `${where}.detail`, VERIFY_DETAIL_LENGTH_MAX),
-  };
-}
+export const readVerifyStatus: (value: ControlValue) => VerifyStatus = resultOf<VerifyStatus>({
+  total: count,
+  done: count,
+  verified: count,
+  bytes: count,
+  problems: listOf(VERIFY_PROBLEMS_MAX, problem),
+});
 
 export function readDigestRequest(request: Fields): DigestRequest {
-  return {
-    gid: count(request.gid, 'gid', GID_MAX),
-    incarnation: count(request.incarnation, 'incarnation'),
-    raftId: count(request.raftId, 'raftId'),
-  };
+  return readFields<DigestRequest>({ gid: groupId, incarnation: count, raftId: count }, request, '');
 }
 
 export function readDigestSamples(value: ControlValue): readonly DigestSample[] {
-  return list(fields(value, 'result').samples, 'result.samples', DIGEST_SAMPLES_MAX, (each, where) => {
-    const sample = fields(each, where);
-    return {
-      index: count(sample.index, `${where}.index`),
-      digest: text(sample.digest, `${where}.digest`, 16),
-    };
-  });
+  const sample = record<DigestSample>({ index: count, digest: textUpTo(16) });
+  return list(fields(value, 'result').samples, 'result.samples', DIGEST_SAMPLES_MAX, sample);
 }

@@ -1,13 +1,17 @@
-import {
-  GID_MAX,
-  type PlacementPolicies,
-  type PlacementPolicy,
-  type PlacementScope,
-  type Reader,
-  type Writer,
-} from '@flotilla/base';
+import type { PlacementPolicies, PlacementPolicy, PlacementScope, Reader, Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import { count, type Fields, fields, invalidField, list, oneOf, optional } from '../control-fields.ts';
+import {
+  type Fields,
+  fields,
+  groupId,
+  invalidField,
+  list,
+  oneOf,
+  optional,
+  optionalOf,
+  readFields,
+  type Schema,
+} from '../control-fields.ts';
 import { isRegionName, REGION_LENGTH_MAX, REGION_NAME_RULE } from './region-name.ts';
 
 /**
@@ -26,11 +30,13 @@ export type PlacementChange = {
   readonly policy: PlacementPolicy | undefined;
 };
 
-export function readPlacementChange({ scope, policy }: Fields): PlacementChange {
-  return {
-    scope: scope === 'default' ? scope : count(scope, 'scope', GID_MAX),
-    policy: optional(policy, readPolicy),
-  };
+export const placementChange: Schema<PlacementChange> = {
+  scope: (scope) => (scope === 'default' ? scope : groupId(scope, 'scope')),
+  policy: optionalOf(readPolicy),
+};
+
+export function readPlacementChange(from: Fields): PlacementChange {
+  return readFields(placementChange, from, '');
 }
 
 /** Equal policies yield equal JSON. */

@@ -22,6 +22,7 @@ export function findInShards(context: FindingContext): void {
       evidence: 'no shard can move and no backup can start until it has finished',
       next: 'resume it',
       command: shell`flotilla resume ${doubling.id}`,
+      code: 'doubling-paused',
     });
   }
 }
