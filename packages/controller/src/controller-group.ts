@@ -24,10 +24,11 @@ import {
   type ControllerCommand,
   type ControllerRequest,
   commandToControlValue,
+  decide,
+  decodeControllerRequest,
   entryFormatOf,
+  parseControllerCommand,
 } from './commands/command.ts';
-import { decodeControllerRequest, parseControllerCommand } from './commands/command-reader.ts';
-import { decide } from './commands/decide.ts';
 import { type Changed, type ControllerView, changedConfig, type Decision } from './commands/decision.ts';
 import { type ControllerResponse, encodeControllerResponse, refusal, success } from './commands/response.ts';
 import { ResponseTable } from './commands/response-table.ts';

@@ -1,34 +1,23 @@
 export { changeAuth } from './auth/change-auth.ts';
-export type {
-  BootstrapCommand,
-  CancelReplaceCommand,
-  CompactCommand,
-  ControllerCommand,
-  ControllerRequest,
-  DrainCommand,
-  ForgetCommand,
-  JoinCommand,
-  LeaveCommand,
-  MembersCommand,
-  MoveCommand,
-  MoveControlCommand,
-  MoveEnd,
-  PolicyCommand,
-  RebalanceCommand,
-  RegisterStoreCommand,
-  ReplaceCommand,
-  ReportCommand,
-  ReportedMove,
-  SetFormatCommand,
-} from './commands/command.ts';
-export { encodeControllerEntry, entryFormatOf } from './commands/command.ts';
-export { decodeControllerRequest } from './commands/command-reader.ts';
+export type { BootstrapCommand } from './commands/bootstrap.ts';
+export type { ControllerCommand, ControllerRequest } from './commands/command.ts';
+export { decodeControllerRequest, encodeControllerEntry, entryFormatOf } from './commands/command.ts';
+export type { CompactCommand } from './commands/compact.ts';
 export { allowsAutoCompaction } from './commands/compact.ts';
+export type { JoinCommand } from './commands/join.ts';
+export type { LeaveCommand } from './commands/leave.ts';
+export type { MoveCommand } from './commands/move.ts';
+export type { MoveControlCommand } from './commands/move-control.ts';
+export type { PolicyCommand } from './commands/policy.ts';
+export type { RebalanceCommand } from './commands/rebalance.ts';
 export type { ControllerRefusal, ControllerResponse, RefusalCode } from './commands/response.ts';
 export { decodeControllerResponse, encodeControllerResponse } from './commands/response.ts';
+export type { SetFormatCommand } from './commands/set-format.ts';
 export { incarnationName, openMovesBlocker } from './commands/set-format.ts';
+export type { MoveEnd, ReportCommand, ReportedMove } from './commands/settle.ts';
 export type { ControllerGroupOptions, Preview } from './controller-group.ts';
 export { ControllerGroup, EMPTY_CONFIG } from './controller-group.ts';
+export * from './deprecated.ts';
 export type { ControllerEntryHead } from './format.ts';
 export {
   CONTROLLER_ENTRY_FORMAT,
@@ -37,8 +26,17 @@ export {
   stampControllerEntry,
 } from './format.ts';
 export { storedConfig } from './history.ts';
+export type { DrainCommand } from './membership/drain.ts';
+export type { ForgetCommand } from './membership/forget.ts';
+export { avoidLearnerStores } from './membership/learners.ts';
+export type { CancelReplaceCommand, MembersCommand } from './membership/members.ts';
+export type { RepairCommand } from './membership/repair.ts';
+export { repairDelayMs } from './membership/repair.ts';
+export type { ReplaceCommand } from './membership/replace.ts';
 export type { Replacement } from './membership/replacements.ts';
-export { replacementsAhead } from './membership/replacements.ts';
+export { INCOMING_PER_STORE_MAX, replacementsAhead } from './membership/replacements.ts';
+export type { RegisterStoreCommand } from './membership/stores.ts';
+export { groupOf, intendedStores } from './membership/targets.ts';
 export { blockedDrain, policyOf } from './placement/constraints.ts';
 export { homeOf, movesBetween } from './planner/intents.ts';
 export type { ShardLoad } from './planner/loads.ts';
@@ -46,25 +44,3 @@ export { decodeLoads, encodeLoads } from './planner/loads.ts';
 export type { PlanInput, PlannedMove, PlanShard } from './planner/planner.ts';
 export { plan, planInput } from './planner/planner.ts';
 export { controllerCheck } from './state-check.ts';
-
-// Former names, kept for compatibility.
-
-export type {
-  /** @deprecated Use `BootstrapCommand`. */
-  BootstrapCommand as FoundCommand,
-  /** @deprecated Use `MoveControlCommand`. */
-  MoveControlCommand as MoveOrderCommand,
-  RepairCommand,
-} from './commands/command.ts';
-export {
-  /** @deprecated Use `ControllerResponse`. */
-  type ControllerResponse as ControllerAnswer,
-  /** @deprecated Use `decodeControllerResponse`. */
-  decodeControllerResponse as decodeControllerAnswer,
-  /** @deprecated Use `encodeControllerResponse`. */
-  encodeControllerResponse as encodeControllerAnswer,
-} from './commands/response.ts';
-export { avoidLearnerStores } from './membership/learners.ts';
-export { repairDelayMs } from './membership/repair.ts';
-export { INCOMING_PER_STORE_MAX } from './membership/replacements.ts';
-export { groupOf, intendedStores } from './membership/targets.ts';

@@ -8,7 +8,7 @@ import {
   type UserFields,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { parseControllerCommand } from '../commands/command-reader.ts';
+import { parseControllerCommand } from '../commands/command.ts';
 import { changedConfig } from '../commands/decision.ts';
 import { EMPTY_CONFIG } from '../controller-group.ts';
 import { changeAuth } from './change-auth.ts';

@@ -6,10 +6,28 @@ import {
   type ClusterConfig,
   decodeAuthPolicy,
   encodeAuthPolicy,
+  features,
   MONITOR_ROLE,
+  readAuthChange,
 } from '@flotilla/wire';
 import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
+import * as field from '../commands/fields.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
 import { credentialsOf, editPolicy } from './edit-policy.ts';
+
+/** Changes users or roles. */
+export interface ChangeAuthCommand {
+  readonly kind: 'changeAuth';
+  readonly change: AuthChange;
+}
+
+export const authCommands: CommandSpecs<ChangeAuthCommand> = {
+  changeAuth: {
+    since: features.accessControl,
+    read: field.all({ change: readAuthChange }),
+    decide: ({ config }, { change }) => changeAuth(config, change),
+  },
+};
 
 const builtInRoles: readonly string[] = [ADMIN_ROLE, MONITOR_ROLE];
 

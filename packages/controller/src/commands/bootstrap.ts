@@ -3,13 +3,45 @@ import {
   type ClusterPolicy,
   defaultPolicy,
   initialShardCount,
+  limits,
   newGroupRecord,
+  type ReplicaPlace,
   type ShardRecord,
+  type StoreInfo,
   supports,
 } from '@flotilla/wire';
+import { controllerLimits } from '../format.ts';
 import { formatList } from '../text.ts';
-import type { BootstrapCommand } from './command.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
+
+/** Bootstraps the cluster. Repeating it with the same content succeeds. */
+export interface BootstrapCommand {
+  readonly kind: 'found';
+  readonly clusterId: string;
+  readonly shardCount: number;
+  /** Members of the controller group, in ascending Raft ID order. */
+  readonly replicas: readonly ReplicaPlace[];
+  /** Must include the stores of all members. */
+  readonly stores: readonly StoreInfo[];
+  /** The format that the cluster starts with; 1 if absent. */
+  readonly format?: number;
+}
+
+const readCluster = field.all({
+  clusterId: field.text(controllerLimits.clusterIdBytes, 1),
+  shardCount: field.range(1, limits.shardCountMax),
+  replicas: field.list(limits.replicasPerGroup, field.replica),
+  stores: field.list(limits.storesMax, field.store),
+});
+
+export const bootstrapCommands: CommandSpecs<BootstrapCommand> = {
+  found: {
+    read: (from, format) => ({ ...readCluster(from), ...field.format(format) }),
+    decide: bootstrap,
+  },
+};
 
 /** An upgraded cluster keeps its policy, in which these settings are off. */
 const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true, replaceAfterMs: 600_000 };
@@ -18,7 +50,7 @@ const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true,
  * The first entry of group 0 sets the cluster ID and the initial shard count. Successive leaders may each
  * propose it, so repeating the same bootstrap succeeds.
  */
-export function bootstrap(view: ControllerView, command: BootstrapCommand): Decision {
+function bootstrap(view: ControllerView, command: BootstrapCommand): Decision {
   if (view.config.number > 0) {
     if (isSameCluster(view, command)) return unchanged(`cluster ${view.clusterId} is founded`);
     return refused(

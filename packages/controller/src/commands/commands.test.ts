@@ -3,7 +3,7 @@ import { limits, newGroupRecord, type ReplicaPlace } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { controllerLimits } from '../format.ts';
 import { ControllerHarness, joinCommand, refusedBy, storeRecord } from '../testing/harness.ts';
-import type { BootstrapCommand } from './command.ts';
+import type { BootstrapCommand } from './bootstrap.ts';
 
 function bootstrapped(shardCount = 64, stores = 6): ControllerHarness {
   const harness = new ControllerHarness();

@@ -1,13 +1,40 @@
-import type { ClusterConfig, ClusterPolicy } from '@flotilla/wire';
-import type { CompactCommand } from './command.ts';
+import type { StoreId } from '@flotilla/base';
+import { type ClusterConfig, type ClusterPolicy, features } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from './decision.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
+
+/** Tells a store to compact its state. */
+export interface CompactCommand {
+  readonly kind: 'compact';
+  readonly store: StoreId;
+  /** Identifies the store's current process. */
+  readonly addressVersion: number;
+  /** The ID of the latest compaction, which the leader has found to be over; 0 if there was none. */
+  readonly after: number;
+  /** The reason for an automatic compaction, which only a leader of version 0.2.0 proposes. */
+  readonly usage: { readonly fileBytes: number; readonly freeBytes: number } | undefined;
+}
+
+export const compactCommands: CommandSpecs<CompactCommand> = {
+  compact: {
+    since: features.compaction,
+    read: field.all({
+      store: field.storeId,
+      addressVersion: field.count,
+      after: field.count,
+      usage: field.optional(field.record({ fileBytes: field.count, freeBytes: field.count })),
+    }),
+    decide: ({ config }, command) => compact(config, command),
+  },
+};
 
 export function allowsAutoCompaction({ autoCompact = false, maintenance = false }: ClusterPolicy): boolean {
   return autoCompact && !maintenance;
 }
 
 /** Records a compaction, unless another one has started since the leader found the previous one to be over. */
-export function compact(config: ClusterConfig, command: CompactCommand): Decision {
+function compact(config: ClusterConfig, command: CompactCommand): Decision {
   const { store, addressVersion, after, usage } = command;
   if (!config.stores.some(({ storeId }) => storeId === store))
     return refused('unknown-store', `there is no store ${store}: see flotilla status`);

@@ -1,10 +1,37 @@
-import { type ClusterConfig, type DoublingRecord, limits } from '@flotilla/wire';
+import { type ClusterConfig, features, limits } from '@flotilla/wire';
 import { plural } from '../text.ts';
-import type { GroupSplitCommand, MoveControlCommand } from './command.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
+
+/** Starts to double the shard count, if it is `from`. */
+export interface DoubleShardsCommand {
+  readonly kind: 'doubleShards';
+  readonly from: number;
+}
+
+/** Reports that a group has split all its shards for the doubling `id`. */
+export interface GroupSplitCommand {
+  readonly kind: 'groupSplit';
+  readonly id: number;
+  readonly gid: number;
+}
+
+export const doublingCommands: CommandSpecs<DoubleShardsCommand | GroupSplitCommand> = {
+  doubleShards: {
+    since: features.doubling,
+    read: field.all({ from: field.range(0, limits.shardCountMax) }),
+    decide: ({ config }, { from }) => doubleShards(config, from),
+  },
+  groupSplit: {
+    since: features.doubling,
+    read: field.all({ id: field.count, gid: field.dataGroupId }),
+    decide: ({ config }, command) => groupSplit(config, command),
+  },
+};
 
 /** Starts a doubling, unless the doubling of `from` shards has started before. */
-export function doubleShards(config: ClusterConfig, from: number): Decision {
+function doubleShards(config: ClusterConfig, from: number): Decision {
   const { shards, depth = 0 } = config;
   const count = shards.length;
   const formerCounts = Array.from({ length: depth }, (_, at) => count >> (at + 1));
@@ -36,7 +63,7 @@ export function doubleShards(config: ClusterConfig, from: number): Decision {
 }
 
 /** Records that a group has split all its shards. The last report publishes the new shard count. */
-export function groupSplit(config: ClusterConfig, { id, gid }: GroupSplitCommand): Decision {
+function groupSplit(config: ClusterConfig, { id, gid }: GroupSplitCommand): Decision {
   const doubling = config.extensions?.doubling;
   if (doubling?.id !== id || !doubling.pending.includes(gid))
     return unchanged(`doubling ${id} does not wait for group ${gid}`);
@@ -54,21 +81,6 @@ export function groupSplit(config: ClusterConfig, { id, gid }: GroupSplitCommand
     shards: [...halves, ...halves],
     depth: (config.depth ?? 0) + 1,
     extensions: { doubling: undefined },
-  };
-}
-
-export function controlDoubling(doubling: DoublingRecord, { kind, shard }: MoveControlCommand): Decision {
-  const name = `doubling ${doubling.id}`;
-  if (kind === 'cancel' || shard !== undefined)
-    return refused('doubling-open', `${name} can only be paused and resumed, and only as a whole`);
-  const paused = kind === 'pause';
-  const message = `${name} is ${paused ? 'paused' : 'in progress'}`;
-  if (paused === doubling.paused) return unchanged(message);
-  return {
-    kind: 'changed',
-    cause: `${kind} ${name}`,
-    message,
-    extensions: { doubling: { ...doubling, paused } },
   };
 }
 

@@ -5,13 +5,33 @@ import { placementProblem } from '../placement/constraints.ts';
 import { describeShardChanges, replan } from '../planner/replan.ts';
 import { formatGroups, formatList } from '../text.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
+import { refuseWhileDoubling } from './doubling.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
+
+export interface JoinCommand {
+  readonly kind: 'join';
+  readonly groups: readonly JoinGroup[];
+}
+
+const joinGroup = field.record<JoinGroup>({
+  gid: field.dataGroupId,
+  stores: field.list(limits.storesMax, field.storeId),
+});
+
+export const joinCommands: CommandSpecs<JoinCommand> = {
+  join: {
+    read: field.all({ groups: field.list(limits.groupsMax, joinGroup) }),
+    decide: ({ config }, { groups }) => refuseWhileDoubling(config, join(config, groups)),
+  },
+};
 
 /**
  * Creates groups and assigns shards to them. All groups of a join are created in one config and balanced
  * together. A group that already exists on the same stores is unchanged, so a join can be repeated, alone or
  * within a larger one. Joining a leaving group cancels its leave.
  */
-export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decision {
+function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decision {
   const groups = [...wanted].sort((left, right) => left.gid - right.gid);
   const bad = validate(config, groups);
   if (bad !== undefined) return bad;

@@ -1,15 +1,30 @@
-import { type ClusterConfig, MovePhase, type ShardRecord } from '@flotilla/wire';
+import { type ClusterConfig, limits, MovePhase, type ShardRecord } from '@flotilla/wire';
 import { controllerLimits } from '../format.ts';
 import { describeShardChanges, replan } from '../planner/replan.ts';
 import { formatGroups, formatList, formatMove } from '../text.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
+import { refuseWhileDoubling } from './doubling.ts';
+import * as field from './fields.ts';
 import { removeDepartedGroups } from './remove-group.ts';
+import type { CommandSpecs } from './spec.ts';
+
+export interface LeaveCommand {
+  readonly kind: 'leave';
+  readonly gids: readonly number[];
+}
+
+export const leaveCommands: CommandSpecs<LeaveCommand> = {
+  leave: {
+    read: field.all({ gids: field.list(limits.groupsMax, field.dataGroupId) }),
+    decide: ({ config }, { gids }) => refuseWhileDoubling(config, leave(config, gids)),
+  },
+};
 
 /**
  * Marks groups as leaving and reassigns their shards. A group is removed once its last shard has moved. All
  * groups of a leave are planned together, so that no shard is assigned to another leaving group.
  */
-export function leave(config: ClusterConfig, wanted: readonly number[]): Decision {
+function leave(config: ClusterConfig, wanted: readonly number[]): Decision {
   const gids = [...wanted].sort((left, right) => left - right);
   const bad = validate(config, gids);
   if (bad !== undefined) return bad;

@@ -1,11 +1,43 @@
-import { type ClusterConfig, type MoveIntent, MovePhase, type ShardRecord } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type DoublingRecord,
+  type MoveIntent,
+  MovePhase,
+  type ShardRecord,
+} from '@flotilla/wire';
 import { homeOf } from '../planner/intents.ts';
 import { formatGroups, formatList, formatMove, formatRanges, plural } from '../text.ts';
-import type { MoveControlCommand } from './command.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
+import * as field from './fields.ts';
+import type { CommandSpec, CommandSpecs } from './spec.ts';
+
+/** Applies to all open moves with this ID, or only to the move of `shard`. */
+interface MoveControl<K> {
+  readonly kind: K;
+  readonly moveId: number;
+  readonly shard: number | undefined;
+}
+
+export type MoveControlCommand = MoveControl<'cancel'> | MoveControl<'pause'> | MoveControl<'resume'>;
+
+const control: CommandSpec<MoveControlCommand> = {
+  read: field.all({ moveId: field.count, shard: field.optional(field.shard) }),
+  decide: ({ config }, command) => {
+    const doubling = config.extensions?.doubling;
+    return doubling?.id === command.moveId
+      ? controlDoubling(doubling, command)
+      : controlMove(config, command);
+  },
+};
+
+export const moveControlCommands: CommandSpecs<MoveControlCommand> = {
+  cancel: control,
+  pause: control,
+  resume: control,
+};
 
 /** Cancels, pauses or resumes all open moves with one move ID, or only the move of one shard. */
-export function controlMove(config: ClusterConfig, command: MoveControlCommand): Decision {
+function controlMove(config: ClusterConfig, command: MoveControlCommand): Decision {
   const { moveId, shard } = command;
   const open = [...config.shards.entries()].flatMap(([at, { intent }]) =>
     intent?.moveId === moveId && (shard === undefined || shard === at) ? [at] : [],
@@ -109,4 +141,19 @@ function checkOwnersNotLeaving(config: ClusterConfig, open: readonly number[]): 
     `${stuck.length === 1 ? 'shard' : 'shards'} ${formatRanges(stuck)} cannot stay at group ${formatList(gids)}, which is ` +
       'leaving: join it again with its stores to keep its shards, or move a shard elsewhere',
   );
+}
+
+function controlDoubling(doubling: DoublingRecord, { kind, shard }: MoveControlCommand): Decision {
+  const name = `doubling ${doubling.id}`;
+  if (kind === 'cancel' || shard !== undefined)
+    return refused('doubling-open', `${name} can only be paused and resumed, and only as a whole`);
+  const paused = kind === 'pause';
+  const message = `${name} is ${paused ? 'paused' : 'in progress'}`;
+  if (paused === doubling.paused) return unchanged(message);
+  return {
+    kind: 'changed',
+    cause: `${kind} ${name}`,
+    message,
+    extensions: { doubling: { ...doubling, paused } },
+  };
 }

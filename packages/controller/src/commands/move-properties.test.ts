@@ -7,7 +7,8 @@ import { encodeLoads } from '../planner/loads.ts';
 import { liveGroups, plan, planInput } from '../planner/planner.ts';
 import { ControllerHarness } from '../testing/harness.ts';
 import { MoveModel } from '../testing/move-model.ts';
-import type { ControllerCommand, ReportedMove } from './command.ts';
+import type { ControllerCommand } from './command.ts';
+import type { ReportedMove } from './settle.ts';
 
 /**
  * Checks the move invariants under random commands and reports. Each report is true of some past or open

@@ -1,13 +1,29 @@
 import type { ClusterConfig } from '@flotilla/wire';
 import { homeOf, sendTo } from '../planner/intents.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
+import { refuseWhileDoubling } from './doubling.ts';
+import * as field from './fields.ts';
 import { unknownGroups } from './leave.ts';
+import type { CommandSpecs } from './spec.ts';
+
+export interface MoveCommand {
+  readonly kind: 'move';
+  readonly shard: number;
+  readonly gid: number;
+}
+
+export const moveCommands: CommandSpecs<MoveCommand> = {
+  move: {
+    read: field.all({ shard: field.shard, gid: field.dataGroupId }),
+    decide: ({ config }, { shard, gid }) => refuseWhileDoubling(config, move(config, shard, gid)),
+  },
+};
 
 /**
  * Moves one shard and pins it. Rebalancing skips the shard until the next join or leave, which replans all
  * shards.
  */
-export function move(config: ClusterConfig, shard: number, gid: number): Decision {
+function move(config: ClusterConfig, shard: number, gid: number): Decision {
   const record = config.shards[shard];
   if (record === undefined) {
     const last = config.shards.length - 1;

@@ -1,7 +1,7 @@
 import { limits, MovePhase } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { ControllerHarness, joinCommand, refusedBy } from '../testing/harness.ts';
-import type { ReportedMove } from './command.ts';
+import type { ReportedMove } from './settle.ts';
 
 /** Twelve shards of groups 1 to `groups`. */
 function serving(groups = 3): ControllerHarness {

@@ -1,17 +1,59 @@
+import type { ControlValue } from '@flotilla/ports';
 import {
   type ClusterConfig,
   type ClusterPolicy,
   clusterFormat,
+  features,
   limits,
+  type PolicyExtensions,
   samePolicy,
   supports,
 } from '@flotilla/wire';
 import { formatMs } from '../text.ts';
-import type { PolicyCommand } from './command.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
+
+/** Undefined fields keep their current value. */
+export interface PolicyCommand {
+  readonly kind: 'policy';
+  readonly auto: boolean | undefined;
+  /** 0: no limit. */
+  readonly moveBytesPerSecond: number | undefined;
+  readonly movesPerStore: number | undefined;
+  /** The settings that exist since format 2. */
+  readonly extensions?: PolicyExtensions;
+}
+
+const readSettings = field.all({
+  auto: field.optional(field.flag),
+  moveBytesPerSecond: field.optional(field.count),
+  movesPerStore: field.optional(field.range(1, limits.movesPerStoreMax)),
+});
+
+/** Omits the settings that the command does not set, so that they do not replace the current ones. */
+function readExtensions(value: ControlValue): PolicyExtensions {
+  const settings = field.all({
+    autoCompact: field.optional(field.flag),
+    replaceAfterMs: field.optional(field.count),
+    maintenance: field.optional(field.flag),
+  })(field.object(value, 'extensions'));
+  return Object.fromEntries(Object.entries(settings).filter(([, setting]) => setting !== undefined));
+}
+
+export const policyCommands: CommandSpecs<PolicyCommand> = {
+  policy: {
+    entryFormat: ({ extensions }) => (extensions === undefined ? undefined : features.policyExtensions),
+    read: (from, format) => ({
+      ...readSettings(from),
+      ...(supports(format, 'policyExtensions') ? { extensions: readExtensions(from.extensions) } : {}),
+    }),
+    decide: ({ config }, command) => setPolicy(config, command),
+  },
+};
 
 /** Updates the policy. Omitted fields keep their current value. */
-export function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
+function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
   const { replaceAfterMs = 0 } = command.extensions ?? {};
   if (replaceAfterMs > 0 && replaceAfterMs < limits.replaceAfterMsMin) {
     const least = formatMs(limits.replaceAfterMsMin);

@@ -1,4 +1,5 @@
 import { must } from '@flotilla/base';
+import type { ControlValue } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
 import { homeOf, sendAll } from '../planner/intents.ts';
 import { balanceLoads } from '../planner/load-planner.ts';
@@ -7,12 +8,36 @@ import { type PlannedMove, plan, planInput } from '../planner/planner.ts';
 import { describeShardChanges } from '../planner/replan.ts';
 import { plural } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
+import { refuseWhileDoubling } from './doubling.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
+
+/** Balances shard counts, then load. */
+export interface RebalanceCommand {
+  readonly kind: 'rebalance';
+  /** See `loads.ts`. Empty if the loads are unknown. */
+  readonly loads: Uint8Array;
+}
+
+/** Validates the loads now, so that executing the command cannot fail to decode them. */
+function loadColumn(value: ControlValue, where: string): Uint8Array {
+  if (!(value instanceof Uint8Array)) throw field.invalid(where, 'a column of loads');
+  decodeLoads(value);
+  return value;
+}
+
+export const rebalanceCommands: CommandSpecs<RebalanceCommand> = {
+  rebalance: {
+    read: field.all({ loads: loadColumn }),
+    decide: ({ config }, { loads }) => refuseWhileDoubling(config, rebalance(config, loads)),
+  },
+};
 
 /**
  * Balances shard counts and then, if it is uneven enough, load. Pinned shards do not move. Without loads,
  * only the counts are balanced.
  */
-export function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
+function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
   const loads = decodeLoads(column).map(loadOf);
   if (loads.length > 0 && loads.length !== config.shards.length) {
     return refused(

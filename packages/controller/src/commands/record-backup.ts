@@ -1,8 +1,24 @@
-import type { ClusterConfig } from '@flotilla/wire';
-import type { RecordBackupCommand } from './command.ts';
+import { backupLimits, type ClusterConfig, features } from '@flotilla/wire';
 import { type Decision, unchanged } from './decision.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
 
-export function recordBackup(config: ClusterConfig, { id, timeMs }: RecordBackupCommand): Decision {
+/** Records the backup that completed last. */
+export interface RecordBackupCommand {
+  readonly kind: 'recordBackup';
+  readonly id: string;
+  readonly timeMs: number;
+}
+
+export const backupCommands: CommandSpecs<RecordBackupCommand> = {
+  recordBackup: {
+    since: features.backups,
+    read: field.all({ id: field.text(backupLimits.idLength, 1), timeMs: field.count }),
+    decide: ({ config }, command) => recordBackup(config, command),
+  },
+};
+
+function recordBackup(config: ClusterConfig, { id, timeMs }: RecordBackupCommand): Decision {
   const last = config.extensions?.lastBackup;
   if (last?.id === id && last.timeMs === timeMs) return unchanged(`backup ${id} is already recorded`);
   const cause = `backup ${id} completed`;

@@ -2,10 +2,11 @@ import { NewerFormatError } from '@flotilla/base';
 import { entryFormats } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Row, rowKey } from '../format.ts';
+import type { RegisterStoreCommand } from '../membership/stores.ts';
 import { ControllerHarness } from '../testing/harness.ts';
 import { jsonCodec } from '../testing/json-codec.ts';
-import { encodeControllerEntry, type RegisterStoreCommand, type SetFormatCommand } from './command.ts';
-import { incarnationName } from './set-format.ts';
+import { encodeControllerEntry } from './command.ts';
+import { incarnationName, type SetFormatCommand } from './set-format.ts';
 
 function bootstrapped(): { harness: ControllerHarness; command: SetFormatCommand } {
   const harness = new ControllerHarness();

@@ -1,7 +1,28 @@
-import { type ClusterConfig, clusterFormat, type StoreInfo } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, features, limits, type StoreInfo } from '@flotilla/wire';
+import { controllerLimits } from '../format.ts';
 import { formatList } from '../text.ts';
-import type { SetFormatCommand } from './command.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
+import * as field from './fields.ts';
+import type { CommandSpecs } from './spec.ts';
+
+/** Raises the cluster format. */
+export interface SetFormatCommand {
+  readonly kind: 'setFormat';
+  readonly format: number;
+  /** The data directories that have durably raised their storage format; see `incarnationName`. */
+  readonly incarnations: readonly string[];
+}
+
+/** Each is a store ID, a slash and an incarnation. */
+const incarnationNames = field.list(limits.storesMax, field.text(65 + controllerLimits.incarnationBytes));
+
+export const formatCommands: CommandSpecs<SetFormatCommand> = {
+  setFormat: {
+    since: features.upgrades,
+    read: (from, format) => ({ format, incarnations: incarnationNames(from.incarnations, 'incarnations') }),
+    decide: ({ config }, command) => setFormat(config, command),
+  },
+};
 
 /** Identifies one data directory in a {@link SetFormatCommand}. Store ids contain no slash. */
 export function incarnationName({
@@ -21,7 +42,7 @@ export function openMovesBlocker({ shards }: ClusterConfig): string | undefined 
 }
 
 /** Both preconditions are checked at apply, because a store may register or a move may open after the proposal. */
-export function setFormat(config: ClusterConfig, { format, incarnations }: SetFormatCommand): Decision {
+function setFormat(config: ClusterConfig, { format, incarnations }: SetFormatCommand): Decision {
   if (clusterFormat(config) >= format)
     return unchanged(`the cluster already uses format ${clusterFormat(config)}`);
   const raised = new Set(incarnations);

@@ -1,18 +1,73 @@
-import { must } from '@flotilla/base';
-import { type ClusterConfig, type MoveIntent, MovePhase, type ShardRecord } from '@flotilla/wire';
+import { must, Reader, Writer } from '@flotilla/base';
+import type { ControlValue } from '@flotilla/ports';
+import { type ClusterConfig, limits, type MoveIntent, MovePhase, type ShardRecord } from '@flotilla/wire';
 import { homeOf, sendTo } from '../planner/intents.ts';
 import { liveGroups, planInput, planUnassigned } from '../planner/planner.ts';
 import { formatMove, plural } from '../text.ts';
-import type { MoveEnd, ReportedMove } from './command.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
+import * as field from './fields.ts';
 import { removeDepartedGroups } from './remove-group.ts';
+import type { CommandSpec, CommandSpecs } from './spec.ts';
+
+/**
+ * Reports move outcomes: `done` when the new owner serves, or the source's result, `cancelled` or `tooLate`.
+ * `tooLate` also ends a pause, because a frozen shard is unavailable. For a first assignment the target's
+ * results `aborted` and `active` are used instead. One report creates one config, whatever its number of
+ * moves.
+ */
+interface Report<K> {
+  readonly kind: K;
+  readonly moves: readonly ReportedMove[];
+}
+
+export type ReportCommand = Report<'done'> | Report<'cancelled'> | Report<'tooLate'>;
+
+export type MoveEnd = ReportCommand['kind'];
+
+export interface ReportedMove {
+  readonly shard: number;
+  readonly moveId: number;
+}
+
+const REPORT_BYTES = 10;
+
+/** Packs reports into bytes, because a cluster may have more shards than a control value may have elements. */
+function packMoves(moves: readonly ReportedMove[]): Uint8Array {
+  const out = new Writer(moves.length * REPORT_BYTES);
+  for (const move of moves) {
+    out.u16(move.shard);
+    out.u53(move.moveId);
+  }
+  return out.finish();
+}
+
+function unpackMoves(value: ControlValue, where: string): readonly ReportedMove[] {
+  const isPacked = value instanceof Uint8Array && value.length % REPORT_BYTES === 0;
+  if (!isPacked || value.length > limits.shardCountMax * REPORT_BYTES)
+    throw field.invalid(where, 'packed moves');
+  const from = new Reader(value);
+  const moves: ReportedMove[] = [];
+  while (from.remaining > 0) moves.push({ shard: from.u16(), moveId: from.u53() });
+  return moves;
+}
+
+const report: CommandSpec<ReportCommand> = {
+  read: field.all({ moves: unpackMoves }),
+  write: ({ moves }) => ({ moves: packMoves(moves) }),
+  decide: ({ config }, { kind, moves }) => settle(config, kind, moves),
+};
+
+export const reportCommands: CommandSpecs<ReportCommand> = {
+  done: report,
+  cancelled: report,
+  tooLate: report,
+};
 
 /**
  * Records move outcomes, as decided in the log of the source or target. Only reports for the open move count:
  * a delayed report of an earlier move would assign the shard to a group that no longer serves it.
  */
-
-export function settle(config: ClusterConfig, end: MoveEnd, reports: readonly ReportedMove[]): Decision {
+function settle(config: ClusterConfig, end: MoveEnd, reports: readonly ReportedMove[]): Decision {
   const beyond = reports.find((report) => report.shard >= config.shards.length);
   if (beyond !== undefined) {
     return refused(

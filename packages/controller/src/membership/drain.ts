@@ -1,17 +1,36 @@
 import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, GroupRecord, StoreRecord } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
+import * as field from '../commands/fields.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
 import { blockedDrain } from '../placement/constraints.ts';
 import { formatList, plural } from '../text.ts';
 import { learnerStores } from './learners.ts';
 import { nameOf } from './members.ts';
 import { hasQuorum, isLost, type Replacement, replacementsAhead, storesOf } from './replacements.ts';
 
+/** `drain` moves all replicas off a store. `undrain` stops the drain and keeps the remaining replicas. */
+export interface DrainCommand {
+  readonly kind: 'drain' | 'undrain';
+  readonly store: StoreId;
+}
+
+export const drainCommands: CommandSpecs<DrainCommand> = {
+  drain: {
+    read: field.all({ store: field.storeId }),
+    decide: ({ config }, { store }) => drain(config, store),
+  },
+  undrain: {
+    read: field.all({ store: field.storeId }),
+    decide: ({ config }, { store }) => undrain(config, store),
+  },
+};
+
 /**
  * Marks a store as draining. It keeps serving its replicas until they are replaced, which `replacements.ts`
  * schedules a few at a time.
  */
-export function drain(config: ClusterConfig, storeId: StoreId): Decision {
+function drain(config: ClusterConfig, storeId: StoreId): Decision {
   const store = config.stores.find((each) => each.storeId === storeId);
   if (store === undefined) return unknownStore(config, storeId);
   if (store.draining) {
@@ -47,7 +66,7 @@ export function drain(config: ClusterConfig, storeId: StoreId): Decision {
 }
 
 /** Stops a drain and cancels its open replacements, unless they are past their commit point. */
-export function undrain(config: ClusterConfig, storeId: StoreId): Decision {
+function undrain(config: ClusterConfig, storeId: StoreId): Decision {
   const store = config.stores.find((each) => each.storeId === storeId);
   if (store === undefined) return unknownStore(config, storeId);
   if (!store.draining) return unchanged(`store ${storeId} is not draining`);

@@ -1,15 +1,30 @@
 import type { StoreId } from '@flotilla/base';
 import { type ClusterConfig, type GroupRecord, namedReplicas } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
+import * as field from '../commands/fields.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
 import { formatList } from '../text.ts';
 import { nameOf } from './members.ts';
+
+/** Removes a permanently stopped store from the config. */
+export interface ForgetCommand {
+  readonly kind: 'forget';
+  readonly store: StoreId;
+}
+
+export const forgetCommands: CommandSpecs<ForgetCommand> = {
+  forget: {
+    read: field.all({ store: field.storeId }),
+    decide: ({ config }, { store }) => forget(config, store),
+  },
+};
 
 /**
  * Removes a store without replicas from the config, along with its draining flag. A later registration under
  * its ID creates a new store, whatever its disk. A running store would register again immediately. Liveness
  * is not replicated state, so the leader checks it before proposing.
  */
-export function forget(config: ClusterConfig, storeId: StoreId): Decision {
+function forget(config: ClusterConfig, storeId: StoreId): Decision {
   const stores = config.stores.filter((store) => store.storeId !== storeId);
   if (stores.length === config.stores.length) {
     const known = formatList(stores.map((store) => store.storeId));

@@ -1,67 +1,50 @@
-import type { StoreId } from '@flotilla/base';
-import { type ClusterConfig, type GroupRecord, incomingReplica, type ReplicaPlace } from '@flotilla/wire';
-import type { MembersCommand, ReplaceCommand } from '../commands/command.ts';
+import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
 import { type Changed, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
-import { unknownStores } from '../commands/join.ts';
+import * as field from '../commands/fields.ts';
 import { unknownGroups } from '../commands/leave.ts';
-import { placementProblem, votersOf } from '../placement/constraints.ts';
+import type { CommandSpec, CommandSpecs } from '../commands/spec.ts';
 import { formatList } from '../text.ts';
-import { beginReplacement, completeReplacement } from './replacements.ts';
+import { completeReplacement } from './replacements.ts';
 import { groupOf, type TargetStep, targetOf, withTarget } from './targets.ts';
 
-/** Replica replacement: manual requests, cancellation and completion. */
+/** The cancellation and completion of membership changes. */
+
+/** Cancels a group's open membership change, unless it is past its commit point. */
+export interface CancelReplaceCommand {
+  readonly kind: 'cancelReplace';
+  readonly gid: number;
+}
+
+/**
+ * Reports the outcome of a membership change, as recorded in the group's log. `membersFailed` instead comes
+ * from the new replica's store: the replica stopped, so the change should be cancelled.
+ */
+export interface MembersCommand {
+  readonly kind: 'membersChanged' | 'membersUnchanged' | 'membersFailed';
+  readonly gid: number;
+  /** The group's incarnation. */
+  readonly incarnation: number;
+  /** Number of the config that started the change. */
+  readonly id: number;
+}
+
+const report: CommandSpec<MembersCommand> = {
+  read: field.all({ gid: field.groupId, incarnation: field.count, id: field.count }),
+  decide: ({ config }, command) => endChange(config, command),
+};
+
+export const memberCommands: CommandSpecs<CancelReplaceCommand | MembersCommand> = {
+  cancelReplace: {
+    read: field.all({ gid: field.groupId }),
+    decide: ({ config }, { gid }) => cancelReplace(config, gid),
+  },
+  membersChanged: report,
+  membersUnchanged: report,
+  membersFailed: report,
+};
 
 export function nameOf({ gid }: Pick<GroupRecord, 'gid'>): string {
   return gid === 0 ? 'the controller group' : `group ${gid}`;
-}
-
-export function replace(config: ClusterConfig, { gid, from, to, damaged }: ReplaceCommand): Decision {
-  const group = groupOf(config, gid);
-  if (group === undefined) return unknownGroups(config, [gid]);
-  const name = nameOf(group);
-  if (group.change !== undefined) {
-    const { add, remove } = openStep(group);
-    const isSame = remove?.storeId === from && add === to && !group.change.cancelling;
-    return isSame ? unchanged(`${name} replaces ${from} by ${to} already`) : changeOpen(group);
-  }
-  const outgoing = replicaOn(group, from);
-  if (outgoing === undefined) {
-    if (replicaOn(group, to) !== undefined)
-      return unchanged(`${name} runs on ${to} and not on ${from} already`);
-    return refused('bad-replicas', `${name} has no replica on ${from}: it runs on ${storesOf(group)}`);
-  }
-  const target = config.stores.find((store) => store.storeId === to);
-  if (target === undefined) return unknownStores(config, [to], name);
-  if (target.draining) {
-    return refused(
-      'store-draining',
-      `store ${to} is draining, so ${name} cannot go there: choose another store, or let it stay: flotilla drain ${to} --undo`,
-    );
-  }
-  // The store would not delete a healthy replica, so the change would never finish.
-  if (from === to && outgoing.raftId !== damaged) {
-    return refused(
-      'bad-replicas',
-      `the replica of ${name} on ${from} is not known to be damaged, and only such a one is replaced on its own store: ` +
-        'ask again, or name another store',
-    );
-  }
-  if (from !== to && replicaOn(group, to) !== undefined) {
-    return refused(
-      'bad-replicas',
-      `${name} has a replica on ${to} already: a store holds one replica of a group`,
-    );
-  }
-  const voters = votersOf(group);
-  const problem = placementProblem(config, gid, voters, voters.with(voters.indexOf(from), to));
-  if (problem !== undefined) return refused('placement-violated', problem);
-  const message = `${name} replaces ${from} by ${to}; it serves all the time`;
-  return changedGroup(
-    config,
-    beginReplacement(group, outgoing, target, config.number + 1),
-    `replace ${from} by ${to} in ${name}`,
-    message,
-  );
 }
 
 export function changeOpen(group: GroupRecord): Refused {
@@ -73,7 +56,7 @@ export function changeOpen(group: GroupRecord): Refused {
 }
 
 /** Cancels the open change of a group and drops its target. */
-export function cancelReplace(config: ClusterConfig, gid: number): Decision {
+function cancelReplace(config: ClusterConfig, gid: number): Decision {
   const decision = cancelChange(config, gid);
   if (targetOf(config, gid) === undefined) return decision;
   const extensions = { replicaTargets: withTarget(config, gid, undefined) };
@@ -113,7 +96,7 @@ function cancelChange(config: ClusterConfig, gid: number): Decision {
 }
 
 /** Handles a report for the open membership change. Reports for earlier changes are ignored. */
-export function endChange(config: ClusterConfig, { kind, gid, incarnation, id }: MembersCommand): Decision {
+function endChange(config: ClusterConfig, { kind, gid, incarnation, id }: MembersCommand): Decision {
   const group = groupOf(config, gid);
   const change = group?.change;
   if (group?.incarnation !== incarnation || change?.id !== id) {
@@ -140,11 +123,7 @@ export function endChange(config: ClusterConfig, { kind, gid, incarnation, id }:
   return changedGroup(config, { ...group, replicas, change: undefined }, message, message);
 }
 
-function replicaOn({ replicas }: GroupRecord, storeId: StoreId): ReplicaPlace | undefined {
-  return replicas.find((place) => place.storeId === storeId);
-}
-
-function storesOf({ replicas }: GroupRecord): string {
+export function storesOf({ replicas }: GroupRecord): string {
   return formatList(replicas.map((place) => place.storeId));
 }
 

@@ -1,11 +1,31 @@
-import type { ClusterConfig, ClusterPolicy } from '@flotilla/wire';
-import type { RepairCommand } from '../commands/command.ts';
+import type { StoreId } from '@flotilla/base';
+import { type ClusterConfig, type ClusterPolicy, features } from '@flotilla/wire';
 import { type Decision, unchanged } from '../commands/decision.ts';
+import * as field from '../commands/fields.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
 import { placementProblem } from '../placement/constraints.ts';
 import { formatMs } from '../text.ts';
 import { nameOf } from './members.ts';
 import { checkTarget, retarget } from './set-replicas.ts';
 import { groupOf, intendedStores, targetOf } from './targets.ts';
+
+/** Self-repair: moves a group's replica off a store that is down. */
+export interface RepairCommand {
+  readonly kind: 'repair';
+  readonly gid: number;
+  readonly from: StoreId;
+  readonly to: StoreId;
+  /** How long the leader has seen `from` down. */
+  readonly downMs: number;
+}
+
+export const repairCommands: CommandSpecs<RepairCommand> = {
+  repair: {
+    since: features.selfRepair,
+    read: field.all({ gid: field.groupId, from: field.storeId, to: field.storeId, downMs: field.count }),
+    decide: ({ config }, command) => repair(config, command),
+  },
+};
 
 /** How long a store must be down before its replicas are replaced; undefined while self-repair is off or suspended. */
 export function repairDelayMs({
@@ -19,7 +39,7 @@ export function repairDelayMs({
  * Substitutes `to` for `from` among a group's stores. The leader has decided from its observations; the policy and the
  * group are checked again here, because they may have changed since.
  */
-export function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairCommand): Decision {
+function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairCommand): Decision {
   const delayMs = repairDelayMs(config.policy);
   if (delayMs === undefined || downMs < delayMs) return unchanged('the policy does not allow this repair');
   const group = groupOf(config, gid);

@@ -1,17 +1,33 @@
 import type { StoreId } from '@flotilla/base';
-import { type ClusterConfig, type GroupRecord, learnerLimits } from '@flotilla/wire';
-import type { ReplaceCommand, SetLearnersCommand } from '../commands/command.ts';
+import { type ClusterConfig, features, type GroupRecord, learnerLimits } from '@flotilla/wire';
 import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
+import * as field from '../commands/fields.ts';
 import { unknownStores } from '../commands/join.ts';
 import { unknownGroups } from '../commands/leave.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
 import { votersOf } from '../placement/constraints.ts';
 import { formatList, plural } from '../text.ts';
 import { learnerStores, placeLearners, withoutLearner } from './learners.ts';
 import { changedGroup, nameOf } from './members.ts';
-import { hasQuorum, storesOf } from './replacements.ts';
+import { hasQuorum, type Replacement, storesOf } from './replacements.ts';
 import { groupOf, intendedStores } from './targets.ts';
 
-export function setLearners(config: ClusterConfig, { gid, stores }: SetLearnersCommand): Decision {
+/** Sets the stores of a group's read replicas. */
+export interface SetLearnersCommand {
+  readonly kind: 'setLearners';
+  readonly gid: number;
+  readonly stores: readonly StoreId[];
+}
+
+export const learnerCommands: CommandSpecs<SetLearnersCommand> = {
+  setLearners: {
+    since: features.readReplicas,
+    read: field.all({ gid: field.groupId, stores: field.list(learnerLimits.perGroup, field.storeId) }),
+    decide: ({ config }, command) => setLearners(config, command),
+  },
+};
+
+function setLearners(config: ClusterConfig, { gid, stores }: SetLearnersCommand): Decision {
   const group = groupOf(config, gid);
   if (group === undefined) return unknownGroups(config, [gid]);
   const bad = checkLearners(config, group, stores);
@@ -37,10 +53,7 @@ export function setLearners(config: ClusterConfig, { gid, stores }: SetLearnersC
 }
 
 /** Moves or rebuilds a read replica. Returns undefined if the command concerns voters. */
-export function replaceLearner(
-  config: ClusterConfig,
-  { gid, from, to }: ReplaceCommand,
-): Decision | undefined {
+export function replaceLearner(config: ClusterConfig, { gid, from, to }: Replacement): Decision | undefined {
   const group = groupOf(config, gid);
   if (group === undefined || votersOf(group).includes(from)) return undefined;
   if (!learnerStores(group).includes(from)) {

@@ -1,19 +1,39 @@
-import type { ClusterConfig, GroupRecord, ReplicaTarget } from '@flotilla/wire';
-import type { SetReplicasCommand } from '../commands/command.ts';
+import type { StoreId } from '@flotilla/base';
+import { type ClusterConfig, features, type GroupRecord, limits, type ReplicaTarget } from '@flotilla/wire';
 import { type Changed, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
+import * as field from '../commands/fields.ts';
 import { checkReplicaSet, replicaCountWarnings, unknownStores } from '../commands/join.ts';
 import { unknownGroups } from '../commands/leave.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
 import { inSafeOrder, placementProblem, votersOf } from '../placement/constraints.ts';
 import { formatList } from '../text.ts';
 import { changedGroup, changeOpen, nameOf, openStep } from './members.ts';
 import { hasQuorum, storesOf } from './replacements.ts';
 import { groupOf, stepsToTarget, stepText, targetOf, withTarget } from './targets.ts';
 
+/** Sets the stores of a group's voters. */
+export interface SetReplicasCommand {
+  readonly kind: 'setReplicas';
+  readonly gid: number;
+  readonly stores: readonly StoreId[];
+  /** The members whose replicas the leader found unavailable. */
+  readonly unavailable: readonly StoreId[];
+}
+
+export const replicaCommands: CommandSpecs<SetReplicasCommand> = {
+  setReplicas: {
+    since: features.replicaTargets,
+    read: field.all({
+      gid: field.groupId,
+      stores: field.list(limits.replicasPerGroup, field.storeId),
+      unavailable: field.list(limits.replicasPerGroup, field.storeId),
+    }),
+    decide: ({ config }, command) => setReplicas(config, command),
+  },
+};
+
 /** Records the stores on which a group is to run. A later request supersedes an unfinished one. */
-export function setReplicas(
-  config: ClusterConfig,
-  { gid, stores, unavailable }: SetReplicasCommand,
-): Decision {
+function setReplicas(config: ClusterConfig, { gid, stores, unavailable }: SetReplicasCommand): Decision {
   const group = groupOf(config, gid);
   if (group === undefined) return unknownGroups(config, [gid]);
   const wanted = { gid, stores, removeFirst: unavailable.filter((storeId) => !stores.includes(storeId)) };

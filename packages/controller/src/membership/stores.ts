@@ -1,6 +1,34 @@
-import { clusterFormat, limits, type StoreInfo, type StoreRecord } from '@flotilla/wire';
-import type { RegisterStoreCommand } from '../commands/command.ts';
+import {
+  clusterFormat,
+  inRegion,
+  limits,
+  readRegion,
+  type StoreInfo,
+  type StoreRecord,
+  supports,
+} from '@flotilla/wire';
 import { type ControllerView, type Decision, refused, unchanged } from '../commands/decision.ts';
+import * as field from '../commands/fields.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
+
+/** Sent by a store each time it starts. */
+export interface RegisterStoreCommand extends StoreInfo {
+  readonly kind: 'registerStore';
+  /** The cluster format to which the store has raised its storage format; 1 if absent. */
+  readonly format?: number;
+}
+
+export const storeCommands: CommandSpecs<RegisterStoreCommand> = {
+  registerStore: {
+    read: (from, format) => {
+      const region = supports(format, 'regions')
+        ? field.optional(readRegion)(from.region, 'store.region')
+        : undefined;
+      return { ...inRegion(field.store(from, 'store'), region), ...field.format(format) };
+    },
+    decide: registerStore,
+  },
+};
 
 /**
  * A store registers each time it starts. The higher address version wins, so a delayed or duplicate
@@ -17,7 +45,7 @@ import { type ControllerView, type Decision, refused, unchanged } from '../comma
  *
  * Rejecting A permanently would also be wrong: its disk may only have been detached, with its data intact.
  */
-export function registerStore(view: ControllerView, command: RegisterStoreCommand): Decision {
+function registerStore(view: ControllerView, command: RegisterStoreCommand): Decision {
   const { config } = view;
   const { kind: _, format = 1, ...store } = command;
   if (format < clusterFormat(config)) {

@@ -5,15 +5,35 @@ import {
   planPlacement,
   withPlacement,
 } from '@flotilla/base';
-import { type ClusterConfig, placementLimits, samePlacements } from '@flotilla/wire';
-import type { SetPlacementCommand } from '../commands/command.ts';
+import {
+  type ClusterConfig,
+  features,
+  type PlacementChange,
+  placementLimits,
+  readPlacementChange,
+  samePlacements,
+} from '@flotilla/wire';
 import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
 import { nameOf } from '../membership/members.ts';
 import { groupOf } from '../membership/targets.ts';
 import { formatList } from '../text.ts';
 
+/** Sets or removes a placement policy. */
+export interface SetPlacementCommand extends PlacementChange {
+  readonly kind: 'setPlacement';
+}
+
+export const placementCommands: CommandSpecs<SetPlacementCommand> = {
+  setPlacement: {
+    since: features.regions,
+    read: readPlacementChange,
+    decide: ({ config }, command) => setPlacement(config, command),
+  },
+};
+
 /** Records a policy. It moves no replica, because the config does not say which stores are up and have space. */
-export function setPlacement(config: ClusterConfig, { scope, policy }: SetPlacementCommand): Decision {
+function setPlacement(config: ClusterConfig, { scope, policy }: SetPlacementCommand): Decision {
   const before = config.extensions?.placements;
   const placements = withPlacement(before, scope, policy);
   const subject = scope === 'default' ? 'default placement' : `placement of ${nameOf({ gid: scope })}`;

@@ -1,15 +1,12 @@
 import { assert, hexEncode, Writer } from '@flotilla/base';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { type ClusterConfig, type GroupRecord, MovePhase, type StoreInfo } from '@flotilla/wire';
-import {
-  type ControllerCommand,
-  encodeControllerEntry,
-  type MembersCommand,
-  type ReportedMove,
-} from '../commands/command.ts';
+import { type ControllerCommand, encodeControllerEntry } from '../commands/command.ts';
 import { type ControllerResponse, decodeControllerResponse } from '../commands/response.ts';
+import type { ReportedMove } from '../commands/settle.ts';
 import { ControllerGroup } from '../controller-group.ts';
 import { stampControllerEntry } from '../format.ts';
+import type { MembersCommand } from '../membership/members.ts';
 import { homeOf } from '../planner/intents.ts';
 import { jsonCodec } from './json-codec.ts';
 

@@ -1,6 +1,6 @@
 import { must } from '@flotilla/base';
 import { MovePhase } from '@flotilla/wire';
-import type { MoveEnd, ReportedMove } from '../commands/command.ts';
+import type { MoveEnd, ReportedMove } from '../commands/settle.ts';
 import type { ControllerHarness } from './harness.ts';
 
 /**
