@@ -12,11 +12,13 @@ function setup() {
   const timers = new VirtualTime();
   const frames: { to: string; kind: number; body: Uint8Array }[] = [];
   const send: PeerLinks['send'] = (to, _lane, kind, body) => frames.push({ to, kind, body }) > 0;
-  const asked: ForwardedRequest[] = [];
+  const asked: (ForwardedRequest & { answer: (reply: Uint8Array) => void })[] = [];
   const outcomes: ForwardOutcome[] = [];
-  const make = (): Forwarding =>
-    new Forwarding({ send } as PeerLinks, timers, new Prng(1), (_, it) => asked.push(it));
-  const [s1, s2] = [make(), make()];
+  const make = (storeId: string): Forwarding =>
+    new Forwarding({ storeId, links: { send } as PeerLinks, timers }, new Prng(1), (request, answer) =>
+      asked.push({ ...request, answer }),
+    );
+  const [s1, s2] = [make('s1'), make('s2')];
   return {
     asked,
     outcomes,
@@ -55,7 +57,7 @@ test('a request in progress is not executed again, and times out', () => {
   request();
   advance(2_499);
   deliver();
-  expect(asked).toMatchObject([{ cold: REQUEST, hops: 1 }]);
+  expect(asked).toMatchObject([{ payload: REQUEST, hops: 1 }]);
   expect(outcomes).toEqual([]);
   advance(1);
   expect(outcomes).toEqual([{ kind: 'no-answer' }]);

@@ -16,7 +16,10 @@ export interface RelayOptions {
   readonly config: () => ClusterConfig;
 }
 
-/** Forwards an admin request to the last known leader of the group that it concerns. */
+/**
+ * Forwards an admin request to the last known leader of the group that it concerns, which forwards it again if it no
+ * longer leads. Unlike a `LeaderSearch`, it tries one store only, because a request may be unsafe to repeat.
+ */
 export class Relay {
   readonly #options: RelayOptions;
   /** Round-robin index into a group's stores, used while its leader is unknown. */
@@ -26,7 +29,7 @@ export class Relay {
     this.#options = options;
   }
 
-  toLeader(gid: number, request: ControlValue, hops: number, reply: Respond): void {
+  toLeader(gid: number, request: object, hops: number, reply: Respond): void {
     const target = this.#leaderStore(gid);
     const { codec } = this.#options;
     const groupName = gid === 0 ? 'the controller group' : `group ${gid}`;
@@ -35,7 +38,7 @@ export class Relay {
       return;
     }
     const options = { hops, timeoutMs: FORWARD_MS };
-    this.#options.forwarding().request(target, codec.encode(request), options, (outcome) => {
+    this.#options.forwarding().request(target, codec.encode(request as ControlValue), options, (outcome) => {
       if (outcome.kind === 'answer') {
         reply(readReply(codec, outcome.cold, target));
       } else if (outcome.kind === 'not-sent') {
@@ -49,7 +52,7 @@ export class Relay {
   }
 
   /** Forwards a request that only this store can serve. A missing response is not retryable. */
-  toStore(store: StoreId, request: ControlValue, hops: number, reply: Respond): void {
+  toStore(store: StoreId, request: object, hops: number, reply: Respond): void {
     const { codec, forwarding, storeId, config } = this.#options;
     // Without a config, this store cannot know whether the client's request was permitted.
     if (config().number === 0) {
@@ -57,7 +60,7 @@ export class Relay {
       return;
     }
     const options = { hops, timeoutMs: FORWARD_MS };
-    forwarding().request(store, codec.encode(request), options, (outcome) => {
+    forwarding().request(store, codec.encode(request as ControlValue), options, (outcome) => {
       if (outcome.kind === 'answer') reply(readReply(codec, outcome.cold, store));
       else reply(failure('no-answer', `store ${store} does not answer store ${storeId}`));
     });

@@ -84,12 +84,8 @@ export class StoreComponents {
     this.logClock = new LogClock(ports.clock, ports.links, ports.rare);
     const format = new StoreFormat(options.storageFormat, options.formatMax);
     const forwarding = register(
-      new Forwarding(
-        ports.links,
-        ports.timers,
-        ports.random.fork('forwarding'),
-        (from, request) => this.admin.fromStore(from, request.cold, request.hops, request.answer),
-        ports.rare,
+      new Forwarding(context, ports.random.fork('forwarding'), ({ payload, hops }, answer, from) =>
+        this.admin.fromStore(from, payload, hops, answer),
       ),
     );
     register({ conditions: () => diskConditions(options.storeId, ports.disk) });
