@@ -131,6 +131,13 @@ test('a maximum-size request is refused by the leader and by forwarding stores',
   }
 });
 
+test('an unknown method is refused with its own code', () => {
+  const bench = new Bench().bootstrap();
+  const slot = bench.client(bench.stores[0] as BenchStore).admin('fly', {});
+  bench.until(() => slot.value !== undefined);
+  expect(slot.value).toMatchObject({ ok: false, code: 'unknown-method', retry: 'never' });
+});
+
 test('a malformed forwarded request does not stop a store', () => {
   const cluster = new ClusterFixture().bootstrap();
   const [from, to] = cluster.stores as [StoreFixture, StoreFixture];

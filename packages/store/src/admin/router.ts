@@ -22,6 +22,7 @@ import {
   parseAdminRequest,
   parseAdminResult,
   readDigestRequest,
+  UnknownMethodError,
 } from '@flotilla/wire';
 import type { Access } from '../auth/access.ts';
 import { AuthAdmin } from '../auth/auth-admin.ts';
@@ -34,7 +35,7 @@ import type { Health } from '../health.ts';
 import type { Integrity } from '../integrity/integrity.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeAdmin } from '../upgrade/upgrade-admin.ts';
-import { Changes, type InternalCommand } from './changes.ts';
+import { Changes, type InternalCommand, isInternalCommand } from './changes.ts';
 import {
   type ConfigsRequest,
   configRead,
@@ -255,52 +256,70 @@ export class AdminRouter {
   }
 
   #handle(request: AdminRequest, author: string, hops: number, reply: Respond): void {
-    switch (request.method) {
-      case 'transferLeader':
-        this.#transfer(request, author, hops, reply);
-        return;
+    const { storeId, host, config, integrity, loadHistory, keys } = this.#options;
+    const atStore = (store: StoreId, serve: () => void): void => {
+      if (store === storeId) serve();
+      else this.#relay.toStore(store, { ...request, author }, hops, reply);
+    };
+    const atLeader = (gid: number, serve: (replica: Replica) => void): void => {
+      const replica = host.replica(gid);
+      if (replica?.isLeader === true) serve(replica);
+      else if (gid === 0 || config().groups.some((group) => group.gid === gid))
+        this.#relay.toLeader(gid, { ...request, author }, hops, reply);
+      else reply(failure('unknown-group', `there is no group ${gid}: see flotilla config`));
+    };
+    const { method, params } = request;
+    switch (method) {
       case 'config':
       case 'configs':
         this.#configs(request, author, hops, reply);
-        return;
+        break;
       case 'moves':
-        this.#moves(request.params, reply);
-        return;
+        this.#moves(params, reply);
+        break;
       case 'status':
-        this.#status(request.params.after, reply);
-        return;
+        this.#status(params.after, reply);
+        break;
       case 'upgradeStatus':
         this.#upgrades.status(reply);
-        return;
+        break;
       case 'finalizeUpgrade':
         this.#upgrades.finalize(author, reply);
-        return;
-      case 'verify':
-        if (request.params.store === this.#options.storeId)
-          this.#options.integrity.verify(request.params, reply);
-        else this.#relay.toStore(request.params.store, { ...request, author }, hops, reply);
-        return;
-      case 'loadHistory':
-        if (request.params.store === this.#options.storeId)
-          reply(success({ history: encodeLoadHistory(this.#options.loadHistory()) }));
-        else this.#relay.toStore(request.params.store, { ...request, author }, hops, reply);
-        return;
-      case 'sampleKeys':
-        this.#sampleKeys(request, author, hops, reply);
-        return;
+        break;
       case 'compact':
-        this.#compactions.start(request.params.store, author, hops, reply);
-        return;
+        this.#compactions.start(params.store, author, hops, reply);
+        break;
       case 'compaction':
-        this.#compactions.progress(request.params, hops, reply);
-        return;
+        this.#compactions.progress(params, hops, reply);
+        break;
+      case 'verify':
+        atStore(params.store, () => integrity.verify(params, reply));
+        break;
+      case 'loadHistory':
+        atStore(params.store, () => reply(success({ history: encodeLoadHistory(loadHistory()) })));
+        break;
+      case 'transitions':
+        atStore(params.store, () => reply(success(transitionsPage(host.replicas(), params.after))));
+        break;
+      case 'transferLeader':
+        atLeader(params.gid, (replica) => transferLeader(this.#options, replica, params.store, reply));
+        break;
+      case 'sampleKeys': {
+        const { shard } = params;
+        const gid = config().shards[shard]?.owner ?? 0;
+        if (gid === 0) reply(failure('unknown-shard', `no group serves shard ${shard}: see flotilla config`));
+        else
+          atLeader(gid, () => {
+            if (!keys.start(shard, (sample) => reply(success(sample))))
+              reply(failure('overloaded', 'the store is taking another sample: try again', 'backoff'));
+          });
+        break;
+      }
       case 'whoami':
       case 'authPolicy':
-        throw new DecodeError(`${request.method} is never forwarded`);
-      case 'transitions':
-        this.#transitions(request, author, hops, reply);
-        return;
+        throw new DecodeError(`${method} is never forwarded`);
       default:
+        // A method without a case here must have a controller command of its name.
         this.#changes.request(request, author, hops, reply);
     }
   }
@@ -308,7 +327,7 @@ export class AdminRouter {
   #configs(request: ConfigsRequest, author: string, hops: number, reply: Respond): void {
     const replica = this.#options.host.replica(0);
     if (replica === undefined || !replica.isServing) {
-      this.#relay.toLeader(0, { ...request, author } as unknown as ControlValue, hops, reply);
+      this.#relay.toLeader(0, { ...request, author }, hops, reply);
       return;
     }
     const machine = replica.machine as ControllerGroup;
@@ -322,53 +341,6 @@ export class AdminRouter {
       answer = storedReply(machine, request);
     });
     reply(answer);
-  }
-
-  #transfer(
-    request: Extract<AdminRequest, { method: 'transferLeader' }>,
-    author: string,
-    hops: number,
-    reply: Respond,
-  ): void {
-    const { gid, store } = request.params;
-    const replica = this.#options.host.replica(gid);
-    if (replica?.isLeader === true) {
-      transferLeader(this.#options, replica, store, reply);
-      return;
-    }
-    if (gid !== 0 && !this.#options.config().groups.some((group) => group.gid === gid)) {
-      reply(failure('unknown-group', `there is no group ${gid}: see flotilla config`));
-      return;
-    }
-    this.#relay.toLeader(gid, { ...request, author } as unknown as ControlValue, hops, reply);
-  }
-
-  #sampleKeys(
-    request: Extract<AdminRequest, { method: 'sampleKeys' }>,
-    author: string,
-    hops: number,
-    reply: Respond,
-  ): void {
-    const { shard } = request.params;
-    const { host, config, keys } = this.#options;
-    const gid = config().shards[shard]?.owner ?? 0;
-    if (gid === 0) reply(failure('unknown-shard', `no group serves shard ${shard}: see flotilla config`));
-    else if (host.replica(gid)?.isLeader !== true)
-      this.#relay.toLeader(gid, { ...request, author }, hops, reply);
-    else if (!keys.start(shard, (sample) => reply(success(sample))))
-      reply(failure('overloaded', 'the store is taking another sample: try again', 'backoff'));
-  }
-
-  #transitions(
-    request: Extract<AdminRequest, { method: 'transitions' }>,
-    author: string,
-    hops: number,
-    reply: Respond,
-  ): void {
-    const { store, after } = request.params;
-    const { storeId, host } = this.#options;
-    if (store === storeId) reply(success(transitionsPage(host.replicas(), after)));
-    else this.#relay.toStore(store, { ...request, author }, hops, reply);
   }
 
   // Surveys
@@ -440,7 +412,8 @@ export class AdminRouter {
  */
 function refusalFor(cause: unknown): AdminReply {
   if (cause instanceof DecodeError) {
-    return failure('bad-request', `the request cannot be read: ${cause.message}`);
+    const code = cause instanceof UnknownMethodError ? 'unknown-method' : 'bad-request';
+    return failure(code, `the request cannot be read: ${cause.message}`);
   }
   if (cause instanceof UsageError) {
     return failure('bad-request', `the request is too large: ${cause.message}`);
@@ -456,19 +429,6 @@ function commandOf(codec: ControlCodec, entry: ControlValue): InternalCommand {
   if (!isSupportedFormat(format))
     throw new DecodeError(`entry format ${format} is not supported`, { format });
   const { command } = decodeControllerRequest(codec, body, format);
-  switch (command.kind) {
-    case 'registerStore':
-    case 'found':
-    case 'setFormat':
-    case 'done':
-    case 'cancelled':
-    case 'tooLate':
-    case 'groupSplit':
-    case 'membersChanged':
-    case 'membersUnchanged':
-    case 'membersFailed':
-      return command;
-    default:
-      throw new DecodeError(`a store cannot send the command ${command.kind}`);
-  }
+  if (!isInternalCommand(command)) throw new DecodeError(`a store cannot send the command ${command.kind}`);
+  return command;
 }

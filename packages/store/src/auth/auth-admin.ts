@@ -8,6 +8,7 @@ import {
   type ClusterConfig,
   clusterFormat,
   decodeAuthPolicy,
+  features,
   parseAdminResult,
   readConfig,
   supports,
@@ -78,7 +79,7 @@ export class AuthAdmin {
 
   #change(config: ClusterConfig, request: ChangeRequest, access: Access, reply: Respond): void {
     if (!supports(clusterFormat(config), 'accessControl')) {
-      reply(notFinalized());
+      reply(notFinalized(features.accessControl));
       return;
     }
     const { change } = request.params;

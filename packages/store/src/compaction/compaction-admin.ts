@@ -8,6 +8,7 @@ import {
   type CompactionParams,
   type CompactionRecord,
   clusterFormat,
+  features,
   supports,
 } from '@flotilla/wire';
 import { type Changes, notFinalized } from '../admin/changes.ts';
@@ -44,7 +45,8 @@ export class CompactionAdmin {
   start(store: StoreId, author: string, hops: number, reply: Respond): void {
     const { config, relay, changes } = this.#options;
     // The controller's leader may run a binary that lacks this method.
-    if (config().number > 0 && !supports(clusterFormat(config()), 'compaction')) reply(notFinalized());
+    if (config().number > 0 && !supports(clusterFormat(config()), 'compaction'))
+      reply(notFinalized(features.compaction));
     else if (!this.#isLeader)
       relay.toLeader(0, { method: 'compact', params: { store }, author }, hops, reply);
     else {

@@ -1,0 +1,177 @@
+import {
+  type ControllerCommand,
+  type ControllerResponse,
+  encodeLoads,
+  groupOf,
+  type Replacement,
+} from '@flotilla/controller';
+import {
+  type AdminMethod,
+  type AdminParams,
+  type AdminReply,
+  type AdminRequest,
+  type ClusterConfig,
+  policyExtensionNames,
+} from '@flotilla/wire';
+import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
+import { learnerRemovalProblem } from './learners-check.ts';
+import { shardLoads } from './moves/move-plan.ts';
+import { downTargetWarning, replaceProblem } from './replace-check.ts';
+import { type StoreStates, setReplicasProblem, unavailableMembers } from './replicas-check.ts';
+import { failure, success } from './replies.ts';
+
+/** The admin methods that become the controller command of the same name. A compaction has its own survey. */
+type ChangeMethod = Exclude<AdminMethod & ControllerCommand['kind'], 'compact'>;
+
+export type ChangeRequest = Extract<AdminRequest, { method: ChangeMethod }>;
+
+/** What the controller's leader knows. `reports` is empty unless the rule asks for a survey. */
+export interface ChangeContext extends StoreStates {
+  readonly config: ClusterConfig;
+  readonly configBeforeSurvey: ClusterConfig;
+  /** The controller has stored its response to this request. */
+  readonly isRetry: boolean;
+}
+
+/** What the leader does for one method besides proposing it. `Changes` describes the order of the steps. */
+export interface ChangeRule<M extends ChangeMethod = ChangeMethod> {
+  /** Collects the reports of all stores first. */
+  readonly surveys?: true;
+  /** By default the command consists of the request's params. */
+  command?(params: AdminParams[M], context: ChangeContext): ControllerCommand;
+  /** Checks what the config does not show, such as which stores are up. A reply ends the request. */
+  precheck?(
+    params: AdminParams[M],
+    context: ChangeContext,
+    preview: () => ControllerResponse,
+  ): AdminReply | undefined;
+  /** Selects the pending replacements that the result lists. Without it, the result lists shard moves. */
+  lists?(params: AdminParams[M], replacement: Replacement): boolean;
+  /** Text to append to the message of a result with these replacements. */
+  warning?(replacements: readonly Replacement[], states: StoreStates): string;
+}
+
+/** The methods whose params have all the fields of their command. */
+type PlainMethod = {
+  [M in ChangeMethod]: AdminParams[M] & { kind: M } extends ControllerCommand ? M : never;
+}[ChangeMethod];
+
+type ChangeRules = { readonly [M in PlainMethod]?: ChangeRule<M> } & {
+  readonly [M in Exclude<ChangeMethod, PlainMethod>]: ChangeRule<M> &
+    Required<Pick<ChangeRule<M>, 'command'>>;
+};
+
+const rules: ChangeRules = {
+  rebalance: { surveys: true, command: (_, { config, reports }) => rebalanceCommand(config, reports) },
+
+  doubleShards: {
+    surveys: true,
+    command: ({ from }) => ({ kind: 'doubleShards', from }),
+    precheck({ force, plan }, { config, reports }, preview) {
+      const answer = preview();
+      // If it were proposed, it could succeed without the checks, behind an entry that ends the last move.
+      if (!answer.ok) return answer;
+      if (!answer.changed) return undefined;
+      const problem = doublingProblem(config, reports, force);
+      if (problem !== undefined || !plan) return problem;
+      return success({ ...answer, message: `${answer.message}\n${doublingEstimate(config, reports)}` });
+    },
+  },
+
+  policy: {
+    command(params) {
+      const { auto, moveBytesPerSecond, movesPerStore } = params;
+      const command = { kind: 'policy', auto, moveBytesPerSecond, movesPerStore } as const;
+      const set = policyExtensionNames.filter((name) => params[name] !== undefined);
+      const extensions = Object.fromEntries(set.map((name) => [name, params[name]]));
+      return set.length > 0 ? { ...command, extensions } : command;
+    },
+  },
+
+  replace: {
+    surveys: true,
+    command({ gid, from, to }, { config, configBeforeSurvey, isRetry }) {
+      // Only `replaceProblem` shows that a replica is corrupt. An open change may end before this command is applied.
+      const isChecked = !isRetry && !isChanging(config, gid);
+      // The reports would not describe a replica that is created during the survey.
+      const outgoing = groupOf(configBeforeSurvey, gid)?.replicas.find(({ storeId }) => storeId === from);
+      return {
+        kind: 'replace',
+        gid,
+        from,
+        to,
+        damaged: isChecked && from === to ? outgoing?.raftId : undefined,
+      };
+    },
+    precheck(params, context) {
+      const { config, reports, isConnected } = context;
+      return (
+        learnerRemovalProblem(config, { method: 'replace', params }, context) ??
+        (isChanging(config, params.gid) ? undefined : replaceProblem(config, reports, isConnected, params))
+      );
+    },
+    lists: (params, { gid }) => gid === params.gid,
+  },
+
+  cancelReplace: { lists: (params, { gid }) => gid === params.gid },
+
+  setReplicas: {
+    surveys: true,
+    command({ gid, stores }, context) {
+      const group = groupOf(context.config, gid);
+      const unavailable = group === undefined || context.isRetry ? [] : unavailableMembers(group, context);
+      return { kind: 'setReplicas', gid, stores, unavailable };
+    },
+    precheck({ gid, stores }, context) {
+      const group = groupOf(context.config, gid);
+      return group && setReplicasProblem(context.config, group, stores, context);
+    },
+  },
+
+  setLearners: {
+    surveys: true,
+    precheck: (params, context) =>
+      learnerRemovalProblem(context.config, { method: 'setLearners', params }, context),
+  },
+
+  drain: {
+    surveys: true,
+    precheck: (params, context) =>
+      learnerRemovalProblem(context.config, { method: 'drain', params }, context),
+    lists: ({ store }, { from }) => from === store,
+    warning: (replacements, { reports, isConnected }) =>
+      downTargetWarning(replacements, reports, isConnected),
+  },
+
+  undrain: { lists: ({ store }, { from }) => from === store },
+
+  forget: {
+    // A running store would register again immediately and receive replicas.
+    precheck({ store }, { isConnected }, preview) {
+      const answer = preview();
+      if (!answer.ok || !answer.changed || !isConnected(store)) return undefined;
+      const what = `store ${store} is still connected: stop it permanently first`;
+      return failure('store-connected', `${what}, or it will rejoin immediately`);
+    },
+  },
+};
+
+export function ruleOf({ method }: ChangeRequest): ChangeRule {
+  return rules[method] ?? {};
+}
+
+export function commandOf(request: ChangeRequest, context: ChangeContext): ControllerCommand {
+  const { requestId: _, plan: __, ...fields } = { plan: false, ...request.params };
+  return (
+    ruleOf(request).command?.(request.params, context) ??
+    ({ kind: request.method, ...fields } as ControllerCommand)
+  );
+}
+
+export function rebalanceCommand(config: ClusterConfig, reports: StoreStates['reports']): ControllerCommand {
+  return { kind: 'rebalance', loads: encodeLoads(shardLoads(config, reports)) };
+}
+
+function isChanging(config: ClusterConfig, gid: number): boolean {
+  return groupOf(config, gid)?.change !== undefined;
+}
