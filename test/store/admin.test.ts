@@ -132,9 +132,9 @@ test('a maximum-size request is refused by the leader and by forwarding stores',
 });
 
 test('an unknown method is refused with its own code', () => {
-  const bench = new Bench().bootstrap();
-  const slot = bench.client(bench.stores[0] as BenchStore).admin('fly', {});
-  bench.until(() => slot.value !== undefined);
+  const cluster = new ClusterFixture().bootstrap();
+  const slot = cluster.client(cluster.stores[0] as StoreFixture).admin('fly', {});
+  cluster.until(() => slot.value !== undefined);
   expect(slot.value).toMatchObject({ ok: false, code: 'unknown-method', retry: 'never' });
 });
 
