@@ -74,7 +74,7 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   [
     'lead-a-term-that-is-not-durable',
     'a candidate becomes leader only after its term is durable',
-    'decision 18',
+    'decision 1',
     election('} else if (core.tracker.hasAnswered(core.id)) {', '} else {'),
   ],
   [
