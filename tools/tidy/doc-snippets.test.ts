@@ -16,3 +16,9 @@ test('a snippet that no test runs word for word is reported', () => {
   const found = checkSnippets('d.md', text, ['one();\n  two();\n', 'four();\n']);
   expect(found.map(describeViolation)).toEqual([expect.stringContaining('d.md:3')]);
 });
+
+test('the imports of a snippet need not match', () => {
+  const imported = "```ts\nimport { one } from 'a';\n\none();\n```\n";
+  expect(checkSnippets('d.md', imported, ['one();\n'])).toEqual([]);
+  expect(checkSnippets('d.md', imported, ['two();\n'])).toHaveLength(1);
+});

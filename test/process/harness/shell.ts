@@ -15,17 +15,22 @@ export function makeShellContext(endpoints: readonly string[]): ShellContext {
   mkdirSync(bin);
   writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec ${commandLine([])} "$@"\n`);
   chmodSync(join(bin, 'flotilla'), 0o755);
-  const env = { PATH: `${bin}${delimiter}${process.env.PATH}`, FLOTILLA_ENDPOINTS: endpoints.join(',') };
+  const env = {
+    PATH: `${bin}${delimiter}${process.env.PATH}`,
+    FLOTILLA_ENDPOINTS: endpoints.join(','),
+    no_proxy: '*',
+  };
   return { cwd, env };
 }
 
-/** Runs a documentation example that imports `@flotilla/client`. Returns its output lines. */
-export async function runProgram({ cwd }: ShellContext, text: string): Promise<readonly string[]> {
+/** Runs a documentation example that imports `flotilla/client`. Returns its output lines. */
+export async function runProgram({ cwd, env }: ShellContext, text: string): Promise<readonly string[]> {
   const client = join(root, 'packages', 'client', 'src', 'index.ts');
-  writeFileSync(join(cwd, 'program.ts'), text.replaceAll("'@flotilla/client'", `'${client}'`));
+  writeFileSync(join(cwd, 'program.ts'), text.replaceAll("'flotilla/client'", `'${client}'`));
   const running = new Running(['--conditions=flotilla-source', 'program.ts'], {
     file: process.execPath,
     cwd,
+    env,
   });
   const { code } = await running.exit;
   if (code !== 0) throw new Error(`the program ended with ${code}: ${running.err.join('\n')}`);
