@@ -1,6 +1,15 @@
 import { testCluster } from '@flotilla/testkit';
-import { expect, test } from 'vitest';
-import { eachPage, move, placeOrder, publish, withdraw } from './patterns.ts';
+import { expect, test, vi } from 'vitest';
+import {
+  consumeOrders,
+  eachPage,
+  logChanges,
+  move,
+  openConfig,
+  placeOrder,
+  publish,
+  withdraw,
+} from './patterns.ts';
 
 test('concurrent withdrawals never overdraw an account', async () => {
   using cluster = testCluster({ seed: 5 });
@@ -70,4 +79,51 @@ test('an order is placed once, through faults, and its number cannot be used aga
     expect((await db.get('order/17'))?.text()).toBe('two chairs');
   });
   cluster.check();
+});
+
+test('a consumer that fails continues with the order that it had not handled', async () => {
+  using cluster = testCluster({ seed: 6 });
+  const db = cluster.client();
+  const seen: string[] = [];
+  const failAtSecond = async ({ key }: { key: string }) => {
+    if (seen.push(key) === 2) throw new Error('stopped');
+  };
+  await cluster.run(async () => {
+    const first = consumeOrders(db, failAtSecond).catch(String);
+    await cluster.advance(1_000);
+    for (const key of ['orders/1', 'orders/2', 'orders/3']) {
+      await db.put(key, 'new');
+      await cluster.advance(1_000);
+    }
+    expect(await first).toBe('Error: stopped');
+    expect(seen.splice(0)).toEqual(['orders/1', 'orders/2']);
+    const second = consumeOrders(db, async (event) => void seen.push(event.key)).catch(String);
+    await cluster.advance(1_000);
+    await db.close();
+    await second;
+    expect(seen.sort()).toEqual(['orders/2', 'orders/3']);
+  });
+});
+
+test('a watch and a mirror both print a changed setting', async () => {
+  using cluster = testCluster({ seed: 6 });
+  using log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  const db = cluster.client();
+  const stop = new AbortController();
+  await cluster.run(async () => {
+    await db.put('config/mode', 'slow');
+    using config = await openConfig(db);
+    const logging = logChanges(db, stop.signal).catch((error) => error.code);
+    await cluster.advance(1_000);
+    const { version } = await db.put('config/mode', 'fast');
+    await cluster.advance(1_000);
+    stop.abort();
+    expect(await logging).toBe('FLOTILLA_ABORTED');
+    expect(config.get('config/mode')?.text()).toBe('fast');
+    expect(log.mock.calls.sort()).toEqual([
+      ['config/mode', 'slow', 'fast'],
+      ['put', 'config/mode', version],
+      ['slow'],
+    ]);
+  });
 });

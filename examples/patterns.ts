@@ -1,4 +1,11 @@
-import { ConflictError, type Db, FlotillaError, type KeyRecord } from '@flotilla/client';
+import {
+  ConflictError,
+  type Db,
+  FlotillaError,
+  type KeyRecord,
+  type Mirror,
+  type WatchEvent,
+} from '@flotilla/client';
 
 /** Common usage patterns, quoted in docs/guide. */
 
@@ -61,4 +68,32 @@ export async function placeOrder(db: Db, id: string, order: string): Promise<voi
     if (!(error instanceof FlotillaError) || error.outcome === 'not-applied') throw error;
     if ((await db.get(`order/${id}`))?.text() !== order) throw error;
   }
+}
+
+/** Prints the changes of the settings until `signal` aborts. */
+export async function logChanges(db: Db, signal: AbortSignal): Promise<void> {
+  const watch = db.watch({ prefix: 'config/', signal }); // or { key: 'config/mode' }
+  await watch.ready;
+  for await (const event of watch) {
+    console.log(event.type, event.key, event.version);
+  }
+}
+
+/** Handles each change of an order at least once, across restarts of the program. */
+export async function consumeOrders(db: Db, handle: (event: WatchEvent) => Promise<void>): Promise<void> {
+  const saved = await db.get('cursors/orders');
+  const watch = db.watch({ prefix: 'orders/', cursor: saved?.text() });
+  await db.put('cursors/orders', await watch.ready);
+  for await (const event of watch) {
+    await handle(event);
+    await db.put('cursors/orders', event.cursor);
+  }
+}
+
+/** Keeps a local copy of the settings. */
+export async function openConfig(db: Db): Promise<Mirror> {
+  const config = await db.mirror({ prefix: 'config/' });
+  config.on('change', ({ key, record, previous }) => console.log(key, previous?.text(), record?.text()));
+  console.log(config.get('config/mode')?.text()); // synchronous
+  return config; // The caller closes it.
 }

@@ -143,7 +143,7 @@ test('every decision record has a unique number that matches its title', () => {
 
 test('every snippet in the programming guides appears verbatim in a test', () => {
   const tests = files.filter((path) => /^examples\/.*\.ts$/.test(path)).map(read);
-  for (const document of ['docs/guide/client.md', 'docs/guide/testing-applications.md']) {
+  for (const document of files.filter((path) => path.startsWith('docs/guide/'))) {
     expectNone(checkSnippets(document, read(document), tests));
   }
 });

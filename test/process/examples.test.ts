@@ -65,7 +65,7 @@ test('every example in the help and the README is a valid command', async () => 
 
 test('the first program in the README prints the documented output', async () => {
   const [, program = ''] =
-    /^```ts\n([\s\S]*?)^```$/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
+    /^```js\n([\s\S]*?)^```$/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
   const endpoints = cluster.endpoints.map((endpoint) => `'${endpoint}'`).join(', ');
   const text = program.replace(/endpoints: \[.*?\]/, `endpoints: [${endpoints}]`);
   expect(text).not.toBe(program);

@@ -59,16 +59,10 @@ test('the commands in the guides behave as documented', async () => {
   const first = await Cluster.start(options);
   await runGettingStarted(shell, first);
   await first.stop();
-  const cluster = await Cluster.start(options);
+  await Cluster.start(options);
   for (const step of stepsOf('guide/import-export.md')) await runStep(step, shell);
   // The operations guides assume a cluster with two groups.
-  await runStep({ command: 'flotilla leave 3', expected: ['…'] }, shell);
-  const isLeft = (lines: readonly string[]): boolean => !lines.some((line) => /^ +3 /.test(line));
-  await until(
-    'the end of group 3',
-    async () => isLeft((await cluster.run(['config'])).out.split('\n')) || undefined,
-    120_000,
-  );
+  await runStep({ command: 'flotilla leave 3 --wait', expected: [] }, shell);
   for (const step of ['operations/clusters.md', 'operations/monitoring.md'].flatMap(stepsOf))
     await runStep({ ...step, command: ownPorts(step.command) }, shell);
 });

@@ -53,13 +53,5 @@ test.skipIf(!hasTools)('the security guide works as documented (requires OpenSSL
   const byToken = `--endpoints ${endpoints[0]} --tls-ca ca.crt --token-file tokens`;
   await run(`flotilla join 1 --stores s1,s2,s3 ${byToken}`);
 
-  const program = `import { readFileSync } from 'node:fs';
-import { connect } from '@flotilla/client';
-process.env.TOKEN = readFileSync('tokens', 'utf8').trim();
-const endpoints = ${JSON.stringify(endpoints)};
-${block('ts')}
-await db.put('greeting', 'hello');
-console.log((await other.get('greeting')).text());
-`;
-  expect(await runProgram(shell, program)).toEqual(['hello']);
+  expect(await runProgram(shell, ownPorts(block('js')))).toEqual(['hello']);
 });

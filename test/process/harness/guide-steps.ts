@@ -34,8 +34,8 @@ function patternOf(expected: readonly string[]): RegExp {
 
 export async function runStep({ command, expected }: Step, { cwd, env }: ShellContext): Promise<void> {
   if (command.endsWith(' &')) {
-    const store = new Running(['-c', `exec ${command.slice(0, -2)}`], { file: 'sh', cwd, env });
-    await store.line(/ is ready/);
+    // Like a shell, this does not wait for the process to start. The guide has to.
+    new Running(['-c', `exec ${command.slice(0, -2)}`], { file: 'sh', cwd, env });
     return;
   }
   const running = new Running(['-c', command], { file: 'sh', cwd, env });
