@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { readManifest } from '../../tools/pack/manifests.ts';
 import { writeTarballs } from '../../tools/pack/packages.ts';
+import { checkReferences } from '../../tools/tidy/doc-references.ts';
+import { snippetsOf } from '../../tools/tidy/doc-snippets.ts';
 import { RespClient } from './gateway/resp-client.ts';
 import { Application, nodeBinary, outputOf, workingTreeAsRepository } from './harness/application.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
@@ -75,6 +77,50 @@ async function expectOutputEverywhere(application: Application, expected: string
   }
 }
 
+test('the links in the documents of both packages resolve', () => {
+  for (const files of [filesOf(full, 'flotilla'), filesOf(clientOnly, '@flotilla/client')]) {
+    expect([...files.keys()]).toContain('README.md');
+    const broken = [...files]
+      .filter(([path]) => path.endsWith('.md'))
+      // Source paths in code spans are not links, and refer to a checkout.
+      .flatMap(([path, text]) =>
+        checkReferences(path, text.replaceAll('`', ''), [], (link) => files.has(link)),
+      );
+    expect(broken).toEqual([]);
+  }
+});
+
+test('each example of the guides compiles by itself against the installed package', async () => {
+  const files = [...filesOf(full, 'flotilla')]
+    .filter(([path]) => /^(?:README\.md|docs\/(?:guide|operations)\/)/.test(path))
+    .flatMap(([path, text]) =>
+      ['ts', 'js'].flatMap((language) =>
+        snippetsOf(text, language).map(({ line, code }) => {
+          const name = `${path.replaceAll('/', '-')}-${line}.m${language}`;
+          full.write(name, code);
+          return name;
+        }),
+      ),
+    );
+  expect(files.length).toBeGreaterThan(15);
+  const modules = join(root, 'node_modules');
+  const compilerOptions = {
+    ...{
+      module: 'nodenext',
+      target: 'es2022',
+      strict: true,
+      checkJs: true,
+      noEmit: true,
+      skipLibCheck: true,
+    },
+    types: ['node'],
+    typeRoots: [join(modules, '@types')],
+    paths: { vitest: [join(modules, 'vitest', 'dist', 'index.d.ts')] },
+  };
+  full.write('guides.json', JSON.stringify({ compilerOptions, files }));
+  await full.run(process.execPath, join(modules, 'typescript', 'bin', 'tsc'), '--project', 'guides.json');
+});
+
 test('a failed download of the pinned Node says what to do', async () => {
   const offline = { npm_config_offline: 'true', npm_config_cache: temporaryDirectory() };
   const running = full.start(FLOTILLA, ['--version'], { ...offline, XDG_CACHE_HOME: temporaryDirectory() });
@@ -95,6 +141,16 @@ describe('with a cluster from the tarball', () => {
     expect(await full.run(FLOTILLA, '--version')).toBe(version);
     expect(await putAndGet(full)).toBe('hello');
     expect(existsSync(join(full.directory, 'node_modules', '.bin', 'node'))).toBe(false);
+  });
+
+  test('the first programs of the client guide and the client package run on Node 20', async () => {
+    const run = (application: Application, document: string): Promise<string> => {
+      const text = readFileSync(join(application.directory, 'node_modules', document), 'utf8');
+      application.write('hello.mjs', snippetsOf(text, 'js')[0]?.code.replace('7401', String(port)) ?? '');
+      return application.run('node', 'hello.mjs');
+    };
+    expect(await run(full, 'flotilla/docs/guide/client.md')).toBe("{ name: 'Ada' }");
+    expect(await run(clientOnly, '@flotilla/client/README.md')).toBe('hello');
   });
 
   test('the store serves the console and metrics', async () => {

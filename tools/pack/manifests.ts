@@ -8,6 +8,7 @@ export interface Manifest {
   readonly name: string;
   readonly version: string;
   readonly exports?: Readonly<Record<string, { readonly 'flotilla-source'?: string }>>;
+  readonly files?: readonly string[];
   readonly dependencies?: Versions;
   readonly devDependencies?: Versions;
   readonly [field: string]: unknown;
@@ -45,7 +46,7 @@ export function flotillaManifest(): Manifest {
 }
 
 export function clientManifest(): Manifest {
-  const { version, engines, files, exports = {} } = readManifest(root);
+  const { version, engines, exports = {} } = readManifest(root);
   const { name, description, license, type } = readManifest(join(root, 'packages', 'client'));
   return {
     name,
@@ -57,7 +58,7 @@ export function clientManifest(): Manifest {
     // For TypeScript's `node10` resolution, which ignores `exports`.
     types: './dist/bundle/cjs/client.d.cts',
     exports: { '.': exports['./client'] ?? {} },
-    files,
+    files: ['dist/bundle'],
     dependencies: Object.fromEntries(thirdPartyDependencies('client')),
   };
 }

@@ -1,6 +1,6 @@
 // Builds the two installable packages, `flotilla` and `@flotilla/client` (decision 65).
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Entries, writeBundle } from './bundle.ts';
@@ -43,13 +43,18 @@ async function bundleClient(packageDirectory: string): Promise<void> {
 async function writeTarball(
   manifest: Manifest,
   bundle: (packageDirectory: string) => Promise<void>,
+  readme: string,
   destination: string,
 ): Promise<string> {
   const cwd = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
   try {
     await bundle(cwd);
     writeFileSync(join(cwd, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
-    for (const name of ['LICENSE', 'README.md']) cpSync(join(root, name), join(cwd, name));
+    cpSync(join(root, readme), join(cwd, 'README.md'));
+    const documents = (manifest.files ?? []).filter((pattern) => pattern !== 'dist/bundle');
+    for (const path of globSync(['LICENSE', ...documents], { cwd: root })) {
+      cpSync(join(root, path), join(cwd, path), { recursive: true });
+    }
     execFileSync('npm', ['pack', '--loglevel=error', '--pack-destination', destination], { cwd });
     return join(destination, `${manifest.name.replace('@', '').replace('/', '-')}-${manifest.version}.tgz`);
   } finally {
@@ -65,7 +70,7 @@ export interface Tarballs {
 export async function writeTarballs(destination: string): Promise<Tarballs> {
   mkdirSync(destination, { recursive: true });
   return {
-    flotilla: await writeTarball(flotillaManifest(), bundleFlotilla, destination),
-    client: await writeTarball(clientManifest(), bundleClient, destination),
+    flotilla: await writeTarball(flotillaManifest(), bundleFlotilla, 'README.md', destination),
+    client: await writeTarball(clientManifest(), bundleClient, 'tools/pack/client-readme.md', destination),
   };
 }
