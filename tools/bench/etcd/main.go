@@ -224,7 +224,8 @@ func main() {
 	client := connect(findLeader(ctx, strings.Split(*endpoints, ",")))
 	defer client.Close()
 	if *workload == "fill" {
-		preload(ctx, client, plainKey, randomValue())
+		// Millions of keys take longer than the setup may.
+		preload(context.Background(), client, plainKey, randomValue())
 		return
 	}
 	run, err := prepare(ctx, client)
