@@ -4,4 +4,9 @@ import { DirectoryFiles } from '../disk/directory-files.ts';
 import { type Job, runJob } from './jobs.ts';
 
 const files = new DirectoryFiles(workerData as string);
-parentPort?.on('message', (job: Job) => parentPort?.postMessage(runJob(files, job)));
+parentPort?.on('message', (job: Job) => {
+  const result = runJob(files, job);
+  // Frees the buffer now. This thread allocates so little that its next garbage collection can be hours away.
+  if (job.kind === 'write') job.entries.buffer.transfer(0);
+  parentPort?.postMessage(result);
+});
