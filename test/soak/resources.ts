@@ -7,16 +7,25 @@ import { growsSteadily, periodMinima } from './growth.ts';
 
 const MIB = 1024 * 1024;
 
-/** Steady growth beyond these fails a run. */
-const ALLOWANCES = { 'memory MiB': 64, descriptors: 6, 'state MiB': 64 } as const;
-/** Caches are still filling during a shorter run, so it finds only faster leaks. */
-const SHORT_RUN = { ms: 30 * 60_000, allowanceFactor: 3 };
+/**
+ * Steady growth beyond `allowance` fails a run. A run that is shorter than `settlesInMinutes` allows more, so it finds
+ * only faster leaks.
+ */
+const RESOURCES = {
+  // JavaScript objects and buffers. The lowest sample follows a garbage collection. Caches fill at first.
+  'live MiB': { allowance: 32, settlesInMinutes: 30 },
+  // Also finds native leaks. V8 and malloc keep freed pages, so it rises until the largest burst has occurred.
+  'resident MiB': { allowance: 64, settlesInMinutes: 60 },
+  descriptors: { allowance: 6, settlesInMinutes: 0 },
+  'state MiB': { allowance: 64, settlesInMinutes: 30 },
+} as const;
+const SHORT_RUN_FACTOR = 3;
 /**
  * Light use needs an hour or more to fill the log, so it has a bound instead: twice the 16 MiB that each of three groups
  * keeps, ten further segments, and the reserve file.
  */
 const LOG_AND_RESERVE_MIB_MAX = 2 * 3 * 16 + 10 * 16 + 128;
-type Resource = keyof typeof ALLOWANCES;
+type Resource = keyof typeof RESOURCES;
 
 export interface Trend {
   readonly server: ServerName;
@@ -30,6 +39,7 @@ export class ResourceSamples {
   readonly #deployment: Deployment;
   readonly #samples: { readonly server: ServerName; readonly values: Record<Resource, number> }[] = [];
   readonly #processorMsByPid = new Map<number, number>();
+  readonly #youngMiBMaxByPid = new Map<number, number>();
 
   constructor(deployment: Deployment) {
     this.#deployment = deployment;
@@ -45,11 +55,11 @@ export class ResourceSamples {
     for (const server of SERVERS) {
       const isStore = server !== 'gateway';
       // A store that is stopped or starting has no metrics, and is not sampled.
-      const youngMiB = isStore
-        ? await youngGenerationMiB(this.#deployment.addressOf(server)).catch(() => undefined)
-        : 0;
+      const heap = isStore
+        ? await heapOf(this.#deployment.addressOf(server)).catch(() => undefined)
+        : { youngMiB: 0, liveMiB: 0 };
       const pid = this.#deployment.pidOf(server);
-      if (pid === undefined || youngMiB === undefined) continue;
+      if (pid === undefined || heap === undefined) continue;
       const diskMiB = (...names: string[]): number =>
         isStore ? Math.round(allocatedBytes(join(this.#deployment.pathOf(server), ...names)) / MIB) : 0;
       assert(
@@ -57,8 +67,12 @@ export class ResourceSamples {
         `the log of ${server} exceeds its bound`,
       );
       this.#processorMsByPid.set(pid, processorMs(pid));
+      // V8 enlarges the young generation in steps, up to a fixed size, and keeps the pages when it shrinks it.
+      const youngMiBMax = Math.max(heap.youngMiB, this.#youngMiBMaxByPid.get(pid) ?? 0);
+      this.#youngMiBMaxByPid.set(pid, youngMiBMax);
       const values = {
-        'memory MiB': memoryMiB({ pid }) - youngMiB,
+        'live MiB': heap.liveMiB,
+        'resident MiB': memoryMiB({ pid }) - youngMiBMax,
         descriptors: readdirSync(`/proc/${pid}/fd`).length,
         'state MiB': diskMiB('state'),
       };
@@ -71,22 +85,26 @@ export class ResourceSamples {
       SERVERS.every((name) => this.#samples.some(({ server }) => server === name)),
       'a server was never sampled',
     );
-    const factor = elapsedMs < SHORT_RUN.ms ? SHORT_RUN.allowanceFactor : 1;
     return SERVERS.flatMap((server) => {
       const samples = this.#samples.filter((sample) => sample.server === server);
-      return (Object.keys(ALLOWANCES) as Resource[]).map((resource) => {
+      return (Object.keys(RESOURCES) as Resource[]).map((resource) => {
         const minima = periodMinima(samples.map(({ values }) => values[resource]));
-        return { server, resource, minima, isGrowing: growsSteadily(minima, factor * ALLOWANCES[resource]) };
+        const { allowance, settlesInMinutes } = RESOURCES[resource];
+        const factor = elapsedMs < 60_000 * settlesInMinutes ? SHORT_RUN_FACTOR : 1;
+        return { server, resource, minima, isGrowing: growsSteadily(minima, factor * allowance) };
       });
     });
   }
 }
 
-/** V8 enlarges it in steps, up to a fixed size. */
-async function youngGenerationMiB(address: string): Promise<number> {
-  const bytes = (await metricsOf({ address }))('nodejs_heap_space_size_total_bytes{space="new"}');
-  assert(bytes > 0, 'the metrics are not available');
-  return Math.round(bytes / MIB);
+async function heapOf(address: string): Promise<{ youngMiB: number; liveMiB: number }> {
+  const sumOf = await metricsOf({ address });
+  const youngBytes = sumOf('nodejs_heap_space_size_total_bytes{space="new"}');
+  const externalBytes = sumOf('nodejs_external_memory_bytes');
+  assert(youngBytes > 0 && externalBytes > 0, 'the metrics are not available');
+  const oldBytes =
+    sumOf('nodejs_heap_size_used_bytes') - sumOf('nodejs_heap_space_size_used_bytes{space="new"}');
+  return { youngMiB: Math.round(youngBytes / MIB), liveMiB: Math.round((oldBytes + externalBytes) / MIB) };
 }
 
 function allocatedBytes(directory: string): number {

@@ -9,6 +9,7 @@ const processNames = [
   'nodejs_eventloop_lag_p99_seconds',
   'nodejs_eventloop_lag_max_seconds',
   'nodejs_heap_size_used_bytes',
+  'nodejs_external_memory_bytes',
   'nodejs_gc_duration_seconds',
 ];
 
