@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, Scratch } from '@flotilla/base';
+import { EMPTY_BYTES } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { ItemKind, type LiveItemKind } from '@flotilla/wire';
 import type { ChangeIndex } from '../moves/change-index.ts';
@@ -44,7 +44,6 @@ export class ItemWriter {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #changes: ChangeIndex;
-  readonly #inHalf = new ItemHandle(new Scratch());
 
   constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex) {
     this.#store = store;
@@ -104,7 +103,7 @@ export class ItemWriter {
   /** Adds an item of the parent at the cursor of its split to the halves. */
   copyToHalves(split: Split, kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): void {
     for (const half of split.halvesOf(this.#hasher, kind, name, stored)) {
-      this.#replaceInHalf(split, half, this.#inHalf.select(half, kind, name), stored);
+      this.#replaceInHalf(split, half, new ItemHandle().select(half, kind, name), stored);
     }
   }
 
@@ -117,7 +116,7 @@ export class ItemWriter {
     const halves =
       stored === undefined ? [split.lower, split.upper] : split.halvesOf(this.#hasher, kind, name, stored);
     for (const half of halves) {
-      const item = this.#inHalf.select(half, kind, name);
+      const item = new ItemHandle().select(half, kind, name);
       item.describe(this.#store.get(item.key));
       if (stored !== undefined || item.exists) this.#replaceInHalf(split, half, item, stored);
     }

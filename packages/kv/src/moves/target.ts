@@ -37,7 +37,6 @@ export class MoveTarget {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #writer: ItemWriter;
-  readonly #item = new ItemHandle(new Scratch());
   readonly #format: () => number;
   readonly #activated: (shard: Shard) => void;
 
@@ -84,9 +83,10 @@ export class MoveTarget {
     if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;
     const items = readItems(page.items, this.#hasher, this.#format());
     if (items === undefined || !isOrderedRange(items, page) || !isKnownCursor(page, this.#format())) return;
+    const item = new ItemHandle(new Scratch());
     // Nothing is staged at or beyond the cursor, so no lookup is needed.
     for (const { kind, name, stored } of items)
-      this.#writer.replace(shard, this.#item.select(shard, kind, name), stored);
+      this.#writer.replace(shard, item.select(shard, kind, name), stored);
     const next = page.isLast ? cursorEnd(this.#format()) : page.next.slice();
     shard.moveCursor(next, page.isLast);
   }
@@ -113,7 +113,7 @@ export class MoveTarget {
 
   /** The higher revision wins. */
   #applyChange(shard: Shard, change: StagedItem): void {
-    const item = this.#item.select(shard, liveKindOf(change.kind), change.name);
+    const item = new ItemHandle().select(shard, liveKindOf(change.kind), change.name);
     item.describe(this.#store.get(item.key));
     if (item.revision >= change.revision) return;
     this.#writer.replace(shard, item, 'stored' in change ? change.stored : undefined);

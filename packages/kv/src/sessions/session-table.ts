@@ -1,9 +1,9 @@
 import { assert, equalBytes, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
-import { ItemKind } from '@flotilla/wire';
-import { ItemHandle } from '../items/item-handle.ts';
+import type { ItemHandle } from '../items/item-handle.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import { getU32 } from '../records/fields.ts';
+import { keyUnder } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 import { rowDueAt, SessionRow } from './session-row.ts';
 
@@ -23,7 +23,6 @@ export class SessionTable {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #writer: ItemWriter;
-  readonly #lookup = new ItemHandle(new Scratch());
   readonly #bytesMax: number;
   #young: Map<number, SessionRow> = new Map();
   #old: Map<number, SessionRow> = new Map();
@@ -48,7 +47,7 @@ export class SessionTable {
       if (row !== undefined && isRowOf(row, shard, session)) this.#insert(slot, row);
     }
     if (row !== undefined && isRowOf(row, shard, session)) return row;
-    const stored = this.#store.get(this.#lookup.select(shard, ItemKind.row, session).key);
+    const stored = this.#store.get(keyUnder(shard.rowHead, session));
     if (stored === undefined) return undefined;
     const read = new SessionRow(shard, session.slice());
     read.decode(stored);

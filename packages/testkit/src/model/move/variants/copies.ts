@@ -77,9 +77,10 @@ export const copies: readonly Variant[] = [
         `const items = readItems(delta.items, this.#hasher, this.#format());
     if (items === undefined) return;
     const isRepeat = items.some((item) => {
-      const row = item.kind === ItemKind.row ? this.#store.get(this.#item.select(shard, ItemKind.row, item.name).key) : undefined;
-      this.#item.describe(row);
-      return row !== undefined && this.#item.revision >= item.revision;
+      if (item.kind !== ItemKind.row) return false;
+      const row = new ItemHandle().select(shard, item.kind, item.name);
+      row.describe(this.#store.get(row.key));
+      return row.revision >= item.revision;
     });
     if (isRepeat) {
       staging.pos = delta.to;
