@@ -1,3 +1,4 @@
+export * from './deprecated.ts';
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';
 export type { ForcedReplica } from './offline/offline-replica.ts';
@@ -30,10 +31,3 @@ export type { HostStats } from './stats.ts';
 export type { LinkTimingStats } from './timing/link-timing.ts';
 export type { HostTuning } from './tuning.ts';
 export { checkTuning, hostTuning, wanTuning } from './tuning.ts';
-
-// Former names, kept for compatibility.
-
-export type {
-  /** @deprecated Use `HostStats`. */
-  HostStats as HostFigures,
-} from './stats.ts';

@@ -1,5 +1,6 @@
 export type { Access } from './auth/access.ts';
 export { AUDIT_EVENT } from './auth/audit-log.ts';
+export * from './deprecated.ts';
 export type { LoadHistoryStorage } from './history/load-recorder.ts';
 export type { IntegrityTuning } from './integrity/tuning.ts';
 export { type MoveTuning, moveTuning } from './moves/tuning.ts';
@@ -13,10 +14,3 @@ export type { SurvivorReport } from './recovery/report.ts';
 export { storePosition, surveyStore } from './recovery/survey.ts';
 export type { StoreStats } from './stats.ts';
 export { StoreNode } from './store-node.ts';
-
-// Former names, kept for compatibility.
-
-export type {
-  /** @deprecated Use `StoreStats`. */
-  StoreStats as StoreFigures,
-} from './stats.ts';

@@ -2,7 +2,8 @@ import { Prng, VirtualTime } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import type { Replica } from '../replica/replica.ts';
 import { hostTuning } from '../tuning.ts';
-import { Failover, FailoverState } from './failover.ts';
+import { Failover } from './failover.ts';
+import { FailoverState } from './state.ts';
 
 interface Actor {
   broken: string | undefined;

@@ -2,29 +2,11 @@ import type { RaftId, StoreId } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type Random, type TimerId, type Timers } from '@flotilla/ports';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
-
-/**
- * How many times a candidate retries as soon as a voter's promise expires, before it waits for the election
- * timeout.
- */
-const REFUSALS_MAX = 2;
+import { REFUSALS_MAX } from './state.ts';
 
 /** Number and spacing of the campaigns of a replica in a new group. */
 const CREATION_TRIES = 3;
 const CREATION_RETRY_MS = 80;
-
-/** One replica's election schedule. */
-export class FailoverState {
-  /** When to start a pre-vote; undefined if none is scheduled. */
-  campaignAt: number | undefined;
-  /** When to forget the disconnected leader, which is never before the promise to it ends. */
-  forgetAt: number | undefined;
-  refusalsLeft: number = REFUSALS_MAX;
-  /** Until when this replica's pre-vote yields to that of another voter. */
-  yieldsUntil = 0;
-  /** The longest round trip to another voter, at most the configured election timeout. */
-  roundTripMs = 0;
-}
 
 /**
  * Starts elections without waiting for the election timeout. When the connection to a leader's store drops or

@@ -3,12 +3,6 @@ import type { HostOptions } from '../host-ports.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SnapshotSender } from '../snapshot/sender.ts';
 
-/** A replica's latest leadership as the tracker has processed it. The Raft core may be ahead. */
-export class LeadershipState {
-  isActive = false;
-  term = 0;
-}
-
 interface Dependencies {
   readonly sender: SnapshotSender;
   readonly log: LogSink;

@@ -1,5 +1,4 @@
-import { backoffMs, type Message, type RaftId } from '@flotilla/base';
-import type { RaftNode } from '@flotilla/raft';
+import { backoffMs, type RaftId } from '@flotilla/base';
 import type { Replica } from '../replica/replica.ts';
 import type { ReplicaRunner } from '../replica/runner.ts';
 import type { HostTuning } from '../tuning.ts';
@@ -7,31 +6,6 @@ import type { HostTuning } from '../tuning.ts';
 /** Delay between attempts with the same follower, in election timeouts. It doubles with each attempt. */
 const BACKOFF_MIN = 4;
 const BACKOFF_MAX = 256;
-
-/** One replica's state in leadership transfers, as their source or their target. */
-export class TransferState {
-  /** By follower, the backoff that follows the last attempt. */
-  readonly backoffs: Map<RaftId, { term: number; restMs: number; until: number }> = new Map();
-  /** A TimeoutNow that waits for apply, and the last log index when it arrived. */
-  deferred: { readonly order: Message; readonly lastIndex: number } | undefined;
-
-  /**
-   * Keeps a TimeoutNow until all committed entries are applied. The core would ignore it over an unapplied membership
-   * change, and the leader would reject proposals until the transfer timed out.
-   */
-  defer(order: Message, lastIndex: number): void {
-    this.deferred = { order, lastIndex };
-  }
-
-  /** Returns the deferred TimeoutNow once apply has caught up, if it is still valid. */
-  takeDeferred(raft: RaftNode): Message | undefined {
-    if (this.deferred === undefined || raft.commitIndex > raft.appliedIndex) return undefined;
-    const { order, lastIndex } = this.deferred;
-    this.deferred = undefined;
-    // A leader that appends again has aborted the transfer. A campaign would depose it, and might lack entries to win.
-    return order.term === raft.term && lastIndex === raft.lastIndex ? order : undefined;
-  }
-}
 
 interface Dependencies {
   readonly runner: ReplicaRunner;

@@ -1,10 +1,25 @@
-import { CorruptionError, type HardState, type Message, type RaftId } from '@flotilla/base';
-import { type Failpoints, type LogStore, type LogWrite, noFailpoints } from '@flotilla/ports';
-import type { Replica } from '../replica/replica.ts';
+import { CorruptionError, type GroupName, type HardState, type Message, type RaftId } from '@flotilla/base';
+import {
+  type Failpoints,
+  type LogStore,
+  type LogWrite,
+  noFailpoints,
+  type ReplicaRecord,
+} from '@flotilla/ports';
+import type { SnapshotStaging } from '../snapshot/staging.ts';
 
 export interface LogWriteState {
   /** A new commit index that waits for the replica's next log write. */
   lazyHardState: { term: number; vote: RaftId; commit: number } | undefined;
+}
+
+/** What a log write needs of its replica. */
+interface WritingReplica {
+  readonly group: GroupName;
+  readonly name: string;
+  readonly logWrites: LogWriteState;
+  readonly staging: SnapshotStaging;
+  record(generation: number, start: ReplicaRecord['start']): ReplicaRecord;
 }
 
 /**
@@ -15,7 +30,7 @@ export interface LogWriteState {
  * later write survives either; see `mustSync` of the Raft Ready for why that matters.
  */
 export function makeLogWrite(
-  replica: Replica,
+  replica: WritingReplica,
   message: Message,
   logStore: LogStore,
   rare: Failpoints = noFailpoints,

@@ -1,11 +1,16 @@
 import type { Timers } from '@flotilla/ports';
 import type { Replica } from '../replica/replica.ts';
-import type { Turn } from './turn.ts';
+
+interface ScheduledTurn {
+  run(): void;
+  /** Whether the last turn left work behind. */
+  needsAnother(): boolean;
+}
 
 /** Decides when the next turn runs, and tracks the replicas that it has to process. */
 export class TurnScheduler {
   readonly #timers: Timers;
-  readonly #turn: Pick<Turn, 'run' | 'needsAnother'>;
+  readonly #turn: ScheduledTurn;
   /** Replicas whose Raft core may have a Ready. */
   readonly #dirty = new Set<Replica>();
   #isScheduled = false;
@@ -14,7 +19,7 @@ export class TurnScheduler {
   #isRequested = false;
   #isStopped = false;
 
-  constructor(timers: Timers, turn: Pick<Turn, 'run' | 'needsAnother'>) {
+  constructor(timers: Timers, turn: ScheduledTurn) {
     this.#timers = timers;
     this.#turn = turn;
   }

@@ -1,13 +1,19 @@
-import type { Replica } from '../replica/replica.ts';
+/** What the bound is derived from. */
+interface ReplicaProgress {
+  readonly applied: { readonly index: number };
+  readonly raft: { readonly commitIndex: number };
+  readonly isServing: boolean;
+  heardStamp(now: number): number;
+}
 
 /** Bounds the age of a replica's applied state, using only the local clock. */
 export class Staleness {
-  readonly #replica: Replica;
+  readonly #replica: ReplicaProgress;
   /** The commit index at a known time. Once that index is applied, the state is at least as fresh as that time. */
   #leaderCommit = { index: 0, at: Number.NEGATIVE_INFINITY };
   #freshAt: number = Number.NEGATIVE_INFINITY;
 
-  constructor(replica: Replica) {
+  constructor(replica: ReplicaProgress) {
     this.#replica = replica;
   }
 

@@ -14,22 +14,17 @@ import {
 import type { Failpoints, LogStore, Random, ReplicaRecord, StateStore } from '@flotilla/ports';
 import { type AppendGate, decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
-import { FailoverState } from '../leadership/failover.ts';
-import { LeadershipState } from '../leadership/tracker.ts';
-import { TransferState } from '../leadership/transfer.ts';
+import { FailoverState, LeadershipState, TransferState } from '../leadership/state.ts';
 import type { LogWriteState } from '../loop/log-write.ts';
 import { LeaderLease, VotePromise } from '../read/lease.ts';
 import { ReadQueue } from '../read/read-queue.ts';
 import { Staleness } from '../read/staleness.ts';
-import type { AppendHistory } from '../replication/append-pacer.ts';
 import { CommitHistory } from '../replication/commit-history.ts';
-import { HeartbeatState } from '../replication/heartbeats.ts';
-import { QuiescenceState } from '../replication/quiescence.ts';
+import { type AppendHistory, HeartbeatState, QuiescenceState } from '../replication/state.ts';
+import type { SnapshotBackoffs } from '../snapshot/backoffs.ts';
 import { LogRetention } from '../snapshot/log-retention.ts';
-import type { SnapshotBackoffs } from '../snapshot/sender.ts';
 import { SnapshotStaging, type StagedSnapshot } from '../snapshot/staging.ts';
 import type { HostTuning } from '../tuning.ts';
-import { DeprecatedReplicaMembers } from './deprecated-members.ts';
 import { MetaEncoder, machinePrefix, metaKey, type ReplicaMeta } from './layout.ts';
 import { Membership } from './membership.ts';
 import { ProposalQueue } from './proposal-queue.ts';
@@ -57,7 +52,7 @@ export interface ReplicaOptions {
  * One replica of a group: its Raft core and its state machine. It is passive; the host sends its messages and
  * commits its writes.
  */
-export class Replica extends DeprecatedReplicaMembers {
+export class Replica {
   readonly group: GroupName;
   readonly raftId: RaftId;
   readonly raft: RaftNode;
@@ -75,7 +70,7 @@ export class Replica extends DeprecatedReplicaMembers {
   /** Total apply time since the replica was opened, for load reports. */
   applyMs = 0;
 
-  // Per-replica state of the subsystems. Each is owned by the module that declares its type.
+  // Per-replica state of the subsystems. Each belongs to the directory that declares its type, and none imports this class.
   readonly proposals: ProposalQueue;
   readonly logWrites: LogWriteState = { lazyHardState: undefined };
   readonly appends: AppendHistory = { withEntries: new Map(), emptyAt: new Map() };
@@ -98,7 +93,6 @@ export class Replica extends DeprecatedReplicaMembers {
   readonly #metaEncoder = new MetaEncoder();
 
   constructor(options: ReplicaOptions) {
-    super();
     this.#options = options;
     this.quiet = new QuiescenceState(options.quietChanged);
     this.group = options.record.group;

@@ -8,25 +8,6 @@ import { StoreWindow } from './store-window.ts';
 /** Maximum backoff for an append that a follower does not accept. */
 const REPEAT_MS_MAX = 5_000;
 
-/**
- * An append's first index, whether it repeated the previous one, its send time, and the backoff before a
- * repeat.
- */
-interface LastAppend {
-  readonly term: number;
-  readonly index: number;
-  readonly isRepeat: boolean;
-  readonly at: number;
-  readonly restMs: number;
-}
-
-/** The last appends that a leader sent, by follower. */
-export interface AppendHistory {
-  readonly withEntries: Map<RaftId, LastAppend>;
-  /** When the last append without entries was sent. */
-  readonly emptyAt: Map<RaftId, number>;
-}
-
 /** Waiting leaders in arrival order, each with the follower that it has entries for. */
 type WaitQueue = Map<Replica, RaftId>;
 

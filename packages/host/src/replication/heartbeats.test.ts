@@ -10,8 +10,9 @@ import type { Replica } from '../replica/replica.ts';
 import type { SnapshotSender } from '../snapshot/sender.ts';
 import { hostTuning } from '../tuning.ts';
 import type { AppendPacer } from './append-pacer.ts';
-import { HeartbeatHandler, HeartbeatState, plainMessage } from './heartbeats.ts';
-import { Quiescence, QuiescenceState } from './quiescence.ts';
+import { HeartbeatHandler, plainMessage } from './heartbeats.ts';
+import { Quiescence } from './quiescence.ts';
+import { HeartbeatState, QuiescenceState } from './state.ts';
 
 const group = { gid: 1, incarnation: 1 };
 

@@ -9,7 +9,6 @@ import {
 import { readHeartbeatAcks, readHeartbeats } from '@flotilla/wire';
 import type { Rounds } from '../read/lease.ts';
 import type { Replica } from '../replica/replica.ts';
-import { HeartbeatAge, HeartbeatResponses } from './heartbeat-age.ts';
 import type { Quiescence } from './quiescence.ts';
 
 export function plainMessage(kind: MessageKind, from: RaftId, to: RaftId, term: number): Message {
@@ -29,20 +28,6 @@ export function plainMessage(kind: MessageKind, from: RaftId, to: RaftId, term: 
     context: EMPTY_BYTES,
     responses: [],
   };
-}
-
-/** One replica's heartbeat state, as follower and as leader. */
-export class HeartbeatState {
-  /** The last heartbeat that renewed the vote promise. Its round is echoed only to that leader in that term. */
-  echo = { to: 0, term: 0, round: 0 };
-  readonly age: HeartbeatAge = new HeartbeatAge();
-  readonly #responses = new Map<RaftId, HeartbeatResponses>();
-
-  responsesOf(follower: RaftId): HeartbeatResponses {
-    const responses = this.#responses.get(follower) ?? new HeartbeatResponses();
-    this.#responses.set(follower, responses);
-    return responses;
-  }
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { RaftId, StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type PeerLinks } from '@flotilla/ports';
 import type { GroupHeartbeat, HeartbeatAck } from '@flotilla/wire';
 import type { Replica } from '../replica/replica.ts';
@@ -9,41 +9,6 @@ import type { HostTuning } from '../tuning.ts';
  * second.
  */
 const UNRESPONSIVE_MS = 2_500;
-
-/** Whether a replica has quiesced and, on a leader, the group's progress towards that. */
-export class QuiescenceState {
-  /** Leader ticks since the last activity. */
-  idleTicks = 0;
-  /** The log index at which this leader offers to quiesce; 0 for no offer. */
-  offeredAt = 0;
-  /** Members that accepted the offer. Valid only while there is one. */
-  readonly confirmed: Set<RaftId> = new Set();
-  #isQuiesced = false;
-  readonly #changed: () => void;
-
-  /** `changed` is called when the replica quiesces or wakes. */
-  constructor(changed: () => void) {
-    this.#changed = changed;
-  }
-
-  /** Ticks and heartbeats are suspended until the group is active again or the link to the leader fails. */
-  get isQuiesced(): boolean {
-    return this.#isQuiesced;
-  }
-
-  set isQuiesced(isQuiesced: boolean) {
-    if (isQuiesced === this.#isQuiesced) return;
-    this.#isQuiesced = isQuiesced;
-    this.#changed();
-  }
-
-  /** Records activity in the group, which wakes the replica. */
-  end(): void {
-    this.isQuiesced = false;
-    this.idleTicks = 0;
-    this.offeredAt = 0;
-  }
-}
 
 /**
  * Suspends ticks and heartbeats in idle groups (decision 34). If a group is idle and all members are

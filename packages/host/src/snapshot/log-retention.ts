@@ -1,6 +1,14 @@
 import type { RaftId } from '@flotilla/base';
-import type { ProgressView } from '@flotilla/raft';
-import type { Replica } from '../replica/replica.ts';
+import type { ProgressView, RaftNode } from '@flotilla/raft';
+import type { Membership } from '../replica/membership.ts';
+import type { CommitHistory } from '../replication/commit-history.ts';
+
+/** What retention needs to know about the leader's followers. */
+interface Leader {
+  readonly raft: RaftNode;
+  readonly membership: Membership;
+  readonly trail: CommitHistory;
+}
 
 /**
  * Retains a leader's log for followers that were sent a snapshot. The entries after the snapshot must still
@@ -20,7 +28,7 @@ export class LogRetention {
   }
 
   /** Called at each leader tick. A read replica that has caught up once must not hold the log if it falls behind later. */
-  releaseReadReplicas({ raft, membership }: Replica): void {
+  releaseReadReplicas({ raft, membership }: Leader): void {
     for (const id of this.followers.keys()) {
       if (membership.isReadReplica(id) && raft.matchOf(id) >= raft.commitIndex) this.release(id);
     }
@@ -35,7 +43,7 @@ export class LogRetention {
   }
 
   /** Returns the index up to which the log may be compacted. `usualTo` is that index without retention. */
-  droppableTo(replica: Replica, usualTo: number): number {
+  droppableTo(replica: Leader, usualTo: number): number {
     if (this.followers.size === 0) return usualTo;
     const { progress, firstIndex } = replica.raft.status();
     let to = usualTo;

@@ -1,5 +1,4 @@
 import {
-  backoffMs,
   type Message,
   prefixEnd,
   type RaftId,
@@ -32,16 +31,10 @@ import {
 import { decodeMeta, generationPrefix, metaKey, type ReplicaMeta } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
+import { extendBackoff } from './backoffs.ts';
 import { addToDigest, type Chunk, scanItems } from './chunks.ts';
 import { splitIntoSegments } from './segments.ts';
 import { SummarizedChunks } from './summarized-chunks.ts';
-
-/** Backoff after a rejected or abandoned snapshot. It doubles with each failure. */
-const BACKOFF_MS_MIN = 50;
-const BACKOFF_MS_MAX = 10_000;
-
-/** By follower, the backoff after a rejected or abandoned snapshot. */
-export type SnapshotBackoffs = Map<RaftId, { readonly restMs: number; readonly until: number }>;
 
 interface Stream {
   readonly id: number;
@@ -169,7 +162,7 @@ export class SnapshotSender {
     });
     if (!offered) {
       // The bulk lane may stay down while the consensus lane works.
-      this.#backOff(replica, message.to);
+      extendBackoff(replica.snapshotBackoffs, message.to, this.#now());
       this.#fail(stream);
       return;
     }
@@ -207,7 +200,7 @@ export class SnapshotSender {
       replica.snapshotBackoffs.delete(message.to);
     } else {
       this.failed++;
-      this.#backOff(replica, message.to);
+      extendBackoff(replica.snapshotBackoffs, message.to, this.#now());
     }
     this.#end(stream);
     this.#report(replica, message.to, isComplete);
@@ -266,18 +259,8 @@ export class SnapshotSender {
   #abandon(stream: Stream, why: string): void {
     const { replica, message, storeId } = stream;
     this.#log.log('warn', 'snapshot-abandoned', { group: replica.name, to: storeId, why });
-    this.#backOff(replica, message.to);
+    extendBackoff(replica.snapshotBackoffs, message.to, this.#now());
     this.#fail(stream);
-  }
-
-  /**
-   * Without a backoff the core would retry at each heartbeat, sending a whole window before a full receiver
-   * can reject it.
-   */
-  #backOff({ snapshotBackoffs }: Replica, to: RaftId): void {
-    const last = snapshotBackoffs.get(to);
-    const restMs = last === undefined ? BACKOFF_MS_MIN : backoffMs(1, last.restMs, BACKOFF_MS_MAX);
-    snapshotBackoffs.set(to, { restMs, until: this.#now() + restMs });
   }
 
   #report(replica: Replica, to: number, ok: boolean): void {
