@@ -20,6 +20,7 @@ export type {
   StateFileUsage,
 } from './state-compactor.ts';
 export type { CommitUrgency, StateSnapshot, StateStore, StateView } from './state-store.ts';
+export { isViewUnavailable, ViewUnavailableError } from './view-errors.ts';
 
 // Former names, kept for compatibility.
 

@@ -21,7 +21,7 @@ export interface StateView {
   ): void;
 }
 
-/** A view of the durable state at the time it was opened. Expires when idle for long; reads then throw. */
+/** A view of the durable state at the time it was opened. Expires when idle for long; reads then throw `ViewUnavailableError`. */
 export interface StateSnapshot extends StateView {
   close(): void;
 }

@@ -1,6 +1,5 @@
 import { formatRoundedDuration, type StoreId } from '@flotilla/base';
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
-import { isWaitingForUpgrade } from '@flotilla/host';
 import { PeriodicTask } from './node/periodic-task.ts';
 
 const PERIOD_MS = 500;
@@ -75,7 +74,7 @@ export class Health {
   /** Returns why the replica is unhealthy, or undefined. */
   problemOf(replica: Replica): string | undefined {
     const { raft, applied, name } = replica;
-    if (replica.broken !== undefined) return stoppedText(name, replica.broken);
+    if (replica.broken !== undefined) return stoppedText(name, replica.broken, replica.awaitsUpgrade);
     if (raft.leaderId === 0) return `group ${name} has no leader`;
     const stuck = this.describeStall(replica);
     if (stuck !== '') return `group ${name} has been ${stuck}`;
@@ -110,10 +109,8 @@ export class Health {
 }
 
 /** Describes a replica that has stopped for this reason. */
-export function stoppedText(group: string, reason: string): string {
-  return isWaitingForUpgrade(reason)
-    ? `group ${group} is ${reason}`
-    : `group ${group} is quarantined: ${reason}`;
+export function stoppedText(group: string, reason: string, awaitsUpgrade: boolean): string {
+  return awaitsUpgrade ? `group ${group} is ${reason}` : `group ${group} is quarantined: ${reason}`;
 }
 
 function describeAge(staleMs: number): string {

@@ -1,6 +1,5 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host, HostStats } from '@flotilla/host';
-import { isWaitingForUpgrade } from '@flotilla/host';
 import type { TransactionCounts } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
@@ -84,12 +83,12 @@ export function collectStats(host: Host, config: ClusterConfig, sources: StatsSo
   let [leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0];
   const backups = { lastSuccessMs: config.extensions?.lastBackup?.timeMs, marks: 0, imageBytes: 0 };
   const unopened = [...host.unopened()];
-  let quarantined = unopened.filter(({ why }) => !isWaitingForUpgrade(why)).length;
+  let quarantined = unopened.filter(({ awaitsUpgrade }) => !awaitsUpgrade).length;
   let replicas = unopened.length;
   for (const replica of host.replicas()) {
     replicas++;
     if (replica.broken !== undefined) {
-      if (!isWaitingForUpgrade(replica.broken)) quarantined++;
+      if (!replica.awaitsUpgrade) quarantined++;
       continue;
     }
     const { raft, applied, isLeader } = replica;

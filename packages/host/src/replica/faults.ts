@@ -13,7 +13,7 @@ export function waitingReason(cause: Error): string {
   return WAITING_FOR_UPGRADE + cause.message;
 }
 
-/** Whether a replica that stopped for this reason is intact. It takes the text, because stores exchange only that. */
+/** Decodes the reason in a store's report, which carries only text. For a local replica, use its `awaitsUpgrade`. */
 export function isWaitingForUpgrade(reason: string): boolean {
   return reason.startsWith(WAITING_FOR_UPGRADE);
 }

@@ -39,6 +39,8 @@ export interface UnopenedReplica {
   /** 0 if its record is unreadable. */
   readonly raftId: RaftId;
   readonly why: string;
+  /** Its data has a newer format, and is intact. */
+  readonly awaitsUpgrade: boolean;
 }
 
 /**
@@ -168,8 +170,9 @@ export class ReplicaRegistry {
 
   #cannotOpen(group: GroupName, raftId: RaftId, cause: Error): void {
     const why = reasonOf(cause);
-    this.#unopened.set(group.gid, { group, raftId, why });
-    const event = isNewerFormat(cause) ? 'replica-needs-upgrade' : 'replica-quarantined';
+    const awaitsUpgrade = isNewerFormat(cause);
+    this.#unopened.set(group.gid, { group, raftId, why, awaitsUpgrade });
+    const event = awaitsUpgrade ? 'replica-needs-upgrade' : 'replica-quarantined';
     this.#ports.log.log('error', event, { group: groupNameText(group), why });
   }
 
@@ -342,7 +345,8 @@ export class ReplicaRegistry {
   /** Stops a replica without a mark on disk, so that it continues from here after a restart. */
   suspend(replica: Replica, cause: Error): void {
     replica.broken = reasonOf(cause);
-    const event = isNewerFormat(cause) ? 'replica-needs-upgrade' : 'replica-suspended';
+    replica.awaitsUpgrade = isNewerFormat(cause);
+    const event = replica.awaitsUpgrade ? 'replica-needs-upgrade' : 'replica-suspended';
     this.#ports.log.log('error', event, { group: replica.name, why: replica.broken });
   }
 
@@ -352,6 +356,7 @@ export class ReplicaRegistry {
    */
   quarantine(replica: Replica, cause: Error): void {
     replica.broken = reasonOf(cause);
+    replica.awaitsUpgrade = isNewerFormat(cause);
     this.#ports.stateStore.put(brokenKey(replica.group, replica.generation), utf8Encode(replica.broken));
     this.#ports.stateStore.commit((failure) => {
       if (failure !== undefined)

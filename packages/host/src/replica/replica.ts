@@ -62,6 +62,8 @@ export class Replica {
   applied: { index: number; term: number };
   /** Why the replica has stopped; undefined while it runs. Set by the registry. */
   broken: string | undefined;
+  /** It has stopped at data of a newer format, and is intact. Set by the registry. */
+  awaitsUpgrade = false;
 
   // Changed by the applier.
   readonly applyQueue: Message[] = [];

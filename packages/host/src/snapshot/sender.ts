@@ -10,6 +10,7 @@ import {
 import {
   type Failpoints,
   type Hasher,
+  isViewUnavailable,
   Lane,
   type LogSink,
   noFailpoints,
@@ -346,10 +347,8 @@ export class SnapshotSender {
       try {
         chunk = this.#nextChunk(stream, from);
       } catch (cause) {
-        // An expired view throws a plain Error. Corruption and invariant violations have their own classes.
-        if (!(cause instanceof Error) || Object.getPrototypeOf(cause) !== Error.prototype) throw cause;
-        // The view was idle too long or made the file grow too much. The next stream starts from a newer
-        // state.
+        if (!isViewUnavailable(cause)) throw cause;
+        // The next stream starts from a newer state.
         this.#abandon(stream, cause.message);
       }
     });

@@ -1,5 +1,12 @@
 import { assert, CorruptionError, hexEncode } from '@flotilla/base';
-import type { StateSnapshot, StateStore, StateView, TimerId, Timers } from '@flotilla/ports';
+import {
+  type StateSnapshot,
+  type StateStore,
+  type StateView,
+  type TimerId,
+  type Timers,
+  ViewUnavailableError,
+} from '@flotilla/ports';
 import { storageTuning } from '../limits.ts';
 import { Arena } from '../lmdb/arena.ts';
 import { MemoryCommits, type MemoryWorld } from './commits.ts';
@@ -289,7 +296,7 @@ class MemorySnapshot implements StateSnapshot {
 
   #live(): Items {
     if (this.#items === undefined)
-      throw new Error('this snapshot of the state is closed, or was not read for too long');
+      throw new ViewUnavailableError('this snapshot of the state is closed, or was not read for too long');
     this.#timers.clear(this.#idleTimer);
     this.#idleTimer = this.#watchIdle();
     return this.#items;

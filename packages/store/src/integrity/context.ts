@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import { type Host, isWaitingForUpgrade, type Replica } from '@flotilla/host';
+import type { Host, Replica } from '@flotilla/host';
 import {
   type AdminParams,
   allReplicas,
@@ -71,8 +71,8 @@ export function quorumOf({ replicas }: GroupRecord): number {
 export function* quarantinedReplicas(
   host: Host,
 ): Generator<Pick<Replica, 'group' | 'raftId'> & { why: string }> {
-  for (const { group, raftId, broken } of host.replicas()) {
-    if (broken !== undefined && !isWaitingForUpgrade(broken)) yield { group, raftId, why: broken };
+  for (const { group, raftId, broken, awaitsUpgrade } of host.replicas()) {
+    if (broken !== undefined && !awaitsUpgrade) yield { group, raftId, why: broken };
   }
-  for (const replica of host.unopened()) if (!isWaitingForUpgrade(replica.why)) yield replica;
+  for (const replica of host.unopened()) if (!replica.awaitsUpgrade) yield replica;
 }

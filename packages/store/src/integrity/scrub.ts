@@ -2,7 +2,14 @@ import { CorruptionError, DecodeError, keyAfter } from '@flotilla/base';
 import { controllerCheck } from '@flotilla/controller';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
 import { groupMetadataRange, ShardCheck, ShardMismatchError } from '@flotilla/kv';
-import { type StateCheck, type StateSnapshot, type StateView, scanPage } from '@flotilla/ports';
+import {
+  isViewUnavailable,
+  type StateCheck,
+  type StateSnapshot,
+  type StateView,
+  scanPage,
+  ViewUnavailableError,
+} from '@flotilla/ports';
 import { type CheckDone, type IntegrityContext, type Problem, schedule, unchecked } from './context.ts';
 
 /** Fixed costs, in bytes, so that a slice of small items or empty shards is short as well. */
@@ -120,7 +127,7 @@ export class Scrub {
       if (isUrgent) waitedMs += SNAPSHOT_RETRY_MS;
       yield SNAPSHOT_RETRY_MS;
     }
-    throw new Error('the store is busy sending snapshots');
+    throw new ViewUnavailableError('the store is busy sending snapshots');
   }
 
   /** Returns the key at which to continue, or undefined at the end of the range. */
@@ -170,8 +177,6 @@ function checksumsOnly(range: StateCheck['ranges'][number]): StateCheck {
 function problemOf(cause: unknown): Problem {
   if (cause instanceof CorruptionError || cause instanceof DecodeError)
     return { kind: 'corrupt', detail: cause.message, isSilent: cause instanceof ShardMismatchError };
-  // A plain Error means that the snapshot is unavailable, for example because the disk needed its pages.
-  if (cause instanceof Error && Object.getPrototypeOf(cause) === Error.prototype)
-    return unchecked(cause.message);
+  if (isViewUnavailable(cause)) return unchecked(cause.message);
   throw cause;
 }

@@ -10,7 +10,8 @@ export function readinessFailures(context: StoreContext, health: Health, isShutt
   const { host, links } = context;
   const reasons = [...lineageReadiness(links.peers()), ...membershipFailures(context)];
   if (isShuttingDown) reasons.push('this store is draining');
-  for (const { group, why } of host.unopened()) reasons.push(stoppedText(groupNameText(group), why));
+  for (const { group, why, awaitsUpgrade } of host.unopened())
+    reasons.push(stoppedText(groupNameText(group), why, awaitsUpgrade));
   for (const gid of missingGroups(context)) reasons.push(`${formatGroup(gid)} has no replica here yet`);
   const exempt = nonVoters(context);
   for (const replica of host.replicas()) {

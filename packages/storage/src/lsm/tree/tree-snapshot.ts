@@ -1,4 +1,10 @@
-import type { StateSnapshot, StateView, TimerId, Timers } from '@flotilla/ports';
+import {
+  type StateSnapshot,
+  type StateView,
+  type TimerId,
+  type Timers,
+  ViewUnavailableError,
+} from '@flotilla/ports';
 import { storageTuning } from '../../limits.ts';
 import type { TreeReader } from './tree-reader.ts';
 import type { Version } from './version.ts';
@@ -51,7 +57,7 @@ export class TreeSnapshot implements StateSnapshot {
 
   #keepAlive(): void {
     if (this.#closeReason !== undefined)
-      throw new Error(`this snapshot of the state ${this.#closeReason}; open a new one`);
+      throw new ViewUnavailableError(`this snapshot of the state ${this.#closeReason}; open a new one`);
     this.#timers.clear(this.#idleTimer);
     this.#idleTimer = this.#watchIdle();
   }
