@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createBackup } from '../../packages/cli/src/backup/create.ts';
 import { DirectoryStore } from '../../packages/cli/src/backup/directory-store.ts';
-import { Database } from '../../packages/cli/src/database.ts';
+import { connector } from '../../packages/cli/src/connect.ts';
 import { Output } from '../../packages/cli/src/output.ts';
 import { Cluster, devArgs } from './harness/cluster.ts';
 import { runStep, stepsOf } from './harness/guide-steps.ts';
@@ -154,7 +154,7 @@ test('an interrupted backup leaves no files and no marks', async () => {
     }
   }
   const store = new Interrupting(temporaryDirectory());
-  const database = await Database.open(source.endpoints, 30_000);
+  const database = await connector.open(source.endpoints, 30_000);
   const output = new Output({ json: false, stdout: process.stdout, stderr: process.stderr });
   const backup = createBackup({ database, store, output, signal: stop.signal }, false);
   await expect(backup.finally(() => database.close())).rejects.toMatchObject({ code: 'FLOTILLA_ABORTED' });

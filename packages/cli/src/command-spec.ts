@@ -1,5 +1,5 @@
+import type { Db } from '@flotilla/client';
 import type { Command } from 'commander';
-import type { Database } from './database.ts';
 import type { Globals } from './globals.ts';
 import type { Output, OutputOptions } from './output.ts';
 
@@ -17,7 +17,7 @@ export interface Context {
   readonly output: Output;
   readonly globals: Globals;
   /** Connects to the cluster; closed when the command ends. */
-  database(timeoutMs?: number): Promise<Database>;
+  database(timeoutMs?: number): Promise<Db>;
 }
 
 export interface CommandSpec {

@@ -1,18 +1,18 @@
 import { PassThrough, Readable, Writable } from 'node:stream';
-import { OverloadedError, UnavailableError } from '@flotilla/client';
+import { type Db, OverloadedError, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { Database } from './database.ts';
+import { connector } from './connect.ts';
 import { inputOf, runInProcess } from './testing/run-in-process.ts';
 
 // Runs whole commands against a mock database.
 
-const put = vi.fn<Database['put']>();
+const put = vi.fn<Db['put']>();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const record = (key: string): string => JSON.stringify({ key, value: 'v' });
 
 beforeEach(() => {
   put.mockReset().mockResolvedValue({ version: 1 });
-  vi.spyOn(Database, 'open').mockResolvedValue({ put, close: async () => {} } as unknown as Database);
+  vi.spyOn(connector, 'open').mockResolvedValue({ put, close: async () => {} } as unknown as Db);
 });
 
 afterEach(() => {
@@ -32,7 +32,7 @@ describe('U+FFFD, which Node substitutes for invalid UTF-8,', () => {
     const { code, err } = await runInProcess(argv);
     expect(err).toMatch(new RegExp(`^error: ${what} is not UTF-8.*--hex.*--file`));
     expect(code).toBe(1);
-    expect(Database.open).not.toHaveBeenCalled();
+    expect(connector.open).not.toHaveBeenCalled();
   });
 
   test('is accepted in hexadecimal and in load input', async () => {

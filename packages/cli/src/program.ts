@@ -1,3 +1,4 @@
+import type { Db } from '@flotilla/client';
 import { Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { adviseCommand } from './commands/advise.ts';
@@ -27,7 +28,7 @@ import { txnCommand } from './commands/txn.ts';
 import { upgradeCommand } from './commands/upgrade.ts';
 import { verifyCommand } from './commands/verify.ts';
 import { watchCommand } from './commands/watch.ts';
-import { Database } from './database.ts';
+import { connector } from './connect.ts';
 import {
   CommandFailure,
   ExitCode,
@@ -174,11 +175,11 @@ async function build(argv: readonly string[], io: Io, output: Output): Promise<C
 }
 
 async function runSpec(spec: CommandSpec, base: Omit<Context, 'database'>, command: Command): Promise<void> {
-  const open: Database[] = [];
+  const open: Db[] = [];
   const context: Context = {
     ...base,
     async database(timeoutMs = base.globals.timeoutMs) {
-      const database = await Database.open(
+      const database = await connector.open(
         base.globals.endpoints,
         timeoutMs,
         base.globals.access,

@@ -55,7 +55,7 @@ export const roleCommand: CommandSpec = {
   async run(context, args, options) {
     const { action, name } = actionOf('role', args, options, ['prefix', 'allKeys']);
     const grants = grantsOf(options);
-    const { auth } = await context.database();
+    const { auth } = (await context.database()).admin;
     if (action === 'list') return listRoles(context, auth, options.hex === true);
     const result = await (action === 'remove' ? auth.removeRole(name) : auth[`${action}Role`](name, grants));
     await printChange(context, result, false);

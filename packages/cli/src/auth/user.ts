@@ -76,7 +76,7 @@ export const userCommand: CommandSpec = {
       throw new CommandFailure(
         `--cert ${file}: give the NAME in flotilla://CLUSTER/client/NAME, not a file or URI`,
       );
-    const { auth } = await context.database();
+    const { auth } = (await context.database()).admin;
     if (action === 'list') await listUsers(context, auth);
     else await printChange(context, await change(auth, action, name, options), false);
   },

@@ -1,5 +1,4 @@
-import { BackupError, type BackupInfo, type BackupProgress } from '@flotilla/client';
-import type { Database } from '../database.ts';
+import { BackupError, type BackupInfo, type BackupProgress, type Db } from '@flotilla/client';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { chooseBase, listBackups } from './catalog.ts';
@@ -7,7 +6,7 @@ import type { Destination } from './destination.ts';
 import { removeBackup } from './prune.ts';
 
 interface Task {
-  readonly database: Database;
+  readonly database: Db;
   readonly store: Destination;
   readonly output: Output;
   readonly signal: AbortSignal;
@@ -27,7 +26,7 @@ async function attempt(
     progress?.update(now.records, now.totalRecords, now.records);
   };
   try {
-    return await database.backup({ to: store, base, signKey, signal, onProgress });
+    return await database.admin.backup({ to: store, base, signKey, signal, onProgress });
   } catch (error) {
     // If this fails too, a later prune removes the files.
     if (last !== undefined) await removeBackup(store, last.id).catch(() => {});
@@ -43,7 +42,7 @@ export async function createBackup(task: Task, incremental: boolean): Promise<Ba
   const { database, store, output } = task;
   const note = (message: string): void =>
     output.note(output.json ? JSON.stringify({ event: 'full-backup', message }) : message);
-  const [{ clusterId }, { shards }] = await Promise.all([database.status(), database.config()]);
+  const [{ clusterId }, { shards }] = await Promise.all([database.admin.status(), database.admin.config()]);
   const choice = chooseBase(await listBackups(store), { clusterId, shardCount: shards.length });
   if ('reason' in choice) note(`taking a full backup, because ${choice.reason}`);
   else {

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LoadHistory, LoadSample } from '@flotilla/client';
+import type { Db, LoadHistory, LoadSample } from '@flotilla/client';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
 import { Latencies } from '../bench/latencies.ts';
-import { Database } from '../database.ts';
+import { connector } from '../connect.ts';
 import { runInProcess } from '../testing/run-in-process.ts';
 import { group, status, store } from '../testing/status.ts';
 
@@ -31,12 +31,14 @@ describe('a running cluster, with synthetic histories', () => {
   /** Two groups on s1 to s3, of which s1 has the shape. s4 is empty, and s5 is draining. */
   function serve(hours: number, shape: Shape, down = ''): void {
     const stores = ['s1', 's2', 's3', 's4', 's5'].map((id) => store(id, id !== down));
-    vi.spyOn(Database, 'open').mockResolvedValue({
-      status: async () => status({ stores, groups: [group(0), group(1), group(7)], shardCount: 4 }),
-      config: async () => ({ stores: [{ storeId: 's5', draining: true }] }),
-      loadHistory: async (id: string) => history(hours, id === 's1' ? shape : () => ({})),
+    vi.spyOn(connector, 'open').mockResolvedValue({
+      admin: {
+        status: async () => status({ stores, groups: [group(0), group(1), group(7)], shardCount: 4 }),
+        config: async () => ({ stores: [{ storeId: 's5', draining: true }] }),
+        loadHistory: async (id: string) => history(hours, id === 's1' ? shape : () => ({})),
+      },
       close: async () => {},
-    } as unknown as Database);
+    } as unknown as Db);
   }
 
   const growing: Shape = (day) => ({ diskBytes: (60 + day) * GIB, stateBytes: (50 + day) * GIB });

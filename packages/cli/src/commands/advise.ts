@@ -1,3 +1,4 @@
+import type { Db } from '@flotilla/client';
 import { parseBytes } from '@flotilla/server/texts';
 import { planExpansion } from '../advise/expansion.ts';
 import { type Measurement, measurementOf } from '../advise/measurement.ts';
@@ -7,7 +8,6 @@ import { type Requirements, type Sizing, sizeCluster } from '../advise/sizing.ts
 import { sizingLines } from '../advise/sizing-text.ts';
 import { readBenchFile } from '../bench/read-file.ts';
 import type { CommandSpec, Options } from '../command-spec.ts';
-import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { integerOption } from './arguments.ts';
@@ -50,13 +50,13 @@ async function sizingOf(given: Options): Promise<Sizing> {
   return sizeCluster(requirements, measurements);
 }
 
-async function clusterOutlook(database: Database, days: number): Promise<ClusterOutlook> {
-  const [status, config] = await Promise.all([database.status(), database.config()]);
+async function clusterOutlook(database: Db, days: number): Promise<ClusterOutlook> {
+  const [status, config] = await Promise.all([database.admin.status(), database.admin.config()]);
   const stores: StoreOutlook[] = [];
   const missing: ClusterOutlook['missing'][number][] = [];
   for (const { storeId, up } of status.stores) {
     try {
-      if (up) stores.push(outlookOf(storeId, await database.loadHistory(storeId), days));
+      if (up) stores.push(outlookOf(storeId, await database.admin.loadHistory(storeId), days));
       else missing.push({ storeId, why: 'it is down' });
     } catch (error) {
       missing.push({ storeId, why: failureOf(error).report.message });

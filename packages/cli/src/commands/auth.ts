@@ -23,7 +23,7 @@ const authCommand: CommandSpec = {
     if (action === 'status') return showStatus(context);
     if (action !== 'enable' && action !== 'disable')
       throw new CommandFailure(`unknown action "${action}": use auth status, auth enable or auth disable`);
-    const { auth } = await context.database();
+    const { auth } = (await context.database()).admin;
     await printChange(context, await auth[action](), false);
   },
 };

@@ -1,10 +1,10 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { UnavailableError } from '@flotilla/client';
+import { type Db, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Latencies } from '../bench/latencies.ts';
-import { Database } from '../database.ts';
+import { connector } from '../connect.ts';
 import { runInProcess } from '../testing/run-in-process.ts';
 
 let directory: string;
@@ -25,7 +25,11 @@ function serve(onPut: (number: number) => void = () => {}): void {
     onPut(++puts);
   };
   const config = () => Promise.reject(new UnavailableError('no leader'));
-  vi.spyOn(Database, 'open').mockResolvedValue({ put, config, close: async () => {} } as unknown as Database);
+  vi.spyOn(connector, 'open').mockResolvedValue({
+    put,
+    admin: { config },
+    close: async () => {},
+  } as unknown as Db);
 }
 
 test('bench prints its result even if --out cannot be written', async () => {

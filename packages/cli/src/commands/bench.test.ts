@@ -1,9 +1,9 @@
 import { UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Database } from '../database.ts';
+import { connector } from '../connect.ts';
 import { runInProcess } from '../testing/run-in-process.ts';
 
-beforeEach(() => void vi.spyOn(Database, 'open').mockRejectedValue(new UnavailableError('no cluster')));
+beforeEach(() => void vi.spyOn(connector, 'open').mockRejectedValue(new UnavailableError('no cluster')));
 afterEach(() => void vi.restoreAllMocks());
 
 test('a transfer needs two keys', async () => {

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { formatChoices, formatCount, plural } from '@flotilla/base';
+import type { Db } from '@flotilla/client';
 import { durationText, parseDuration, resolvePath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { type Distribution, distributions } from '../bench/key-choice.ts';
@@ -12,7 +13,6 @@ import { transfer } from '../bench/transfer.ts';
 import { WatchedPuts } from '../bench/watched-puts.ts';
 import { needsPreload, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
-import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
@@ -74,14 +74,14 @@ function loadOf(options: Options): LoadPlan {
   };
 }
 
-function targetOf(database: Database, { globals }: Context): BenchTarget {
+function targetOf(database: Db, { globals }: Context): BenchTarget {
   const watched = new WatchedPuts(database, globals.timeoutMs);
   return {
     put: (key, value) => database.put(key, value),
     get: (key) => database.get(key, globals.read),
     append: (key, value) => database.append(key, value),
     scan: async (prefix) => {
-      for await (const _ of database.scan({ prefix }, globals.read));
+      for await (const _ of database.scan({ prefix, ...globals.read }));
     },
     transfer: (from, to) => transfer(database, from, to),
     watchedPut: (key, value) => watched.put(key, value),
@@ -207,8 +207,8 @@ export const benchCommand: CommandSpec = {
     await output.flush();
     if (options.out !== undefined) {
       // The result is worth keeping even if the cluster no longer answers.
-      const config = await databases[0]?.config().catch(() => undefined);
-      const status = config && (await databases[0]?.status().catch(() => undefined));
+      const config = await databases[0]?.admin.config().catch(() => undefined);
+      const status = config && (await databases[0]?.admin.status().catch(() => undefined));
       const setup = config && setupOf(config, status, operationsPlan, load);
       const file: BenchFile = { result, setup, latencies: loaded.latencies.encode() };
       writeFileSync(resolvePath(String(options.out)), `${JSON.stringify(file, undefined, 2)}\n`);

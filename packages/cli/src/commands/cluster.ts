@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
+import { configHistory } from '../config-history.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { placeGroups, placementWarnings, withReadReplicas } from '../members/placement.ts';
 import { followMoves } from '../moves/follow.ts';
@@ -41,11 +42,11 @@ const join: CommandSpec = {
     }
     const plan = options.plan === true;
     const database = await context.database();
-    const [status, current] = await Promise.all([database.status(), database.config()]);
+    const [status, current] = await Promise.all([database.admin.status(), database.admin.config()]);
     const { stores, extensions } = current;
     const draining = stores.filter((store) => store.draining).map(({ storeId }) => storeId);
     const groups = placeGroups(wanted, withReadReplicas(status, current), draining, extensions?.placements);
-    const result = await database.join(groups, plan);
+    const result = await database.admin.join(groups, { plan });
     for (const warning of placementWarnings(groups, status)) context.output.note(warning);
     await printChange(context, result, plan, { groups });
     if (options.wait === true) await followMoves(context.output, database, false);
@@ -64,9 +65,9 @@ const leave: CommandSpec = {
     const gids = args.map((text) => gidOf(text));
     const plan = options.plan === true;
     const database = await context.database();
-    const groups = options.ifExists === true ? (await database.config()).groups : undefined;
+    const groups = options.ifExists === true ? (await database.admin.config()).groups : undefined;
     const leaving = gids.filter((gid) => groups?.some((group) => group.gid === gid) ?? true);
-    if (leaving.length > 0) await printChange(context, await database.leave(leaving, plan), plan);
+    if (leaving.length > 0) await printChange(context, await database.admin.leave(leaving, { plan }), plan);
     else if (!context.output.json) context.output.note('none of these groups exists');
     if (options.wait === true) await followMoves(context.output, database, false);
   },
@@ -87,12 +88,12 @@ const config: CommandSpec = {
     const number = args[0] === undefined ? undefined : numberOf(args[0], 'a config number');
     const database = await context.database();
     if (options.all === true) {
-      for await (const summary of database.configs()) {
+      for await (const summary of configHistory(database.admin)) {
         await (output.json ? output.value(summary) : output.line(summaryLine(summary)));
       }
       return;
     }
-    const found = await database.config(number);
+    const found = await database.admin.config(number);
     if (output.json) await output.value(configJson(found));
     else for (const line of configLines(found)) await output.line(line);
   },
@@ -111,7 +112,7 @@ const where: CommandSpec = {
     const hex = options.hex === true;
     const key = bytesOfArgument(text, 'the key', hex);
     const database = await context.database();
-    const { shard, gid, epoch, leader, replicas, configNumber } = await database.where(key);
+    const { shard, gid, epoch, leader, replicas, configNumber } = await database.admin.where(key);
     if (output.json) {
       const places = replicas.map(({ storeId, address }) => ({ store: storeId, address }));
       const place = { shard, group: gid, epoch, leader, replicas: places, config: configNumber };
@@ -138,7 +139,7 @@ const transferLeader: CommandSpec = {
     const gid = gidOf(args[0] as string, 0);
     const store = storeIdOf(args[1] as string, 'the store');
     const database = await context.database();
-    const { leader } = await database.transferLeader(gid, store);
+    const { leader } = await database.admin.transferLeader(gid, store);
     await (output.json ? output.value({ gid, leader }) : output.line(`group ${gid} is led by ${leader}`));
   },
 };

@@ -13,7 +13,7 @@ export const compactCommand: CommandSpec = {
     const progress = new Progress(output, 'KiB');
     const result = await untilSignal(async (signal) => {
       try {
-        return await database.compact(args[0] as string, {
+        return await database.admin.compact(args[0] as string, {
           signal,
           onProgress: ({ done, total, copiedBytes }) =>
             progress.update(done, total, Math.round(copiedBytes / 1024)),

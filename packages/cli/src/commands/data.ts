@@ -1,7 +1,7 @@
+import type { WriteOptions } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
-import type { WriteConditions } from '../database.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { readAll } from '../stdin.ts';
 import { hexOf, jsonField, jsonRecord } from '../text/bytes.ts';
@@ -37,7 +37,7 @@ function conditionOptions(command: Command): void {
     .option('--ttl <time>', 'expire the key after this duration, such as 30s');
 }
 
-function conditionsOf(options: Options): WriteConditions {
+function conditionsOf(options: Options): WriteOptions {
   return {
     ...(options.ifAbsent === true ? { ifAbsent: true } : {}),
     ...(options.ifPresent === true ? { ifPresent: true } : {}),
@@ -166,7 +166,7 @@ const incr: CommandSpec = {
     const key = keyOf(args, options);
     const amount = int64(args[1] ?? '1');
     const database = await context.database();
-    const { sum, version } = await database.increment(key, amount);
+    const { text: sum, version } = await database.increment(key, amount);
     if (!output.json) return output.line(sum);
     // The sum is a string because most JSON parsers lose precision above 2^53.
     await output.value({ ...jsonField('key', key, options.hex === true), value: sum, version });

@@ -4,6 +4,7 @@ import { gzip } from 'node:zlib';
 import { formatBytes } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import type { CommandSpec } from '../command-spec.ts';
+import { configHistory } from '../config-history.ts';
 import { gatherBundle } from '../debug/bundle.ts';
 import { CommandFailure } from '../failure.ts';
 import { configJson } from '../text/config.ts';
@@ -34,11 +35,11 @@ export const debugCommand: CommandSpec = {
     const atMs = Date.now();
     const cluster = await database();
     const bundle = await gatherBundle({
-      status: () => cluster.status(),
-      moves: () => cluster.moves(true),
-      config: async () => configJson(await cluster.config()),
-      configs: (first) => cluster.configs(first),
-      transitions: (store) => cluster.transitions(store),
+      status: () => cluster.admin.status(),
+      moves: () => cluster.admin.moves({ all: true }),
+      config: async () => configJson(await cluster.admin.config()),
+      configs: (first) => configHistory(cluster.admin, first),
+      transitions: (store) => cluster.admin.transitions(store),
       metrics: (address) =>
         metricsPage(address, globals.access.tlsCa, globals.timeoutMs, globals.access.tlsPostQuantum),
     });

@@ -5,7 +5,7 @@ import { plural } from '@flotilla/base';
 import { resolveDataPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
-import { Database } from '../database.ts';
+import { connector } from '../connect.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { withRecoveryToken } from '../dev/recovery-token.ts';
@@ -116,7 +116,7 @@ export const devCommand: CommandSpec = {
       temporaryDirectory: ephemeral ? place : undefined,
       output,
       banner: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
-      open: () => Database.open(plan.endpoints, globals.timeoutMs, access),
+      open: () => connector.open(plan.endpoints, globals.timeoutMs, access),
       restore: backup && ((database, signal) => restoreIntoDev(database, output, backup, signal)),
     });
     await supervisor.run();

@@ -36,7 +36,8 @@ export const expire: CommandSpec = {
     const { output } = context;
     const key = keyOf(args, options);
     const ms = args[1] === 'never' ? Number.POSITIVE_INFINITY : parseDuration(args[1] ?? '');
-    const exists = await (await context.database()).expire(key, ms);
+    const database = await context.database();
+    const exists = await (Number.isFinite(ms) ? database.expire(key, ms) : database.persist(key));
     if (output.json) await output.value({ ...jsonField('key', key, options.hex === true), exists });
     else await output.line(exists ? 'ok' : 'the key does not exist');
     if (!exists) throw new QuietExit(ExitCode.refused);

@@ -23,7 +23,7 @@ const status: CommandSpec = {
   async run(context) {
     const { output } = context;
     const database = await context.database();
-    const found = await database.status();
+    const found = await database.admin.status();
     if (output.json) await output.value(found);
     else for (const line of statusLines(found)) await output.line(line);
     exitAs(found);
@@ -37,8 +37,8 @@ const doctor: CommandSpec = {
   async run(context) {
     const { output } = context;
     const database = await context.database();
-    const cluster = await database.status();
-    const advice = await hotShardAdvice(cluster, (shard) => database.sampleKeys(shard));
+    const cluster = await database.admin.status();
+    const advice = await hotShardAdvice(cluster, (shard) => database.admin.sampleKeys(shard));
     const { ownExpiryProblems } = await import('../cert/own-expiry.ts');
     const own = ownExpiryProblems(context.globals.access);
     const found = { ...cluster, problems: [...cluster.problems, ...own, ...advice] };
@@ -73,7 +73,7 @@ const top: CommandSpec = {
     const { terminal, json } = output;
     if (terminal === undefined && !json) {
       // The output is redirected, so print once.
-      const found = await database.status();
+      const found = await database.admin.status();
       for (const line of topLines(found, {
         columns: Number.POSITIVE_INFINITY,
         rows: Number.POSITIVE_INFINITY,
@@ -86,7 +86,7 @@ const top: CommandSpec = {
       watchTop(
         {
           signal,
-          poll: () => database.status(signal),
+          poll: () => database.admin.status({ signal }),
           pause: () => sleep(intervalMs, undefined, { signal }).catch(() => {}),
           isOutputOpen: () => !output.closed,
         },

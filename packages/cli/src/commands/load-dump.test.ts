@@ -1,18 +1,18 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import { ConflictError, UnsupportedError } from '@flotilla/client';
+import { ConflictError, type Db, KeyRecord, UnsupportedError, type WriteOptions } from '@flotilla/client';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { Database, type ScanOptions, type WriteConditions } from '../database.ts';
+import { connector } from '../connect.ts';
 import { runInProcess } from '../testing/run-in-process.ts';
 import { LINE_BYTES_MAX } from '../transfer/line-reader.ts';
 
 const NOW = Date.parse('2030-01-01T00:00:00Z');
 const values = new Map<string, string>();
 const ttls = new Map<string, number | undefined>();
-const scan = vi.fn<Database['scan']>();
+const scan = vi.fn<Db['scan']>();
 
-async function put(key: Uint8Array, value: Uint8Array, conditions: WriteConditions = {}): Promise<void> {
+async function put(key: Uint8Array, value: Uint8Array, conditions: WriteOptions = {}): Promise<void> {
   const name = Buffer.from(key).toString();
   if (conditions.ifAbsent && values.has(name)) throw new ConflictError(name, 0, 1);
   values.set(name, Buffer.from(value).toString());
@@ -21,7 +21,7 @@ async function put(key: Uint8Array, value: Uint8Array, conditions: WriteConditio
 
 beforeEach(() => {
   vi.spyOn(Date, 'now').mockReturnValue(NOW);
-  vi.spyOn(Database, 'open').mockResolvedValue({ put, scan, close: async () => {} } as unknown as Database);
+  vi.spyOn(connector, 'open').mockResolvedValue({ put, scan, close: async () => {} } as unknown as Db);
 });
 afterEach(() => void vi.restoreAllMocks());
 
@@ -189,13 +189,8 @@ describe('conditions and expiry', () => {
     expect([err, [...ttls]]).toEqual(['', [['a', undefined]]]);
   });
 
-  const found = (key: string, ttl?: number) => ({
-    key: Buffer.from(key),
-    value: Buffer.from('v'),
-    version: 1,
-    createVersion: 1,
-    ttl,
-  });
+  const found = (key: string, ttl?: number): KeyRecord =>
+    Object.assign(new KeyRecord(key, Buffer.from(key), Buffer.from('v'), 1, 1), { ttl });
 
   test('the time between dump and load counts against the TTL', async () => {
     scan.mockImplementation(
@@ -208,7 +203,7 @@ describe('conditions and expiry', () => {
   });
 
   test('dump continues with a warning when it meets a store that does not report TTLs', async () => {
-    scan.mockImplementation(async function* ({ withTtl, after }: ScanOptions) {
+    scan.mockImplementation(async function* ({ withTtl, after } = {}) {
       if (after === undefined) yield found('a');
       if (withTtl) throw new UnsupportedError('too old');
       yield found('b');

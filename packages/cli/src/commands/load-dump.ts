@@ -1,11 +1,11 @@
 import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import type { Db, KeyRecord } from '@flotilla/client';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
-import type { Database } from '../database.ts';
 import { CommandFailure, failureOf } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { inputBytes, inputName, openInput } from '../stdin.ts';
-import { bytesOfArgument, type RecordLike } from '../text/bytes.ts';
+import { bytesOfArgument } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
 import type { InputOptions } from '../transfer/formats.ts';
 import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts';
@@ -191,21 +191,21 @@ const load: CommandSpec = {
 
 /** Scans with TTLs. If a store is too old to report them, continues without. */
 async function* dumpedRecords(
-  database: Database,
+  database: Db,
   prefix: Uint8Array,
   { globals, output }: Context,
-): AsyncGenerator<RecordLike> {
+): AsyncGenerator<KeyRecord> {
   let after: Uint8Array | undefined;
   try {
-    for await (const record of database.scan({ prefix, withTtl: true }, globals.read)) {
-      after = record.key;
+    for await (const record of database.scan({ prefix, withTtl: true, ...globals.read })) {
+      after = record.keyBytes;
       yield record;
     }
   } catch (error) {
     if (failureOf(error).report.code !== 'FLOTILLA_UNSUPPORTED') throw error;
     const message = 'the dump omits expiry times, because some stores are too old to report them';
     output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
-    yield* database.scan({ prefix, ...(after === undefined ? {} : { after }) }, globals.read);
+    yield* database.scan({ prefix, ...(after === undefined ? {} : { after }), ...globals.read });
   }
 }
 
@@ -228,9 +228,9 @@ const dump: CommandSpec = {
     if (args.length === 0)
       throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
-    for await (const record of dumpedRecords(database, prefix, context)) {
+    for await (const { keyBytes: key, value, ttl } of dumpedRecords(database, prefix, context)) {
       if (output.closed) break;
-      await output.value(dumpFields(record, Date.now()));
+      await output.value(dumpFields({ key, value, ttl }, Date.now()));
     }
   },
 };

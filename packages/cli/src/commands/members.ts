@@ -1,7 +1,6 @@
-import type { MembersResult } from '@flotilla/client';
+import type { Db, MembersResult } from '@flotilla/client';
 import type { Command } from 'commander';
 import type { CommandSpec, Context } from '../command-spec.ts';
-import type { Database } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { placementAfter, placementWarnings, type Topology } from '../members/placement.ts';
 import { waitForReplicas } from '../members/wait.ts';
@@ -31,14 +30,14 @@ function warnAboutPlacement({ output }: Context, { replicas }: MembersResult, be
   for (const warning of placementWarnings(placementAfter(replicas, before), before)) output.note(warning);
 }
 
-async function storesOf(database: Database, gid: number): Promise<readonly string[]> {
-  const { controller, groups } = await database.config();
+async function storesOf(database: Db, gid: number): Promise<readonly string[]> {
+  const { controller, groups } = await database.admin.config();
   const group = gid === 0 ? controller : groups.find((each) => each.gid === gid);
   return (group?.replicas ?? []).map((place) => place.storeId);
 }
 
-async function learnersOf(database: Database, gid: number): Promise<readonly string[]> {
-  const { groups } = await database.config();
+async function learnersOf(database: Db, gid: number): Promise<readonly string[]> {
+  const { groups } = await database.admin.config();
   return (groups.find((each) => each.gid === gid)?.learners ?? []).map((place) => place.storeId);
 }
 
@@ -66,7 +65,7 @@ async function setLearners(context: Context, gid: number, list: string, onlyPlan
   const wanted = list === 'none' ? [] : storeListOf(list, '--learners');
   const database = await context.database();
   const before = await learnersOf(database, gid);
-  const result = await database.setLearners(gid, wanted, onlyPlan);
+  const result = await database.admin.setLearners(gid, wanted, { plan: onlyPlan });
   await printResult(context, result, onlyPlan);
   if (onlyPlan) return;
   // Another site that is cut off must not delay this change. A repeated command follows all sites.
@@ -98,7 +97,7 @@ const replace: CommandSpec = {
       }
       const database = await context.database();
       const wanted = await storesOf(database, gid);
-      await printResult(context, await database.cancelReplace(gid), false);
+      await printResult(context, await database.admin.cancelReplace(gid), false);
       await waitForReplicas(context, database, { gid });
       const stores = await storesOf(database, gid);
       if (stores.join() !== wanted.join()) {
@@ -112,8 +111,8 @@ const replace: CommandSpec = {
     }
     const places = { from: storeIdOf(from, '--from'), to: storeIdOf(to, '--to') };
     const database = await context.database();
-    const before = await database.status();
-    const result = await database.replace(gid, places, onlyPlan);
+    const before = await database.admin.status();
+    const result = await database.admin.replace(gid, places, { plan: onlyPlan });
     warnAboutPlacement(context, result, before);
     await printResult(context, result, onlyPlan);
     if (onlyPlan) return;
@@ -159,8 +158,8 @@ const replicas: CommandSpec = {
     }
     const wanted = storeListOf(String(options.stores), '--stores');
     const database = await context.database();
-    const before = await database.status();
-    const result = await database.setReplicas(gid, wanted, onlyPlan);
+    const before = await database.admin.status();
+    const result = await database.admin.setReplicas(gid, wanted, { plan: onlyPlan });
     for (const warning of placementWarnings({ [gid]: wanted }, before)) context.output.note(warning);
     await printResult(context, result, onlyPlan);
     if (onlyPlan) return;
@@ -191,13 +190,13 @@ const drain: CommandSpec = {
     if (onlyPlan && stores.length > 1) throw new CommandFailure('--plan previews one store at a time');
     const database = await context.database();
     if (options.undo === true) {
-      for (const store of stores) await printResult(context, await database.undrain(store), false);
+      for (const store of stores) await printResult(context, await database.admin.undrain(store), false);
       return;
     }
-    const before = await database.status();
+    const before = await database.admin.status();
     // Mark all stores before waiting, so that replicas are not copied from one of them to the next.
     for (const store of stores) {
-      const result = await database.drain(store, onlyPlan);
+      const result = await database.admin.drain(store, { plan: onlyPlan });
       warnAboutPlacement(context, result, before);
       await printResult(context, result, onlyPlan);
     }
@@ -217,7 +216,7 @@ const forget: CommandSpec = {
   async run(context, args) {
     const store = storeIdOf(args[0] as string, 'the store');
     const database = await context.database();
-    await printChange(context, await database.forget(store), false);
+    await printChange(context, await database.admin.forget(store), false);
   },
 };
 

@@ -1,7 +1,7 @@
+import type { ClusterPolicy } from '@flotilla/client';
 import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
-import type { PolicyChange } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { followMoves, printMoves } from '../moves/follow.ts';
 import { gidOf, moveOf, numberOf, switchOf } from './arguments.ts';
@@ -19,7 +19,7 @@ const move: CommandSpec = {
     const gid = gidOf(args[1] as string);
     const plan = options.plan === true;
     const database = await context.database();
-    await printChange(context, await database.move(shard, gid, plan), plan);
+    await printChange(context, await database.admin.move(shard, gid, { plan }), plan);
   },
 };
 
@@ -31,7 +31,7 @@ const rebalance: CommandSpec = {
   async run(context, _args, options) {
     const plan = options.plan === true;
     const database = await context.database();
-    await printChange(context, await database.rebalance(plan), plan);
+    await printChange(context, await database.admin.rebalance({ plan }), plan);
   },
 };
 
@@ -49,7 +49,7 @@ const moves: CommandSpec = {
     const all = options.all === true;
     const database = await context.database();
     if (output.terminal !== undefined || options.watch === true) await followMoves(output, database, all);
-    else await printMoves(output, await database.moves(all));
+    else await printMoves(output, await database.admin.moves({ all }));
   },
 };
 
@@ -61,7 +61,7 @@ function onMove(verb: 'pause' | 'resume' | 'cancel', summary: string): CommandSp
     async run(context, args) {
       const name = moveOf(args[0] as string);
       const database = await context.database();
-      await printChange(context, await database[verb](name), false);
+      await printChange(context, await database.admin[verb](name), false);
     },
   };
 }
@@ -101,7 +101,13 @@ function movesPerStoreOf(text: string): number {
   );
 }
 
-function policyOf({ auto, moveRate, movesPerStore, autoCompact, replaceAfter }: Options): PolicyChange {
+function policyOf({
+  auto,
+  moveRate,
+  movesPerStore,
+  autoCompact,
+  replaceAfter,
+}: Options): Partial<ClusterPolicy> {
   return {
     ...(auto === undefined ? {} : { auto: switchOf('--auto', String(auto)) }),
     ...(moveRate === undefined ? {} : { moveBytesPerSecond: rateOf(String(moveRate)) }),
@@ -128,10 +134,10 @@ const policy: CommandSpec = {
     const change = policyOf(options);
     const database = await context.database();
     if (Object.keys(change).length > 0) {
-      await printChange(context, await database.policy(change), false);
+      await printChange(context, await database.admin.policy(change), false);
       return;
     }
-    const { policy: now } = await database.config();
+    const { policy: now } = await database.admin.config();
     if (output.json) {
       await output.value(now);
       return;

@@ -7,10 +7,9 @@ import {
   placementOf,
   withPlacement,
 } from '@flotilla/base';
-import type { ClusterConfig } from '@flotilla/client';
+import type { ClusterConfig, Db } from '@flotilla/client';
 import type { Command } from 'commander';
 import type { CommandSpec, Context } from '../command-spec.ts';
-import type { Database } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { planRelocations, type Relocation } from '../members/relocations.ts';
 import { waitForReplicas } from '../members/wait.ts';
@@ -64,8 +63,8 @@ function gidsOf({ groups }: ClusterConfig): number[] {
   return [0, ...groups.map(({ gid }) => gid)];
 }
 
-async function show({ output }: Context, database: Database, scope: PlacementScope): Promise<void> {
-  const [config, status] = await Promise.all([database.config(), database.status()]);
+async function show({ output }: Context, database: Db, scope: PlacementScope): Promise<void> {
+  const [config, status] = await Promise.all([database.admin.config(), database.admin.status()]);
   const policies: PlacementPolicies = config.extensions?.placements ?? {};
   const named = Object.keys(policies).map(Number).filter(Number.isInteger);
   const gids = scope === 'default' ? [...new Set([...gidsOf(config), ...named])] : [scope];
@@ -109,17 +108,12 @@ async function show({ output }: Context, database: Database, scope: PlacementSco
   for (const line of [head, '', ...table]) await output.line(line);
 }
 
-async function change(
-  context: Context,
-  database: Database,
-  scope: PlacementScope,
-  flags: Flags,
-): Promise<void> {
+async function change(context: Context, database: Db, scope: PlacementScope, flags: Flags): Promise<void> {
   const { output } = context;
-  const [config, status] = await Promise.all([database.config(), database.status()]);
+  const [config, status] = await Promise.all([database.admin.config(), database.admin.status()]);
   const before = config.extensions?.placements;
   const policy = flags.clear === true ? rulesOf(flags) : { ...placementOf(before, scope), ...rulesOf(flags) };
-  const result = await database.setPlacement(scope, policy, flags.plan === true);
+  const result = await database.admin.setPlacement(scope, policy, { plan: flags.plan === true });
   const policies = withPlacement(before, scope, policy);
   const gids = scope === 'default' ? gidsOf(config).filter((gid) => policies[gid] === undefined) : [scope];
   const relocations = planRelocations(config, status, policies, gids);
@@ -131,10 +125,10 @@ async function change(
   // One group at a time, because the copies share the links between regions.
   for (const { gid, to } of relocations) {
     if (to === undefined) continue;
-    await database.setReplicas(gid, to, false);
+    await database.admin.setReplicas(gid, to);
     await waitForReplicas(context, database, { gid });
   }
-  const left = planRelocations(await database.config(), status, policies, gids).map(({ gid }) => gid);
+  const left = planRelocations(await database.admin.config(), status, policies, gids).map(({ gid }) => gid);
   if (left.length > 0) {
     const groups = `${left.length === 1 ? 'group' : 'groups'} ${formatList(left)}`;
     throw new CommandFailure(`the policy is set, but not met by ${groups}: see flotilla doctor`);

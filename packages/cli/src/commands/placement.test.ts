@@ -1,5 +1,6 @@
+import type { Db } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { Database } from '../database.ts';
+import { connector } from '../connect.ts';
 import { runInProcess } from '../testing/run-in-process.ts';
 import { group, status, store } from '../testing/status.ts';
 
@@ -21,7 +22,7 @@ const config = {
   stores: [{ storeId: 's8', draining: true }],
 };
 
-function mockDatabase() {
+function mockAdmin() {
   return {
     status: vi.fn(async () => status({ stores, groups: [group(1)] })),
     config: vi.fn(async () => config),
@@ -31,16 +32,15 @@ function mockDatabase() {
     replace: async () => toS4,
     cancelReplace: async () => toS4,
     drain: vi.fn(async (_store: string) => toS4),
-    close: async () => {},
   };
 }
 
-let database: ReturnType<typeof mockDatabase>;
+let admin: ReturnType<typeof mockAdmin>;
 const run = (line: string) => runInProcess(line.split(' '));
 
 beforeEach(() => {
-  database = mockDatabase();
-  vi.spyOn(Database, 'open').mockResolvedValue(database as unknown as Database);
+  admin = mockAdmin();
+  vi.spyOn(connector, 'open').mockResolvedValue({ admin, close: async () => {} } as unknown as Db);
 });
 
 afterEach(() => {
@@ -51,19 +51,19 @@ afterEach(() => {
 describe('join without stores', () => {
   test('picks the emptiest usable store of each zone, counting earlier groups of the same join', async () => {
     expect(await run('join 2 3 --plan')).toMatchObject({ code: 0, err: '' });
-    expect(database.join).toHaveBeenCalledWith({ 2: ['s4', 's6', 's9'], 3: ['s5', 's2', 's3'] }, true);
+    expect(admin.join).toHaveBeenCalledWith({ 2: ['s4', 's6', 's9'], 3: ['s5', 's2', 's3'] }, { plan: true });
   });
 
   test('avoids a store with read replicas', async () => {
     const groups = config.groups.map((each) => ({ ...each, learners: [{ storeId: 's9' }] }));
-    database.config.mockResolvedValue({ ...config, groups });
+    admin.config.mockResolvedValue({ ...config, groups });
     await run('join 2');
-    expect(database.join).toHaveBeenCalledWith({ 2: ['s4', 's6', 's3'] }, false);
+    expect(admin.join).toHaveBeenCalledWith({ 2: ['s4', 's6', 's3'] }, { plan: false });
   });
 
   test('keeps the stores of an existing group', async () => {
     await run('join 1');
-    expect(database.join).toHaveBeenCalledWith({ 1: ['s1', 's2', 's3'] }, false);
+    expect(admin.join).toHaveBeenCalledWith({ 1: ['s1', 's2', 's3'] }, { plan: false });
   });
 
   test('shows its choice in JSON', async () => {
@@ -71,10 +71,10 @@ describe('join without stores', () => {
   });
 
   test('needs three usable stores', async () => {
-    database.status.mockResolvedValue(status({ stores: stores.slice(5), groups: [] }));
+    admin.status.mockResolvedValue(status({ stores: stores.slice(5), groups: [] }));
     const { code, err } = await run('join 2');
     expect([code, err]).toEqual([1, expect.stringMatching(/needs 3 stores .* found 2 stores: start more/)]);
-    expect(database.join).not.toHaveBeenCalled();
+    expect(admin.join).not.toHaveBeenCalled();
   });
 });
 
@@ -90,8 +90,8 @@ test.each([
 });
 
 test('drain marks all stores before it waits for the first', async () => {
-  database.config.mockImplementation(async () => {
-    expect(database.drain.mock.calls.map(([storeId]) => storeId)).toEqual(['s5', 's6']);
+  admin.config.mockImplementation(async () => {
+    expect(admin.drain.mock.calls.map(([storeId]) => storeId)).toEqual(['s5', 's6']);
     return config;
   });
   const { code, out } = await run('drain s5 s6');
@@ -101,9 +101,9 @@ test('drain marks all stores before it waits for the first', async () => {
 test.each(['join 2 --wait', 'leave 1 --wait', 'moves --watch'])(
   '%s ends with the last move',
   async (line) => {
-    database.moves.mockResolvedValueOnce([copying]);
+    admin.moves.mockResolvedValueOnce([copying]);
     expect((await run(line)).code).toBe(0);
-    expect(database.moves).toHaveBeenCalledTimes(2);
+    expect(admin.moves).toHaveBeenCalledTimes(2);
   },
 );
 
@@ -120,11 +120,11 @@ test.each([
   const signal = (): void => {
     for (const listener of process.listeners('SIGTERM')) if (!others.includes(listener)) listener('SIGTERM');
   };
-  database.moves.mockImplementation(async () => {
+  admin.moves.mockImplementation(async () => {
     signal();
     return [copying];
   });
-  database.config.mockImplementation(async () => {
+  admin.config.mockImplementation(async () => {
     signal();
     return config;
   });

@@ -26,21 +26,22 @@ export const scan: CommandSpec = {
     const database = await context.database();
     const wanted = {
       prefix,
+      ...globals.read,
       ...(limit === undefined ? {} : { limit }),
       ...(typeof options.after === 'string' ? { after: bytesOf(options.after, '--after', options) } : {}),
       ...(options.reverse === true ? { reverse: true } : {}),
     };
     if (options.keys === true) {
-      for await (const key of database.keys(wanted, globals.read)) {
+      for await (const { keyBytes: key } of database.keys(wanted)) {
         if (output.closed) break;
         await (output.json ? output.value(jsonField('key', key, hex)) : output.line(printable(key, hex)));
       }
       return;
     }
-    for await (const record of database.scan(wanted, globals.read)) {
+    for await (const record of database.scan(wanted)) {
       if (output.closed) break;
       if (output.json) await output.value(jsonRecord(record, hex));
-      else await output.line(`${printable(record.key, hex)}\t${printable(record.value, hex)}`);
+      else await output.line(`${printable(record.keyBytes, hex)}\t${printable(record.value, hex)}`);
     }
   },
 };
@@ -53,7 +54,7 @@ export const count: CommandSpec = {
   async run(context, args, options) {
     const { output, globals } = context;
     const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
-    const keys = await (await context.database()).count(prefix, globals.read);
+    const keys = await (await context.database()).count({ prefix, ...globals.read });
     await (output.json ? output.value({ count: keys }) : output.line(String(keys)));
   },
 };
@@ -75,7 +76,7 @@ export async function deletePrefix(
     throw new CommandFailure('the prefix is empty: add --all to delete every key');
   }
   const database = await context.database();
-  const keys = await (plan ? database.count(prefix) : database.deletePrefix(prefix));
+  const keys = plan ? await database.count({ prefix }) : (await database.deleteRange({ prefix })).deleted;
   if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
   else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);
 }

@@ -2,7 +2,7 @@ import { formatList } from '@flotilla/base';
 import type { RecoveryPlan } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
 import type { CommandSpec, Context } from '../command-spec.ts';
-import { Database } from '../database.ts';
+import { connector } from '../connect.ts';
 import { CommandFailure, ExitCode } from '../failure.ts';
 import { inputName, openInput } from '../stdin.ts';
 import { Progress } from '../text/progress.ts';
@@ -31,7 +31,7 @@ async function refuseRunningStores(
   { globals }: Context,
 ): Promise<void> {
   const answers = await Promise.all(
-    excluded.map(({ address }) => Database.answers(address, formerClusterId, PROBE_MS, globals.access)),
+    excluded.map(({ address }) => connector.answers(address, formerClusterId, PROBE_MS, globals.access)),
   );
   const running = excluded
     .filter((_, at) => answers[at])

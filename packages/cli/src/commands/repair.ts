@@ -1,4 +1,5 @@
 import type { CommandSpec } from '../command-spec.ts';
+import { configHistory } from '../config-history.ts';
 import { automaticAction } from '../members/automatic-actions.ts';
 import { timestampText } from '../text/config.ts';
 import { switchOf } from './arguments.ts';
@@ -13,8 +14,8 @@ export const maintenance: CommandSpec = {
     const { output } = context;
     const wanted = args[0] === undefined ? undefined : switchOf('maintenance', args[0]);
     const database = await context.database();
-    if (wanted !== undefined) await database.policy({ maintenance: wanted });
-    const isOn = wanted ?? (await database.config()).policy.maintenance === true;
+    if (wanted !== undefined) await database.admin.policy({ maintenance: wanted });
+    const isOn = wanted ?? (await database.admin.config()).policy.maintenance === true;
     if (output.json) await output.value({ maintenance: isOn });
     else
       await output.line(
@@ -33,7 +34,7 @@ export const actions: CommandSpec = {
     const { output } = context;
     const database = await context.database();
     let count = 0;
-    for await (const summary of database.configs()) {
+    for await (const summary of configHistory(database.admin)) {
       const found = automaticAction(summary);
       if (found === undefined) continue;
       count++;

@@ -20,10 +20,10 @@ export const shardsCommand: CommandSpec = {
     const { output } = context;
     const given = options.from === undefined ? undefined : integerOption(options, 'from', 1, SHARD_COUNT_MAX);
     const database = await context.database();
-    const current = (await database.config()).shards.length;
+    const current = (await database.admin.config()).shards.length;
     const from = given ?? current;
     const plan = options.plan === true;
-    const { configNumber, changed, message } = await database.doubleShards({
+    const { configNumber, changed, message } = await database.admin.doubleShards({
       from,
       plan,
       force: options.force === true,

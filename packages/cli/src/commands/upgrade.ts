@@ -6,13 +6,13 @@ import { finalizeUpgrade } from '../upgrade/finalize.ts';
 import { upgradeHeadline, upgradeLines } from '../upgrade/text.ts';
 
 async function showStatus({ output, database }: Context): Promise<void> {
-  const status = await (await database()).upgradeStatus();
+  const status = await (await database()).admin.upgradeStatus();
   if (output.json) await output.value(status);
   else for (const line of upgradeLines(status)) await output.line(line);
 }
 
 async function finalize({ output, database }: Context): Promise<void> {
-  const status = await finalizeUpgrade(await database(), (text) => {
+  const status = await finalizeUpgrade((await database()).admin, (text) => {
     if (!output.json) output.note(text);
   });
   await (output.json ? output.value(status) : output.line(upgradeHeadline(status)));

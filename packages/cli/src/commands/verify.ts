@@ -44,7 +44,7 @@ export const verifyCommand: CommandSpec = {
     const gid = options.group === undefined ? undefined : gidOf(String(options.group), 0);
     const database = await context.database();
     const progress = new Progress(output, 'KiB');
-    const report = await database
+    const report = await database.admin
       .verify({
         gid,
         onProgress: ({ done, total, bytes }) => progress.update(done, total, Math.round(bytes / 1024)),

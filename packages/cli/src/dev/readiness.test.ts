@@ -1,5 +1,5 @@
+import type { Db } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { Database } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { planDev } from './plan.ts';
 import { makeReady } from './readiness.ts';
@@ -15,15 +15,17 @@ async function readyMs(
   const begin = performance.now();
   const stores = (): string[] => (performance.now() - begin < registersMs ? ['s1'] : ['s1', 's2']);
   const database = {
-    config: async () => ({
-      groups: [{ gid: 1 }],
-      shards: [{ owner: 1, epoch: 1 }],
-      stores: stores().map((storeId) => ({ storeId })),
-    }),
-    finalizeUpgrade,
-    status: async () => ({ headline: 'Healthy', health: 'healthy' }),
+    admin: {
+      config: async () => ({
+        groups: [{ gid: 1 }],
+        shards: [{ owner: 1, epoch: 1 }],
+        stores: stores().map((storeId) => ({ storeId })),
+      }),
+      finalizeUpgrade,
+      status: async () => ({ headline: 'Healthy', health: 'healthy' }),
+    },
     close: async () => {},
-  } as unknown as Database;
+  } as unknown as Db;
   const plan = planDev({ directory: 'dev', stores: 2, port: 7401, groups: 1, shards: 1 });
   const ready = makeReady(async () => database, plan, { shouldContinue: () => true, onSlow: () => {} });
   await vi.runAllTimersAsync();

@@ -1,4 +1,4 @@
-import type { Database } from '../database.ts';
+import type { Db } from '@flotilla/client';
 import { CommandFailure, failureOf } from '../failure.ts';
 import type { DevPlan } from './plan.ts';
 
@@ -23,7 +23,7 @@ export interface ReadinessWatch {
   /** Called with the reason when the wait is long. */
   readonly onSlow: (why: string) => void;
   /** Called once the groups exist. The wait ends with its error. */
-  readonly restore?: ((database: Database) => Promise<void>) | undefined;
+  readonly restore?: ((database: Db) => Promise<void>) | undefined;
 }
 
 export interface Readiness {
@@ -66,7 +66,7 @@ class NotReadyError extends CommandFailure {}
 
 /** Resolves when the cluster is ready, or to undefined if cancelled. */
 export async function makeReady(
-  open: () => Promise<Database>,
+  open: () => Promise<Db>,
   plan: DevPlan,
   watch: ReadinessWatch,
 ): Promise<Readiness | undefined> {
@@ -85,14 +85,14 @@ export async function makeReady(
     const registeredByMs = performance.now() + REGISTER_MS;
     const ids = plan.stores.map(({ id }) => id);
     await waiter.until(async () => {
-      if (performance.now() < registeredByMs) checkRegistered((await database.config()).stores, ids);
+      if (performance.now() < registeredByMs) checkRegistered((await database.admin.config()).stores, ids);
     });
     const finalizedByMs = performance.now() + FINALIZE_MS;
     const notFinalized = await waiter.until(() => finalize(database, finalizedByMs));
     // A cluster without data groups never becomes healthy.
     const deadline = performance.now() + (isServed === true ? HEALTH_MS : 0);
     return await waiter.until(async () => {
-      const { headline, health } = await database.status();
+      const { headline, health } = await database.admin.status();
       if (health !== 'healthy' && performance.now() < deadline) throw new NotReadyError(headline);
       return { headline, health, notFinalized };
     });
@@ -105,18 +105,18 @@ export async function makeReady(
  * Creates the groups of a new cluster in one change, so that shards are spread without moves. Does nothing on
  * an existing cluster, where a removed group must not reappear.
  */
-async function createInitialGroups(database: Database, plan: DevPlan): Promise<void> {
-  const { groups, shards, stores } = await database.config();
+async function createInitialGroups(database: Db, plan: DevPlan): Promise<void> {
+  const { groups, shards, stores } = await database.admin.config();
   const isNew = groups.length === 0 && shards.every(({ epoch }) => epoch === 0);
   if (!isNew || Object.keys(plan.groups).length === 0) return;
   checkRegistered(stores, Object.values(plan.groups).flat());
-  await database.join(plan.groups);
+  await database.admin.join(plan.groups);
 }
 
 /** All stores run this binary. Throws a failure before the deadline, and returns its message afterwards. */
-async function finalize(database: Database, deadlineMs: number): Promise<string | undefined> {
+async function finalize(database: Db, deadlineMs: number): Promise<string | undefined> {
   try {
-    await database.finalizeUpgrade();
+    await database.admin.finalizeUpgrade();
     return undefined;
   } catch (error) {
     if (performance.now() < deadlineMs) throw error;
@@ -131,8 +131,8 @@ function checkRegistered(stores: readonly { readonly storeId: string }[], ids: r
 }
 
 /** Returns false if the cluster has no data group to write to. */
-async function checkAssigned(database: Database): Promise<boolean> {
-  const { groups, shards } = await database.config();
+async function checkAssigned(database: Db): Promise<boolean> {
+  const { groups, shards } = await database.admin.config();
   if (groups.length === 0 && shards.length > 0) return false;
   const unowned = shards.filter(({ owner }) => owner === 0).length;
   if (unowned > 0) throw new NotReadyError(`${unowned} of ${shards.length} shards have no group yet`);

@@ -1,6 +1,5 @@
-import type { RestoreSource } from '@flotilla/client';
+import type { Db, RestoreSource } from '@flotilla/client';
 import type { Options } from '../command-spec.ts';
-import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
@@ -17,7 +16,7 @@ export function shapeFor({ shardCount }: RestoreSource, defaults: Options, given
 
 /** The same command line also starts a cluster whose restore has finished. */
 export async function restoreIntoDev(
-  database: Database,
+  database: Db,
   output: Output,
   from: RestoreSource,
   signal: AbortSignal,

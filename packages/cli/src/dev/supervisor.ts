@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { backoffMs } from '@flotilla/base';
+import type { Db } from '@flotilla/client';
 import { onShutdownSignal } from '@flotilla/server/signals';
 import { ownInvocation, shellLine } from '../child-command.ts';
-import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import type { DevPlan, StorePlan } from './plan.ts';
@@ -28,9 +28,9 @@ export interface SupervisorOptions {
   readonly output: Output;
   /** Printed once the signal handlers are installed. */
   readonly banner: readonly string[];
-  readonly open: () => Promise<Database>;
+  readonly open: () => Promise<Db>;
   /** Loads data before the cluster is reported ready. */
-  readonly restore?: ((database: Database, signal: AbortSignal) => Promise<void>) | undefined;
+  readonly restore?: ((database: Db, signal: AbortSignal) => Promise<void>) | undefined;
 }
 
 interface Child {

@@ -2,7 +2,7 @@ import { createSecureContext } from 'node:tls';
 import type { ConnectOptions } from '@flotilla/client';
 import { checkHandshake, NodeClock, NodeTimers, SecretWatcher, TlsIdentity } from '@flotilla/server/endpoint';
 import { parseTokens } from '@flotilla/server/texts';
-import { checkPostQuantum } from '../database.ts';
+import { checkPostQuantum } from '../connect.ts';
 import { type Access, parseOption } from '../globals.ts';
 
 type Credentials = Pick<ConnectOptions, 'tls' | 'token'>;

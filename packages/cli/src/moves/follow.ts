@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Database } from '../database.ts';
+import type { Db } from '@flotilla/client';
 import type { Output } from '../output.ts';
 import { type MoveInput, snapshotLines } from '../text/moves.ts';
 import { interrupted, untilSignal } from './until-signal.ts';
@@ -11,14 +11,14 @@ export async function printMoves(output: Output, moves: readonly MoveInput[]): P
 }
 
 /** Shows progress until all moves finish. Throws if a signal ends the wait first. */
-export async function followMoves(output: Output, database: Database, all: boolean): Promise<void> {
+export async function followMoves(output: Output, database: Db, all: boolean): Promise<void> {
   await output.flush();
   const isOver = await untilSignal((signal) => {
     const source: WatchSource = {
       signal,
       all,
       nowMs: () => performance.now(),
-      poll: () => database.moves(true, signal),
+      poll: () => database.admin.moves({ all: true, signal }),
       pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
     };
     if (output.terminal !== undefined) return watchLive(source, output.terminal);

@@ -1,6 +1,5 @@
 import { formatBytes, formatDuration, plural } from '@flotilla/base';
-import type { RestoreOptions, RestoreProgress, RestoreResult } from '@flotilla/client';
-import type { Database } from '../database.ts';
+import type { Db, RestoreOptions, RestoreProgress, RestoreResult } from '@flotilla/client';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 
@@ -14,11 +13,11 @@ function resultText({ id, changed, resumed, records, bytes }: RestoreResult, ela
 }
 
 /** Restores a verified backup, and prints the progress and the result. */
-export async function runRestore(database: Database, output: Output, options: RestoreOptions): Promise<void> {
+export async function runRestore(database: Db, output: Output, options: RestoreOptions): Promise<void> {
   const progress = new LoggedProgress(output, 'restoring');
   const onProgress = ({ bytes, totalBytes, records }: RestoreProgress): void =>
     progress.update(bytes, totalBytes, records);
-  const result = await database.restore({ ...options, onProgress }).finally(() => progress.clear());
+  const result = await database.admin.restore({ ...options, onProgress }).finally(() => progress.clear());
   const { elapsedMs } = progress;
   if (output.json) await output.value({ event: 'restored', ...result, seconds: elapsedMs / 1000 });
   else await output.line(resultText(result, elapsedMs));

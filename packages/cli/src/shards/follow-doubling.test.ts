@@ -1,13 +1,14 @@
-import { UnavailableError } from '@flotilla/client';
+import { type Db, UnavailableError } from '@flotilla/client';
 import { expect, test } from 'vitest';
-import type { Database } from '../database.ts';
 import { ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { followDoubling } from './follow-doubling.ts';
 
 test('a failure while following does not invite a second doubling', async () => {
   const status = () => Promise.reject(new UnavailableError('no store is reachable'));
-  const error = await followDoubling({ status } as unknown as Database, {} as Output, 8).catch(failureOf);
+  const error = await followDoubling({ admin: { status } } as unknown as Db, {} as Output, 8).catch(
+    failureOf,
+  );
   expect(error).toMatchObject({
     exitCode: ExitCode.unavailable,
     report: {

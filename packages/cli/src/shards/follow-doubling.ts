@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Database } from '../database.ts';
+import type { Db } from '@flotilla/client';
 import { CommandFailure, failureOf } from '../failure.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
@@ -10,14 +10,14 @@ const POLL_MS = 300;
 const LOG_INTERVAL_MS = 5_000;
 
 /** Shows progress, and what may delay it, until the cluster has more than `from` shards. Returns their number. */
-export function followDoubling(database: Database, output: Output, from: number): Promise<number> {
+export function followDoubling(database: Db, output: Output, from: number): Promise<number> {
   const progress = new Progress(output, 'shards');
   const shown = new Set<string>();
   let loggedAtMs = 0;
   return untilSignal(async (signal) => {
     try {
       for (; ; await sleep(POLL_MS, undefined, { signal })) {
-        const { shardCount, splitShards = 0, problems } = await database.status(signal);
+        const { shardCount, splitShards = 0, problems } = await database.admin.status({ signal });
         if (shardCount > from) return shardCount;
         for (const { severity, what, evidence } of problems) {
           if (output.json || shown.has(what) || (severity === 'advice' && !what.startsWith('doubling')))

@@ -1,3 +1,4 @@
+import type { KeyRecord } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
 /**
@@ -53,15 +54,6 @@ export function bytesOfArgument(text: string, what: string, hex: boolean): Uint8
   return bytesOfText(text, what);
 }
 
-export interface RecordLike {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  readonly version: number;
-  readonly createVersion: number;
-  /** Remaining ms or infinity, if the scan asked for it. */
-  readonly ttl?: number | undefined;
-}
-
 /** `{"key": …}` or `{"keyHex": …}`. */
 export function jsonField(
   name: 'key' | 'value',
@@ -72,9 +64,12 @@ export function jsonField(
   return text === undefined ? { [`${name}Hex`]: hexOf(bytes) } : { [name]: text };
 }
 
-export function jsonRecord(record: RecordLike, forceHex = false): Record<string, unknown> {
+export function jsonRecord(
+  record: Pick<KeyRecord, 'keyBytes' | 'value' | 'version' | 'createVersion'>,
+  forceHex = false,
+): Record<string, unknown> {
   return {
-    ...jsonField('key', record.key, forceHex),
+    ...jsonField('key', record.keyBytes, forceHex),
     ...jsonField('value', record.value, forceHex),
     version: record.version,
     createVersion: record.createVersion,

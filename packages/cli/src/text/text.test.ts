@@ -18,7 +18,7 @@ describe('formatted bytes', () => {
   });
 
   test('of a record include both versions', () => {
-    const record = { key: bytes(0x61), value: bytes(0xfe), version: 3, createVersion: 2 };
+    const record = { keyBytes: bytes(0x61), value: bytes(0xfe), version: 3, createVersion: 2 };
     expect(jsonRecord(record)).toEqual({ key: 'a', valueHex: 'fe', version: 3, createVersion: 2 });
   });
 

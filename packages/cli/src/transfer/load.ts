@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { plural } from '@flotilla/base';
+import type { WriteOptions } from '@flotilla/client';
 import PQueue from 'p-queue';
-import type { WriteConditions } from '../database.ts';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../failure.ts';
 import type { LoadRecord } from './record.ts';
 import { type Entry, MALFORMED_INPUT } from './source.ts';
@@ -16,7 +16,7 @@ const RETRY_IS_SAFE = 'loading a record twice is safe';
 const STOPPED = new CommandFailure('the load was stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
 
 export interface LoadTarget {
-  put(key: Uint8Array, value: Uint8Array, conditions?: WriteConditions): Promise<unknown>;
+  put(key: Uint8Array, value: Uint8Array, conditions?: WriteOptions): Promise<unknown>;
 }
 
 export interface LoadOptions {

@@ -1,7 +1,7 @@
 import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
-import { bytesOfHex, bytesOfText, jsonField, type RecordLike } from '../text/bytes.ts';
+import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
 import type { FieldOptions } from './source.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
@@ -144,7 +144,11 @@ const EXPIRY_MS_MAX = Date.UTC(9999, 11, 31);
 
 /** Returns a line of `dump`. The expiry is absolute, so that the time until the load counts against it. */
 export function dumpFields(
-  { key, value, ttl }: Pick<RecordLike, 'key' | 'value' | 'ttl'>,
+  {
+    key,
+    value,
+    ttl,
+  }: { readonly key: Uint8Array; readonly value: Uint8Array; readonly ttl?: number | undefined },
   nowMs: number,
 ): Fields {
   const fields = { ...jsonField('key', key), ...jsonField('value', value) };

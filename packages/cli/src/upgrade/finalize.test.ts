@@ -14,11 +14,11 @@ function statusOf(pendingGroups: readonly number[]): UpgradeStatus {
 /** Finalizes a cluster that reports these pending groups, and repeats the last report. */
 async function finalize(...polls: (readonly number[])[]): Promise<{ result: unknown; progress: string[] }> {
   const progress: string[] = [];
-  const database = {
+  const admin = {
     finalizeUpgrade: async () => ({ configNumber: 5, changed: true, message: '', plan: undefined }),
     upgradeStatus: async () => statusOf((polls.length > 1 ? polls.shift() : polls[0]) ?? []),
   };
-  const result = finalizeUpgrade(database, (text) => progress.push(text)).catch((error: unknown) => error);
+  const result = finalizeUpgrade(admin, (text) => progress.push(text)).catch((error: unknown) => error);
   await vi.runAllTimersAsync();
   return { result: await result, progress };
 }
@@ -39,7 +39,7 @@ test('a group that never switches ends the wait and is named', async () => {
 
 test('finalization fails if an outdated store accepted the request', async () => {
   const stores = [{ storeId: 's3', state: 'outdated', formatMax: 2, storageFormat: 2 }] as const;
-  const database = {
+  const admin = {
     finalizeUpgrade: async () => ({ configNumber: 5, changed: false, message: '', plan: undefined }),
     upgradeStatus: async () => ({
       ...statusOf([]),
@@ -48,7 +48,7 @@ test('finalization fails if an outdated store accepted the request', async () =>
       blockers: ['upgrade s3'],
     }),
   };
-  await expect(finalizeUpgrade(database, () => {})).rejects.toMatchObject({
+  await expect(finalizeUpgrade(admin, () => {})).rejects.toMatchObject({
     exitCode: 1,
     message: 'cannot finalize the upgrade: upgrade s3',
   });

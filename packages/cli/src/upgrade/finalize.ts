@@ -1,5 +1,4 @@
-import type { UpgradeStatus } from '@flotilla/client';
-import type { Database } from '../database.ts';
+import type { Admin, UpgradeStatus } from '@flotilla/client';
 import { CommandFailure, ExitCode } from '../failure.ts';
 import { upgradeHeadline } from './text.ts';
 
@@ -9,15 +8,15 @@ const STALL_MS = 30_000;
 
 /** Finalizes the upgrade and waits until every group has switched. It is safe to interrupt and to repeat. */
 export async function finalizeUpgrade(
-  database: Pick<Database, 'finalizeUpgrade' | 'upgradeStatus'>,
+  admin: Pick<Admin, 'finalizeUpgrade' | 'upgradeStatus'>,
   onProgress: (text: string) => void,
 ): Promise<UpgradeStatus> {
   onProgress('Checking the stores and raising their storage format');
-  await database.finalizeUpgrade();
+  await admin.finalizeUpgrade();
   let fewestPending = Number.POSITIVE_INFINITY;
   let deadlineMs = performance.now() + STALL_MS;
   for (;;) {
-    const status = await database.upgradeStatus();
+    const status = await admin.upgradeStatus();
     if (status.state === 'finalized') return status;
     // A store of an older version accepts the request if the cluster can have that store's newest format.
     if (status.state === 'blocked' && status.stores.some(({ state }) => state === 'outdated')) {

@@ -1,0 +1,55 @@
+import { readFileSync } from 'node:fs';
+import type { ConnectOptions, Db } from '@flotilla/client';
+import { readTokens } from './auth/token-files.ts';
+import { CommandFailure } from './failure.ts';
+import type { Access } from './globals.ts';
+
+/** Connects with the global options. The client is imported only when a command connects, because it is slow to load. */
+
+export function checkPostQuantum({ tlsCa, tlsPostQuantum }: Access): void {
+  if (tlsPostQuantum === 'require' && tlsCa === undefined)
+    throw new CommandFailure('--tls-post-quantum require needs TLS: set --tls-ca');
+}
+
+export function readCredentials(access: Access): Partial<ConnectOptions> {
+  checkPostQuantum(access);
+  const { tlsCa, tlsCert, tlsKey, tlsPostQuantum: postQuantum, tokenFile } = access;
+  const cert = tlsCert === undefined ? {} : { cert: readFileSync(tlsCert) };
+  const key = tlsKey === undefined ? {} : { key: readFileSync(tlsKey) };
+  const tls = tlsCa === undefined ? {} : { tls: { ca: readFileSync(tlsCa), ...cert, ...key, postQuantum } };
+  return tokenFile === undefined ? tls : { ...tls, token: readTokens(tokenFile)[0] as string };
+}
+
+/** Omit `access` for a loopback cluster without authentication. */
+async function open(
+  endpoints: readonly string[],
+  timeoutMs: number,
+  access?: Access,
+  region?: string,
+): Promise<Db> {
+  const { connect } = await import('@flotilla/client');
+  const credentials = access === undefined ? {} : readCredentials(access);
+  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
+}
+
+/** Whether a store of this cluster accepts a connection at the address. */
+async function answers(
+  address: string,
+  clusterId: string,
+  timeoutMs: number,
+  access: Access,
+): Promise<boolean> {
+  const { connect } = await import('@flotilla/client');
+  const options = {
+    endpoints: [address],
+    clusterId,
+    connectTimeoutMs: timeoutMs,
+    ...readCredentials(access),
+  };
+  const db = await connect(options).catch(() => undefined);
+  await db?.close();
+  return db !== undefined;
+}
+
+/** An object, so that tests can replace its functions. */
+export const connector: { open: typeof open; answers: typeof answers } = { open, answers };
