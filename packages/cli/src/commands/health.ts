@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
@@ -87,7 +86,7 @@ const top: CommandSpec = {
         {
           signal,
           poll: () => database.admin.status({ signal }),
-          pause: () => sleep(intervalMs, undefined, { signal }).catch(() => {}),
+          intervalMs,
           isOutputOpen: () => !output.closed,
         },
         terminal ??

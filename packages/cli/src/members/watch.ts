@@ -1,5 +1,6 @@
 import { plural } from '@flotilla/base';
 import type { Output } from '../output.ts';
+import { type PollSource, polls, transientFailures } from '../poll.ts';
 import { Frame } from '../text/frame.ts';
 import { progressText, type ReplicaProgress } from './progress.ts';
 
@@ -7,39 +8,23 @@ const POLL_MS = 300;
 /** Consecutive poll failures tolerated, since replacements cause leader changes. */
 const FAILURES_MAX = 20;
 
-export interface ReplicaSource {
-  readonly poll: () => Promise<readonly ReplicaProgress[]>;
-  /** Sleeps for `ms` or until aborted. */
-  readonly pause: (ms: number) => Promise<void>;
-  readonly signal: AbortSignal;
-}
-
 /**
  * Reports progress until all replacements finish: in place on a terminal, otherwise one line per phase.
  * Returns false if interrupted.
  */
-export async function watchReplicas(source: ReplicaSource, output: Output): Promise<boolean> {
+export async function watchReplicas(
+  source: PollSource<readonly ReplicaProgress[]>,
+  output: Output,
+): Promise<boolean> {
   const { terminal } = output;
   const frame = terminal === undefined ? undefined : new Frame(terminal);
   const printed = new Map<number, string>();
-  let failures = 0;
   try {
-    while (!source.signal.aborted) {
-      let found: readonly ReplicaProgress[] | undefined;
-      try {
-        found = await source.poll();
-        failures = 0;
-      } catch (error) {
-        const isTransient = (error as { readonly retry?: string }).retry === 'backoff';
-        if (source.signal.aborted) return false;
-        if (!isTransient || ++failures > FAILURES_MAX) throw error;
-      }
-      if (found !== undefined) {
-        frame?.draw([...found.map(progressText), leftText(found.length)]);
-        if (frame === undefined) for (const each of found) await printPhase(each, printed, output);
-        if (found.length === 0) return true;
-      }
-      await source.pause(POLL_MS);
+    for await (const { value: found, error } of polls(source, POLL_MS, transientFailures(FAILURES_MAX))) {
+      if (error) continue;
+      frame?.draw([...found.map(progressText), leftText(found.length)]);
+      if (frame === undefined) for (const each of found) await printPhase(each, printed, output);
+      if (found.length === 0) return true;
     }
     return false;
   } finally {

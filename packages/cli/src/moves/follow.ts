@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Db } from '@flotilla/client';
 import type { Output } from '../output.ts';
 import { type MoveInput, snapshotLines } from '../text/moves.ts';
@@ -19,7 +18,6 @@ export async function followMoves(output: Output, database: Db, all: boolean): P
       all,
       nowMs: () => performance.now(),
       poll: () => database.admin.moves({ all: true, signal }),
-      pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
     };
     if (output.terminal !== undefined) return watchLive(source, output.terminal);
     return watchChanges(source, async (changed) => {

@@ -1,4 +1,5 @@
 import type { Terminal } from '../output.ts';
+import { type PollSource, polls, type Tolerance, transientFailures } from '../poll.ts';
 import { Frame } from '../text/frame.ts';
 import { liveLines, type MoveInput } from '../text/moves.ts';
 import { MoveTracker } from './tracker.ts';
@@ -9,14 +10,9 @@ const POLL_MS = 300;
 /** Consecutive poll failures tolerated, so that the watch survives leader changes. */
 const FAILURES_MAX = 5;
 
-export interface WatchSource {
-  /** Returns active and recently finished moves. */
-  readonly poll: () => Promise<readonly MoveInput[]>;
-  /** Sleeps for `ms` or until aborted. */
-  readonly pause: (ms: number) => Promise<void>;
+/** `poll` returns active and recently finished moves. */
+export interface WatchSource extends PollSource<readonly MoveInput[]> {
   readonly nowMs: () => number;
-  /** Stops the watch without an error. */
-  readonly signal: AbortSignal;
   /** Include moves that finished before the watch began. */
   readonly all: boolean;
 }
@@ -33,28 +29,16 @@ interface PollResult {
 }
 
 async function* pollMoves(source: WatchSource): AsyncGenerator<PollResult, void, undefined> {
-  const { signal } = source;
   const tracker = new MoveTracker(source.all);
   const beginMs = source.nowMs();
-  let failures = 0;
-  while (!signal.aborted) {
-    let changed: readonly MoveInput[] = [];
-    let pollError = '';
-    try {
-      changed = tracker.update(await source.poll());
-      failures = 0;
-    } catch (error) {
-      if (signal.aborted) return;
-      failures++;
-      const isTransient = (error as { readonly retry?: string }).retry === 'backoff';
-      // Without an earlier result there is nothing to keep displaying.
-      if (!isTransient || failures > FAILURES_MAX || tracker.moves.length === 0) throw error;
-      pollError = `no response from the cluster: ${(error as Error).message}`;
-    }
-    const isOver = pollError === '' && tracker.isOver;
+  // Without an earlier result there is nothing to keep displaying.
+  const tolerates: Tolerance = (error, failures) =>
+    tracker.moves.length > 0 && transientFailures(FAILURES_MAX)(error, failures);
+  for await (const { value, error } of polls(source, POLL_MS, tolerates)) {
+    const changed = error ? [] : tracker.update(value);
+    const pollError = error ? `no response from the cluster: ${error.message}` : '';
+    const isOver = !error && tracker.isOver;
     yield { tracker, changed, elapsedMs: source.nowMs() - beginMs, pollError, isOver };
-    if (isOver) return;
-    await source.pause(POLL_MS);
   }
 }
 

@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Db } from '@flotilla/client';
 import { CommandFailure, failureOf } from '../failure.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
+import { polls } from '../poll.ts';
 import { Progress } from '../text/progress.ts';
 import { doublingText } from '../text/status.ts';
 
@@ -14,13 +14,15 @@ export function followDoubling(database: Db, output: Output, from: number): Prom
   const progress = new Progress(output, 'shards');
   const shown = new Set<string>();
   let loggedAtMs = 0;
+  const advice = `the doubling continues: follow it with flotilla shards double --from ${from}`;
   return untilSignal(async (signal) => {
     try {
-      for (; ; await sleep(POLL_MS, undefined, { signal })) {
-        const { shardCount, splitShards = 0, problems } = await database.admin.status({ signal });
+      const source = { poll: () => database.admin.status({ signal }), signal };
+      for await (const { value } of polls(source, POLL_MS)) {
+        const { shardCount, splitShards = 0, problems } = value;
         if (shardCount > from) return shardCount;
-        for (const { severity, what, evidence } of problems) {
-          if (output.json || shown.has(what) || (severity === 'advice' && !what.startsWith('doubling')))
+        for (const { severity, what, evidence, code } of problems) {
+          if (output.json || shown.has(what) || (severity === 'advice' && code !== 'doubling-paused'))
             continue;
           shown.add(what);
           progress.clear();
@@ -36,8 +38,6 @@ export function followDoubling(database: Db, output: Output, from: number): Prom
         );
       }
     } catch (error) {
-      const advice = `the doubling continues: follow it with flotilla shards double --from ${from}`;
-      if (signal.aborted) throw interrupted(advice);
       // A script that repeated the command without --from could double again.
       const { exitCode, report } = failureOf(error);
       throw new CommandFailure(`${report.message}; ${advice}`, exitCode, report.code, {
@@ -47,5 +47,6 @@ export function followDoubling(database: Db, output: Output, from: number): Prom
     } finally {
       progress.clear();
     }
+    throw interrupted(advice);
   });
 }

@@ -10,6 +10,7 @@ function sourceOf(results: readonly (StatusInput | Error)[], onPause: () => void
   let at = 0;
   return {
     signal: stop.signal,
+    intervalMs: 1_000,
     isOutputOpen: () => true,
     poll: async () => {
       const result = results[at++] as StatusInput | Error;

@@ -1,5 +1,7 @@
+import { InvariantError } from '@flotilla/base';
 import type { Admin, UpgradeStatus } from '@flotilla/client';
 import { CommandFailure, ExitCode } from '../failure.ts';
+import { polls } from '../poll.ts';
 import { upgradeHeadline } from './text.ts';
 
 const POLL_MS = 200;
@@ -15,8 +17,7 @@ export async function finalizeUpgrade(
   await admin.finalizeUpgrade();
   let fewestPending = Number.POSITIVE_INFINITY;
   let deadlineMs = performance.now() + STALL_MS;
-  for (;;) {
-    const status = await admin.upgradeStatus();
+  for await (const { value: status } of polls({ poll: () => admin.upgradeStatus() }, POLL_MS)) {
     if (status.state === 'finalized') return status;
     // A store of an older version accepts the request if the cluster can have that store's newest format.
     if (status.state === 'blocked' && status.stores.some(({ state }) => state === 'outdated')) {
@@ -30,8 +31,8 @@ export async function finalizeUpgrade(
       onProgress(upgradeHeadline(status));
     }
     if (performance.now() >= deadlineMs) throw stalled(status);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
+  throw new InvariantError('polling without a signal does not end');
 }
 
 function stalled(status: UpgradeStatus): CommandFailure {
