@@ -19,6 +19,7 @@ export {
   utf8EncodeInto,
 } from './bytes.ts';
 export { Reader, Writer } from './codec.ts';
+export { type ConfigCause, decodeCause, encodeCause } from './config-causes.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';

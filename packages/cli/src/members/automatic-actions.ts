@@ -1,3 +1,4 @@
+import { type ConfigCause, decodeCause } from '@flotilla/base';
 import type { ConfigSummary } from '@flotilla/client';
 
 /** A change that the cluster made by itself. */
@@ -12,50 +13,51 @@ export interface AutomaticAction {
 
 type Description = Pick<AutomaticAction, 'kind' | 'action' | 'reason'>;
 
-/** Causes are replicated state, so their wording is fixed by the cluster format and also identifies earlier actions. */
-const causes: readonly (readonly [RegExp, (...parts: string[]) => Description])[] = [
-  [/^self-repair: (.+?): (.+)$/, (action, reason) => ({ kind: 'self-repair', action, reason })],
-  [/^(compact .+?): (.+)$/, (action, reason) => ({ kind: 'compact', action, reason })],
-  [
-    /^rebalance$/,
-    () => ({
-      kind: 'rebalance',
-      action: 'move shards between groups',
-      reason: 'shard counts or load were uneven, and automatic rebalancing is on',
-    }),
-  ],
-  [
-    /^replace (\S+) by \1 in (.+)$/,
-    (store, group) => ({
-      kind: 'rebuild',
-      action: `rebuild the replica of ${group} on ${store}`,
-      reason: 'the replica was quarantined as corrupt',
-    }),
-  ],
-  [
-    /^new incarnation of store (\S+)$/,
-    (store) => ({
-      kind: 'rebuild',
-      action: `rebuild all replicas of store ${store}`,
-      reason: 'the store started with a different data directory',
-    }),
-  ],
-  [
-    /^(the new replica of .+) stopped: /,
-    (replica) => ({
-      kind: 'cancel',
-      action: `discard ${replica}`,
-      reason: 'it stopped before it became a voter',
-    }),
-  ],
-];
+function describe(cause: ConfigCause): Description | undefined {
+  switch (cause.kind) {
+    case 'selfRepair':
+      return {
+        kind: 'self-repair',
+        action: `replace ${cause.from} by ${cause.to} in ${cause.group}`,
+        reason: `store ${cause.from} was down for ${cause.duration}`,
+      };
+    case 'autoCompaction':
+      return {
+        kind: 'compact',
+        action: `compact the state file of store ${cause.store}`,
+        reason: `${cause.freeMiB} of its ${cause.fileMiB} MiB were free`,
+      };
+    case 'rebalance':
+      return {
+        kind: 'rebalance',
+        action: 'move shards between groups',
+        reason: 'shard counts or load were uneven, and automatic rebalancing is on',
+      };
+    case 'replace':
+      if (cause.from !== cause.to) return undefined;
+      return {
+        kind: 'rebuild',
+        action: `rebuild the replica of ${cause.group} on ${cause.from}`,
+        reason: 'the replica was quarantined as corrupt',
+      };
+    case 'newIncarnation':
+      return {
+        kind: 'rebuild',
+        action: `rebuild all replicas of store ${cause.store}`,
+        reason: 'the store started with a different data directory',
+      };
+    case 'newReplicaStopped':
+      return {
+        kind: 'cancel',
+        action: `discard the new replica of ${cause.group} on ${cause.store}`,
+        reason: 'it stopped before it became a voter',
+      };
+  }
+}
 
 /** Returns the automatic action that produced a config; undefined for a client's request or a progress report. */
 export function automaticAction({ number, atMs, cause, author }: ConfigSummary): AutomaticAction | undefined {
-  if (!author.startsWith('store ')) return undefined;
-  for (const [pattern, describe] of causes) {
-    const match = pattern.exec(cause);
-    if (match !== null) return { config: number, atMs, ...describe(...match.slice(1)) };
-  }
-  return undefined;
+  const decoded = author.startsWith('store ') ? decodeCause(cause) : undefined;
+  const description = decoded && describe(decoded);
+  return description && { config: number, atMs, ...description };
 }

@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { encodeCause, type StoreId } from '@flotilla/base';
 import { type ClusterConfig, type ClusterPolicy, features } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
@@ -42,15 +42,19 @@ function compact(config: ClusterConfig, command: CompactCommand): Decision {
     return refused('compaction-running', 'another compaction has just started: try again', 'backoff');
   if (usage !== undefined && !allowsAutoCompaction(config.policy))
     return unchanged('the policy does not allow automatic compaction');
-  const action = `compact the state file of store ${store}`;
   const cause =
     usage === undefined
-      ? action
-      : `${action}: ${mebibytes(usage.freeBytes)} of its ${mebibytes(usage.fileBytes)} MiB were free`;
+      ? `compact the state file of store ${store}`
+      : encodeCause({
+          kind: 'autoCompaction',
+          store,
+          freeMiB: mebibytes(usage.freeBytes),
+          fileMiB: mebibytes(usage.fileBytes),
+        });
   const compaction = { id: config.number + 1, storeId: store, addressVersion };
   return { kind: 'changed', cause, message: cause, extensions: { compaction } };
 }
 
-function mebibytes(bytes: number): number {
-  return Math.round(bytes / 2 ** 20);
+function mebibytes(bytes: number): string {
+  return String(Math.round(bytes / 2 ** 20));
 }

@@ -1,4 +1,4 @@
-import { must } from '@flotilla/base';
+import { encodeCause, must } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
 import { homeOf, sendAll } from '../planner/intents.ts';
@@ -61,7 +61,7 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
   if (changes.length === 0) return unchanged(balancedText(config, loads.length > 0));
   const shards = sendAll(config.shards, changes, config.number + 1);
   const lines = describeShardChanges(config, { ...config, shards });
-  return { kind: 'changed', cause: 'rebalance', message: lines.join('\n'), shards };
+  return { kind: 'changed', cause: encodeCause({ kind: 'rebalance' }), message: lines.join('\n'), shards };
 }
 
 /** Builds the message for a rebalance without moves, noting pinned shards and missing loads. */

@@ -1,3 +1,4 @@
+import { encodeCause } from '@flotilla/base';
 import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
 import { type Changed, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
@@ -105,7 +106,7 @@ function endChange(config: ClusterConfig, { kind, gid, incarnation, id }: Member
   const name = nameOf(group);
   if (kind === 'membersFailed') {
     if (change.cancelling) return unchanged(`${name} goes back to ${storesOf(group)} already`);
-    const message = `the new replica of ${name} on ${change.add.storeId} stopped: it is taken back`;
+    const message = encodeCause({ kind: 'newReplicaStopped', group: name, store: change.add.storeId });
     return changedGroup(config, { ...group, change: { ...change, cancelling: true } }, message, message);
   }
   if (kind === 'membersChanged') {

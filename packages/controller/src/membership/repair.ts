@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { encodeCause, type StoreId } from '@flotilla/base';
 import { type ClusterConfig, type ClusterPolicy, features } from '@flotilla/wire';
 import { type Decision, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
@@ -51,6 +51,12 @@ function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairCommand)
   const unavailable = [from, ...(targetOf(config, gid)?.removeFirst ?? [])];
   const removeFirst = group.replicas.map(({ storeId }) => storeId).filter((id) => unavailable.includes(id));
   const target = { gid, stores, removeFirst };
-  const cause = `self-repair: replace ${from} by ${to} in ${nameOf(group)}: store ${from} was down for ${formatMs(downMs)}`;
+  const cause = encodeCause({
+    kind: 'selfRepair',
+    from,
+    to,
+    group: nameOf(group),
+    duration: formatMs(downMs),
+  });
   return checkTarget(config, group, target) ?? retarget(config, group, target, cause, cause);
 }

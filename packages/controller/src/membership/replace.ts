@@ -1,4 +1,4 @@
-import type { RaftId, StoreId } from '@flotilla/base';
+import { encodeCause, type RaftId, type StoreId } from '@flotilla/base';
 import type { ClusterConfig, GroupRecord, ReplicaPlace } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
@@ -78,7 +78,7 @@ function replaceVoter(config: ClusterConfig, { gid, from, to, damaged }: Replace
   return changedGroup(
     config,
     beginReplacement(group, outgoing, target, config.number + 1),
-    `replace ${from} by ${to} in ${name}`,
+    encodeCause({ kind: 'replace', from, to, group: name }),
     message,
   );
 }

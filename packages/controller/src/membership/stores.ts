@@ -1,3 +1,4 @@
+import { encodeCause } from '@flotilla/base';
 import {
   clusterFormat,
   inRegion,
@@ -111,7 +112,11 @@ function newIncarnation(view: ControllerView, known: StoreRecord, store: StoreIn
     `store ${store.storeId} registered at ${store.address} with a new data directory (incarnation ` +
     `${store.incarnation}): new replicas take the place of those of incarnation ${known.incarnation}`;
   return {
-    ...changed(`new incarnation of store ${store.storeId}`, message, replaced(view.config.stores, store)),
+    ...changed(
+      encodeCause({ kind: 'newIncarnation', store: store.storeId }),
+      message,
+      replaced(view.config.stores, store),
+    ),
     former: known,
   };
 }
