@@ -1,60 +1,61 @@
 import { must, Writer } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import { REQUEST_ID_LENGTH_MAX } from '@flotilla/wire';
-import { authCommands, type ChangeAuthCommand } from '../auth/change-auth.ts';
+import { authCommands } from '../auth/change-auth.ts';
 import { CONTROLLER_ENTRY_FORMAT, controllerLimits } from '../format.ts';
-import { type DrainCommand, drainCommands } from '../membership/drain.ts';
-import { type ForgetCommand, forgetCommands } from '../membership/forget.ts';
-import { type CancelReplaceCommand, type MembersCommand, memberCommands } from '../membership/members.ts';
-import { type RepairCommand, repairCommands } from '../membership/repair.ts';
-import { type ReplaceCommand, replaceCommands } from '../membership/replace.ts';
-import { learnerCommands, type SetLearnersCommand } from '../membership/set-learners.ts';
-import { replicaCommands, type SetReplicasCommand } from '../membership/set-replicas.ts';
-import { type RegisterStoreCommand, storeCommands } from '../membership/stores.ts';
-import { placementCommands, type SetPlacementCommand } from '../placement/set-placement.ts';
-import { type BootstrapCommand, bootstrapCommands } from './bootstrap.ts';
-import { type CompactCommand, compactCommands } from './compact.ts';
+import { drainCommands } from '../membership/drain.ts';
+import { forgetCommands } from '../membership/forget.ts';
+import { memberCommands } from '../membership/members.ts';
+import { repairCommands } from '../membership/repair.ts';
+import { replaceCommands } from '../membership/replace.ts';
+import { learnerCommands } from '../membership/set-learners.ts';
+import { replicaCommands } from '../membership/set-replicas.ts';
+import { storeCommands } from '../membership/stores.ts';
+import { placementCommands } from '../placement/set-placement.ts';
+import { bootstrapCommands } from './bootstrap.ts';
+import { compactCommands } from './compact.ts';
 import { type ControllerView, type Decision, refused } from './decision.ts';
-import { type DoubleShardsCommand, doublingCommands, type GroupSplitCommand } from './doubling.ts';
+import { doublingCommands } from './doubling.ts';
 import * as field from './fields.ts';
-import { type JoinCommand, joinCommands } from './join.ts';
-import { type LeaveCommand, leaveCommands } from './leave.ts';
-import { type MoveCommand, moveCommands } from './move.ts';
-import { type MoveControlCommand, moveControlCommands } from './move-control.ts';
-import { type PolicyCommand, policyCommands } from './policy.ts';
-import { type RebalanceCommand, rebalanceCommands } from './rebalance.ts';
-import { backupCommands, type RecordBackupCommand } from './record-backup.ts';
-import { formatCommands, type SetFormatCommand } from './set-format.ts';
-import { type ReportCommand, reportCommands } from './settle.ts';
+import { joinCommands } from './join.ts';
+import { leaveCommands } from './leave.ts';
+import { moveCommands } from './move.ts';
+import { moveControlCommands } from './move-control.ts';
+import { policyCommands } from './policy.ts';
+import { rebalanceCommands } from './rebalance.ts';
+import { backupCommands } from './record-backup.ts';
+import { formatCommands } from './set-format.ts';
+import { reportCommands } from './settle.ts';
 import type { CommandSpec, CommandSpecs } from './spec.ts';
 
 /** Encodes, decodes and decides the commands of the controller group, each by its `CommandSpec`. */
 
-export type ControllerCommand =
-  | BootstrapCommand
-  | RegisterStoreCommand
-  | SetFormatCommand
-  | JoinCommand
-  | LeaveCommand
-  | MoveCommand
-  | RebalanceCommand
-  | MoveControlCommand
-  | DoubleShardsCommand
-  | GroupSplitCommand
-  | PolicyCommand
-  | ReportCommand
-  | RecordBackupCommand
-  | CompactCommand
-  | ChangeAuthCommand
-  | SetPlacementCommand
-  | DrainCommand
-  | ForgetCommand
-  | RepairCommand
-  | SetReplicasCommand
-  | SetLearnersCommand
-  | ReplaceCommand
-  | CancelReplaceCommand
-  | MembersCommand;
+type CommandOf<Specs> = Specs extends CommandSpecs<infer Command> ? Command : never;
+
+export type ControllerCommand = CommandOf<
+  | typeof bootstrapCommands
+  | typeof storeCommands
+  | typeof formatCommands
+  | typeof joinCommands
+  | typeof leaveCommands
+  | typeof moveCommands
+  | typeof rebalanceCommands
+  | typeof moveControlCommands
+  | typeof doublingCommands
+  | typeof policyCommands
+  | typeof reportCommands
+  | typeof backupCommands
+  | typeof compactCommands
+  | typeof authCommands
+  | typeof placementCommands
+  | typeof drainCommands
+  | typeof forgetCommands
+  | typeof repairCommands
+  | typeof replicaCommands
+  | typeof learnerCommands
+  | typeof replaceCommands
+  | typeof memberCommands
+>;
 
 const specs: CommandSpecs<ControllerCommand> = {
   ...bootstrapCommands,
