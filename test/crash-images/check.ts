@@ -37,8 +37,8 @@ function problemIn(
   guarantees: Guarantees,
 ): string | undefined {
   if (guarantees.isEstablished && identity === undefined) return 'it has lost its identity';
-  const damaged = logStore.damaged().map(groupNameText);
-  if (damaged.length > 0) return `log: corruption in ${damaged.join(', ')}`;
+  const corrupt = logStore.damaged().map(groupNameText);
+  if (corrupt.length > 0) return `log: corruption in ${corrupt.join(', ')}`;
   const logs = logStore.replicas().map(({ group }) => [groupNameText(group), digestOfLog(logStore, group)]);
   const log = guarantees.problem('log', Object.fromEntries(logs));
   if (log !== undefined) return `log: ${log}`;

@@ -8,7 +8,7 @@ const NEVER_QUIESCE = { quiesceMs: 1e9 };
 const SEEDS = [1, 2, 3];
 
 function suspicions({ stores }: HostCluster): number {
-  return stores.reduce((sum, { host }) => sum + must(host.figures().suspicions, 'a count'), 0);
+  return stores.reduce((sum, { host }) => sum + must(host.stats().suspicions, 'a count'), 0);
 }
 
 function stall(cluster: HostCluster, stores: readonly HostStore[], ms: number): void {
@@ -103,7 +103,7 @@ test.each([
     const cluster = new HostCluster(3, tuning);
     let mistaken: HostStore | undefined;
     for (const store of cluster.stores)
-      store.hooks = { rare: { take: (point) => point === 'peer-suspected' && store === mistaken } };
+      store.hooks = { failpoints: { take: (point) => point === 'peer-suspected' && store === mistaken } };
     cluster.withLeader().run(6_000);
     const leader = cluster.leader();
     const { term } = leader.replica().raft;
@@ -123,7 +123,7 @@ describe('on a distant link', () => {
       cluster.run(0.25);
     }
     const last = cluster.leader().propose('last');
-    expect(cluster.until(() => last.fate === 'applied')).toBeLessThan(205);
+    expect(cluster.until(() => last.outcome === 'applied')).toBeLessThan(205);
   });
 
   test('a group elects and keeps a leader although a round trip exceeds the configured election timeout', () => {
@@ -150,8 +150,8 @@ test.each([0.5, 1])(
     const random = new Prng(7);
     const cluster = new HostCluster();
     const { stores, wires } = cluster;
-    const rare = { take: (point: string) => point === 'peer-suspected' && random.chance(rate) };
-    for (const store of stores) store.hooks = { rare };
+    const failpoints = { take: (point: string) => point === 'peer-suspected' && random.chance(rate) };
+    for (const store of stores) store.hooks = { failpoints };
     wires.measureRoundTrip = () => (random.chance(0.5) ? 0 : random.below(60_000));
     cluster.withLeader();
     const writes: Line[] = [];
@@ -162,7 +162,7 @@ test.each([0.5, 1])(
       const isolated = cluster.leaderOf()?.id;
       wires.tap = ({ from, to }) => from !== isolated && to !== isolated;
       for (let step = 0; step < 60; step++) {
-        const acknowledged = writes.findLastIndex(({ fate }) => fate === 'applied');
+        const acknowledged = writes.findLastIndex(({ outcome }) => outcome === 'applied');
         for (const store of stores.filter((each) => each.replica().isLeader)) {
           reads.push({ read: store.look(), acknowledged });
           writes.push(store.propose(`${writes.length}`));
@@ -175,6 +175,6 @@ test.each([0.5, 1])(
     expect(served.filter(({ read, acknowledged }) => Number(read.value) < acknowledged)).toEqual([]);
     // No partition lasted long enough for a correct detector to cause these elections.
     expect(cluster.leader().replica().raft.term).toBeGreaterThan(5);
-    expect(stores.reduce((sum, { host }) => sum + host.figures().leaseReads, 0)).toBeGreaterThan(200);
+    expect(stores.reduce((sum, { host }) => sum + host.stats().leaseReads, 0)).toBeGreaterThan(200);
   },
 );

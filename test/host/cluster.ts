@@ -62,7 +62,7 @@ class QuickHash implements Hasher {
 
 export interface StoreHooks {
   readonly journal?: typeof Journal;
-  readonly rare?: Failpoints;
+  readonly failpoints?: Failpoints;
   readonly logStore?: (store: LogStore) => LogStore;
   readonly stateStore?: (store: StateStore) => StateStore;
 }
@@ -119,7 +119,7 @@ export class HostStore {
         timers,
         random: new Prng(this.#cluster.seed).fork(`${this.id} ${++this.#startCount}`),
         hasher: new QuickHash(),
-        rare: this.hooks.rare,
+        failpoints: this.hooks.failpoints,
         logStore: this.hooks.logStore?.(this.log) ?? this.log,
         stateStore: state,
         links: wires.attach(this.id, this.incarnation, timers),
@@ -296,8 +296,8 @@ export class HostCluster {
   /** Proposes at the leader and waits until it is applied there. */
   write(text: string, gid = 1): Line {
     const line = this.leader(gid).propose(text, gid);
-    this.until(() => line.fate !== 'open');
-    if (line.fate !== 'applied') throw new Error(`"${text}" was ${line.fate}`);
+    this.until(() => line.outcome !== 'open');
+    if (line.outcome !== 'applied') throw new Error(`"${text}" was ${line.outcome}`);
     return line;
   }
 

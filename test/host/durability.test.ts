@@ -168,14 +168,14 @@ describe('acknowledged writes', () => {
       const cluster = new HostCluster(3, { logKeepBytes: 400 }, seed).withLeader();
       const random = new Prng(seed);
       const applied: string[] = [];
-      const lines: { readonly text: string; readonly fate: string }[] = [];
+      const lines: { readonly text: string; readonly outcome: string }[] = [];
       for (let round = 0; round < 15; round++) {
         for (let at = 0; at < 8; at++) {
           const leader = cluster.leaderOf();
           if (leader !== undefined) lines.push(leader.propose(`${round}-${at}`));
           cluster.run(random.below(3));
         }
-        for (const line of lines.splice(0)) if (line.fate === 'applied') applied.push(line.text);
+        for (const line of lines.splice(0)) if (line.outcome === 'applied') applied.push(line.text);
         const all = random.below(3) === 0;
         const victims = all ? cluster.stores : [cluster.stores[random.below(3)] as HostStore];
         for (const victim of victims) victim.powerCut((pending) => random.below(pending + 1));
@@ -198,8 +198,8 @@ describe('acknowledged writes', () => {
     const line = leader.propose('a');
     cluster.run(100);
     expect(leader.replica().raft.commitIndex).toBe(leader.replica().raft.lastIndex);
-    expect(line.fate).toBe('open');
-    cluster.until(() => line.fate === 'applied');
+    expect(line.outcome).toBe('open');
+    cluster.until(() => line.outcome === 'applied');
   });
 
   test('proposals of a partitioned leader are reported as lost and never applied', () => {
@@ -211,13 +211,13 @@ describe('acknowledged writes', () => {
     cluster.until(() => cluster.stores.some((store) => store !== old && store.replica().isServing));
     const next = cluster.stores.find((store) => store !== old && store.replica().isServing) as HostStore;
     const kept = next.propose('kept');
-    cluster.until(() => kept.fate === 'applied');
-    cluster.until(() => lost.fate !== 'open');
-    expect(lost.fate).toBe('lost');
+    cluster.until(() => kept.outcome === 'applied');
+    cluster.until(() => lost.outcome !== 'open');
+    expect(lost.outcome).toBe('lost');
     cluster.wires.heal();
     expect(cluster.settle()).toEqual(['kept']);
     expect(old.lines()).toEqual(['kept']);
-    expect(old.propose('no').fate).toBe('not-leader');
+    expect(old.propose('no').outcome).toBe('not-leader');
   });
 });
 
@@ -241,7 +241,7 @@ describe('storage failures', () => {
       expect(faulty.fatal[0]).toMatch(/^70 a log commit failed: /);
       expect(after).toBe(0);
       expect(faulty.state.pendingCommits).toBeLessThanOrEqual(transactions);
-      if (who === 'leader') expect(line.fate).not.toBe('applied');
+      if (who === 'leader') expect(line.outcome).not.toBe('applied');
     }
   });
 
@@ -284,10 +284,10 @@ describe('storage failures', () => {
     cluster.run(950);
     waiting.push(leader.propose('b'));
     cluster.run(200);
-    expect(leader.propose('c')).toMatchObject({ fate: 'overloaded' });
+    expect(leader.propose('c')).toMatchObject({ outcome: 'overloaded' });
     waiting.push(leader.propose('of a group that has not waited', 2));
     leader.state.resume();
-    cluster.until(() => waiting.every(({ fate }) => fate === 'applied'));
+    cluster.until(() => waiting.every(({ outcome }) => outcome === 'applied'));
     cluster.write('d');
   });
 
@@ -385,7 +385,7 @@ test('while a majority of disks is full, the leader accepts and commits only spa
   for (const follower of cluster.followers()) follower.freeBytes = hostTuning.diskFullBytes - 1;
   // The followers report it at their next tick.
   cluster.run(200);
-  expect(cluster.leader().propose('large').fate).toBe('overloaded');
+  expect(cluster.leader().propose('large').outcome).toBe('overloaded');
   cluster.write('-before');
   expect(cluster.settle()).toEqual(['before', '-before']);
 
@@ -401,7 +401,7 @@ test('while a majority of disks is full, the leader accepts and commits only spa
   for (const store of cluster.stores) store.freeBytes = store === next ? 1e12 : hostTuning.diskFullBytes - 1;
   // This still holds after the group has been idle for a long time.
   cluster.run(10_000);
-  expect(cluster.leader().propose('large').fate).toBe('overloaded');
+  expect(cluster.leader().propose('large').outcome).toBe('overloaded');
   for (const follower of cluster.followers()) follower.freeBytes = 2 * hostTuning.diskFullBytes;
   cluster.run(200);
   cluster.write('after');

@@ -34,7 +34,7 @@ export class Journal implements GroupMachine {
     key.set(this.#prefix);
     new DataView(key.buffer).setUint32(this.#prefix.length, index);
     const text = decoder.decode(data);
-    if (text === POISON) throw new CorruptionError('this entry meets damaged state');
+    if (text === POISON) throw new CorruptionError('this entry meets corrupt state');
     this.#store.put(key, data);
     this.lines.push(text);
     out?.u53(index);
@@ -82,7 +82,7 @@ export type ProposalOutcome = 'open' | 'applied' | 'lost' | 'not-leader' | 'over
 export class Line implements Proposal {
   readonly text: string;
   readonly data: Uint8Array;
-  fate: ProposalOutcome = 'open';
+  outcome: ProposalOutcome = 'open';
   index = 0;
   why = '';
   prepared = 0;
@@ -118,9 +118,9 @@ export class Line implements Proposal {
     this.#settle('lost');
   }
 
-  #settle(fate: ProposalOutcome): void {
-    if (this.fate !== 'open') throw new Error(`"${this.text}" was ${this.fate} and is now ${fate}`);
-    this.fate = fate;
+  #settle(outcome: ProposalOutcome): void {
+    if (this.outcome !== 'open') throw new Error(`"${this.text}" was ${this.outcome} and is now ${outcome}`);
+    this.outcome = outcome;
   }
 }
 

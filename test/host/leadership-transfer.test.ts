@@ -35,7 +35,7 @@ function writeWhileTransferring({ cluster, leader }: Three, ms: number, requestT
     cluster.run(25);
     const line = (cluster.leaderOf() ?? leader).propose('a');
     cluster.run(25);
-    if (line.fate !== 'applied') failedMs += 50;
+    if (line.outcome !== 'applied') failedMs += 50;
   }
   return failedMs;
 }

@@ -21,9 +21,9 @@ function answered(cluster: HostCluster, look: JournalRead): JournalRead {
 
 /** Reads at the leader and returns how the read was confirmed. */
 function readHow(cluster: HostCluster, store: HostStore): 'lease' | 'round' {
-  const before = store.host.figures().leaseReads;
+  const before = store.host.stats().leaseReads;
   answered(cluster, store.look());
-  return store.host.figures().leaseReads > before ? 'lease' : 'round';
+  return store.host.stats().leaseReads > before ? 'lease' : 'round';
 }
 
 function cut(cluster: HostCluster, stores: readonly HostStore[], others: readonly HostStore[]): void {
@@ -137,7 +137,7 @@ describe('the lease', () => {
     const look = next.look();
     cluster.run(200);
     expect(look.isDone).toBe(false);
-    expect(next.host.figures().leaseReads).toBe(0);
+    expect(next.host.stats().leaseReads).toBe(0);
     cluster.wires.tap = () => true;
     expect(answered(cluster, look).value).toBe('a');
   });
@@ -199,11 +199,11 @@ describe('the lease', () => {
     const leader = cluster.leader();
     leader.pause();
     cluster.run(160);
-    const before = leader.host.figures().leaseReads;
+    const before = leader.host.stats().leaseReads;
     const look = leader.look();
     leader.resume();
     cluster.until(() => look.isDone);
-    expect(leader.host.figures().leaseReads).toBe(before);
+    expect(leader.host.stats().leaseReads).toBe(before);
     cluster.run(200);
     expect(readHow(cluster, cluster.leader())).toBe('lease');
   });
@@ -216,11 +216,11 @@ describe('the lease', () => {
       const leader = cluster.leader();
       leader.pause();
       cluster.run(101);
-      const before = leader.host.figures().leaseReads;
+      const before = leader.host.stats().leaseReads;
       const look = leader.look();
       leader.resume();
       cluster.until(() => look.isDone);
-      expect(leader.host.figures().leaseReads).toBe(before);
+      expect(leader.host.stats().leaseReads).toBe(before);
     }
   });
 
@@ -243,7 +243,7 @@ describe('the lease', () => {
     cluster.write('a');
     cluster.run(200);
     const leader = cluster.leader();
-    const before = leader.host.figures().leaseReads;
+    const before = leader.host.stats().leaseReads;
     // The monotonic clock stops during a suspension; only the wall clock reveals it.
     let steps = 1;
     const look = leader.look(1, () => {
@@ -251,7 +251,7 @@ describe('the lease', () => {
     });
     cluster.until(() => look.isDone);
     expect(look.evaluations).toBe(2);
-    expect(leader.host.figures().leaseReads).toBe(before);
+    expect(leader.host.stats().leaseReads).toBe(before);
   });
 
   test('ends when TimeoutNow is sent and is not renewed in that term if the transfer fails', () => {
@@ -329,7 +329,7 @@ describe('no stale read', () => {
       cluster.until(() => cluster.stores.some((store) => store !== old && store.replica().isServing));
       const next = cluster.stores.find((store) => store !== old && store.replica().isServing) as HostStore;
       const line = next.propose('new');
-      cluster.until(() => line.fate === 'applied');
+      cluster.until(() => line.outcome === 'applied');
       const look = old.look();
       cluster.run(50);
       expect(look.value).toBeUndefined();
@@ -359,7 +359,7 @@ describe('no stale read', () => {
       const other = [candidate, follower].find((store) => store.replica().isServing);
       if (other === undefined) continue;
       const line = other.propose('new');
-      cluster.until(() => line.fate !== 'open');
+      cluster.until(() => line.outcome !== 'open');
       const look = leader.look();
       cluster.run(0);
       expect(look.value).toBeUndefined();
@@ -489,7 +489,7 @@ describe('no stale read', () => {
     cluster.run(600);
     expect(cluster.followers().map((store) => store.lines())).toEqual([['a'], ['a']]);
     expect(age()).toBeGreaterThan(600);
-    cluster.until(() => line.fate === 'applied');
+    cluster.until(() => line.outcome === 'applied');
     expect(age()).toBeLessThan(120);
   });
 

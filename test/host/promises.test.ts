@@ -35,7 +35,7 @@ function expectNoStaleRead(cluster: HostCluster, old: HostStore): void {
     const next = cluster.stores.find((store) => store !== old && store.replica().isServing);
     if (next === undefined) continue;
     const line = next.propose('new');
-    while (line.fate === 'open') cluster.run(0.25);
+    while (line.outcome === 'open') cluster.run(0.25);
     const look = old.look();
     cluster.run(0);
     expect(look.value).toBeUndefined();

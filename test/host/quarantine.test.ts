@@ -85,7 +85,7 @@ describe('corruption quarantines only the affected replica', () => {
     const look = faulty.look(1);
     cluster.run(0);
     expect(look.refusal).toEqual({ kind: 'not-leader' });
-    expect(open.fate).not.toBe('open');
+    expect(open.outcome).not.toBe('open');
     expect(faulty.replica(1).isLeader).toBe(false);
     expect(faulty.leaderships.at(-1)).toMatch(/^1.* false$/);
     expect(faulty.replica(2).broken).toBeUndefined();
@@ -105,7 +105,7 @@ describe('corruption quarantines only the affected replica', () => {
     const open = faulty.propose('open', 1);
     cluster.run(0);
     expect(faulty.replica(1).broken).toMatch(/checksum/);
-    expect([open.fate, faulty.host.figures().uncommittedBytes]).toEqual(['lost', 0]);
+    expect([open.outcome, faulty.host.stats().uncommittedBytes]).toEqual(['lost', 0]);
   });
 
   test('when a confirmed read detects it on a follower; every read gets a response', () => {
@@ -262,7 +262,7 @@ describe('a replica', () => {
     const line = leader.propose('a');
     cluster.run(500);
     expect(leader.replica().raft.commitIndex).toBe(commit);
-    expect(line.fate).not.toBe('applied');
+    expect(line.outcome).not.toBe('applied');
   });
 
   test('survives malformed peer frames of every kind', () => {

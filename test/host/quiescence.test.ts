@@ -79,17 +79,17 @@ describe('an idle group', () => {
   test('has no lease: its next read is confirmed by a quorum, and the one after that is not', () => {
     const cluster = idle();
     const leader = cluster.leader();
-    const before = leader.host.figures();
+    const before = leader.host.stats();
     const read = (): void => {
       const look = leader.look();
       cluster.until(() => look.isDone);
       expect(look.value).toBe('a');
     };
     read();
-    expect(leader.host.figures().indexReads).toBe(before.indexReads + 1);
+    expect(leader.host.stats().indexReads).toBe(before.indexReads + 1);
     cluster.run(200);
     read();
-    expect(leader.host.figures().leaseReads).toBe(before.leaseReads + 1);
+    expect(leader.host.stats().leaseReads).toBe(before.leaseReads + 1);
   });
 
   test('keeps sending heartbeats while a member is down or behind', () => {
@@ -161,7 +161,7 @@ describe('an idle group', () => {
     // The hang goes undetected, which is harmless while there are no requests.
     cluster.run(60_000);
     expect(others.map((store) => store.replica().quiet.isQuiesced)).toEqual([true, true]);
-    for (const store of others) expect(store.propose('b').fate).toBe('not-leader');
+    for (const store of others) expect(store.propose('b').outcome).toBe('not-leader');
     expect(cluster.until(() => others.some((store) => store.replica().isServing))).toBeLessThan(5_000);
     hung.resume();
     cluster.run(200);
@@ -188,7 +188,7 @@ describe('an idle group', () => {
     cluster.run(2 * QUIESCE_MS);
     const stale = (): number => follower?.replica().stalenessMs(cluster.time.monoMs()) ?? 0;
     expect(stale()).toBeGreaterThan(1_000);
-    follower?.host.rouse(follower.replica());
+    follower?.host.wake(follower.replica());
     cluster.run(100);
     expect(stale()).toBeLessThan(100);
   });
@@ -198,7 +198,7 @@ describe('an idle group', () => {
     cluster.run(20_000);
     const follower = must(cluster.followers()[0], 'a follower');
     expect(follower.replica().quiet.isQuiesced).toBe(true);
-    follower.host.rouse(follower.replica());
+    follower.host.wake(follower.replica());
     cluster.run(400);
     expect(follower.host.stalenessMs(follower.replica())).toBeLessThan(270);
   });

@@ -97,22 +97,22 @@ describe('a removed replica', () => {
     const waiting = leader.propose('not taken yet', 1);
     const look = leader.look(1);
     const end = destroy(leader);
-    expect(waiting.fate).toBe('not-leader');
-    expect(proposed.fate).toBe('lost');
+    expect(waiting.outcome).toBe('not-leader');
+    expect(proposed.outcome).toBe('lost');
     expect(look.refusal).toEqual({ kind: 'not-leader' });
     expect(leader.leaderships.at(-1)).toBe('1.1 false');
     expect(leader.host.replica(1)).toBeUndefined();
     const late = leader.host;
-    const fate = { refused: false };
+    const seen = { refused: false };
     late.read(replica, {
       evaluate() {},
       deliver() {},
       refused: () => {
-        fate.refused = true;
+        seen.refused = true;
       },
       expired: () => false,
     });
-    expect(fate.refused).toBe(true);
+    expect(seen.refused).toBe(true);
     expect(late.isSureToLead(replica)).toBe(false);
     const said = new Set<number>();
     cluster.wires.tap = (frame) => {

@@ -76,7 +76,7 @@ test('an up-to-date group does not queue behind lagging groups', () => {
   cluster.run(100);
   while (gids.some((gid) => lacks(gid) > 0)) {
     const line = cluster.leader(pair).propose('small', pair);
-    waits.push(cluster.until(() => line.fate === 'applied', 300_000));
+    waits.push(cluster.until(() => line.outcome === 'applied', 300_000));
   }
   expect(Math.max(...waits)).toBeLessThan(600);
 });
@@ -136,7 +136,7 @@ test('a slow log is kept busy without retransmission, and a small write waits fo
   cluster.run(100);
   while (!gids.every(hasAll)) {
     const line = cluster.leader(pair).propose('small', pair);
-    waits.push(cluster.until(() => line.fate === 'applied'));
+    waits.push(cluster.until(() => line.outcome === 'applied'));
   }
   expect(Math.max(...waits)).toBeLessThan(500);
   expect(cluster.time.monoMs() - begin).toBeLessThan(1.1 * idealMs);
@@ -162,7 +162,7 @@ test('losing a whole store window blocks other groups for at most an election ti
   cluster.run(20);
   cluster.wires.tap = () => true;
   const line = s1.propose('small', pair);
-  expect(cluster.until(() => line.fate === 'applied')).toBeLessThan(hostTuning.electionMs + 100);
+  expect(cluster.until(() => line.outcome === 'applied')).toBeLessThan(hostTuning.electionMs + 100);
 });
 
 test('appends generated while a store is down do not count against its window', () => {
@@ -173,7 +173,7 @@ test('appends generated while a store is down do not count against its window', 
   cluster.run(200);
   cluster.store('s3').start();
   const line = s1.propose('small', pair);
-  expect(cluster.until(() => line.fate === 'applied')).toBeLessThan(200);
+  expect(cluster.until(() => line.outcome === 'applied')).toBeLessThan(200);
 });
 
 test('the first appends to a restarted store count against its window', () => {

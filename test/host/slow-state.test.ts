@@ -34,7 +34,7 @@ function load(cluster: HostCluster, ms: number): number {
   for (let at = 0; at < ms; at += WRITE_MS) {
     const line = cluster.leaderOf()?.propose(LINE);
     cluster.run(WRITE_MS);
-    if (line?.fate === 'applied') applied++;
+    if (line?.outcome === 'applied') applied++;
   }
   return (applied * WRITE_MS) / ms;
 }
@@ -48,7 +48,7 @@ describe('a store whose state is slower than its writers', () => {
     expect(cluster.leader()).toBe(slow);
     load(cluster, 10_000);
     expect(load(cluster, 10_000)).toBe(1);
-    expect(cluster.stores.filter(({ host }) => host.figures().isStateSlow)).toEqual([slow]);
+    expect(cluster.stores.filter(({ host }) => host.stats().isStateSlow)).toEqual([slow]);
     expect(slow.events.filter((event) => event.startsWith('slow-state'))).toHaveLength(1);
   });
 
@@ -72,7 +72,7 @@ describe('a store whose state is slower than its writers', () => {
     slow.host.placement.avoid(new Set(), new Map([[1, leaving.replica().raftId]]));
     slowDown(cluster, slow);
     load(cluster, 30_000);
-    expect([slow.host.figures().isStateSlow, leaving.leaderships]).toEqual([true, []]);
+    expect([slow.host.stats().isStateSlow, leaving.leaderships]).toEqual([true, []]);
   });
 
   test('transfers even to an avoided store when its state hangs', () => {
@@ -116,7 +116,7 @@ describe('a store whose state is slower than its writers', () => {
     // Each entry exceeds the Raft core's apply batch size.
     for (let at = 0; at < 4; at++) leader.propose('x'.repeat(300_000));
     cluster.run(SYNC_MS + 200);
-    expect(leader.propose('a')).toMatchObject({ fate: 'overloaded' });
+    expect(leader.propose('a')).toMatchObject({ outcome: 'overloaded' });
   });
 });
 
@@ -139,8 +139,8 @@ test('a permanent backlog rejects no writes if no entry waits for a second', () 
   const lines = Array.from({ length: 25 }, () => leader.propose(LINE));
   for (let ms = 0; ms < 3_000; ms += 10) {
     cluster.run(10);
-    const open = lines.filter(({ fate }) => fate === 'open').length;
+    const open = lines.filter(({ outcome }) => outcome === 'open').length;
     for (let at = open; at < 25; at++) lines.push(leader.propose(LINE));
   }
-  expect(new Set(lines.map(({ fate }) => fate))).toEqual(new Set(['applied', 'open']));
+  expect(new Set(lines.map(({ outcome }) => outcome))).toEqual(new Set(['applied', 'open']));
 });

@@ -7,20 +7,20 @@ describe('a host reports', () => {
     const cluster = new HostCluster().withLeader();
     cluster.run(500);
     const [leader, followers] = [cluster.leader(), cluster.followers()];
-    const before = followers.map((store) => store.host.figures().leaderChanges);
-    const counted = followers.map((store) => store.host.figures().electionMs.count);
+    const before = followers.map((store) => store.host.stats().leaderChanges);
+    const counted = followers.map((store) => store.host.stats().electionMs.count);
     leader.crash();
     cluster.until(() => cluster.leaderOf() !== undefined);
     cluster.run(200);
     const winner = cluster.leader();
-    const figures = winner.host.figures();
-    expect([figures.electionsStarted, figures.electionsWon]).toEqual([1, 1]);
-    expect(cluster.followers()[0]?.host.figures().electionsWon).toBe(0);
-    expect(followers.map((store) => store.host.figures().leaderChanges)).toEqual(
+    const stats = winner.host.stats();
+    expect([stats.electionsStarted, stats.electionsWon]).toEqual([1, 1]);
+    expect(cluster.followers()[0]?.host.stats().electionsWon).toBe(0);
+    expect(followers.map((store) => store.host.stats().leaderChanges)).toEqual(
       before.map((count) => count + 1),
     );
     for (const [at, store] of followers.entries()) {
-      const { electionMs } = store.host.figures();
+      const { electionMs } = store.host.stats();
       expect(electionMs.count).toBe((counted[at] as number) + 1);
       expect(electionMs.sum).toBeLessThan(500);
     }
@@ -32,24 +32,24 @@ describe('a host reports', () => {
     const follower = must(cluster.followers()[0], 'a follower');
     const { raft } = follower.replica();
     const { term, leaderId } = raft;
-    const before = follower.host.figures().leaderChanges;
+    const before = follower.host.stats().leaderChanges;
     cluster.wires.isolate(follower.id);
     cluster.until(() => raft.leaderId === 0);
     cluster.wires.heal();
     cluster.until(() => raft.leaderId === leaderId);
     cluster.run(200);
-    expect([raft.term, follower.host.figures().leaderChanges]).toEqual([term, before]);
+    expect([raft.term, follower.host.stats().leaderChanges]).toEqual([term, before]);
   });
 
   test('commit latency, sampled one write at a time', () => {
     const cluster = new HostCluster().withLeader();
     for (const store of cluster.stores) store.diskMs = 40;
     const leader = cluster.leader();
-    const { commitMs, logSyncMs } = leader.host.figures();
+    const { commitMs, logSyncMs } = leader.host.stats();
     const [commits, before] = [commitMs.count, commitMs.sum];
     const syncs = logSyncMs.sum;
     const lines = Array.from({ length: 50 }, (_, at) => leader.propose(`${at}`));
-    cluster.until(() => lines.every((line) => line.fate === 'applied'));
+    cluster.until(() => lines.every((line) => line.outcome === 'applied'));
     expect(commitMs.count).toBe(commits + 1);
     expect(commitMs.sum - before).toBeGreaterThanOrEqual(40);
     expect(commitMs.sum - before).toBeLessThan(60);
@@ -81,7 +81,7 @@ describe('a host reports', () => {
     for (let at = 0; at < 200; at++) cluster.write(`line ${at}`);
     away?.start();
     cluster.settle();
-    cluster.until(() => cluster.leader().host.figures().snapshotsSent === 1);
-    expect(away?.host.figures().snapshotsInstalled).toBe(1);
+    cluster.until(() => cluster.leader().host.stats().snapshotsSent === 1);
+    expect(away?.host.stats().snapshotsInstalled).toBe(1);
   });
 });

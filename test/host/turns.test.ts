@@ -21,12 +21,12 @@ test('apply pauses at the replay limit and resumes once the state is durable', (
   store.state.stall();
   const lines = Array.from({ length: 20 }, (_, at) => store.propose(`${at} ${'x'.repeat(500)}`));
   cluster.run(40);
-  const applied = lines.filter(({ fate }) => fate === 'applied').length;
+  const applied = lines.filter(({ outcome }) => outcome === 'applied').length;
   expect(applied).toBeGreaterThan(0);
   expect(applied).toBeLessThan(20);
   store.state.resume();
   cluster.run(20);
-  expect(lines.every(({ fate }) => fate === 'applied')).toBe(true);
+  expect(lines.every(({ outcome }) => outcome === 'applied')).toBe(true);
 });
 
 test('every group makes progress under a small per-turn apply budget', () => {
@@ -36,7 +36,7 @@ test('every group makes progress under a small per-turn apply budget', () => {
   cluster.until(() => gids.every((gid) => cluster.leaderOf(gid) !== undefined));
   const lines = gids.map((gid) => cluster.leader(gid).propose('y'.repeat(900), gid));
   cluster.run(20);
-  expect(lines.every(({ fate }) => fate === 'applied')).toBe(true);
+  expect(lines.every(({ outcome }) => outcome === 'applied')).toBe(true);
 });
 
 test('the uncommitted bytes limit of a store covers all its groups, even within one turn', () => {
@@ -47,14 +47,14 @@ test('the uncommitted bytes limit of a store covers all its groups, even within 
   const store = cluster.leader(1);
   const first = store.propose('x'.repeat(600), 1);
   const second = store.propose('x'.repeat(600), 2);
-  expect(second.fate).toBe('overloaded');
+  expect(second.outcome).toBe('overloaded');
   expect(second.why).toContain('uncommitted');
-  cluster.until(() => first.fate === 'applied');
+  cluster.until(() => first.outcome === 'applied');
   // Neither applied nor refused proposals leak budget.
   for (let at = 0; at < 10; at++) {
     const line = store.propose('x'.repeat(900), 2);
     store.propose('x'.repeat(900), 1);
-    cluster.until(() => line.fate === 'applied');
+    cluster.until(() => line.outcome === 'applied');
   }
 });
 
@@ -62,9 +62,9 @@ test('a proposal that meets corruption during apply is reported as lost', () => 
   const cluster = new HostCluster().withLeader();
   const leader = cluster.leader();
   const lines = ['before', POISON, 'after'].map((text) => leader.propose(text));
-  cluster.until(() => lines.every(({ fate }) => fate !== 'open'));
-  expect(lines.map(({ fate }) => fate)).toEqual(['applied', 'lost', 'lost']);
-  expect(leader.replica().broken).toMatch(/damaged state/);
+  cluster.until(() => lines.every(({ outcome }) => outcome !== 'open'));
+  expect(lines.map(({ outcome }) => outcome)).toEqual(['applied', 'lost', 'lost']);
+  expect(leader.replica().broken).toMatch(/corrupt state/);
   expect(leader.fatal).toEqual([]);
 });
 

@@ -127,7 +127,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     return other;
   }
 
-  test('names the stores that are too old to report the figures', async () => {
+  test('names the stores that are too old to report the stats', async () => {
     const keys = lastView.owners.map((_, shard) => (shard === 0 ? 1_234 : null));
     const counters = lastView.counters?.filter(({ storeId }) => storeId === 's1') ?? [];
     await using other = await pageShowing({ ...lastView, keys, counters });

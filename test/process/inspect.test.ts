@@ -110,8 +110,8 @@ test('inspect shows the readable parts of a corrupt directory, reports the corru
   const before = fingerprint(changed);
   const found = await flotilla(['inspect', 'state', changed]);
   expect(found.code).toBe(2);
-  expect(found.out).toMatch(/^ {2}DAMAGED: records or sessions were lost; .*: \d+/m);
-  expect(found.out).toMatch(/^ {2}DAMAGED: values that are unreadable or fail their checksum: \d+$/m);
+  expect(found.out).toMatch(/^ {2}CORRUPT: records or sessions were lost; .*: \d+/m);
+  expect(found.out).toMatch(/^ {2}CORRUPT: values that are unreadable or fail their checksum: \d+$/m);
   expect(found.out.match(/ serving /g)).toHaveLength(64);
   expect(found.out).not.toContain('secret');
   expect((await flotilla(['inspect', 'log', changed])).code).toBe(0);
@@ -130,7 +130,7 @@ test.each<[string, (data: string) => void, RegExp]>([
   [
     'a corrupt catalog',
     (data) => writeFileSync(join(data, CATALOG), readFileSync(join(data, CATALOG)).fill(0xa5, 8_192)),
-    /DAMAGED: .*tables: the data file is corrupt/,
+    /CORRUPT: .*tables: the data file is corrupt/,
   ],
 ])('inspect and dump report %s', async (_, corrupt, message) => {
   const data = copyOfStopped();

@@ -69,16 +69,16 @@ test('the backup and restore guides work, and unusable backups and targets are r
 
   const port = await freePorts(1);
   const target = `127.0.0.1:${port}`;
-  const refuseDamagedCopies = async (): Promise<void> => {
+  const refuseCorruptCopies = async (): Promise<void> => {
     const faults: Record<string, (copy: string) => void> = {
       'it has 10 of': (copy) => truncateSync(join(copy, full, 'shard-0063.records'), 10),
       'which is missing': (copy) => rmSync(join(copy, full), { recursive: true }),
       'is incomplete': (copy) => rmSync(join(copy, incremental, 'manifest.json')),
     };
-    for (const [text, damage] of Object.entries(faults)) {
+    for (const [text, corrupt] of Object.entries(faults)) {
       const copy = temporaryDirectory();
       cpSync(backups, copy, { recursive: true });
-      damage(copy);
+      corrupt(copy);
       for (const command of [['backup', 'verify'], ['restore']])
         expect(await call([...command, copy, '--id', incremental, '--endpoints', target])).toMatchObject(
           refusal(text),
@@ -97,7 +97,7 @@ test('the backup and restore guides work, and unusable backups and targets are r
   const targetShell = { ...shell, env: { ...shell.env, FLOTILLA_ENDPOINTS: target } };
   for (const step of stepsOf('operations/restore.md')) {
     if (step.command.startsWith('flotilla restore')) {
-      await refuseDamagedCopies();
+      await refuseCorruptCopies();
       await refuseOccupiedTarget();
     }
     await runStep({ ...step, command: step.command.replace('7401', String(port)) }, targetShell);
@@ -128,7 +128,7 @@ test("the commands in the alert's runbook reset the backup age", async () => {
   );
 });
 
-test('a damaged backup starts no cluster, and is not used as a base', async () => {
+test('a corrupt backup starts no cluster, and is not used as a base', async () => {
   const backups = temporaryDirectory();
   const { id } = await backUp(backups);
   rmSync(join(backups, id, 'shard-0000.records'));
@@ -140,7 +140,7 @@ test('a damaged backup starts no cluster, and is not used as a base', async () =
   expect(await source.run(['backup', 'create', backups, '--incremental'])).toMatchObject({
     code: 0,
     out: expect.stringMatching(/^created full backup/),
-    err: expect.stringContaining(`backup ${id} is damaged`),
+    err: expect.stringContaining(`backup ${id} is corrupt`),
   });
   expect(readdirSync(backups)).toHaveLength(2);
 });

@@ -95,7 +95,7 @@ class Rig {
   }
 
   stats(store = 's1') {
-    return must(this.cluster.store(store).node?.figures().backups, 'the stats');
+    return must(this.cluster.store(store).node?.stats().backups, 'the stats');
   }
 }
 

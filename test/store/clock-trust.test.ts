@@ -41,7 +41,7 @@ test.each([
   cluster.run(15_000);
   for (const { node, events } of cluster.stores) {
     expect(events.filter((line) => line.startsWith('clock-off'))).toEqual([]);
-    expect(Math.abs(node.figures().clockAheadMs)).toBeLessThan(1);
+    expect(Math.abs(node.stats().clockAheadMs)).toBeLessThan(1);
   }
 });
 
@@ -49,7 +49,7 @@ test('a TTL lasts when half of the clocks are set back and their stores then sto
   const cluster = withFarStores();
   for (const id of FAR) cluster.store(id).wallOffsetMs = -12_000;
   cluster.run(16_000);
-  expect(cluster.store('s1').node.figures().clockAheadMs).toBeCloseTo(12_000, -1);
+  expect(cluster.store('s1').node.stats().clockAheadMs).toBeCloseTo(12_000, -1);
   expectFullTtl(cluster, () => {
     for (const id of FAR) cluster.store(id).crash();
   });

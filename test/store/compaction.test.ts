@@ -97,7 +97,7 @@ test('a compaction reports its progress and result, and a repeated request follo
   expect(send('compaction', { store: 's2', id })).toMatchObject([
     { result: { phase: 'done', bytesBefore: 15 * MIB, bytesAfter: 10 * MIB } },
   ]);
-  expect(cluster.store('s2').node.figures().compaction).toMatchObject({
+  expect(cluster.store('s2').node.stats().compaction).toMatchObject({
     isRunning: true,
     results: { done: 1, failed: 0 },
     reclaimedBytes: 5 * MIB,

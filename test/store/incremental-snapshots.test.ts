@@ -63,7 +63,7 @@ test('a returning replica receives only parts of the shard that differs', () => 
   expectCaughtUp(cluster);
   expect([...shards]).toEqual([CHANGED_SHARD, GROUP_SHARD]);
   expect(bytes).toBeLessThan(40_000);
-  expect(cluster.store('s4').node.host.figures().snapshotReusedBytes).toBeGreaterThan(2_000_000);
+  expect(cluster.store('s4').node.host.stats().snapshotReusedBytes).toBeGreaterThan(2_000_000);
 });
 
 test('a replica that stopped in the middle of a split catches up after the doubling', () => {
@@ -80,7 +80,7 @@ test('a replica that stopped in the middle of a split catches up after the doubl
   store.start();
   expect(isSplitting()).toBe(true);
   expectCaughtUp(cluster);
-  expect(store.node.host.figures().snapshotReusedBytes).toBeGreaterThan(0);
+  expect(store.node.host.stats().snapshotReusedBytes).toBeGreaterThan(0);
 });
 
 test('a crash at any point leaves the old or the new state', () => {
@@ -126,8 +126,8 @@ test.each(['snapshotSummary', 'snapshotSummaryReply', 'snapshotChunk'] as const)
     cluster.store('s4').start();
     let seen = 0;
     for (const store of cluster.stores) tap(store, (kind) => kind !== FrameKind[name] || seen++ > 0);
-    cluster.until(() => cluster.store('s4').node.host.figures().snapshotsInstalled === 1, 3_000);
-    expect(cluster.leader(1).node.host.figures().snapshotsFailed).toBeGreaterThan(0);
+    cluster.until(() => cluster.store('s4').node.host.stats().snapshotsInstalled === 1, 3_000);
+    expect(cluster.leader(1).node.host.stats().snapshotsFailed).toBeGreaterThan(0);
     expectCaughtUp(cluster);
   },
 );

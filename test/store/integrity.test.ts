@@ -114,7 +114,7 @@ describe('a healthy cluster', () => {
     const cluster = startCluster({ scrubIntervalMs: 2_000 });
     const replicas = cluster.stores.map((store) => replicaOn(store));
     cluster.until(() => replicas.every(({ quiet }) => quiet.isQuiesced));
-    const { checks } = cluster.store('s1').node.figures().integrity;
+    const { checks } = cluster.store('s1').node.stats().integrity;
     const before = checks.verified;
     cluster.until(() => checks.verified >= before + 6 || replicas.some(({ quiet }) => !quiet.isQuiesced));
     expect(checks.verified).toBe(before + 6);
@@ -128,7 +128,7 @@ describe('a healthy cluster', () => {
     });
     cluster.fill(RECORDS.map(([key]) => [key, 'x'.repeat(2_000)]));
     const { node, state } = cluster.store('s1');
-    const stats = node.figures().integrity;
+    const stats = node.stats().integrity;
     cluster.until(() => stats.scrubbedBytes > 0);
     let bytes = stats.scrubbedBytes;
     const tookMs = cluster.until(() => {
@@ -144,7 +144,7 @@ describe('a healthy cluster', () => {
   test('is not scrubbed if the interval is 0', () => {
     const cluster = startCluster({ scrubIntervalMs: 0 });
     cluster.run(5_000);
-    expect(cluster.store('s1').node.figures().integrity.scrubbedBytes).toBe(0);
+    expect(cluster.store('s1').node.stats().integrity.scrubbedBytes).toBe(0);
   });
 });
 
@@ -154,7 +154,7 @@ describe('a minority replica is rebuilt', () => {
     const leader = cluster.leader(1);
     corruptRecord(leader);
     expectRebuilt(cluster, leader.id);
-    expect(leader.node.figures().integrity).toMatchObject({ rebuilds: 1, checks: { corrupt: 1 } });
+    expect(leader.node.stats().integrity).toMatchObject({ rebuilds: 1, checks: { corrupt: 1 } });
   });
 
   test.each([

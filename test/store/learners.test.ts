@@ -116,7 +116,7 @@ describe('a read replica', () => {
     write();
     setLearners(cluster, ['s5']);
     expectLearners(cluster, ['s5']);
-    expect(cluster.store('s5').node.host.figures().snapshotsInstalled).toBe(1);
+    expect(cluster.store('s5').node.host.stats().snapshotsInstalled).toBe(1);
     cluster.store('s5').freeBytes = 0;
     cluster.run(1_500);
     write();

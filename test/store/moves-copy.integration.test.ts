@@ -186,20 +186,20 @@ describe('move frames', () => {
     const cluster = twoGroups();
     const { to } = ends(cluster);
     const records = filled(cluster);
-    let damaged = 0;
+    let corrupted = 0;
     for (const store of cluster.stores) {
       onSend(store, (_to, kind, body) => {
         // Corrupt the page before the frame is sealed, so that only the page checksum detects it.
-        if (kind === FrameKind.moveReply && body.length > 500 && damaged < 5) {
+        if (kind === FrameKind.moveReply && body.length > 500 && corrupted < 5) {
           body[400] = (body[400] as number) ^ 1;
-          damaged++;
+          corrupted++;
         }
         return false;
       });
     }
     cluster.move(0, to);
     cluster.settled();
-    expect(damaged).toBe(5);
+    expect(corrupted).toBe(5);
     expect(cluster.lines('move-piece-damaged').length).toBe(5);
     expectAll(cluster, records);
     expect(cluster.lines('move-digest-mismatch')).toEqual([]);

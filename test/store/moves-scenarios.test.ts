@@ -1,5 +1,5 @@
 import { ShardState } from '@flotilla/kv';
-import { decodeMoveStepReply, FrameKind, MoveAnswer, MoveStep, MoveStepStatus, Op } from '@flotilla/wire';
+import { decodeMoveStepResult, FrameKind, MoveAnswer, MoveStep, MoveStepStatus, Op } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { Appender, checkAppenders } from './fixture/appender.ts';
 import { ClusterFixture, type ClusterOptions } from './fixture/cluster.ts';
@@ -185,8 +185,8 @@ test('a move completes when the source loses its quorum before it can report the
   let isFrozen = false;
   const send = leader.links.send.bind(leader.links);
   leader.links.send = (to, lane, kind, body, urgency) => {
-    const reply = kind === FrameKind.moveStepReply ? decodeMoveStepReply(body).reply : undefined;
-    const isLost = reply?.fate === MoveStepStatus.answered && reply.outcome.answer === MoveAnswer.frozen;
+    const reply = kind === FrameKind.moveStepReply ? decodeMoveStepResult(body).reply : undefined;
+    const isLost = reply?.status === MoveStepStatus.answered && reply.outcome.answer === MoveAnswer.frozen;
     isFrozen ||= isLost;
     return isLost || send(to, lane, kind, body, urgency);
   };

@@ -208,7 +208,7 @@ describe('batches', () => {
       (request) => client.batches.get(request)?.status === BatchStatus.overloaded,
     );
     expect(refused).toEqual(requests.slice(limits.inFlightRequests));
-    expect(leader.node.figures().service.refused['in-flight']).toBe(refused.length);
+    expect(leader.node.stats().service.refused['in-flight']).toBe(refused.length);
     leader.log.resume();
     cluster.until(() => requests.every((request) => client.batches.has(request)));
     // Completed requests no longer count against the limit.

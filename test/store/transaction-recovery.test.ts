@@ -57,7 +57,7 @@ class Transfer {
 
   /** The number of intents and decisions. */
   get openItems(): number {
-    const stats = this.cluster.stores.map((store) => must(store.node.figures().transactions, 'statistics'));
+    const stats = this.cluster.stores.map((store) => must(store.node.stats().transactions, 'statistics'));
     return stats.reduce((sum, { intents, decisions }) => sum + intents + decisions, 0);
   }
 

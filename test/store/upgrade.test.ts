@@ -282,6 +282,6 @@ test('status asks for a newer binary when a replica meets a newer format, and th
     expect.objectContaining({ what: `the replica of group 1 on ${store.id} is waiting for a newer binary` }),
   );
   expect(JSON.stringify([problems, store.node.readiness()])).not.toMatch(/quarantine|flotilla replace/);
-  expect(store.node.figures().quarantined).toBe(0);
+  expect(store.node.stats().quarantined).toBe(0);
   expect(cluster.config.groups).toEqual(groups);
 });

@@ -81,7 +81,7 @@ class Counters {
 }
 
 function total(cluster: ClusterFixture, name: 'polls' | 'eventsSent' | 'feeds'): number {
-  return cluster.stores.reduce((sum, { node }) => sum + (node.figures().watches?.[name] ?? 0), 0);
+  return cluster.stores.reduce((sum, { node }) => sum + (node.stats().watches?.[name] ?? 0), 0);
 }
 
 function moveShard(cluster: ClusterFixture, shard: number): void {

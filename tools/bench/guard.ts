@@ -129,7 +129,7 @@ class MeasuredCluster {
 
   counts(): Cost {
     const { frames, bytes } = this.#cluster.world.events.delivered;
-    const commits = this.#cluster.stores.map(({ node }) => node?.host.figures().logSyncMs.count ?? 0);
+    const commits = this.#cluster.stores.map(({ node }) => node?.host.stats().logSyncMs.count ?? 0);
     return {
       frames,
       'wire bytes': bytes,

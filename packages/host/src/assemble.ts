@@ -59,18 +59,8 @@ export interface HostComponents {
 
 /** Constructs and connects the components of a host. A component reaches a later one only through a callback. */
 export function assembleHost(ports: HostPorts, options: HostOptions, tuning: HostTuning): HostComponents {
-  const {
-    clock,
-    timers,
-    random,
-    hasher,
-    logStore,
-    stateStore,
-    links,
-    disk,
-    log,
-    rare = noFailpoints,
-  } = ports;
+  const { clock, timers, random, hasher, logStore, stateStore, links, disk, log } = ports;
+  const failpoints = ports.failpoints ?? ports.rare ?? noFailpoints;
   const now = (): number => clock.monoMs();
   const peers = new Map<StoreId, PeerIdentity>();
 
@@ -89,7 +79,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const act = runner.act.bind(runner);
 
   // Replicas and their storage
-  const pacer = new AppendPacer(links, tuning, act, now, rare);
+  const pacer = new AppendPacer(links, tuning, act, now, failpoints);
   const registry = new ReplicaRegistry(ports, options, tuning, pacer, fatal);
   const stateCommitFailed = (cause: Error): void => fatal('a commit of the state failed', cause);
   const committer: Committer = new Committer({
@@ -99,7 +89,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     now,
     durable: (work) => ready.onDurable(work),
     failed: (cause) => fatal('a log commit failed', cause),
-    rare,
+    failpoints,
   });
   const applier = new Applier({
     logStore,
@@ -114,7 +104,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     failed: stateCommitFailed,
     replicas: () => registry.all(),
     now,
-    rare,
+    failpoints,
   });
   const space = new FreeSpace(disk, links, tuning, now);
   const disks = new DiskMonitor({ space, committer, applier, links, log, tuning, now });
@@ -125,17 +115,17 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     stalls.observe();
     return stalls.barrier;
   };
-  const reader = new LeaseReader({ tuning, now, observe, guard, rare });
-  const reads = new ReadScheduler(reader, tuning, rare);
+  const reader = new LeaseReader({ tuning, now, observe, guard, failpoints });
+  const reads = new ReadScheduler(reader, tuning, failpoints);
 
   // Inbound Raft messages
   const rounds = new Rounds();
-  const failover = new Failover({ timers, random, tuning, now, act, rare });
-  const quiescence = new Quiescence(links, tuning, rare);
+  const failover = new Failover({ timers, random, tuning, now, act, failpoints });
+  const quiescence = new Quiescence(links, tuning, failpoints);
   const inbound = new InboundMessages({
     clock,
     disk,
-    spares: options.spares,
+    isAllowedOnFullDisk: options.spares,
     links,
     registry,
     failover,
@@ -144,11 +134,11 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     quiescence,
     incarnationOf: (storeId) => peers.get(storeId)?.incarnation,
     stepCore: (replica, message) => runner.step(replica, message),
-    rare,
+    failpoints,
   });
 
   // Snapshots
-  const streaming = { links, stateStore, hasher, tuning, log, guard, now, rare };
+  const streaming = { links, stateStore, hasher, tuning, log, guard, now, failpoints };
   const sender = new SnapshotSender({
     ...streaming,
     reported: schedule,
@@ -170,10 +160,10 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const installer = new SnapshotInstaller({ inbound, sender, receiver, stateStore, log, processReady });
 
   // Replication
-  const outbox = new Outbox(links, rounds, tuning.frameBytes, now, rare);
-  const outbound = new OutboundMessages(outbox, sender, reader, pacer, rare, options.logTime);
+  const outbox = new Outbox(links, rounds, tuning.frameBytes, now, failpoints);
+  const outbound = new OutboundMessages(outbox, sender, reader, pacer, failpoints, options.logTime);
   const waker = new GroupWaker({ scheduler, registry, quiescence, outbound });
-  const proposer = new Proposer({ scheduler, registry, applier, space, waker, tuning, rare });
+  const proposer = new Proposer({ scheduler, registry, applier, space, waker, tuning, failpoints });
 
   // Leadership
   const observer = new StateObserver(clock);
@@ -193,7 +183,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     log,
     tuning,
     now,
-    rare,
+    failpoints,
   });
 
   // The loop and the events that drive it
@@ -204,7 +194,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     receiver,
     sender,
     onFrame: options.onFrame,
-    rare,
+    failpoints,
   });
   const ready = new ReadyProcessor({
     scheduler,
@@ -217,7 +207,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     applier,
     installer,
     logStore,
-    rare,
+    failpoints,
   });
   const turn = new Turn({
     scheduler,
@@ -232,9 +222,9 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     sender,
     receiver,
     onTurnEnd: () => options.onTurnEnd?.(),
-    rare,
+    failpoints,
   });
-  const timing = new AdaptiveTiming({ registry, failover, pacer, peers, links, log, tuning, rare });
+  const timing = new AdaptiveTiming({ registry, failover, pacer, peers, links, log, tuning, failpoints });
   const ticker = new Ticker({
     timing,
     scheduler,
@@ -253,7 +243,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     timers,
     tuning,
     now,
-    rare,
+    failpoints,
     fatal,
   });
   const peerEvents = new PeerEvents({
@@ -282,7 +272,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     receiver,
     tuning,
     now,
-    rare,
+    failpoints,
   });
 
   function start(): void {

@@ -42,9 +42,9 @@ describe('admission', () => {
       ...parts,
     }) as unknown as Replica;
   const store = { room, budgetBytes: 0, isApplyBehind: false, tuning: hostTuning };
-  const proposal = (bytes: number, spares = false): { data: Uint8Array; spares: () => boolean } => ({
+  const proposal = (bytes: number, isAllowed = false): { data: Uint8Array; spares: () => boolean } => ({
     data: new Uint8Array(bytes),
-    spares: () => spares,
+    spares: () => isAllowed,
   });
 
   test('accepts a proposal exactly at each limit', () => {
@@ -88,7 +88,8 @@ describe('admission', () => {
     const disk = { freeBytes: () => hostTuning.diskFullBytes };
     const group = replica({ raftId: 1, confState: CONF, storeOf: (id: number) => `s${id}` });
     const space = new FreeSpace(disk, links, hostTuning, () => 0);
-    const refusal = (spares = false) => checkAdmission(group, proposal(1, spares), { ...store, room: space });
+    const refusal = (isAllowed = false) =>
+      checkAdmission(group, proposal(1, isAllowed), { ...store, room: space });
     space.shortage.onFrame('s2', FrameKind.diskShort);
     // A learner does not count towards the quorum.
     space.shortage.onFrame('s4', FrameKind.diskShort);
@@ -118,7 +119,7 @@ describe('admission', () => {
 
   test('rejects proposals on a follower or a stopped replica', () => {
     expect(checkAdmission(replica({ isLeader: false }), proposal(1), store)).toEqual({ kind: 'not-leader' });
-    expect(checkAdmission(replica({ broken: 'damaged' }), proposal(1), store)).toEqual({
+    expect(checkAdmission(replica({ broken: 'corrupt' }), proposal(1), store)).toEqual({
       kind: 'not-leader',
     });
   });

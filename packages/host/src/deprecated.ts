@@ -5,6 +5,7 @@ import { Host } from './host.ts';
 import type { LastResort } from './leadership/placement.ts';
 import { Replica } from './replica/replica.ts';
 import type { SnapshotBackoffs } from './snapshot/backoffs.ts';
+import type { HostStats } from './stats.ts';
 
 export type {
   /** @deprecated Use `HostStats`. */
@@ -102,6 +103,10 @@ Object.defineProperty(Replica.prototype, 'snapshotRests', {
 
 declare module './host.ts' {
   interface Host {
+    /** @deprecated Use `stats`. */
+    figures(): HostStats;
+    /** @deprecated Use `wake`. */
+    rouse(replica: Replica): void;
     /** @deprecated Use `placement.transferToBest`. */
     handAway(replica: Replica, lastResort: LastResort): void;
     /** @deprecated Use `placement.transferTo`. */
@@ -120,3 +125,5 @@ Host.prototype.handTo = function (replica, store) {
 Host.prototype.avoid = function (stores, leaving) {
   this.placement.avoid(stores, leaving);
 };
+Host.prototype.figures = Host.prototype.stats;
+Host.prototype.rouse = Host.prototype.wake;

@@ -27,6 +27,8 @@ export interface HostPorts {
   readonly links: PeerLinks;
   readonly disk: DiskSpace;
   readonly log: LogSink;
+  readonly failpoints?: Failpoints | undefined;
+  /** @deprecated Use `failpoints`. */
   readonly rare?: Failpoints | undefined;
 }
 

@@ -59,8 +59,7 @@ export class Host {
     return this.#components.peers.values();
   }
 
-  /** Returns the current stats. */
-  figures(): HostStats {
+  stats(): HostStats {
     return this.#components.stats();
   }
 
@@ -110,7 +109,7 @@ export class Host {
   }
 
   /** Wakes the group if it has quiesced, so that its leader either resumes heartbeats or is replaced. */
-  rouse(replica: Replica): void {
+  wake(replica: Replica): void {
     this.#components.waker.wake(replica);
   }
 

@@ -19,7 +19,7 @@ const never = (error: Error) => {
 describe('the address book on disk', () => {
   test('is empty in a new directory, and its own version rises with every start', () => {
     const first = new AddressBookFile(directory, own, 0);
-    expect(first.damage).toBeUndefined();
+    expect(first.corruption).toBeUndefined();
     expect(first.entries).toEqual([{ ...own, version: 0 }]);
     expect([first.ownVersion, new AddressBookFile(directory, own, 0).ownVersion]).toEqual([1, 2]);
   });
@@ -42,7 +42,7 @@ describe('the address book on disk', () => {
     bytes[9] = (bytes[9] as number) ^ 1;
     writeFileSync(path, bytes);
     const book = new AddressBookFile(directory, own, 5_001_000);
-    expect(book.damage).toMatch(/checksum/);
+    expect(book.corruption).toMatch(/checksum/);
     expect(book.ownVersion).toBe(5_001);
     expect(decodeAddressBook(new Uint8Array(readFileSync(path)))).toEqual([{ ...own, version: 5_001 }]);
   });
@@ -62,6 +62,6 @@ describe('the address book on disk', () => {
     const path = join(directory, 'address-book');
     new AddressBookFile(directory, own, 0);
     writeFileSync(path, readFileSync(path).subarray(0, 5));
-    expect(new AddressBookFile(directory, own, 0).damage).toBeDefined();
+    expect(new AddressBookFile(directory, own, 0).corruption).toBeDefined();
   });
 });

@@ -30,7 +30,7 @@ export class AddressBookFile {
   /** The version of this store's address, higher than in any earlier run. */
   readonly ownVersion: number;
   /** Why the file could not be read or decoded; undefined if it was valid or absent. */
-  readonly damage: string | undefined;
+  readonly corruption: string | undefined;
   /**
    * The error from the initial write. A store must start even on a full disk, so that data can be deleted.
    */
@@ -41,8 +41,8 @@ export class AddressBookFile {
 
   constructor(directory: string, own: Omit<AddressEntry, 'version'>, wallMs: number) {
     this.#path = join(directory, FILE);
-    const { entries, damage } = readBook(this.#path);
-    this.damage = damage;
+    const { entries, corruption } = readBook(this.#path);
+    this.corruption = corruption;
     const before = ownVersion(entries, own.storeId);
     // Unix time covers a lost counter. Peers keep the highest version, so restarting at 1 would hide a new
     // address from them.
@@ -112,21 +112,21 @@ function ownVersion(entries: readonly AddressEntry[], storeId: StoreId): number 
   return entries.find((entry) => entry.storeId === storeId)?.version ?? 0;
 }
 
-function readBook(path: string): { entries: readonly AddressEntry[]; damage: string | undefined } {
+function readBook(path: string): { entries: readonly AddressEntry[]; corruption: string | undefined } {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(path);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT') return { entries: [], damage: undefined };
-    if (code === 'EIO') return { entries: [], damage: message };
+    if (code === 'ENOENT') return { entries: [], corruption: undefined };
+    if (code === 'EIO') return { entries: [], corruption: message };
     throw error;
   }
   try {
     // Copy to a plain array, because a Buffer's `slice` shares memory.
-    return { entries: decodeAddressBook(new Uint8Array(bytes)), damage: undefined };
+    return { entries: decodeAddressBook(new Uint8Array(bytes)), corruption: undefined };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    return { entries: [], damage: error.message };
+    return { entries: [], corruption: error.message };
   }
 }

@@ -31,7 +31,7 @@ export function httpHandlers(options: HttpHandlerOptions): HttpHandlers {
     options.clock,
   );
   return {
-    livenessFailures: () => node.fatigue(),
+    livenessFailures: () => node.livenessFailures(),
     readiness: () => node.readiness(),
     metrics: () => metrics.get(),
     status: () => statusOf(options),
@@ -41,7 +41,7 @@ export function httpHandlers(options: HttpHandlerOptions): HttpHandlers {
 
 function metricsOf({ node, disk, fabric, clock, certificateEndsAtMs }: HttpHandlerOptions): string {
   const { ready } = node.readiness();
-  const stats = node.figures();
+  const stats = node.stats();
   // Exclude stores that have not joined yet, whose absence must not raise alerts.
   const peers = fabric.peers().filter(({ wanted }) => wanted);
   const endsAtMs = certificateEndsAtMs();

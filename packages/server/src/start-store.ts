@@ -145,7 +145,7 @@ async function compose(
   const address = config.advertise ?? listener.address;
 
   const book = new AddressBookFile(directory.path, { storeId, incarnation, address }, clock.wallMs());
-  if (book.damage !== undefined) log.log('warn', 'address-book-damaged', { why: book.damage });
+  if (book.corruption !== undefined) log.log('warn', 'address-book-damaged', { why: book.corruption });
   if (book.saveError !== undefined) log.log('warn', 'address-book-not-saved', { error: book.saveError });
   const fatal = (reason: string, exitCode: number): void => {
     // Disconnect peers now, because exit may block on a hung disk. A close frame fits only the first

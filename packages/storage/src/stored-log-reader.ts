@@ -13,7 +13,7 @@ import type { StoredLog, StoredRun } from './stored-log.ts';
 interface CheckedLog {
   readonly log: StoredLog;
   readonly last: number;
-  readonly damage: string | undefined;
+  readonly corruption: string | undefined;
 }
 
 interface Cursor {
@@ -30,12 +30,12 @@ export class StoredLogReader implements LogReader {
   constructor(logs: readonly StoredLog[]) {
     for (const log of logs) {
       let last = log.record?.start.index ?? 0;
-      let [damage] = log.damage;
+      let [corruption] = log.damage;
       for (const run of log.runs()) {
-        damage ??= run.damage && `log of group ${groupNameText(log.group)}: ${run.damage}`;
+        corruption ??= run.damage && `log of group ${groupNameText(log.group)}: ${run.damage}`;
         last = run.first + run.entries.length - 1;
       }
-      this.#groups.add(log.group, { log, last, damage });
+      this.#groups.add(log.group, { log, last, corruption });
     }
   }
 
@@ -44,7 +44,9 @@ export class StoredLogReader implements LogReader {
   }
 
   damaged(): readonly GroupName[] {
-    return [...this.#groups.values()].flatMap(({ log, damage }) => (damage === undefined ? [] : [log.group]));
+    return [...this.#groups.values()].flatMap(({ log, corruption }) =>
+      corruption === undefined ? [] : [log.group],
+    );
   }
 
   hardState(group: GroupName): HardState | undefined {
@@ -74,7 +76,8 @@ export class StoredLogReader implements LogReader {
 
   #readable(group: GroupName): CheckedLog | undefined {
     const found = this.#groups.get(group);
-    if (found?.damage !== undefined) throw new CorruptionError(found.damage, { group: groupNameText(group) });
+    if (found?.corruption !== undefined)
+      throw new CorruptionError(found.corruption, { group: groupNameText(group) });
     return found;
   }
 

@@ -37,7 +37,7 @@ beforeEach(() => {
     stalenessMs: () => 20,
   } as unknown as typeof replica;
   pending = { logPendingMs: 0, statePendingMs: 0 };
-  const host = { watch: () => () => [replica], figures: () => pending } as unknown as Host;
+  const host = { watch: () => () => [replica], stats: () => pending } as unknown as Host;
   health = new Health(host, () => now);
 });
 
@@ -111,8 +111,8 @@ describe('a process', () => {
   });
 
   test('is alive while a log commit waits for disk space', () => {
-    const figures = () => ({ logPendingMs: 600_000 });
-    const host = { watch: () => () => [], figures, isDiskExhausted: true } as unknown as Host;
+    const stats = () => ({ logPendingMs: 600_000 });
+    const host = { watch: () => () => [], stats, isDiskExhausted: true } as unknown as Host;
     expect(new Health(host, () => now).livenessFailures()).toEqual([]);
   });
 

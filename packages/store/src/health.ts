@@ -95,7 +95,7 @@ export class Health {
    * worse.
    */
   livenessFailures(): readonly string[] {
-    const { logPendingMs } = this.#host.figures();
+    const { logPendingMs } = this.#host.stats();
     const reasons: string[] = [];
     const stalledMs = this.#task.elapsedMs;
     if (stalledMs > DISK_MS)

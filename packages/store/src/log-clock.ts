@@ -44,10 +44,10 @@ export class LogClock {
   /** Log time that was ahead of the clock, and when that was seen. */
   #seen = { stamp: 0, atMs: 0 };
 
-  constructor(clock: Clock, links: PeerLinks, rare: Failpoints = noFailpoints) {
+  constructor(clock: Clock, links: PeerLinks, failpoints: Failpoints = noFailpoints) {
     this.#clock = clock;
     this.#links = links;
-    this.#failpoints = rare;
+    this.#failpoints = failpoints;
   }
 
   /** Samples the clock offsets of the connected stores. Called per tick, not per entry. */

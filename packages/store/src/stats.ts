@@ -110,7 +110,7 @@ export function collectStats(host: Host, config: ClusterConfig, sources: StatsSo
     }
   }
   return {
-    host: host.figures(),
+    host: host.stats(),
     service: service.stats,
     moves: moves.stats,
     backups,

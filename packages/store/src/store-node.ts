@@ -133,18 +133,18 @@ export class StoreNode {
   }
 
   /** Returns the liveness failures that call for a restart: a stalled event loop or log disk. */
-  fatigue(): readonly string[] {
+  livenessFailures(): readonly string[] {
     return this.#components.health.livenessFailures();
   }
 
   /** Returns the store's current counters and gauges. */
-  figures(): StoreStats {
+  stats(): StoreStats {
     return { ...collectStats(this.host, this.config, this.#components), ...this.#lifecycle.stats() };
   }
 
   /** Returns the usage of the budgets that all groups share. Usage that remains on an idle store is a leak. */
   budgetsTaken(): Readonly<Record<string, number>> {
-    const stats = this.host.figures();
+    const stats = this.host.stats();
     return {
       uncommittedBytes: stats.uncommittedBytes,
       stateBytes: stats.stateBytes,
@@ -153,6 +153,16 @@ export class StoreNode {
       snapshotsReceiving: stats.snapshotsReceiving,
       ...this.#lifecycle.budgetsTaken(),
     };
+  }
+
+  /** @deprecated Use `livenessFailures`. */
+  fatigue(): readonly string[] {
+    return this.livenessFailures();
+  }
+
+  /** @deprecated Use `stats`. */
+  figures(): StoreStats {
+    return this.stats();
   }
 
   #createHost(ports: StorePorts, options: StoreOptions): Host {
@@ -184,7 +194,7 @@ export class StoreNode {
       links: ports.links,
       log: ports.log,
       timers: ports.timers,
-      rare: ports.rare,
+      failpoints: ports.failpoints ?? ports.rare,
       now: () => ports.clock.monoMs(),
       config: () => this.#holder.config,
       clusterId: () => this.#clusterId,

@@ -19,7 +19,7 @@ const PER_TEST = 5;
 const SECONDS = 30;
 const STRIKES_MIN = 8;
 /** Some failpoints need conditions so specific that a hundred short runs may miss them. */
-const RARE_MISSING_MAX = 6;
+const FAILPOINTS_MISSING_MAX = 6;
 /** Half of the clusters move shards. They have twice as many stores, so their runs are shorter. */
 const MOVING: Omit<SimulationOptions, 'seed'> = { seconds: 12, movesMs: 600 };
 
@@ -42,7 +42,7 @@ describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, ()
   };
   const moves = { begun: 0, done: 0, cancelled: 0, restarted: 0, hit: 0 };
   const kinds = new Map<string, number>();
-  const rare = new Set<string>();
+  const triggered = new Set<string>();
 
   for (let first = FIRST; first < FIRST + SEEDS; first += PER_TEST) {
     test(`seeds ${first} to ${first + PER_TEST - 1}`, () => {
@@ -53,7 +53,7 @@ describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, ()
         for (const [kind, count] of Object.entries(result.faultCounts)) {
           kinds.set(kind, (kinds.get(kind) ?? 0) + count);
         }
-        for (const point of Object.keys(result.rare)) rare.add(point);
+        for (const point of Object.keys(result.rare)) triggered.add(point);
       }
     });
   }
@@ -78,8 +78,8 @@ describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, ()
   });
 
   test('the runs trigger nearly all failpoints', () => {
-    const missing = Object.keys(failpointDescriptions).filter((point) => !rare.has(point));
-    expect(missing.length, `never taken: ${missing.join(', ')}`).toBeLessThanOrEqual(RARE_MISSING_MAX);
+    const missing = Object.keys(failpointDescriptions).filter((point) => !triggered.has(point));
+    expect(missing.length, `never taken: ${missing.join(', ')}`).toBeLessThanOrEqual(FAILPOINTS_MISSING_MAX);
   });
 });
 

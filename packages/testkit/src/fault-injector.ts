@@ -114,7 +114,7 @@ export class FaultInjector {
         Object.assign(world.frames, { loss: action.loss, doubles: action.doubles, late: action.late });
         return true;
       case 'damage':
-        world.links.quality = { ...world.quality, damageProbability: action.probability };
+        world.links.quality = { ...world.quality, corruptionProbability: action.probability };
         return true;
       case 'disk':
         cluster.store(action.store).diskDelayMs = action.delayMs;

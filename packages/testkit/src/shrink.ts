@@ -41,7 +41,7 @@ export function shrink(options: SimulationOptions, shrinkOptions: ShrinkOptions)
 }
 
 /** Multipliers for the move interval, largest first. */
-const RARER_MOVES = [8, 4, 2];
+const MOVE_INTERVAL_FACTORS = [8, 4, 2];
 
 class Shrinker {
   options: Case;
@@ -85,8 +85,8 @@ class Shrinker {
 
   #size(): number {
     const { seconds, movesMs, clients = CLIENTS, workersPerClient = CALLERS, schedule } = this.options;
-    const { founding, faults, rare, frozen } = schedule;
-    const drawn = founding.length + faults.length + frozen.length + Object.keys(rare).length;
+    const { founding, faults, rare: failpoints, frozen } = schedule;
+    const drawn = founding.length + faults.length + frozen.length + Object.keys(failpoints).length;
     return drawn + seconds + clients * workersPerClient + (movesMs === undefined ? 0 : 10_000 / movesMs);
   }
 
@@ -209,7 +209,7 @@ class Shrinker {
     if (movesMs === undefined || this.#fails(others)) return;
     // An interval longer than the run simplifies nothing and would grow forever.
     if (movesMs > 1_000 * others.seconds) return;
-    RARER_MOVES.find((times) => this.#fails({ ...others, movesMs: movesMs * times }));
+    MOVE_INTERVAL_FACTORS.find((times) => this.#fails({ ...others, movesMs: movesMs * times }));
   }
 
   #callers(): void {

@@ -240,7 +240,7 @@ class Simulation {
     });
     const { world } = this.#cluster;
     world.events.listener = options.trace;
-    world.rare.open(this.#schedule.rare);
+    world.failpoints.open(this.#schedule.rare);
     this.#injector = new FaultInjector(this.#cluster);
     this.#cluster.entries.onStep = (store, step, asLeader) =>
       this.#injector.stepApplied(store, step, asLeader);
@@ -400,9 +400,9 @@ class Simulation {
    * Returns a bound on clock skew from initial offsets and drift, or undefined if the schedule can exceed it.
    */
   #clockSpreadMs(): (() => number) | undefined {
-    const { faults, founding, rare } = this.#schedule;
+    const { faults, founding, rare: failpoints } = this.#schedule;
     const isWrong = [...faults, ...founding].some(({ kind }) => clockKinds.includes(kind));
-    if (isWrong || rare['stamp-of-before'] !== undefined) return undefined;
+    if (isWrong || failpoints['stamp-of-before'] !== undefined) return undefined;
     const { time } = this.#cluster.world;
     return () => WALL_SPREAD_MS + CLOCK_RATE_SPREAD * time.monoMs();
   }
@@ -503,7 +503,7 @@ class Simulation {
   #recover(): QuorumHealer {
     this.#cluster.world.events.tell('all faults end');
     this.#injector.rest();
-    this.#cluster.world.rare.rest();
+    this.#cluster.world.failpoints.rest();
     this.#echo?.stop();
     this.#stepEcho?.stop();
     const core = new QuorumHealer(this.#cluster);
@@ -558,7 +558,7 @@ class Simulation {
       ...(coordination === undefined ? {} : { coordination }),
       ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
       ...(this.#placements === undefined ? {} : { regions: this.#placements.counts }),
-      rare: Object.fromEntries(world.rare.taken),
+      rare: Object.fromEntries(world.failpoints.taken),
       recoveryMs: this.#recoveryMs,
       schedule: this.#schedule,
       failure,

@@ -1,6 +1,7 @@
 import { adminSpecs } from './admin/methods.ts';
 import type { VerifyParams } from './admin/verify.ts';
 import { type Fields, readFields } from './control-fields.ts';
+import { decodeMoveStepResult, encodeMoveStepResult, type MoveStepResult } from './moves/move-messages.ts';
 
 // Former names, kept for compatibility.
 
@@ -82,4 +83,24 @@ export {
 /** @deprecated Use `parseAdminRequest`. */
 export function readVerifyParams(params: Fields): VerifyParams {
   return readFields(adminSpecs.verify.params, params, 'params.');
+}
+
+type WithFate<Result> = { [Key in keyof Result as Key extends 'status' ? 'fate' : Key]: Result[Key] };
+
+/** @deprecated Use `MoveStepResult`, in which `fate` is called `status`. */
+export type MoveStepReply = WithFate<MoveStepResult>;
+
+/** @deprecated Use `encodeMoveStepResult`. */
+export function encodeMoveStepReply(id: number, { fate, ...fields }: MoveStepReply): Uint8Array {
+  return encodeMoveStepResult(id, { ...fields, status: fate } as MoveStepResult);
+}
+
+/** @deprecated Use `decodeMoveStepResult`. */
+export function decodeMoveStepReply(body: Uint8Array): {
+  readonly id: number;
+  readonly reply: MoveStepReply;
+} {
+  const { id, reply } = decodeMoveStepResult(body);
+  const { status, ...fields } = reply;
+  return { id, reply: { fate: status, ...fields } as MoveStepReply };
 }

@@ -71,7 +71,7 @@ const controlSamples: readonly ControlValue[] = [
 
 /** Every message that decodes must round-trip identically through both codecs. */
 const control: Target = {
-  name: 'cold message',
+  name: 'control message',
   samples: controlSamples.map((sample) => msgpack.encode(sample)),
   run(input) {
     let value: ControlValue;
@@ -88,7 +88,7 @@ const control: Target = {
 };
 
 const plainControl: Target = {
-  name: 'cold message of the simulator',
+  name: 'control message of the simulator',
   samples: controlSamples.map((sample) => plain.encode(sample)),
   run(input) {
     try {

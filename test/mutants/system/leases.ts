@@ -46,7 +46,7 @@ const rows: readonly Row[] = [
     'a starting store withholds votes while an earlier promise may still hold',
     ['leases'],
     { ...still, faults: ['voter-restart'] },
-    lifecycle("return tuning.promiseMs * (rare.take('hold-back-longer') ? 2 : 1);", 'return 0;'),
+    lifecycle("return tuning.promiseMs * (failpoints.take('hold-back-longer') ? 2 : 1);", 'return 0;'),
   ],
   [
     'read-without-a-round',

@@ -64,8 +64,8 @@ export function planExpansion(outlooks: readonly StoreOutlook[], cluster: Cluste
     .sort((left, right) => left.daysUntilFull - right.daysUntilFull);
   const needed = Math.max(groups, ...shortages.map(({ groupsNeeded }) => groupsNeeded ?? 0));
   const excluded = new Set([...members, ...cluster.draining, ...shortages.map(({ storeId }) => storeId)]);
-  const spares = cluster.stores.filter(({ storeId, up }) => up && !excluded.has(storeId));
-  return { groups, shortages, join: needed === groups ? null : planJoin(needed, cluster, spares) };
+  const spareStores = cluster.stores.filter(({ storeId, up }) => up && !excluded.has(storeId));
+  return { groups, shortages, join: needed === groups ? null : planJoin(needed, cluster, spareStores) };
 }
 
 function dataGroups({ groups }: ClusterShape): GroupShape[] {
@@ -92,11 +92,11 @@ function shortagesOf(outlook: StoreOutlook, groups: number, holdsData: boolean):
 }
 
 /** Gives each new group stores of its own, and as many replicas as the largest existing group. */
-function planJoin(needed: number, cluster: ClusterShape, spares: readonly PlacementCandidate[]): Join {
+function planJoin(needed: number, cluster: ClusterShape, spareStores: readonly PlacementCandidate[]): Join {
   const existing = dataGroups(cluster);
   const replicas = Math.max(...existing.map((group) => group.replicas.length));
   const firstGid = Math.max(...existing.map(({ gid }) => gid)) + 1;
-  let unused = spares;
+  let unused = spareStores;
   const newStores: string[] = [];
   const placeholder = (): PlacementCandidate => {
     const storeId = `NEW${newStores.length + 1}`;

@@ -38,7 +38,7 @@ async function infoIfComplete(store: Destination, id: string): Promise<BackupInf
   }
 }
 
-/** The newest backup that has a manifest. A damaged one is an error, never a reason to choose an older one. */
+/** The newest backup that has a manifest. A corrupt one is an error, never a reason to choose an older one. */
 export async function latestBackupId(store: Destination): Promise<string> {
   for (const id of (await backupIds(store)).reverse()) {
     if ((await infoIfComplete(store, id)) !== undefined) return id;

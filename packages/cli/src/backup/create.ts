@@ -51,7 +51,7 @@ export async function createBackup(task: Task, incremental: boolean): Promise<Ba
     } catch (error) {
       if (!(error instanceof BackupError) || error.reason !== 'unusable-base') throw error;
       const isUnsigned = error.cause instanceof BackupError && error.cause.reason === 'bad-signature';
-      const problem = isUnsigned ? 'is not signed by this key' : 'is damaged or contains lost writes';
+      const problem = isUnsigned ? 'is not signed by this key' : 'is corrupt or contains lost writes';
       note(`warning: taking a full backup, because backup ${choice.base} ${problem}`);
     }
   }

@@ -14,7 +14,7 @@ export function storeLines({ identity, damage }: Pick<StoppedStore, 'identity' |
 }
 
 function corruptionLines(damage: readonly string[]): string[] {
-  return damage.map((each) => `  DAMAGED: ${each}`);
+  return damage.map((each) => `  CORRUPT: ${each}`);
 }
 
 function groupText({ gid, incarnation }: { readonly gid: number; readonly incarnation: number }): string {
@@ -50,7 +50,7 @@ export function logLines(log: LogReport): string[] {
 }
 
 function commandsText({ parts, damage }: EntryReport, withKeys: boolean): string {
-  if (damage !== undefined) return `DAMAGED: ${damage}`;
+  if (damage !== undefined) return `CORRUPT: ${damage}`;
   if (withKeys) {
     return parts.map(({ name, key }) => (key === undefined ? name : `${name} ${printable(key)}`)).join(', ');
   }

@@ -37,10 +37,10 @@ export function isNotFound(error: unknown): boolean {
   return error instanceof BackupError && error.reason === 'not-found';
 }
 
-/** `name` is the damaged file. */
-export function damaged(name: string, problem: string): BackupError {
+/** `name` is the corrupt file. */
+export function corruptFile(name: string, problem: string): BackupError {
   return new BackupError(
     'damaged',
-    `the backup file ${name} is damaged: ${problem}. Use another backup or another copy of this one`,
+    `the backup file ${name} is corrupt: ${problem}. Use another backup or another copy of this one`,
   );
 }

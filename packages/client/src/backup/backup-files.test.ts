@@ -239,14 +239,14 @@ describe('an incremental backup', () => {
     expect(next.fileBytes / full.fileBytes).toBeLessThan(0.05);
   });
 
-  test.each(['is damaged', 'has a write that the cluster lost'])('fails if its base %s', async (fault) => {
+  test.each(['is corrupt', 'has a write that the cluster lost'])('fails if its base %s', async (fault) => {
     const { cluster, to } = setUp(10);
     const { cluster: rewound } = setUp(10);
     cluster.put(0, noise(20));
     const { id: base } = await createBackup(cluster, { to });
     rewound.revision = 100;
-    if (fault === 'is damaged') to.files.delete(`${base}/shard-0001.records`);
-    const backup = createBackup(fault === 'is damaged' ? cluster : rewound, { to, base });
+    if (fault === 'is corrupt') to.files.delete(`${base}/shard-0001.records`);
+    const backup = createBackup(fault === 'is corrupt' ? cluster : rewound, { to, base });
     await expect(backup).rejects.toMatchObject(failure('unusable-base', 'take a full backup'));
     expect([...to.files.keys()].filter((name) => name.includes('manifest'))).toHaveLength(1);
   });

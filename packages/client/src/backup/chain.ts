@@ -1,4 +1,4 @@
-import { BackupError, damaged, isNotFound } from './backup-error.ts';
+import { BackupError, corruptFile, isNotFound } from './backup-error.ts';
 import { type Manifest, readManifest } from './manifest.ts';
 import { manifestName } from './names.ts';
 import type { BackupStore } from './ports.ts';
@@ -16,7 +16,7 @@ export async function readChain(store: BackupStore, id: string): Promise<Chain> 
     const name = manifestName(last.id);
     const { id: baseId, sha256 } = last.base;
     if (chain.length > BACKUP_INCREMENTS_MAX)
-      throw damaged(name, `its chain has more than ${BACKUP_INCREMENTS_MAX} incremental backups`);
+      throw corruptFile(name, `its chain has more than ${BACKUP_INCREMENTS_MAX} incremental backups`);
     const base = await readManifest(store, baseId).catch((cause: unknown) => {
       if (!isNotFound(cause)) throw cause;
       const message = `backup ${id} depends on backup ${baseId}, which is missing: put it back or use another backup`;
@@ -27,7 +27,7 @@ export async function readChain(store: BackupStore, id: string): Promise<Chain> 
       base.clusterId !== last.clusterId ||
       base.shards.length !== last.shards.length
     )
-      throw damaged(name, `it is based on a different backup ${baseId}`);
+      throw corruptFile(name, `it is based on a different backup ${baseId}`);
     chain.push(base);
     last = base;
   }

@@ -111,7 +111,7 @@ async function copyShard(
 }
 
 /**
- * Without this check, a damaged base would be noticed only by a restore. So would a record that returned to an older
+ * Without this check, a corrupt base would be noticed only by a restore. So would a record that returned to an older
  * version when its group lost data, because the backup takes it for unchanged.
  */
 async function verifyIncrement(
@@ -123,7 +123,7 @@ async function verifyIncrement(
     await verifyChain(options.to, [contents, ...(await readChain(options.to, baseId))], options);
   } catch (cause) {
     if (!(cause instanceof BackupError) || cause.reason !== 'damaged') throw cause;
-    throw unusableBase(baseId, 'it is damaged or contains writes that the cluster has lost', { cause });
+    throw unusableBase(baseId, 'it is corrupt or contains writes that the cluster has lost', { cause });
   }
 }
 

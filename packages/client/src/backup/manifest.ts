@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { DecodeError, isCount } from '@flotilla/base';
 import { limits, readEncodedPolicy, type ShardMark } from '@flotilla/wire';
-import { BackupError, damaged, isNotFound } from './backup-error.ts';
+import { BackupError, corruptFile, isNotFound } from './backup-error.ts';
 import { checkBackupId, isBackupId, manifestName } from './names.ts';
 import type { BackupStore } from './ports.ts';
 import { isValidSignature } from './signature.ts';
@@ -71,10 +71,10 @@ export async function readManifest(store: BackupStore, id: string): Promise<Mani
       `backup ${id} has format ${file.format}, and this version reads format ${BACKUP_FORMAT}: upgrade Flotilla`,
     );
   }
-  if (!isManifestFile(file)) throw damaged(name, 'it is not a valid manifest');
+  if (!isManifestFile(file)) throw corruptFile(name, 'it is not a valid manifest');
   const { sha256, signature, backup } = file;
-  if (checksumOf(backup) !== sha256) throw damaged(name, 'its checksum does not match');
-  if (backup.id !== id) throw damaged(name, `it belongs to backup ${backup.id}`);
+  if (checksumOf(backup) !== sha256) throw corruptFile(name, 'its checksum does not match');
+  if (backup.id !== id) throw corruptFile(name, `it belongs to backup ${backup.id}`);
   return { ...backup, sha256, signature };
 }
 

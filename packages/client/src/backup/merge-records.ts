@@ -1,6 +1,6 @@
 import { compareBytes, must } from '@flotilla/base';
 import type { BackupRecord } from '@flotilla/wire';
-import { damaged } from './backup-error.ts';
+import { corruptFile } from './backup-error.ts';
 import type { ManifestContents } from './manifest.ts';
 import { shardFileName } from './names.ts';
 import { readPageFile } from './page-file.ts';
@@ -71,7 +71,7 @@ export async function* mergeRecords(
       for (const stored of page.records) {
         const { key } = stored;
         if (previous !== undefined && compareBytes(previous, key) >= 0)
-          throw damaged(name, 'its keys are out of order');
+          throw corruptFile(name, 'its keys are out of order');
         previous = key;
         let record = stored.value === undefined ? base.seek(key) : stored;
         while (record === undefined && (await base.nextBatch())) {
@@ -82,9 +82,9 @@ export async function* mergeRecords(
           record = base.seek(key);
         }
         if (record?.value === undefined || (record !== stored && compareBytes(record.key, key) !== 0)) {
-          // A damaged base is the more likely cause, and its checksum is checked only at its end.
+          // A corrupt base is the more likely cause, and its checksum is checked only at its end.
           while (await base.nextBatch());
-          throw damaged(name, 'it lists an unchanged record that no base backup contains');
+          throw corruptFile(name, 'it lists an unchanged record that no base backup contains');
         }
         batch.push(record);
         bytes += key.length + record.value.length;

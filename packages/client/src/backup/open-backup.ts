@@ -3,7 +3,7 @@ import { type BackupSystemItem, RecordDigest } from '@flotilla/wire';
 import { checkOptions } from '../options/check.ts';
 import { openBackupRules } from '../options/rules.ts';
 import { sharedHasher } from '../shared-hasher.ts';
-import { damaged } from './backup-error.ts';
+import { corruptFile } from './backup-error.ts';
 import { readChain } from './chain.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
 import { type ManifestContents, signatureError } from './manifest.ts';
@@ -75,7 +75,10 @@ export async function verifyChain(
     }
     const { hi, lo } = digest.value();
     if (count !== mark.records || hi !== mark.recordDigest.hi || lo !== mark.recordDigest.lo)
-      throw damaged(shardFileName(id, mark.shard, 'records'), "its records do not match the shard's digest");
+      throw corruptFile(
+        shardFileName(id, mark.shard, 'records'),
+        "its records do not match the shard's digest",
+      );
     for await (const _ of source.systemItems(mark.shard)) advance(0);
   });
   return source;

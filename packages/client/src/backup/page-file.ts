@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
 import { DecodeError, plainBytes, Reader, u32At, Writer } from '@flotilla/base';
 import { type BackupPage, limits, readBackupPage, writeBackupPage } from '@flotilla/wire';
-import { damaged, isNotFound } from './backup-error.ts';
+import { corruptFile, isNotFound } from './backup-error.ts';
 import type { FileSummary } from './manifest.ts';
 import type { BackupStore } from './ports.ts';
 import { readFile, writeFile } from './store-io.ts';
@@ -63,7 +63,7 @@ export async function writePageFile(
     isConsumed = true;
   }
   await writeFile(store, name, blocks());
-  if (!isConsumed) throw damaged(name, 'the backup store reported success before it had read all data');
+  if (!isConsumed) throw corruptFile(name, 'the backup store reported success before it had read all data');
   return { bytes, sha256: hash.digest('hex') };
 }
 
@@ -77,15 +77,15 @@ async function* checkedChunks(
   try {
     for await (const chunk of readFile(store, name)) {
       bytes += chunk.length;
-      if (bytes > file.bytes) throw damaged(name, `it is longer than ${file.bytes} bytes`);
+      if (bytes > file.bytes) throw corruptFile(name, `it is longer than ${file.bytes} bytes`);
       hash.update(chunk);
       yield chunk;
     }
   } catch (error) {
-    throw isNotFound(error) ? damaged(name, 'it is missing') : error;
+    throw isNotFound(error) ? corruptFile(name, 'it is missing') : error;
   }
-  if (bytes < file.bytes) throw damaged(name, `it has ${bytes} of ${file.bytes} bytes`);
-  if (hash.digest('hex') !== file.sha256) throw damaged(name, 'its checksum does not match');
+  if (bytes < file.bytes) throw corruptFile(name, `it has ${bytes} of ${file.bytes} bytes`);
+  if (hash.digest('hex') !== file.sha256) throw corruptFile(name, 'its checksum does not match');
 }
 
 /** Yields the compressed contents of each block, valid until the next one is requested. */
@@ -132,6 +132,6 @@ export async function* readPageFile(
       while (pages.remaining > 0) yield readBackupPage(pages);
     }
   } catch (error) {
-    throw error instanceof DecodeError ? damaged(name, error.message) : error;
+    throw error instanceof DecodeError ? corruptFile(name, error.message) : error;
   }
 }

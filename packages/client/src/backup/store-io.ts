@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
-import { BackupError, damaged } from './backup-error.ts';
+import { BackupError, corruptFile } from './backup-error.ts';
 import type { BackupStore } from './ports.ts';
 
 /** Calls of a backup store, with its failures converted to `BackupError`. */
@@ -42,13 +42,13 @@ export async function readJson(store: BackupStore, name: string): Promise<unknow
   let bytes = 0;
   for await (const chunk of readFile(store, name)) {
     bytes += chunk.length;
-    if (bytes > JSON_BYTES_MAX) throw damaged(name, `it is larger than ${JSON_BYTES_MAX} bytes`);
+    if (bytes > JSON_BYTES_MAX) throw corruptFile(name, `it is larger than ${JSON_BYTES_MAX} bytes`);
     text += decoder.decode(chunk, { stream: true });
   }
   try {
     return JSON.parse(text);
   } catch {
-    throw damaged(name, 'it is not JSON');
+    throw corruptFile(name, 'it is not JSON');
   }
 }
 

@@ -51,7 +51,8 @@ export class ClientCore implements LinkOwner {
   #lastFetchFailed = false;
   #closed = false;
 
-  constructor(ports: ClientPorts, options: ClientOptions) {
+  constructor(given: ClientPorts, options: ClientOptions) {
+    const ports = given.rare === undefined ? given : { ...given, failpoints: given.failpoints ?? given.rare };
     this.ports = ports;
     this.settings = settingsOf(options);
     this.#clusterId = this.settings.clusterId;
@@ -234,7 +235,7 @@ export class ClientCore implements LinkOwner {
 
   /** Several stores push the same delta. After a gap, the client fetches the full config. */
   onConfigDelta(bytes: Uint8Array): void {
-    if (this.ports.rare?.take('config-missed') === true) return;
+    if (this.ports.failpoints?.take('config-missed') === true) return;
     const outcome = this.routes.takeDelta(bytes);
     if (outcome === 'taken') this.#onRoutes();
     else if (outcome === 'gap') this.#needConfig();

@@ -17,6 +17,8 @@ export interface ClientPorts {
   readonly coldCodec: ControlCodec;
   /** Called synchronously; must not re-enter the core. */
   readonly observe?: (event: ClientEvent) => void;
+  readonly failpoints?: Failpoints | undefined;
+  /** @deprecated Use `failpoints`. */
   readonly rare?: Failpoints | undefined;
 }
 

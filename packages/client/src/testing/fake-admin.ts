@@ -11,8 +11,8 @@ export function handleAdmin(
   const seen: AdminRequest[] = [];
   for (const store of cluster.stores.values()) {
     store.onAdmin = (end, body) => {
-      const { request, cold } = readAdmin(body);
-      const parsed = parseAdminRequest(jsonCodec.decode(cold));
+      const { request, payload } = readAdmin(body);
+      const parsed = parseAdminRequest(jsonCodec.decode(payload));
       seen.push(parsed);
       const value = respond(parsed, seen.length);
       if (value === 'break') {

@@ -101,7 +101,7 @@ describe('after the connection to the leader dropped', () => {
     actor.isLeader = true;
     failover.dropped('s1', [replica]);
     actor.isLeader = false;
-    actor.broken = 'damaged';
+    actor.broken = 'corrupt';
     failover.dropped('s1', [replica]);
     time.advance(5_000);
     expect(actor.actions).toEqual([]);

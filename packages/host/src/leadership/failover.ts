@@ -19,7 +19,7 @@ export class Failover {
   readonly #tuning: HostTuning;
   readonly #now: () => number;
   readonly #act: (replica: Replica, work: () => void) => void;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #due = new Set<Replica>();
   /** Remaining campaigns of each replica in a new group. */
   readonly #tries = new WeakMap<Replica, number>();
@@ -34,14 +34,14 @@ export class Failover {
     readonly now: () => number;
     /** See `ReplicaRunner.act`. */
     readonly act: (replica: Replica, work: () => void) => void;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#timers = options.timers;
     this.#random = options.random.fork('failover');
     this.#tuning = options.tuning;
     this.#now = options.now;
     this.#act = options.act;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
   }
 
   /** Called when the connection to a store drops. */
@@ -89,7 +89,7 @@ export class Failover {
     if (replica.broken !== undefined || replica.isLeader || replica.raft.leaderId !== 0) return;
     // The value comes from a peer: ignore NaN and negative values, and cap it at the longest possible
     // promise.
-    if (!(remainingMs >= 0) || this.#rare.take('refusal-unheard')) return;
+    if (!(remainingMs >= 0) || this.#failpoints.take('refusal-unheard')) return;
     const from = this.#now() + Math.min(remainingMs, this.#tuning.promiseMs);
     if (replica.failover.campaignAt !== undefined) {
       // Several voters may reject the same campaign. That costs one retry, after the longest promise.
@@ -110,7 +110,7 @@ export class Failover {
   onLeaderContact(replica: Replica): void {
     this.#tries.delete(replica);
     replica.failover.refusalsLeft = REFUSALS_MAX;
-    if (this.#rare.take('campaign-after-promise')) {
+    if (this.#failpoints.take('campaign-after-promise')) {
       this.#schedule(replica, replica.promise.until, 0);
       return;
     }
@@ -176,8 +176,8 @@ export class Failover {
 
   #schedule(replica: Replica, from: number, gone: RaftId): void {
     if (this.#stopped) return;
-    const rank = this.#rare.take('failover-without-rank') ? 0 : replica.failoverRank(gone);
-    const late = this.#rare.take('failover-later') ? this.#tuning.promiseMs : 0;
+    const rank = this.#failpoints.take('failover-without-rank') ? 0 : replica.failoverRank(gone);
+    const late = this.#failpoints.take('failover-later') ? this.#tuning.promiseMs : 0;
     const wait = this.#tuning.failoverRankMs * rank + late;
     const jitter = (this.#random.below(1000) / 1000) * this.#tuning.failoverJitterMs;
     // A sole voter has no other leader whose lease could depend on its promise.

@@ -47,7 +47,7 @@ test('balancing starts after ten minutes, moves one leadership every 30 s, and s
       registry: { all: () => replicas },
       disks: { isFull: false },
       now: () => now,
-      rare: noFailpoints,
+      failpoints: noFailpoints,
     } as unknown as ConstructorParameters<typeof LeaderPlacement>[0]);
     placement.transferTo = (_, to) => given.push(to) > 0;
     const facts: PlacementFacts = {

@@ -66,7 +66,7 @@ interface Dependencies {
   readonly log: LogSink;
   readonly tuning: HostTuning;
   readonly now: () => number;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
 }
 
 /**
@@ -202,9 +202,9 @@ export class LeaderPlacement {
 
   /** Moves excess leaderships to their preferred stores, one at a time because each transfer pauses writes. */
   #balance({ storeId, config }: PlacementFacts): void {
-    const { registry, rare } = this.#deps;
+    const { registry, failpoints } = this.#deps;
     const now = this.#deps.now();
-    const isEarly = rare.take('leaders-spread-early');
+    const isEarly = failpoints.take('leaders-spread-early');
     if (now < this.#nextBalanceAt && !isEarly) return;
     this.#nextBalanceAt = now + BALANCE_INTERVAL_MS;
     const led = [...registry.all()].filter((replica) => replica.isServing);

@@ -100,7 +100,7 @@ test('compaction stops at the applied index of the Raft core, even if more is du
       add: ({ write }: { write: unknown }) => dropped.push(write),
       start: () => {},
     },
-    rare: { take: (point: string) => point === 'log-compacted-early' || point === 'apply-in-parts' },
+    failpoints: { take: (point: string) => point === 'log-compacted-early' || point === 'apply-in-parts' },
   });
   const entries = Array.from({ length: 5 }, (_, at): Entry => {
     return { index: at + 1, term: 1, kind: EntryKind.normal, data: new Uint8Array(10) };

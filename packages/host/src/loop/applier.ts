@@ -50,7 +50,7 @@ export class Applier {
   readonly #failed: (cause: Error) => void;
   readonly #now: () => number;
   readonly #replicas: () => Iterable<Replica>;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #queue = new Set<Replica>();
   /** Followers that join the queue after the next log commit has been acknowledged. */
   readonly #held = new Set<Replica>();
@@ -91,7 +91,7 @@ export class Applier {
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
     readonly replicas: () => Iterable<Replica>;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#logStore = options.logStore;
     this.#stateStore = options.stateStore;
@@ -105,7 +105,7 @@ export class Applier {
     this.#failed = options.failed;
     this.#now = options.now;
     this.#replicas = options.replicas;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
     this.#stateStore.beforeCommit(() => this.#writeBack());
   }
 
@@ -192,8 +192,8 @@ export class Applier {
    * Applies one slice across the queued groups, bounded in bytes and time. Returns the remainder of `msMax`.
    */
   run(msMax: number): number {
-    if (!this.hasWork || this.#rare.take('apply-later')) return msMax;
-    const isOne = this.#rare.take('apply-one-group');
+    if (!this.hasWork || this.#failpoints.take('apply-later')) return msMax;
+    const isOne = this.#failpoints.take('apply-one-group');
     let bytes = 0;
     let begunAt = this.#now();
     const stopAt = begunAt + msMax;
@@ -205,7 +205,7 @@ export class Applier {
       if (this.#loading.has(replica.applyQueue[0] as Message)) continue;
       this.#queue.add(replica);
       this.#guard(replica, () => {
-        bytes += this.#applyOne(replica, () => isOver() || this.#rare.take('apply-in-parts'));
+        bytes += this.#applyOne(replica, () => isOver() || this.#failpoints.take('apply-in-parts'));
       });
       const endedAt = this.#now();
       replica.applyMs += endedAt - begunAt;
@@ -219,7 +219,7 @@ export class Applier {
     }
     // Apply is stalled until a commit completes.
     if (!this.hasCapacity) this.#commit('soon');
-    else if (this.#rare.take('state-commit-at-once')) this.commit();
+    else if (this.#failpoints.take('state-commit-at-once')) this.commit();
     return stopAt - this.#now();
   }
 
@@ -370,7 +370,7 @@ export class Applier {
    * to the retention limit, those that followers need after a snapshot.
    */
   #compact(replica: Replica, keepBytes: number): void {
-    const isEarly = this.#rare.take('log-compacted-early');
+    const isEarly = this.#failpoints.take('log-compacted-early');
     const bytes = this.#logStore.bytes(replica.group);
     if (!isEarly && bytes <= keepBytes) return;
     const { first, last } = this.#logStore.span(replica.group);

@@ -28,7 +28,7 @@ export class Committer {
   readonly #durable: (work: readonly AppendWork[]) => void;
   readonly #failed: (cause: Error) => void;
   readonly #timers: Timers;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   #queue: AppendWork[] = [];
   #startedAt: number | undefined;
   #delaying = false;
@@ -41,7 +41,7 @@ export class Committer {
     readonly now: () => number;
     readonly durable: (work: readonly AppendWork[]) => void;
     readonly failed: (cause: Error) => void;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#logStore = options.logStore;
     this.#tuning = options.tuning;
@@ -49,7 +49,7 @@ export class Committer {
     this.#now = options.now;
     this.#durable = options.durable;
     this.#failed = options.failed;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
   }
 
   add(work: AppendWork): void {
@@ -64,7 +64,7 @@ export class Committer {
 
   #shouldDelay(): boolean {
     if (this.#delaying) return true;
-    if (!this.#rare.take('log-commit-later')) return false;
+    if (!this.#failpoints.take('log-commit-later')) return false;
     this.#delaying = true;
     this.#timers.set(LATER_MS, () => {
       this.#delaying = false;
@@ -118,7 +118,7 @@ export class Committer {
     let bytes = 0;
     let writes = 0;
     let count = 0;
-    const isOne = this.#rare.take('log-commit-of-one');
+    const isOne = this.#failpoints.take('log-commit-of-one');
     for (const work of this.#queue) {
       bytes += entriesBytes(work.write?.entries ?? []);
       writes += 2;

@@ -33,7 +33,7 @@ export function makeLogWrite(
   replica: WritingReplica,
   message: Message,
   logStore: LogStore,
-  rare: Failpoints = noFailpoints,
+  failpoints: Failpoints = noFailpoints,
 ): LogWrite | undefined {
   const { group } = replica;
   const { entries, snapshot } = message;
@@ -55,7 +55,7 @@ export function makeLogWrite(
   if (hardState === undefined) return undefined;
   const last = logStore.hardState(group);
   const mustSync = last?.term !== hardState.term || last.vote !== hardState.vote;
-  if (mustSync || rare.take('commit-index-written')) return { group, hardState };
+  if (mustSync || failpoints.take('commit-index-written')) return { group, hardState };
   replica.logWrites.lazyHardState = hardState;
   return undefined;
 }

@@ -23,7 +23,7 @@ interface Dependencies {
   readonly applier: Applier;
   readonly installer: SnapshotInstaller;
   readonly logStore: LogStore;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
 }
 
 /** Takes each Ready from the Raft cores and routes its messages to the log, the applier or the network. */
@@ -91,10 +91,10 @@ export class ReadyProcessor {
   }
 
   #append(replica: Replica, message: Message): void {
-    const { applier, committer, logStore, rare } = this.#deps;
+    const { applier, committer, logStore, failpoints } = this.#deps;
     // Entries committed before a snapshot belong to the old state, so they are applied first.
     if (message.snapshot !== undefined) applier.finish(replica);
-    const write = makeLogWrite(replica, message, logStore, rare);
+    const write = makeLogWrite(replica, message, logStore, failpoints);
     if (write === undefined && message.responses.length === 0) return;
     committer.add({ replica, write, responses: message.responses });
   }

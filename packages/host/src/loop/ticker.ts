@@ -34,7 +34,7 @@ interface Dependencies {
   readonly timers: Timers;
   readonly tuning: HostTuning;
   readonly now: () => number;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
   readonly fatal: (reason: string) => void;
 }
 
@@ -96,8 +96,8 @@ export class Ticker {
   }
 
   #raftTicks(): number {
-    const { rare } = this.#deps;
-    if (rare.take('tick-missed')) return 0;
-    return rare.take('tick-twice') ? 2 : 1;
+    const { failpoints } = this.#deps;
+    if (failpoints.take('tick-missed')) return 0;
+    return failpoints.take('tick-twice') ? 2 : 1;
   }
 }

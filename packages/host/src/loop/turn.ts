@@ -30,7 +30,7 @@ interface Dependencies {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly onTurnEnd: HostOptions['onTurnEnd'];
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
 }
 
 /**
@@ -61,8 +61,8 @@ export class Turn {
 
   /** Whether the last turn left work behind. */
   needsAnother(): boolean {
-    const { reads, dispatcher, rare } = this.#deps;
-    return this.#hasWork || reads.hasMore || dispatcher.hasMore || rare.take('turn-once-more');
+    const { reads, dispatcher, failpoints } = this.#deps;
+    return this.#hasWork || reads.hasMore || dispatcher.hasMore || failpoints.take('turn-once-more');
   }
 
   /** A core may have a Ready, or entries from an earlier Ready can be applied. */
@@ -71,9 +71,9 @@ export class Turn {
   }
 
   #runPasses(): void {
-    const { scheduler, ready, outbox, committer, applier, rare } = this.#deps;
+    const { scheduler, ready, outbox, committer, applier, failpoints } = this.#deps;
     let applyMs = APPLY_MS_MAX;
-    const passesMax = rare.take('turn-of-one-pass') ? 1 : PASSES_MAX;
+    const passesMax = failpoints.take('turn-of-one-pass') ? 1 : PASSES_MAX;
     for (let pass = 0; pass < passesMax && this.#hasWork && !scheduler.isStopped; pass++) {
       scheduler.beginPass();
       ready.process();

@@ -13,7 +13,7 @@ export class FrameDispatcher {
   readonly #inbound: InboundMessages;
   readonly #receiver: SnapshotReceiver;
   readonly #sender: SnapshotSender;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #onFrame: ((storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void) | undefined;
 
   constructor(options: {
@@ -24,7 +24,7 @@ export class FrameDispatcher {
     readonly sender: SnapshotSender;
     /** Receives the frames that the host does not handle. */
     readonly onFrame: ((storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void) | undefined;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.inbox = new Inbox(options.bytesMax);
     this.#log = options.log;
@@ -32,12 +32,12 @@ export class FrameDispatcher {
     this.#receiver = options.receiver;
     this.#sender = options.sender;
     this.#onFrame = options.onFrame;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
   }
 
   /** Returns false if the inbox is full and the frame was dropped. */
   enqueue(frame: InboxFrame): boolean {
-    return !this.#rare.take('inbox-full') && this.inbox.push(frame);
+    return !this.#failpoints.take('inbox-full') && this.inbox.push(frame);
   }
 
   /** Whether the last turn left frames in the inbox. */
@@ -55,7 +55,7 @@ export class FrameDispatcher {
         const { storeId: from, kind } = frame;
         this.#log.log('warn', 'frame-refused', { from, kind, why: cause.message });
       }
-      if (this.#rare.take('inbox-of-one')) return;
+      if (this.#failpoints.take('inbox-of-one')) return;
     }
   }
 

@@ -34,21 +34,21 @@ import type { HostTuning } from '../tuning.ts';
 export class InboundMessages {
   readonly #clock: Clock;
   readonly #disk: DiskSpace;
-  readonly #spares: (group: GroupName, data: Uint8Array) => boolean;
+  readonly #isAllowedOnFullDisk: (group: GroupName, data: Uint8Array) => boolean;
   readonly #links: PeerLinks;
   readonly #registry: ReplicaRegistry;
   readonly #failover: Failover;
   readonly #tuning: HostTuning;
   readonly #incarnationOf: (storeId: StoreId) => string | undefined;
   readonly #stepCore: (replica: Replica, message: Message) => void;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #heartbeats: HeartbeatHandler;
 
   constructor(options: {
     readonly clock: Clock;
     readonly disk: DiskSpace;
     /** Whether an entry is accepted even when the disk is nearly full. */
-    readonly spares: (group: GroupName, data: Uint8Array) => boolean;
+    readonly isAllowedOnFullDisk: (group: GroupName, data: Uint8Array) => boolean;
     readonly links: PeerLinks;
     readonly registry: ReplicaRegistry;
     readonly failover: Failover;
@@ -58,18 +58,18 @@ export class InboundMessages {
     /** Undefined unless the store is connected. */
     readonly incarnationOf: (storeId: StoreId) => string | undefined;
     readonly stepCore: (replica: Replica, message: Message) => void;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#clock = options.clock;
     this.#disk = options.disk;
-    this.#spares = options.spares;
+    this.#isAllowedOnFullDisk = options.isAllowedOnFullDisk;
     this.#links = options.links;
     this.#registry = options.registry;
     this.#failover = options.failover;
     this.#tuning = options.tuning;
     this.#incarnationOf = options.incarnationOf;
     this.#stepCore = options.stepCore;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
     this.#heartbeats = new HeartbeatHandler({
       find: (group, from, storeId) => this.recipientOf(group, from, storeId),
       step: (replica, message) => this.step(replica, message),
@@ -177,11 +177,13 @@ export class InboundMessages {
    */
   #shouldDrop(group: GroupName, { kind, entries }: Message): boolean {
     if (entries.length > 0 && this.#disk.freeBytes() < this.#tuning.diskReserveBytes) {
-      return entries.some((entry) => entry.kind === EntryKind.normal && !this.#spares(group, entry.data));
+      return entries.some(
+        (entry) => entry.kind === EntryKind.normal && !this.#isAllowedOnFullDisk(group, entry.data),
+      );
     }
-    if (kind === MessageKind.timeoutNow) return this.#rare.take('timeout-now-unheard');
+    if (kind === MessageKind.timeoutNow) return this.#failpoints.take('timeout-now-unheard');
     const asksForVote = kind === MessageKind.vote || kind === MessageKind.preVote;
-    return asksForVote && this.#rare.take('vote-request-unheard');
+    return asksForVote && this.#failpoints.take('vote-request-unheard');
   }
 
   /**

@@ -18,7 +18,7 @@ export class OutboundMessages {
   readonly #sender: SnapshotSender;
   readonly #reader: LeaseReader;
   readonly #pacer: AppendPacer;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #logTime: () => number;
 
   constructor(
@@ -26,14 +26,14 @@ export class OutboundMessages {
     sender: SnapshotSender,
     reader: LeaseReader,
     pacer: AppendPacer,
-    rare: Failpoints = noFailpoints,
+    failpoints: Failpoints = noFailpoints,
     logTime: () => number = () => 0,
   ) {
     this.#outbox = outbox;
     this.#sender = sender;
     this.#reader = reader;
     this.#pacer = pacer;
-    this.#rare = rare;
+    this.#failpoints = failpoints;
     this.#logTime = logTime;
   }
 
@@ -45,7 +45,7 @@ export class OutboundMessages {
         this.#outbox.addHeartbeat(store, this.#heartbeatOf(replica, message));
         return;
       case MessageKind.heartbeatResp: {
-        const echo = this.#rare.take('promise-not-echoed') ? NO_ECHO : replica.heartbeats.echo;
+        const echo = this.#failpoints.take('promise-not-echoed') ? NO_ECHO : replica.heartbeats.echo;
         const isSame = echo.to === message.to && echo.term === message.term;
         this.#outbox.addAck(store, {
           group: replica.group,
@@ -61,7 +61,7 @@ export class OutboundMessages {
       case MessageKind.app:
         if (message.entries.length === 0) {
           if (!this.#pacer.admitsEmpty(replica, message.to)) return;
-        } else if (this.#rare.take('append-to-majority') && isSpare(replica, message.to)) return;
+        } else if (this.#failpoints.take('append-to-majority') && isSpare(replica, message.to)) return;
         break;
       case MessageKind.snap:
         this.#sender.start(replica, message, store);
@@ -84,7 +84,8 @@ export class OutboundMessages {
       .responsesOf(to)
       .next(this.#reader.soleLeaderUntil(replica));
     // Until a leader commits in its own term, its commit index may not cover all acknowledged writes.
-    const includesCommit = isProven && raft.firstCommitOfTermDone && !this.#rare.take('commit-not-told');
+    const includesCommit =
+      isProven && raft.firstCommitOfTermDone && !this.#failpoints.take('commit-not-told');
     const leaderCommit = includesCommit ? raft.commitIndex : 0;
     return {
       group,

@@ -40,7 +40,7 @@ export class Outbox {
   readonly #rounds: Rounds;
   readonly #frameBytes: number;
   readonly #now: () => number;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   /** Reused for each frame of heartbeats or heartbeat responses. */
   readonly #heartbeats = new Writer();
   readonly #peers = new Map<StoreId, PeerOut>();
@@ -50,13 +50,13 @@ export class Outbox {
     rounds: Rounds,
     frameBytes: number,
     now: () => number,
-    rare: Failpoints = noFailpoints,
+    failpoints: Failpoints = noFailpoints,
   ) {
     this.#links = links;
     this.#rounds = rounds;
     this.#frameBytes = frameBytes;
     this.#now = now;
-    this.#rare = rare;
+    this.#failpoints = failpoints;
   }
 
   add(to: StoreId, group: GroupName, message: Message): void {
@@ -64,7 +64,8 @@ export class Outbox {
     const isUrgent = message.kind !== MessageKind.app && message.kind !== MessageKind.appResp;
     const out = isUrgent ? peer.urgent : peer.normal;
     const isFull = out.length > 0 && out.length + raftMessageBytes(message) > this.#frameBytes;
-    if (isFull || (out.length > 0 && this.#rare.take('raft-frame-of-one'))) this.#send(to, out, isUrgent);
+    if (isFull || (out.length > 0 && this.#failpoints.take('raft-frame-of-one')))
+      this.#send(to, out, isUrgent);
     writeRaftMessage(out, group, message);
   }
 
@@ -81,7 +82,8 @@ export class Outbox {
    */
   flush(): void {
     let round = 0;
-    const groupsMax = this.#peers.size > 0 && this.#rare.take('beat-frame-of-one') ? 1 : limits.groupsMax;
+    const groupsMax =
+      this.#peers.size > 0 && this.#failpoints.take('beat-frame-of-one') ? 1 : limits.groupsMax;
     for (const [to, peer] of this.#peers) {
       if (peer.heartbeats.length > 0) {
         if (round === 0) round = this.#rounds.open(this.#now());

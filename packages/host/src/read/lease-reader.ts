@@ -22,7 +22,7 @@ export class LeaseReader {
   readonly #now: () => number;
   readonly #observe: () => number;
   readonly #guard: (replica: Replica, work: () => void) => void;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   #stopAt = 0;
   #ranOutOfTime = false;
   /** How many replicas the last run visited. */
@@ -37,13 +37,13 @@ export class LeaseReader {
     readonly observe: () => number;
     /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#tuning = options.tuning;
     this.#now = options.now;
     this.#observe = options.observe;
     this.#guard = options.guard;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
   }
 
   /** Whether the last run used up its time budget. */
@@ -77,7 +77,7 @@ export class LeaseReader {
     const evaluated: Evaluated[] = [];
     let asked = false;
     this.reached = 0;
-    this.#ranOutOfTime = this.#rare.take('reads-next-turn');
+    this.#ranOutOfTime = this.#failpoints.take('reads-next-turn');
     if (this.#ranOutOfTime) return false;
     this.#stopAt = this.#now() + SLICE_MS;
     for (const replica of replicas) {
@@ -128,7 +128,7 @@ export class LeaseReader {
 
   #isLate(done: number): boolean {
     if (done === 0) return false;
-    if (this.#now() < this.#stopAt && !this.#rare.take('read-slice-of-one')) return false;
+    if (this.#now() < this.#stopAt && !this.#failpoints.take('read-slice-of-one')) return false;
     this.#ranOutOfTime = true;
     return true;
   }
@@ -152,7 +152,7 @@ export class LeaseReader {
   }
 
   #holds(replica: Replica, now: number, barrier: number): boolean {
-    if (!this.#tuning.leaseEnabled || this.#rare.take('lease-distrusted')) return replica.isAlone;
+    if (!this.#tuning.leaseEnabled || this.#failpoints.take('lease-distrusted')) return replica.isAlone;
     const stamp = replica.lease.quorumStamp(replica.raftId, now, replica.voterSets());
     return this.#isFresh(stamp, now, barrier);
   }

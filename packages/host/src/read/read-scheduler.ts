@@ -14,16 +14,16 @@ const LEARNER_LAG_MS_MAX = 3_000;
 export class ReadScheduler {
   readonly reader: LeaseReader;
   readonly #tuning: HostTuning;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   /**
    * Each replica's number of batches from earlier turns, cached to avoid counting them for every new read.
    */
   readonly #waiting = new Map<Replica, number>();
 
-  constructor(reader: LeaseReader, tuning: HostTuning, rare: Failpoints = noFailpoints) {
+  constructor(reader: LeaseReader, tuning: HostTuning, failpoints: Failpoints = noFailpoints) {
     this.reader = reader;
     this.#tuning = tuning;
-    this.#rare = rare;
+    this.#failpoints = failpoints;
   }
 
   /** Whether the last turn ran out of time while reads were still waiting. */
@@ -76,7 +76,7 @@ export class ReadScheduler {
       return;
     }
     reads.dropExpired(now);
-    reads.retry(this.#rare.take('read-asked-again') ? now : now - this.#tuning.readRetryMs);
+    reads.retry(this.#failpoints.take('read-asked-again') ? now : now - this.#tuning.readRetryMs);
     this.#waiting.set(replica, reads.olderCount);
   }
 }

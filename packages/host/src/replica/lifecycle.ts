@@ -24,7 +24,7 @@ interface Dependencies {
   readonly receiver: SnapshotReceiver;
   readonly tuning: HostTuning;
   readonly now: () => number;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
 }
 
 /** Brings replicas into the host loop, and takes them out when they are removed or fail. */
@@ -113,7 +113,7 @@ export class ReplicaLifecycle {
 
   /** How long a starting store grants no vote: a promise from before the restart may still hold. */
   #holdBackMs(): number {
-    const { tuning, rare } = this.#deps;
-    return tuning.promiseMs * (rare.take('hold-back-longer') ? 2 : 1);
+    const { tuning, failpoints } = this.#deps;
+    return tuning.promiseMs * (failpoints.take('hold-back-longer') ? 2 : 1);
   }
 }

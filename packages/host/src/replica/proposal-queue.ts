@@ -14,7 +14,7 @@ interface Pending {
 const shortageOf = { overloaded: 'group-uncommitted', transferring: 'leader-transfer' } as const;
 
 interface Dependencies {
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
   readonly gid: number;
   readonly raft: RaftNode;
   /** Bytes proposed but not applied, shared by all groups of the store. */
@@ -59,7 +59,7 @@ export class ProposalQueue {
   /** Appends the waiting proposals to the log. The replica must be a serving leader. */
   proposeWaiting(): void {
     if (this.waiting.length === 0) return;
-    const batch = this.waiting.splice(0, this.#deps.rare.take('propose-one') ? 1 : this.waiting.length);
+    const batch = this.waiting.splice(0, this.#deps.failpoints.take('propose-one') ? 1 : this.waiting.length);
     let bytes = 0;
     for (const { data } of batch) bytes += data.length;
     this.waitingBytes -= bytes;

@@ -177,7 +177,7 @@ export class ReplicaRegistry {
   }
 
   #open(record: ReplicaRecord, holdBackUntil: number): Replica {
-    const { stateStore, logStore, random, rare = noFailpoints } = this.#ports;
+    const { stateStore, logStore, random } = this.#ports;
     const { group, generation } = record;
     const stored = stateStore.get(metaKey(group, generation));
     if (stored === undefined) {
@@ -202,7 +202,7 @@ export class ReplicaRegistry {
       budget: this.budget,
       gateOf: (leader) => this.#pacer.gateOf(leader),
       quietChanged: () => this.#quietChanged(replica),
-      rare,
+      failpoints: this.#ports.failpoints ?? this.#ports.rare ?? noFailpoints,
     });
     this.#replicas.set(group.gid, replica);
     this.#awake = undefined;

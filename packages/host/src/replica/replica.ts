@@ -45,7 +45,7 @@ export interface ReplicaOptions {
   readonly budget: { bytes: number };
   readonly gateOf: (replica: Replica) => AppendGate;
   readonly quietChanged: () => void;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
 }
 
 /**
@@ -133,7 +133,7 @@ export class Replica {
       gid: this.group.gid,
       raft: this.raft,
       budget: options.budget,
-      rare: options.rare,
+      failpoints: options.failpoints,
     });
     this.trail = new CommitHistory(this.raft, tuning);
     this.machine = this.#openMachine();
@@ -286,7 +286,7 @@ export class Replica {
   }
 
   #storage(): RaftStorage {
-    const { logStore, rare } = this.#options;
+    const { logStore, failpoints } = this.#options;
     const group = this.group;
     return {
       initialState: () => ({ hardState: logStore.hardState(group), confState: this.confState }),
@@ -294,7 +294,7 @@ export class Replica {
       lastIndex: () => logStore.span(group).last,
       term: (index) => logStore.term(group, index),
       entries: (lo, hi, bytesMax) =>
-        logStore.entries(group, lo, hi, rare.take('log-page-of-one') ? 0 : bytesMax),
+        logStore.entries(group, lo, hi, failpoints.take('log-page-of-one') ? 0 : bytesMax),
       snapshot: () => this.#snapshotMeta(),
     };
   }

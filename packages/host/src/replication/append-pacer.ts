@@ -40,7 +40,7 @@ export class AppendPacer {
   readonly #tuning: HostTuning;
   readonly #act: (replica: Replica, work: () => void) => void;
   readonly #now: () => number;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #flows = new Map<StoreId, PeerFlow>();
   /** The next caller was resumed from its queue and may send one append. */
   #isResumed = false;
@@ -50,13 +50,13 @@ export class AppendPacer {
     tuning: HostTuning,
     act: (replica: Replica, work: () => void) => void,
     now: () => number,
-    rare: Failpoints,
+    failpoints: Failpoints,
   ) {
     this.#links = links;
     this.#tuning = tuning;
     this.#act = act;
     this.#now = now;
-    this.#rare = rare;
+    this.#failpoints = failpoints;
   }
 
   gateOf(replica: Replica): AppendGate {
@@ -96,8 +96,8 @@ export class AppendPacer {
     const now = this.#now();
     const last = replica.appends.emptyAt.get(to);
     const isSoon = last !== undefined && now - last < this.#tuning.noticeMs;
-    if (isSoon && !this.#rare.take('notice-unasked')) return false;
-    if (!isSoon && this.#rare.take('notice-held-back')) return false;
+    if (isSoon && !this.#failpoints.take('notice-unasked')) return false;
+    if (!isSoon && this.#failpoints.take('notice-held-back')) return false;
     replica.appends.emptyAt.set(to, now);
     return true;
   }
@@ -179,7 +179,7 @@ export class AppendPacer {
   }
 
   #hasCapacity(flow: PeerFlow, store: StoreId): boolean {
-    if (flow.window.isFull || this.#rare.take('link-backed-up')) return false;
+    if (flow.window.isFull || this.#failpoints.take('link-backed-up')) return false;
     flow.queuedBytes ??= this.#links.queuedBytes(store, Lane.consensus);
     return flow.queuedBytes + flow.producedBytes < this.#tuning.linkBacklogBytes;
   }

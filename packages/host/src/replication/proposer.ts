@@ -16,7 +16,7 @@ interface Dependencies {
   readonly space: FreeSpace;
   readonly waker: GroupWaker;
   readonly tuning: HostTuning;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
 }
 
 /** Admits proposals to the queue of their replica, or rejects them under backpressure. */
@@ -28,13 +28,13 @@ export class Proposer {
   }
 
   propose(replica: Replica, proposal: Proposal): void {
-    const { scheduler, registry, applier, space, waker, tuning, rare } = this.#deps;
+    const { scheduler, registry, applier, space, waker, tuning, failpoints } = this.#deps;
     const refusal = checkAdmission(replica, proposal, {
       room: space,
       budgetBytes: registry.budget.bytes,
       isApplyBehind: applier.isBehind(replica),
       tuning,
-      rare,
+      failpoints,
     });
     if (refusal !== undefined) {
       waker.wake(replica);

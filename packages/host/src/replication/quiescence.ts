@@ -21,13 +21,13 @@ const UNRESPONSIVE_MS = 2_500;
  */
 export class Quiescence {
   readonly #links: PeerLinks;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #idleTicksMin: number;
   readonly #promiseMs: number;
 
-  constructor(links: PeerLinks, tuning: HostTuning, rare: Failpoints = noFailpoints) {
+  constructor(links: PeerLinks, tuning: HostTuning, failpoints: Failpoints = noFailpoints) {
     this.#links = links;
-    this.#rare = rare;
+    this.#failpoints = failpoints;
     this.#idleTicksMin = Math.ceil(tuning.quiesceMs / tuning.heartbeatMs);
     this.#promiseMs = tuning.promiseMs;
   }
@@ -41,7 +41,7 @@ export class Quiescence {
   /** Called before a leader's tick. Decides whether its next heartbeats offer to quiesce. */
   tick(replica: Replica, now: number): void {
     const { quiet, raft } = replica;
-    const isLong = ++quiet.idleTicks >= this.#idleTicksMin || this.#rare.take('quiesce-early');
+    const isLong = ++quiet.idleTicks >= this.#idleTicksMin || this.#failpoints.take('quiesce-early');
     const offer = (isLong || quiet.offeredAt > 0) && this.#isIdle(replica, now) ? raft.lastIndex : 0;
     if (offer !== quiet.offeredAt) quiet.confirmed.clear();
     quiet.offeredAt = offer;

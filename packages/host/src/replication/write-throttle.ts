@@ -17,7 +17,7 @@ export function checkAdmission(
     readonly budgetBytes: number;
     readonly isApplyBehind: boolean;
     readonly tuning: HostTuning;
-    readonly rare?: Failpoints;
+    readonly failpoints?: Failpoints;
   },
 ): Refusal | undefined {
   const { room, budgetBytes, tuning } = store;
@@ -34,7 +34,7 @@ export function checkAdmission(
     const whose = room.isShort ? 'the disk of the leader is' : 'the disks of most replicas are';
     return overloaded('disk-full', `${whose} full: delete data or add disk space`, 1000);
   }
-  const isFull = store.rare?.take('proposal-refused') === true;
+  const isFull = store.failpoints?.take('proposal-refused') === true;
   if (isFull || replica.proposals.waitingBytes + bytes > tuning.groupUncommittedBytesMax) {
     return overloaded('group-uncommitted', `group ${gid} has too many uncommitted bytes`, 50);
   }

@@ -83,7 +83,7 @@ export class SnapshotReceiver {
   readonly #guard: (replica: Replica, work: () => void) => void;
   readonly #failed: (cause: Error) => void;
   readonly #now: () => number;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   /** One stream per sender and stream id. */
   readonly #streams = new Map<string, Stream>();
   #stopped = false;
@@ -105,7 +105,7 @@ export class SnapshotReceiver {
     readonly guard: (replica: Replica, work: () => void) => void;
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#links = options.links;
     this.#stateStore = options.stateStore;
@@ -118,7 +118,7 @@ export class SnapshotReceiver {
     this.#guard = options.guard;
     this.#failed = options.failed;
     this.#now = options.now;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
   }
 
   get active(): number {
@@ -148,7 +148,7 @@ export class SnapshotReceiver {
       offer.term < replica.raft.term ||
       meta.index <= replica.applied.index ||
       this.#disk.freeBytes() <= this.#tuning.diskLowBytes ||
-      this.#rare.take('snapshot-offer-refused');
+      this.#failpoints.take('snapshot-offer-refused');
     if (refused) {
       // The replica is already up to date, but its last response may have been lost. The core reports its
       // index, so that the leader stops offering the same snapshot.
@@ -297,7 +297,7 @@ export class SnapshotReceiver {
       if (!(cause instanceof DecodeError)) throw cause;
       return cause.message;
     }
-    const isRefused = this.#rare.take('snapshot-chunk-refused');
+    const isRefused = this.#failpoints.take('snapshot-chunk-refused');
     if (digest !== chunk.digest || isRefused) return 'the digest does not match';
     stream.digest = digest;
     this.#put(stream, chunk.items);

@@ -79,7 +79,7 @@ export class SnapshotSender {
   readonly #guard: (replica: Replica, work: () => void) => void;
   readonly #isIncremental: (storeId: StoreId) => boolean;
   readonly #now: () => number;
-  readonly #rare: Failpoints;
+  readonly #failpoints: Failpoints;
   readonly #streams = new Map<number, Stream>();
   readonly #pace: TokenBucket;
   #lastId = 0;
@@ -97,7 +97,7 @@ export class SnapshotSender {
     /** Whether to send summaries to this store. */
     readonly isIncremental: (storeId: StoreId) => boolean;
     readonly now: () => number;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#links = options.links;
     this.#stateStore = options.stateStore;
@@ -108,7 +108,7 @@ export class SnapshotSender {
     this.#guard = options.guard;
     this.#isIncremental = options.isIncremental;
     this.#now = options.now;
-    this.#rare = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
     this.#pace = new TokenBucket(options.tuning.snapshotBytesPerSecond, options.now());
   }
 
@@ -120,7 +120,7 @@ export class SnapshotSender {
     for (const stream of this.#streams.values()) {
       if (stream.replica === replica && stream.storeId === storeId) this.#end(stream);
     }
-    const isFull = !this.#hasSlot(replica, message.to) || this.#rare.take('snapshot-no-view');
+    const isFull = !this.#hasSlot(replica, message.to) || this.#failpoints.take('snapshot-no-view');
     const isBackingOff = this.#now() < (replica.snapshotBackoffs.get(message.to)?.until ?? 0);
     const mayBegin = !isFull && !isBackingOff && this.#links.isUp(storeId);
     const view = mayBegin ? this.#stateStore.snapshot() : undefined;
@@ -232,7 +232,7 @@ export class SnapshotSender {
   tick(): void {
     const before = this.#now() - this.#tuning.snapshotSilenceMs;
     for (const stream of [...this.#streams.values()]) {
-      if (stream.acknowledgedAt < before || this.#rare.take('snapshot-given-up')) this.#fail(stream);
+      if (stream.acknowledgedAt < before || this.#failpoints.take('snapshot-given-up')) this.#fail(stream);
       else if (stream.index + 1 < stream.replica.raft.firstIndex)
         this.#abandon(stream, 'the group wrote more during the transfer than its log can hold');
       else stream.isBlocked = false;
@@ -293,7 +293,7 @@ export class SnapshotSender {
   /** False if the stream has to wait for its receiver or its lane. */
   #sendNext(stream: Stream): boolean {
     const { summarized, cursor, nextChunk } = stream;
-    const window = this.#rare.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
+    const window = this.#failpoints.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
     const compared = summarized?.sendable(nextChunk, window);
     if (compared !== undefined) return this.#sendChunk(stream, compared);
     const isFull = summarized?.isFull ?? nextChunk - stream.acknowledged >= window;
@@ -356,7 +356,7 @@ export class SnapshotSender {
   }
 
   #nextChunk(stream: Stream, from: Uint8Array): Chunk {
-    const bytesMax = this.#rare.take('snapshot-chunk-of-one') ? 0 : limits.snapshotChunkBytes;
+    const bytesMax = this.#failpoints.take('snapshot-chunk-of-one') ? 0 : limits.snapshotChunkBytes;
     const { items, next } = scanItems(stream.view, from, stream.end, bytesMax);
     return { items, next, digest: addToDigest(this.#hasher, stream.digest, items) };
   }

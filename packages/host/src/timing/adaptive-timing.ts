@@ -18,7 +18,7 @@ interface Dependencies {
   readonly links: PeerLinks;
   readonly log: LogSink;
   readonly tuning: HostTuning;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
 }
 
 /**
@@ -56,13 +56,13 @@ export class AdaptiveTiming {
   }
 
   #monitor(storeId: StoreId, expectsHeartbeats: boolean): void {
-    const { links, failover, registry, log, tuning, rare } = this.#deps;
+    const { links, failover, registry, log, tuning, failpoints } = this.#deps;
     const receivedAtMs = links.receivedAtMs?.(storeId);
     if (receivedAtMs === undefined) return;
     const timing = this.#timingOf(storeId);
     timing.tick(receivedAtMs, expectsHeartbeats);
     if (timing.isSuspected) return;
-    if (timing.isOverdue || rare.take('peer-suspected')) {
+    if (timing.isOverdue || failpoints.take('peer-suspected')) {
       timing.isSuspected = true;
       this.suspicions++;
       log.log('info', 'peer-suspected', { storeId, silentMs: timing.silentTicks * tuning.heartbeatMs });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { LoadHistoryFile } from './load-history-file.ts';
 
-test('samples are read back, and a damaged or unwritable file is only logged', async () => {
+test('samples are read back, and a corrupt or unwritable file is only logged', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-history-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const events: string[] = [];

@@ -31,7 +31,7 @@ function failReads(count: number): void {
 test('an unreadable address book is reset', () => {
   failReads(1);
   const book = new AddressBookFile(path, { storeId: 's1', incarnation: 'i', address: 'h:7401' }, 5_000);
-  expect(book).toMatchObject({ damage: expect.stringContaining('EIO'), ownVersion: 5 });
+  expect(book).toMatchObject({ corruption: expect.stringContaining('EIO'), ownVersion: 5 });
 });
 
 test.each([

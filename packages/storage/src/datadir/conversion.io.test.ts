@@ -316,8 +316,8 @@ describe('corruption in the LMDB log', () => {
     });
     await environment.close();
     const phantom = { ...group, incarnation: group.incarnation + 2 };
-    const damaged = await withDirectory(({ logStore }) => logStore.damaged());
-    expect(new Set(damaged)).toEqual(new Set(epoch === 0 ? [group, phantom] : [group]));
+    const corrupt = await withDirectory(({ logStore }) => logStore.damaged());
+    expect(new Set(corrupt)).toEqual(new Set(epoch === 0 ? [group, phantom] : [group]));
   });
 
   test('is shown by inspection, which does not convert', async () => {

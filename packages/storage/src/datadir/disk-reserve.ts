@@ -120,7 +120,7 @@ export class DiskReserve extends SampledDiskSpace implements SpaceRetry, TableSp
     return released;
   }
 
-  /** Both figures change together, so that their sum stays right. */
+  /** Both counts change together, so that their sum stays right. */
   #refresh(): void {
     this.#bytes = sizeOf(this.#path);
     this.sample();

@@ -55,7 +55,7 @@ export interface StoppedLogs extends StoppedStore {
 
 export interface StoppedState extends StoppedStore {
   /** Returns a view of the intact records, and reports corruption to the callback. */
-  view(damaged: (why: CorruptionError) => void): StateView;
+  view(onCorruption: (why: CorruptionError) => void): StateView;
 }
 
 export async function openStoppedLogs(path: string): Promise<StoppedLogs> {
@@ -81,59 +81,59 @@ async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
   if (!statSync(path).isDirectory()) throw noStore(path);
   const lock = await DataLock.takeReadOnly(path);
   try {
-    const damage: string[] = [];
-    const file = await identityOf(path, damage);
+    const problems: string[] = [];
+    const file = await identityOf(path, problems);
     const exists = (each: string): boolean => existsSync(join(path, each, 'data.mdb'));
     const hasSegments = segmentNumbers(segmentedLogPath(path)).length > 0;
     const hasData = hasSegments || exists('log') || exists('state') || exists(TABLES);
-    if (file === undefined && damage.length === 0 && !hasData) throw noStore(path);
+    if (file === undefined && problems.length === 0 && !hasData) throw noStore(path);
     if (name === 'log' && (file === undefined ? hasSegments : file.hasLmdbLog !== true)) {
-      const logs = readSegmentedLogs(path, file, damage);
-      return { lock, identity: file?.identity, damage, reader: undefined, logs };
+      const logs = readSegmentedLogs(path, file, problems);
+      return { lock, identity: file?.identity, damage: problems, reader: undefined, logs };
     }
     if (name === 'state' && (file === undefined ? !exists('state') : file.hasLmdbState !== true)) {
       if (!exists(TABLES) && file?.state === 'established')
-        damage.push(noSentinel(join(path, TABLES), file.identity).message);
-      const tables = exists(TABLES) ? openTables(path, file, damage) : undefined;
-      return { lock, identity: file?.identity, damage, reader: undefined, tables };
+        problems.push(noSentinel(join(path, TABLES), file.identity).message);
+      const tables = exists(TABLES) ? openTables(path, file, problems) : undefined;
+      return { lock, identity: file?.identity, damage: problems, reader: undefined, tables };
     }
-    const reader = exists(name) ? openReader(path, name, file, damage) : undefined;
+    const reader = exists(name) ? openReader(path, name, file, problems) : undefined;
     if (!exists(name) && file?.state === 'established') {
-      damage.push(noSentinel(join(path, name), file.identity).message);
+      problems.push(noSentinel(join(path, name), file.identity).message);
     }
-    return { lock, identity: file?.identity, damage, reader };
+    return { lock, identity: file?.identity, damage: problems, reader };
   } catch (error) {
     await lock.release();
     throw error;
   }
 }
 
-async function identityOf(path: string, damage: string[]): Promise<IdentityFile | undefined> {
+async function identityOf(path: string, problems: string[]): Promise<IdentityFile | undefined> {
   try {
     return ifInitialized(await readIdentity(path));
   } catch (error) {
     if (!(error instanceof DataDirectoryError) || error.problem === 'newer-format') throw error;
-    damage.push(error.message);
+    problems.push(error.message);
     return undefined;
   }
 }
 
-function readSegmentedLogs(path: string, file: IdentityFile | undefined, damage: string[]): StoredLog[] {
+function readSegmentedLogs(path: string, file: IdentityFile | undefined, problems: string[]): StoredLog[] {
   const where = segmentedLogPath(path);
   const source = segmentsIn(where);
   if (file !== undefined && source.numbers.length === 0) {
-    damage.push(noSentinel(where, file.identity).message);
+    problems.push(noSentinel(where, file.identity).message);
     return [];
   }
   const hasher = new Xxh64();
   const log = recoverLog(source, hasher);
-  damage.push(...log.problems.map((problem) => join(where, problem)));
+  problems.push(...log.problems.map((problem) => join(where, problem)));
   try {
     if (file !== undefined) checkLogOwner(path, log, file.identity);
-    else if (damage.length === 0 && log.last?.commits !== 0) throw noIdentity(path, where);
+    else if (problems.length === 0 && log.last?.commits !== 0) throw noIdentity(path, where);
   } catch (error) {
     if (!(error instanceof DataDirectoryError)) throw error;
-    damage.push(error.message);
+    problems.push(error.message);
   }
   return storedLogs(where, log, hasher);
 }
@@ -141,7 +141,7 @@ function readSegmentedLogs(path: string, file: IdentityFile | undefined, damage:
 function openTables(
   path: string,
   file: IdentityFile | undefined,
-  damage: string[],
+  problems: string[],
 ): StoppedTables | undefined {
   const data = join(path, TABLES, 'data.mdb');
   let pages: PageFile | undefined;
@@ -157,7 +157,7 @@ function openTables(
     });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error;
-    damage.push(
+    problems.push(
       error instanceof DataDirectoryError
         ? error.message
         : `${join(path, TABLES)}: ${(error as Error).message}`,
@@ -172,7 +172,7 @@ function openReader(
   path: string,
   name: string,
   file: IdentityFile | undefined,
-  damage: string[],
+  problems: string[],
 ): LmdbReader | undefined {
   let reader: LmdbReader | undefined;
   try {
@@ -180,13 +180,13 @@ function openReader(
     reader = opened;
     const truncation = opened.shortage();
     const meta = truncation === '' ? opened.table('meta') : undefined;
-    if (truncation !== '') damage.push(truncation);
+    if (truncation !== '') problems.push(truncation);
     else if (meta !== undefined) opened.guard(() => checkSentinel(path, name, file, sentinelOf(meta)));
     else if (file?.state === 'established') throw noSentinel(join(path, name), file.identity);
   } catch (error) {
     if (error instanceof DataDirectoryError && error.problem === 'address-space') throw error;
     if (!(error instanceof CorruptionError || error instanceof DataDirectoryError)) throw error;
-    damage.push(error.message);
+    problems.push(error.message);
   }
   return reader;
 }
@@ -241,13 +241,13 @@ class State extends Environment implements StoppedState {
     return super.close();
   }
 
-  view(damaged: (why: CorruptionError) => void): StateView {
-    if (this.#tables !== undefined) return this.#tables.intactRecords(damaged);
+  view(onCorruption: (why: CorruptionError) => void): StateView {
+    if (this.#tables !== undefined) return this.#tables.intactRecords(onCorruption);
     const { reader } = this;
     const records = reader?.table('records', true);
     return reader === undefined || records === undefined
       ? emptyView
-      : new IntactRecordsView(reader, records, damaged);
+      : new IntactRecordsView(reader, records, onCorruption);
   }
 }
 
@@ -263,10 +263,10 @@ class IntactRecordsView implements StateView {
   /** Ranges written ahead of a checkpoint that did not complete. */
   readonly #ahead: readonly KeyRange[];
 
-  constructor(reader: LmdbReader, records: LmdbTable, damaged: (why: CorruptionError) => void) {
+  constructor(reader: LmdbReader, records: LmdbTable, onCorruption: (why: CorruptionError) => void) {
     this.#reader = reader;
     this.#records = records;
-    this.#onCorruption = damaged;
+    this.#onCorruption = onCorruption;
     const tails = this.#attempt(() => reader.table('tails', true));
     this.#tails = tails && new TailJoiner(reader.pageBytes(), (key) => readShared(tails, key));
     const meta = this.#attempt(() => reader.table('meta'));

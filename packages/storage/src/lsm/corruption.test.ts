@@ -110,9 +110,9 @@ test('a bad data block affects only the keys that it covers', () => {
 test.each([false, true])('a scan fails only when it reaches a corrupt range (reverse: %s)', (reverse) => {
   const rig = new Rig(1, { excessMax: 100, mergeWidth: 9, runsMax: 99, idleMs: 1e9 });
   rig.write([['c1', 'lost']]);
-  const [damaged] = rig.disk.list() as [number];
+  const [corrupted] = rig.disk.list() as [number];
   rig.write(['a1', 'a2', 'e1', 'e2'].map((key) => [key, 'intact']));
-  rig.reopen(() => rig.disk.flipBit(damaged, 0, 0));
+  rig.reopen(() => rig.disk.flipBit(corrupted, 0, 0));
   const reached = reverse ? ['e2', 'e1'] : ['a1', 'a2'];
   const check = (): void => {
     expect(recordsOf(rig.store, { reverse, limit: 2 }).map(([key]) => key)).toEqual(reached);

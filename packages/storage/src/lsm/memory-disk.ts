@@ -13,7 +13,7 @@ interface MemoryFile {
   bytes: Uint8Array;
   syncedBytes: number;
   /** By offset: the bits that a read returns inverted, or the error with which it fails. */
-  readonly damage: Map<number, number | 'EIO'>;
+  readonly corruption: Map<number, number | 'EIO'>;
 }
 
 /** A job or a catalog commit in progress. */
@@ -34,7 +34,7 @@ export class MemoryDisk implements TableFiles, JobRunner {
   readonly catalog: Map<string, CatalogEntry> = new Map(
     emptyCatalog().map((entry) => [binaryText(entry.key), entry]),
   );
-  /** For observers: reads the files without their injected damage. */
+  /** For observers: reads the files without their injected corruption. */
   readonly intact: Pick<TableFiles, 'open'> = {
     open: (number) => {
       const file = this.#find(number);
@@ -105,8 +105,12 @@ export class MemoryDisk implements TableFiles, JobRunner {
     this.catalog.clear();
     for (const [name, entry] of source.catalog) this.catalog.set(name, entry);
     this.#files = new Map();
-    for (const [number, { bytes, damage }] of source.#files)
-      this.#files.set(number, { bytes: bytes.slice(), syncedBytes: bytes.length, damage: new Map(damage) });
+    for (const [number, { bytes, corruption }] of source.#files)
+      this.#files.set(number, {
+        bytes: bytes.slice(),
+        syncedBytes: bytes.length,
+        corruption: new Map(corruption),
+      });
     this.#syncedFiles = new Map(this.#files);
   }
 
@@ -116,11 +120,11 @@ export class MemoryDisk implements TableFiles, JobRunner {
   }
 
   makeUnreadable(number: number, offset: number): void {
-    this.#files.get(number)?.damage.set(offset, 'EIO');
+    this.#files.get(number)?.corruption.set(offset, 'EIO');
   }
 
   flipBit(number: number, offset: number, bit: number): void {
-    this.#files.get(number)?.damage.set(offset, 1 << bit);
+    this.#files.get(number)?.corruption.set(offset, 1 << bit);
   }
 
   list(): readonly number[] {
@@ -133,7 +137,7 @@ export class MemoryDisk implements TableFiles, JobRunner {
     return {
       read: (into, offset) => {
         const bytes = readIntact(file, into, offset);
-        for (const [at, bits] of file.damage) {
+        for (const [at, bits] of file.corruption) {
           if (at < offset || at >= offset + bytes) continue;
           if (bits === 'EIO') throw systemError('EIO', 'read');
           into[at - offset] = (into[at - offset] as number) ^ bits;
@@ -146,7 +150,7 @@ export class MemoryDisk implements TableFiles, JobRunner {
 
   create(number: number): WritableFile {
     if (this.#fails()) throw systemError('EIO', 'open');
-    const file: MemoryFile = { bytes: EMPTY_BYTES, syncedBytes: 0, damage: new Map() };
+    const file: MemoryFile = { bytes: EMPTY_BYTES, syncedBytes: 0, corruption: new Map() };
     this.#files.set(number, file);
     this.openFiles++;
     return {

@@ -1,5 +1,5 @@
 import { assert, must } from '@flotilla/base';
-import type { Failpoints, TimerId, Timers } from '@flotilla/ports';
+import type { Failpoint, Failpoints, TimerId, Timers } from '@flotilla/ports';
 
 export interface MemoryWorld {
   readonly timers: Timers;
@@ -7,7 +7,13 @@ export interface MemoryWorld {
   readonly delayMs: () => number;
   /** Writes fail while this returns true. */
   readonly isFull?: () => boolean;
+  readonly failpoints?: Failpoints | undefined;
+  /** @deprecated Use `failpoints`. */
   readonly rare?: Failpoints | undefined;
+}
+
+export function takeFailpoint(world: MemoryWorld, point: Failpoint): boolean {
+  return (world.failpoints ?? world.rare)?.take(point) === true;
 }
 
 interface PendingCommit {
@@ -89,7 +95,7 @@ export class MemoryCommits {
   }
 
   #begin(): void {
-    this.#syncing = this.#world.rare?.take('sync-of-one') === true ? 1 : this.#pending.length;
+    this.#syncing = takeFailpoint(this.#world, 'sync-of-one') ? 1 : this.#pending.length;
     const delayMs = this.#world.delayMs();
     const complete = (): void => {
       this.#timer = undefined;

@@ -9,14 +9,14 @@ import {
 } from '@flotilla/ports';
 import { storageTuning } from '../limits.ts';
 import { Arena } from '../lmdb/arena.ts';
-import { MemoryCommits, type MemoryWorld } from './commits.ts';
+import { MemoryCommits, type MemoryWorld, takeFailpoint } from './commits.ts';
 import { keyText } from './key-text.ts';
 import { type SortedTree, sortedTree } from './sorted-tree.ts';
 
 export interface Item {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  readonly damaged: boolean;
+  readonly isCorrupt: boolean;
 }
 
 type Items = SortedTree<Item>;
@@ -96,7 +96,7 @@ export class MemoryStateStore implements StateStore {
   put(key: Uint8Array, value: Uint8Array): void {
     this.#enter();
     const text = keyText(key);
-    const item = { key: new Uint8Array(key), value: new Uint8Array(value), damaged: false };
+    const item = { key: new Uint8Array(key), value: new Uint8Array(value), isCorrupt: false };
     this.#applied.set(text, item);
     this.#open.push({ from: text, to: undefined, item });
     this.#openBytes += key.length + value.length;
@@ -201,7 +201,7 @@ export class MemoryStateStore implements StateStore {
     const text = keyText(key);
     for (const items of [this.#applied, this.#durable]) {
       const item = items.get(text);
-      if (item !== undefined) items.set(text, { ...item, damaged: true });
+      if (item !== undefined) items.set(text, { ...item, isCorrupt: true });
     }
   }
 
@@ -237,7 +237,7 @@ export class MemoryStateStore implements StateStore {
   }
 
   #releaseSlice(): void {
-    const isOne = this.#world.rare?.take('release-of-one') === true;
+    const isOne = takeFailpoint(this.#world, 'release-of-one');
     for (let left = isOne ? 1 : storageTuning.releaseKeysMax; left > 0; ) {
       const release = this.#releases[0];
       if (release === undefined || this.#synced < release.after) return;
@@ -310,7 +310,7 @@ function applyChange(items: Items, change: Change): void {
 }
 
 function verified(item: Item): Item {
-  if (!item.damaged) return item;
+  if (!item.isCorrupt) return item;
   throw new CorruptionError('state: the checksum of a value does not match (injected)', {
     key: hexEncode(item.key),
   });

@@ -17,7 +17,7 @@ export interface FileSpan {
 }
 
 /**
- * An observer's view of the tables that a catalog names. It ignores injected damage, and changes no cache of the
+ * An observer's view of the tables that a catalog names. It ignores injected corruption, and changes no cache of the
  * engine. Within `corruptRanges`, its results are arbitrary.
  */
 export class MemoryTableView implements StateView {

@@ -15,7 +15,7 @@ import {
  *
  *     header | directory | payloads | zeros | directory | header
  *
- * It fills whole blocks, so that a torn write cannot damage the frame before it. The directory says which
+ * It fills whole blocks, so that a torn write cannot corrupt the frame before it. The directory says which
  * group a corrupt payload belongs to. Nothing could say that of a corrupt directory, so it is stored twice.
  */
 

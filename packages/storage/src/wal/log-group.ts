@@ -123,7 +123,7 @@ export class LogGroup {
   stateRecord(segment: number, kind: StateRecord['kind'] = RecordKind.state): StateRecord {
     this.stateSegment = segment;
     const { name: group, record: replica, hardState } = this;
-    return { kind, group, replica, hardState, damage: this.corruption?.message };
+    return { kind, group, replica, hardState, corruption: this.corruption?.message };
   }
 
   #replace(record: ReplicaRecord): void {

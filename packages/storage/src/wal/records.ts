@@ -16,7 +16,7 @@ import { readHardState, readReplica, writeHardState, writeReplica } from '../rep
 export const RecordKind = { state: 1, reset: 2, hardState: 3, append: 4, move: 5 } as const;
 
 const ENTRY_HEAD_BYTES = 5;
-const DAMAGE_BYTES_MAX = 65_536;
+const CORRUPTION_BYTES_MAX = 65_536;
 
 /** Consecutive entries of one term under one checksum, and where they are stored. */
 export interface Run {
@@ -44,7 +44,7 @@ export interface StateRecord {
   readonly replica: ReplicaRecord;
   readonly hardState: HardState | undefined;
   /** Why the group is corrupt. It must remain so after the evidence has been deleted. */
-  readonly damage: string | undefined;
+  readonly corruption: string | undefined;
 }
 
 export interface HardStateRecord {
@@ -94,7 +94,7 @@ export function writeRecord(out: Writer, record: NewRecord): void {
     writeReplica(out, record.replica);
     out.bool(record.hardState !== undefined);
     if (record.hardState !== undefined) writeHardState(out, record.hardState);
-    out.text(record.damage ?? '');
+    out.text(record.corruption ?? '');
   }
 }
 
@@ -124,7 +124,7 @@ function readRecord(from: Reader, segment: number, offset: number): StoredRecord
     case RecordKind.reset: {
       const replica = readReplica(from, group);
       const hardState = from.bool() ? readHardState(from) : undefined;
-      return { kind, group, replica, hardState, damage: from.text(DAMAGE_BYTES_MAX) || undefined };
+      return { kind, group, replica, hardState, corruption: from.text(CORRUPTION_BYTES_MAX) || undefined };
     }
     case RecordKind.hardState:
       return { kind, group, hardState: readHardState(from) };

@@ -74,8 +74,8 @@ function finishGroup({ name, state, stateSegment, hardState, runs }: PartialGrou
   log.hardState = hardState;
   log.stateSegment = stateSegment;
   if (state === undefined) log.corruption = corruptLog(name, 'there is no replica record: a write was lost');
-  else if (state.damage !== undefined) {
-    log.corruption = new CorruptionError(state.damage, { group: groupNameText(name) });
+  else if (state.corruption !== undefined) {
+    log.corruption = new CorruptionError(state.corruption, { group: groupNameText(name) });
   }
   const damage = log.corruption === undefined ? [] : [log.corruption.message];
   for (let at = 0; at < live.length && log.corruption === undefined; at++) {

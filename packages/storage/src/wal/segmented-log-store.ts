@@ -152,8 +152,8 @@ export class SegmentedLogStore implements LogStore {
       'the data directory has no identity yet; establish it before any commit',
     );
     for (const { group, replica } of writes) {
-      const damage = this.#groups.get(group)?.corruption;
-      if (damage !== undefined && replica === undefined) throw damage;
+      const corruption = this.#groups.get(group)?.corruption;
+      if (corruption !== undefined && replica === undefined) throw corruption;
     }
     const records: NewRecord[] = [];
     const logs = writes.map((write) => this.#apply(write, records));

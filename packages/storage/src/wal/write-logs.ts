@@ -43,7 +43,7 @@ function* recordsOf(logs: readonly StoredLog[]): Generator<NewRecord> {
   for (const log of logs) {
     const { group, hardState, damage } = log;
     const replica = log.record ?? unknownReplica(group);
-    yield { kind: RecordKind.reset, group, replica, hardState, damage: damage[0] };
+    yield { kind: RecordKind.reset, group, replica, hardState, corruption: damage[0] };
     for (const { entries } of log.runs()) yield* appendRecords(group, entries);
   }
 }

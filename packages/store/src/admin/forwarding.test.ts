@@ -48,7 +48,7 @@ test('a lost request or response is retransmitted after a second and executed on
   expect(asked).toHaveLength(1);
   deliver();
   advance(5_000);
-  expect(outcomes).toEqual([{ kind: 'answer', cold: RESPONSE }]);
+  expect(outcomes).toEqual([{ kind: 'answer', payload: RESPONSE }]);
   expect(lose()).toBe(0);
 });
 

@@ -8,7 +8,7 @@ const HOPS_MAX = 3;
 
 /** The outcome of a request to another store. */
 export type ForwardOutcome =
-  | { readonly kind: 'answer'; readonly cold: Uint8Array }
+  | { readonly kind: 'answer'; readonly payload: Uint8Array }
   /** The request was not sent, so it had no effect. */
   | { readonly kind: 'not-sent' }
   /** No response arrived; the request may have been executed. */
@@ -58,7 +58,7 @@ export class Forwarding extends PeerCall<ForwardedRequest, Uint8Array> {
 
   constructor(context: PeerCallContext, random: Random, handler: PeerHandler<ForwardedRequest, Uint8Array>) {
     super(context, random, method, handler);
-    this.#failpoints = context.rare;
+    this.#failpoints = context.failpoints;
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
@@ -74,8 +74,8 @@ export class Forwarding extends PeerCall<ForwardedRequest, Uint8Array> {
     const isSent =
       this.#failpoints?.take('question-unsent') !== true &&
       hops < HOPS_MAX &&
-      this.trySend(storeId, { payload, hops: hops + 1 }, timeoutMs, (cold) =>
-        done(cold === undefined ? { kind: 'no-answer' } : { kind: 'answer', cold }),
+      this.trySend(storeId, { payload, hops: hops + 1 }, timeoutMs, (payload) =>
+        done(payload === undefined ? { kind: 'no-answer' } : { kind: 'answer', payload }),
       );
     if (!isSent) done({ kind: 'not-sent' });
   }

@@ -40,7 +40,7 @@ export class Relay {
     const options = { hops, timeoutMs: FORWARD_MS };
     this.#options.forwarding().request(target, codec.encode(request as ControlValue), options, (outcome) => {
       if (outcome.kind === 'answer') {
-        reply(readReply(codec, outcome.cold, target));
+        reply(readReply(codec, outcome.payload, target));
       } else if (outcome.kind === 'not-sent') {
         const what = `${groupName} has no leader known to store ${target}: try again`;
         reply(failure('no-leader', what, 'backoff'));
@@ -61,7 +61,7 @@ export class Relay {
     }
     const options = { hops, timeoutMs: FORWARD_MS };
     forwarding().request(store, codec.encode(request as ControlValue), options, (outcome) => {
-      if (outcome.kind === 'answer') reply(readReply(codec, outcome.cold, store));
+      if (outcome.kind === 'answer') reply(readReply(codec, outcome.payload, store));
       else reply(failure('no-answer', `store ${store} does not answer store ${storeId}`));
     });
   }

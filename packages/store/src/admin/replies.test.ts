@@ -9,7 +9,7 @@ test('an oversized response becomes a failure', () => {
     encode: (value) => {
       if (JSON.stringify(value).length > 200) throw new UsageError('too many elements');
       sent.push(value);
-      return utf8Encode('cold');
+      return utf8Encode('payload');
     },
     decode: () => undefined,
   };

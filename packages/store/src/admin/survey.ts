@@ -77,7 +77,7 @@ export class Survey {
     const { codec, forwarding, links } = this.#options;
     const timeoutMs = REPORT_MS + longestRoundTripMs(links);
     forwarding().request(about, codec.encode(request), { hops, timeoutMs }, (outcome) => {
-      answer(outcome.kind === 'answer' ? outcome.cold : undefined);
+      answer(outcome.kind === 'answer' ? outcome.payload : undefined);
     });
   }
 
@@ -100,7 +100,7 @@ export class Survey {
       // The relay applies the same timeout as a direct request.
       const timeoutMs = REPORT_MS + (isRelayed ? RELAY_MS + 2 * roundTripMs : roundTripMs);
       forwarding().request(ask.through, payload, { hops: 0, timeoutMs }, (outcome) => {
-        if (outcome.kind === 'answer') take(ask, outcome.cold);
+        if (outcome.kind === 'answer') take(ask, outcome.payload);
         open--;
         if (open === 0) done();
       });

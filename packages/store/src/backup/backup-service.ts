@@ -133,7 +133,7 @@ export class BackupService {
     } else if (replica.isLeader) {
       host.read(replica, batch);
     } else {
-      host.rouse(replica);
+      host.wake(replica);
       batch.refused({ kind: 'not-leader' });
     }
   }

@@ -27,7 +27,7 @@ export interface PeerCallContext {
   readonly storeId: StoreId;
   readonly links: PeerLinks;
   readonly timers: Timers;
-  readonly rare?: Failpoints | undefined;
+  readonly failpoints?: Failpoints | undefined;
 }
 
 /** Serves a request from the given store. It responds at most once, now or later. */
@@ -149,8 +149,8 @@ export class PeerCall<Request, Reply> {
   }
 
   #sendReply(to: StoreId, frame: Uint8Array): void {
-    const { links, rare } = this.#context;
-    if (this.#responses !== undefined && rare?.take('answer-lost') === true) return;
+    const { links, failpoints } = this.#context;
+    if (this.#responses !== undefined && failpoints?.take('answer-lost') === true) return;
     links.send(to, this.#method.lane, this.#method.replyKind, frame, 'normal');
   }
 

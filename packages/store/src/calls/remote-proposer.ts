@@ -57,14 +57,14 @@ export class RemoteProposer<Request extends { readonly group: GroupName }, Reply
   }
 
   #serve(request: Request, respond: (reply: Reply) => void): void {
-    const { host, rare } = this.#context;
+    const { host, failpoints } = this.#context;
     const { entryOf, replyOf, notLeader, overloaded, overloadFailpoint } = this.#method;
     const replica = host.replica(request.group.gid);
     if (!isDataReplica(replica) || !sameGroup(replica.group, request.group)) {
       respond(notLeader(''));
     } else if (!replica.isLeader) {
       respond(notLeader(replica.leaderStore() ?? ''));
-    } else if (this.open >= OPEN_MAX || (overloadFailpoint && rare?.take(overloadFailpoint))) {
+    } else if (this.open >= OPEN_MAX || (overloadFailpoint && failpoints?.take(overloadFailpoint))) {
       respond(overloaded);
     } else {
       this.open++;

@@ -23,13 +23,13 @@ export class ConfigSubscriber {
     readonly holder: ConfigHolder;
     readonly peers: () => readonly StoreId[];
     readonly now: () => number;
-    readonly rare?: Failpoints | undefined;
+    readonly failpoints?: Failpoints | undefined;
   }) {
     this.#links = options.links;
     this.#holder = options.holder;
     this.#peers = options.peers;
     this.#polls = new PeriodicTask(options.now, POLL_MS);
-    this.#failpoints = options.rare ?? noFailpoints;
+    this.#failpoints = options.failpoints ?? noFailpoints;
     this.#holder.onChange(({ encoded, delta }) => {
       for (const storeId of this.#peers()) {
         if (this.#failpoints.take('config-push-skipped')) continue;

@@ -10,7 +10,7 @@ export interface WaitingReadsOptions {
   readonly host: Host;
   readonly expiry: ExpiryDriver;
   readonly now: () => number;
-  readonly rare?: Failpoints | undefined;
+  readonly failpoints?: Failpoints | undefined;
 }
 
 /** The waiting batches of one replica. They are repeated together. */
@@ -44,8 +44,8 @@ export class WaitingReads {
   }
 
   endTurn(): void {
-    const { expiry, rare } = this.#options;
-    if (rare?.take('upkeep-early') === true) expiry.tick();
+    const { expiry, failpoints } = this.#options;
+    if (failpoints?.take('upkeep-early') === true) expiry.tick();
     for (const [replica, wait] of this.#waits) {
       const { gid } = replica.group;
       if (replica.machine.lastStamp >= wait.time) {

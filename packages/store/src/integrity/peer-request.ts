@@ -20,7 +20,7 @@ export function askPeer<T>(
   const read = (outcome: ForwardOutcome): PeerReply<T> => {
     if (outcome.kind !== 'answer') return { error: `${store} does not answer` };
     try {
-      const reply = parseAdminReply(codec.decode(outcome.cold));
+      const reply = parseAdminReply(codec.decode(outcome.payload));
       if (reply.ok) return { result: parse(reply.result) };
       if (reply.code === 'bad-request') return { error: `${store} runs a version without integrity checks` };
       return { error: `${store}: ${reply.message}` };

@@ -121,8 +121,7 @@ export class Scrub {
     const { host, ports } = this.#context;
     for (let waitedMs = 0; waitedMs < SNAPSHOT_WAIT_MS_MAX; ) {
       const isUrgent = this.#hooks.isUrgent();
-      const view =
-        isUrgent || host.figures().snapshotsSending === 0 ? ports.stateStore.snapshot() : undefined;
+      const view = isUrgent || host.stats().snapshotsSending === 0 ? ports.stateStore.snapshot() : undefined;
       if (view !== undefined) return view;
       if (isUrgent) waitedMs += SNAPSHOT_RETRY_MS;
       yield SNAPSHOT_RETRY_MS;

@@ -6,7 +6,7 @@ import {
   MoveAnswer,
   type MoveEntry,
   MoveStep,
-  type MoveStepReply,
+  type MoveStepResult,
   MoveStepStatus,
 } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
@@ -18,7 +18,7 @@ import type { MoveOrder } from './move-order.ts';
 
 let now: number;
 let leads: boolean;
-let asked: { gid: number; step: MoveEntry; answer: (reply: MoveStepReply | undefined) => void }[];
+let asked: { gid: number; step: MoveEntry; answer: (reply: MoveStepResult | undefined) => void }[];
 let commands: InternalCommand[];
 let logged: unknown[][];
 let cancels: CancellationDriver;
@@ -41,7 +41,7 @@ beforeEach(() => {
     },
   } as unknown as MoveContext;
   const calls = {
-    step: (group: GroupRecord, step: MoveEntry, answer: (reply: MoveStepReply | undefined) => void) =>
+    step: (group: GroupRecord, step: MoveEntry, answer: (reply: MoveStepResult | undefined) => void) =>
       void asked.push({ gid: group.gid, step, answer }),
   } as unknown as MoveCalls;
   cancels = new CancellationDriver(world, calls, () => {});
@@ -59,8 +59,8 @@ function answered(
     | typeof MoveAnswer.aborted
     | typeof MoveAnswer.active
     | typeof MoveAnswer.stale,
-): MoveStepReply {
-  return { fate: MoveStepStatus.answered, outcome: { answer } };
+): MoveStepResult {
+  return { status: MoveStepStatus.answered, outcome: { answer } };
 }
 
 test('sends the request to the source, or to the target of a first assignment', () => {
@@ -88,7 +88,7 @@ test.each([
 
 test.each([
   ['no response', undefined],
-  ['an unknown outcome', { fate: MoveStepStatus.unknown } as const],
+  ['an unknown outcome', { status: MoveStepStatus.unknown } as const],
   ['an inconclusive response', answered(MoveAnswer.stale)],
 ])('retries with backoff after %s', (_what, reply) => {
   const times: number[] = [];

@@ -78,7 +78,7 @@ export class CancellationDriver {
     this.#calls.step(group, step, (reply) => {
       cancel.isInFlight = false;
       this.#inFlight--;
-      const answer = reply?.fate === MoveStepStatus.answered ? reply.outcome.answer : undefined;
+      const answer = reply?.status === MoveStepStatus.answered ? reply.outcome.answer : undefined;
       if (answer === MoveAnswer.cancelled || answer === MoveAnswer.aborted) cancel.answer = 'cancelled';
       else if (answer === MoveAnswer.tooLate || answer === MoveAnswer.active) cancel.answer = 'tooLate';
       else cancel.backOff.failed(this.#context.now());

@@ -90,7 +90,7 @@ export class MoveCleanup {
     this.#open.add(name);
     proposeStep(this.#context, replica, step, (reply) => {
       this.#open.delete(name);
-      if (reply.fate === MoveStepStatus.answered) this.#log(replica, step, reply.outcome.answer);
+      if (reply.status === MoveStepStatus.answered) this.#log(replica, step, reply.outcome.answer);
     });
   }
 

@@ -21,5 +21,5 @@ export interface MoveContext {
   readonly stampFor: (replica: Replica) => number;
   /** Sends a command to the controller. After a failure its outcome may be unknown. */
   readonly command: (command: InternalCommand, done: (reply: AdminReply) => void) => void;
-  readonly rare?: Failpoints | undefined;
+  readonly failpoints?: Failpoints | undefined;
 }

@@ -6,15 +6,15 @@ import {
   decodeCopyRequest,
   decodeMoveStepRequest,
   encodeMoveReply,
-  encodeMoveStepReply,
   encodeMoveStepRequest,
+  encodeMoveStepResult,
   FrameKind,
   MoveAnswer,
   type MoveEntry,
   type MoveReply,
   MoveReplyStatus,
   MoveStep,
-  type MoveStepReply,
+  type MoveStepResult,
   MoveStepStatus,
   newGroupRecord,
 } from '@flotilla/wire';
@@ -28,8 +28,8 @@ const group = newGroupRecord(7, 3, places);
 const question = { kind: CopyRequestKind.changes, moveId: 17, shard: 4, from: 9, bytesMax: 4_096 } as const;
 const freeze: MoveEntry = { step: MoveStep.freeze, moveId: 17, shard: 4, epoch: 2, pos: 9, target: 8 };
 const noted: MoveReply = { verdict: MoveReplyStatus.noted };
-const opened: MoveStepReply = {
-  fate: MoveStepStatus.answered,
+const opened: MoveStepResult = {
+  status: MoveStepStatus.answered,
   outcome: { answer: MoveAnswer.opened, r0: 5 },
 };
 
@@ -124,19 +124,19 @@ describe('a copy request', () => {
 });
 
 describe('a step for another group', () => {
-  function step(): (MoveStepReply | undefined)[] {
-    const replies: (MoveStepReply | undefined)[] = [];
+  function step(): (MoveStepResult | undefined)[] {
+    const replies: (MoveStepResult | undefined)[] = [];
     calls.step(group, freeze, (reply) => replies.push(reply));
     return replies;
   }
 
-  function answer(reply: MoveStepReply): void {
+  function answer(reply: MoveStepResult): void {
     const last = sent.at(-1);
     if (last === undefined) throw new Error('nothing was sent');
     calls.onFrame(
       last.to,
       FrameKind.moveStepReply,
-      encodeMoveStepReply(decodeMoveStepRequest(last.body).id, reply),
+      encodeMoveStepResult(decodeMoveStepRequest(last.body).id, reply),
     );
   }
 
@@ -144,7 +144,7 @@ describe('a step for another group', () => {
 
   test('follows the hints to the leader, and remembers it', () => {
     const replies = step();
-    answer({ fate: MoveStepStatus.notLeader, leader: 's3' });
+    answer({ status: MoveStepStatus.notLeader, leader: 's3' });
     answer(opened);
     expect(to()).toEqual(['s1', 's3']);
     expect(replies).toEqual([opened]);
@@ -158,7 +158,7 @@ describe('a step for another group', () => {
     answer(opened);
     expect(calls.leaderOf(group)).toBe('s1');
     const replies = step();
-    for (let hop = 0; hop < 5; hop++) answer({ fate: MoveStepStatus.notLeader, leader: '' });
+    for (let hop = 0; hop < 5; hop++) answer({ status: MoveStepStatus.notLeader, leader: '' });
     time.advance(0);
     expect(replies).toEqual([undefined]);
     expect(calls.leaderOf(group)).toBeUndefined();
@@ -167,7 +167,7 @@ describe('a step for another group', () => {
   test('tries reachable replicas a bounded number of times when there are no hints', () => {
     down.add('s2');
     const replies = step();
-    for (let hop = 0; hop < 5; hop++) answer({ fate: MoveStepStatus.notLeader, leader: '' });
+    for (let hop = 0; hop < 5; hop++) answer({ status: MoveStepStatus.notLeader, leader: '' });
     time.advance(0);
     expect(replies).toEqual([undefined]);
     expect(new Set(to())).toEqual(new Set(['s1', 's3']));
@@ -186,15 +186,15 @@ describe('a step for another group', () => {
   test('terminates when two replicas name each other as leader', () => {
     const replies = step();
     for (let hop = 0; hop < 5; hop++) {
-      answer({ fate: MoveStepStatus.notLeader, leader: to().at(-1) === 's1' ? 's2' : 's1' });
+      answer({ status: MoveStepStatus.notLeader, leader: to().at(-1) === 's1' ? 's2' : 's1' });
     }
     time.advance(0);
     expect(replies).toEqual([undefined]);
   });
 
-  test.each<MoveStepReply>([
-    { fate: MoveStepStatus.unknown },
-    { fate: MoveStepStatus.overloaded, retryAfterMs: 50 },
+  test.each<MoveStepResult>([
+    { status: MoveStepStatus.unknown },
+    { status: MoveStepStatus.overloaded, retryAfterMs: 50 },
   ])('leaves the retry to the caller after %o', (reply) => {
     const replies = step();
     answer(reply);

@@ -6,19 +6,19 @@ import {
   type CopyRequestBody,
   decodeCopyRequest,
   decodeMoveReply,
-  decodeMoveStepReply,
   decodeMoveStepRequest,
+  decodeMoveStepResult,
   encodeCopyRequest,
   encodeMoveReply,
-  encodeMoveStepReply,
   encodeMoveStepRequest,
+  encodeMoveStepResult,
   FrameKind,
   type GroupRecord,
   type MoveEntry,
   type MoveReply,
   MoveStep,
-  type MoveStepReply,
   type MoveStepRequest,
+  type MoveStepResult,
   MoveStepStatus,
 } from '@flotilla/wire';
 import { PeerCall, type PeerCallContext, type PeerMethod, type ReplyCallback } from '../calls/peer-call.ts';
@@ -49,7 +49,7 @@ const remoteSteps: ReadonlySet<MoveStep> = new Set([
   MoveStep.abort,
 ]);
 
-const stepMethod: ProposalMethod<Omit<MoveStepRequest, 'id'>, MoveStepReply> = {
+const stepMethod: ProposalMethod<Omit<MoveStepRequest, 'id'>, MoveStepResult> = {
   lane: Lane.consensus,
   requestKind: FrameKind.moveStep,
   replyKind: FrameKind.moveStepReply,
@@ -60,21 +60,21 @@ const stepMethod: ProposalMethod<Omit<MoveStepRequest, 'id'>, MoveStepReply> = {
     if (remoteSteps.has(step)) return request;
     throw new DecodeError(`move step ${step} cannot be requested by another store`, { step });
   },
-  encodeReply: encodeMoveStepReply,
-  decodeReply: decodeMoveStepReply,
+  encodeReply: encodeMoveStepResult,
+  decodeReply: decodeMoveStepResult,
   timeoutMs: 1_500,
   entryOf: ({ step }) => moveEntry(step, 0),
   replyOf: stepReplyOf,
-  notLeader: (leader) => ({ fate: MoveStepStatus.notLeader, leader }),
-  redirectOf: (reply) => (reply.fate === MoveStepStatus.notLeader ? reply.leader : undefined),
-  overloaded: { fate: MoveStepStatus.overloaded, retryAfterMs: 50 },
+  notLeader: (leader) => ({ status: MoveStepStatus.notLeader, leader }),
+  redirectOf: (reply) => (reply.status === MoveStepStatus.notLeader ? reply.leader : undefined),
+  overloaded: { status: MoveStepStatus.overloaded, retryAfterMs: 50 },
   overloadFailpoint: 'step-refused',
 };
 
 /** Sends move requests to other groups, and serves those of other stores. Callbacks are never synchronous. */
 export class MoveCalls {
   readonly #copies: PeerCall<Omit<CopyRequest, 'id'>, MoveReply>;
-  readonly #steps: RemoteProposer<Omit<MoveStepRequest, 'id'>, MoveStepReply>;
+  readonly #steps: RemoteProposer<Omit<MoveStepRequest, 'id'>, MoveStepResult>;
 
   constructor(context: PeerCallContext & ProposalContext, random: Random, copyHandler: CopyHandler) {
     this.#copies = new PeerCall(context, random.fork('questions'), copyMethod, (request, respond) =>
@@ -94,7 +94,7 @@ export class MoveCalls {
   }
 
   /** Finds the group's leader and sends it a step. */
-  step(group: GroupRecord, step: MoveEntry, done: ReplyCallback<MoveStepReply>): void {
+  step(group: GroupRecord, step: MoveEntry, done: ReplyCallback<MoveStepResult>): void {
     this.#steps.propose({ group, step }, done);
   }
 

@@ -31,10 +31,10 @@ export class Moves {
   #isPlanDue = false;
 
   constructor(context: MoveContext) {
-    const { host, timers, random, now, rare } = context;
+    const { host, timers, random, now, failpoints } = context;
     this.#context = context;
     this.throttle = new WriteThrottle(now);
-    const copyHandler = new CopyHandler({ host, timers, throttle: this.throttle, rare });
+    const copyHandler = new CopyHandler({ host, timers, throttle: this.throttle, failpoints });
     this.#calls = new MoveCalls(context, random, copyHandler);
     this.#driver = new MoveDriver(context, this.#calls, this.stats, () => this.#wake());
     this.#cleanup = new MoveCleanup(context);

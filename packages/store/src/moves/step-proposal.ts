@@ -1,7 +1,7 @@
 import { Reader } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { moveEntry } from '@flotilla/kv';
-import { type MoveEntry, type MoveStepReply, MoveStepStatus, readMoveOutcome } from '@flotilla/wire';
+import { type MoveEntry, type MoveStepResult, MoveStepStatus, readMoveOutcome } from '@flotilla/wire';
 import {
   type ProposalContext,
   type ProposalOptions,
@@ -14,21 +14,21 @@ export function proposeStep(
   context: ProposalContext,
   replica: Replica,
   step: MoveEntry,
-  done: (reply: MoveStepReply) => void,
+  done: (reply: MoveStepResult) => void,
   options?: ProposalOptions,
 ): void {
   propose(context, replica, moveEntry(step, 0), (outcome) => done(stepReplyOf(outcome)), options);
 }
 
-export function stepReplyOf(outcome: ProposalOutcome): MoveStepReply {
+export function stepReplyOf(outcome: ProposalOutcome): MoveStepResult {
   switch (outcome.kind) {
     case 'applied':
-      return { fate: MoveStepStatus.answered, outcome: readMoveOutcome(new Reader(outcome.results)) };
+      return { status: MoveStepStatus.answered, outcome: readMoveOutcome(new Reader(outcome.results)) };
     case 'overloaded':
-      return { fate: MoveStepStatus.overloaded, retryAfterMs: outcome.retryAfterMs };
+      return { status: MoveStepStatus.overloaded, retryAfterMs: outcome.retryAfterMs };
     case 'not-leader':
-      return { fate: MoveStepStatus.notLeader, leader: '' };
+      return { status: MoveStepStatus.notLeader, leader: '' };
     case 'lost':
-      return { fate: MoveStepStatus.unknown };
+      return { status: MoveStepStatus.unknown };
   }
 }

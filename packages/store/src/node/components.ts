@@ -81,7 +81,7 @@ export class StoreComponents {
   ) {
     const { ports, options, host, config, now } = context;
     const register = lifecycle.register.bind(lifecycle);
-    this.logClock = new LogClock(ports.clock, ports.links, ports.rare);
+    this.logClock = new LogClock(ports.clock, ports.links, context.failpoints);
     const format = new StoreFormat(options.storageFormat, options.formatMax);
     const forwarding = register(
       new Forwarding(context, ports.random.fork('forwarding'), ({ payload, hops }, answer, from) =>

@@ -12,7 +12,7 @@ export interface StoreContext extends Pick<StorePorts, 'codec' | 'hasher' | 'lin
   readonly ports: StorePorts;
   readonly options: StoreOptions;
   readonly host: Host;
-  readonly rare: StorePorts['rare'];
+  readonly failpoints: StorePorts['failpoints'];
   /** Monotonic milliseconds. */
   readonly now: () => number;
   /** The latest known config; its number is 0 until the first one arrives. */

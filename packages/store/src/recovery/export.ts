@@ -11,7 +11,7 @@ import {
 import type { StateView } from '@flotilla/ports';
 import { encodeTransactionCommand, initialShardCount, Op, shardOf } from '@flotilla/wire';
 import { copyOf, newestCopies, partsAt } from './copies.ts';
-import { damageOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
+import { corruptionOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
 
 /** Above the index of every log entry. */
 const AFTER_LOG = Number.MAX_SAFE_INTEGER;
@@ -75,7 +75,7 @@ function* readableRecords(
   observer: ExportObserver,
 ): Generator<StoredRecord> {
   let count = 0;
-  let damage: string | undefined;
+  let corruption: string | undefined;
   for (const reverse of [false, true]) {
     try {
       for (const record of storedRecords(state, prefix, status, reverse)) {
@@ -84,11 +84,11 @@ function* readableRecords(
       }
       break;
     } catch (error) {
-      damage ??= damageOf(error);
+      corruption ??= corruptionOf(error);
     }
   }
-  if (damage === undefined && count === status.recordCount) return;
-  const why = damage === undefined ? '' : `: ${damage}`;
+  if (corruption === undefined && count === status.recordCount) return;
+  const why = corruption === undefined ? '' : `: ${corruption}`;
   observer.damage(`shard ${status.shard}: read ${count} of ${status.recordCount} records${why}`);
 }
 
@@ -112,7 +112,7 @@ function replayGroups(store: OfflineStore, observer: ExportObserver): ReplayedGr
       const reason = quarantineReason(store.stateStore, record);
       if (reason !== undefined) observer.damage(`${name} is quarantined: ${reason}`);
     } catch (error) {
-      observer.damage(`${name} lacks its latest writes: ${damageOf(error)}`);
+      observer.damage(`${name} lacks its latest writes: ${corruptionOf(error)}`);
     }
   }
   return groups;
@@ -131,7 +131,7 @@ function resolveIntents(groups: readonly ReplayedGroup[], observer: ExportObserv
       try {
         machine.apply(AFTER_LOG, recoveryEntry([{ op: Op.resolve, shard, value }]), undefined);
       } catch (error) {
-        observer.damage(`shard ${shard} lacks part of a committed transaction: ${damageOf(error)}`);
+        observer.damage(`shard ${shard} lacks part of a committed transaction: ${corruptionOf(error)}`);
       }
     }
     const open = intents.length - committed.length;

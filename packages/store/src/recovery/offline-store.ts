@@ -57,9 +57,9 @@ function withoutRelease(store: StateStore): StateStore {
 }
 
 /** Returns the message of an error that means corrupt data, and throws any other. Data of a newer format is intact. */
-export function damageOf(error: unknown): string {
-  const isDamage =
+export function corruptionOf(error: unknown): string {
+  const isCorruption =
     error instanceof CorruptionError || (error instanceof DecodeError && !isNewerFormat(error));
-  if (!isDamage) throw error;
+  if (!isCorruption) throw error;
   return error.message;
 }

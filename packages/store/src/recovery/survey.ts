@@ -13,7 +13,7 @@ import { DataGroup, storedShards } from '@flotilla/kv';
 import type { ReplicaRecord } from '@flotilla/ports';
 import { type ClusterConfig, clusterFormat, EntryBody, writeConfig } from '@flotilla/wire';
 import { copyOf } from './copies.ts';
-import { damageOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
+import { corruptionOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
 import type { ReplicaContent, ReplicaReport, ShardCopy, SurvivorReport } from './report.ts';
 
 /** More generations than a replica ever uses, for one whose own are unknown. */
@@ -70,7 +70,7 @@ function surveyReplica(store: OfflineStore, record: ReplicaRecord, config: Clust
     if (reason !== undefined) throw new CorruptionError(reason);
     return { group, raftId, generation, content: contentOf(store, record, config) };
   } catch (error) {
-    return { group, raftId, generation, damage: damageOf(error) };
+    return { group, raftId, generation, damage: corruptionOf(error) };
   }
 }
 

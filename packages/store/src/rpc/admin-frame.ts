@@ -5,7 +5,7 @@ import type { ClientConnection } from './client-connection.ts';
 
 /** Passes a client's admin frame to the router and sends the reply. */
 export function serveAdminFrame(router: AdminRouter, connection: ClientConnection, body: Uint8Array): void {
-  const { request, cold: payload } = readAdmin(body);
+  const { request, payload } = readAdmin(body);
   connection.inFlight++;
   const reply = (response: Uint8Array): void => {
     const out = new Writer(16 + response.length);

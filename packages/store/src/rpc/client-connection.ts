@@ -68,7 +68,7 @@ export interface ConnectionOwner {
   readonly backlog: Backlog;
   /** Opens a tunnel to another store, unless that store is unreachable. */
   readonly relay: (storeId: string, client: RelayedClient) => ClientEnd | undefined;
-  readonly rare?: Failpoints | undefined;
+  readonly failpoints?: Failpoints | undefined;
 }
 
 /**
@@ -101,7 +101,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     this.#owner = owner;
     this.#socket = socket;
     this.access = owner.accessOf(socket);
-    this.#failpoints = owner.rare ?? noFailpoints;
+    this.#failpoints = owner.failpoints ?? noFailpoints;
     this.#helloTimer = owner.timers.set(HELLO_MS, () => this.disconnect('no hello in time'));
     beginFrame(this.#replies);
   }

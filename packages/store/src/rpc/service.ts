@@ -305,7 +305,7 @@ export class RpcService implements BatchOwner {
     if (head.level === ReadLevel.stale) {
       this.#readStale(replica, work, connection, head.request, head.maxAgeMs);
     } else if (head.level === ReadLevel.linearizable && !replica.isLeader) {
-      this.#options.host.rouse(replica);
+      this.#options.host.wake(replica);
       work.refused({ kind: 'not-leader' });
     } else {
       this.#options.host.read(replica, work);
@@ -321,7 +321,7 @@ export class RpcService implements BatchOwner {
   ): void {
     const staleness = this.#options.host.stalenessMs(replica);
     // A quiesced replica ages. Waking it early keeps steady readers from being sent to another region.
-    if (staleness > maxAgeMs / 2) this.#options.host.rouse(replica);
+    if (staleness > maxAgeMs / 2) this.#options.host.wake(replica);
     if (staleness <= maxAgeMs) {
       this.stats.staleBatches++;
       this.#options.host.readNow(replica, work);
@@ -335,7 +335,7 @@ export class RpcService implements BatchOwner {
   }
 
   #hitsFailpoint(point: Failpoint): boolean {
-    return this.#options.rare?.take(point) === true;
+    return this.#options.failpoints?.take(point) === true;
   }
 
   /** Returns the batch's replica, or rejects the batch and returns the reason. */

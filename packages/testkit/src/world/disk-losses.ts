@@ -40,10 +40,10 @@ export class DiskLosses {
     choice: number,
     isRunning: boolean,
   ): boolean {
-    const damaged = new Set(log.damaged().map(groupNameText));
+    const corrupt = new Set(log.damaged().map(groupNameText));
     const left = log.replicas().filter(({ group, raftId, removed }) => {
       const name = groupNameText(group);
-      return !removed && !damaged.has(name) && raftId > (this.#ended.get(name) ?? 0);
+      return !removed && !corrupt.has(name) && raftId > (this.#ended.get(name) ?? 0);
     });
     const record = left[choice % Math.max(1, left.length)];
     if (record === undefined) return false;

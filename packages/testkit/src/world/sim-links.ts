@@ -16,7 +16,7 @@ export interface LinkQuality {
   /** Chance that sending a message finds the connection reset. */
   readonly resetProbability: number;
   /** Probability that a message arrives corrupted. */
-  readonly damageProbability: number;
+  readonly corruptionProbability: number;
 }
 
 export const quietLinks: LinkQuality = {
@@ -26,7 +26,7 @@ export const quietLinks: LinkQuality = {
   tailProbability: 0.002,
   tailMs: 20,
   resetProbability: 0,
-  damageProbability: 0,
+  corruptionProbability: 0,
 };
 
 /** A bandwidth-limited link with a longer backlog than this is blocked. */
@@ -51,7 +51,7 @@ export class SimLinks implements LinkPolicy {
   readonly #factors = new Map<string, number>();
   readonly #slow = new Map<string, { readonly link: string; readonly ms: number }>();
   #isCut: ReadonlySet<string> = new Set();
-  damaged = 0;
+  corrupted = 0;
   resets = 0;
 
   constructor(random: Prng, quality: LinkQuality = quietLinks, nowMs: () => number = () => 0) {
@@ -160,9 +160,10 @@ export class SimLinks implements LinkPolicy {
   }
 
   damage(_from: string, _to: string, copy: Uint8Array): void {
-    const { damageProbability } = this.quality;
-    if (damageProbability === 0 || copy.length === 0 || !this.#random.chance(damageProbability)) return;
-    this.damaged++;
+    const { corruptionProbability } = this.quality;
+    if (corruptionProbability === 0 || copy.length === 0 || !this.#random.chance(corruptionProbability))
+      return;
+    this.corrupted++;
     const at = this.#random.below(copy.length);
     copy[at] = (copy[at] as number) ^ (1 << this.#random.below(8));
   }

@@ -125,7 +125,7 @@ export class SimStore {
       timers: world.time,
       delayMs: () => this.#syncMs(),
       isFull: () => this.freeBytes === 0,
-      rare: world.rare.of(`disk ${id}`),
+      failpoints: world.failpoints.of(`disk ${id}`),
     };
     this.#log = new MemoryLogStore(this.#disk);
     this.#state = this.#emptyState();
@@ -187,7 +187,7 @@ export class SimStore {
       world.events.mixFrame(this.#starts, bytes);
     });
     const log = this.losses.tolerant(world.log(this.id), this.#log);
-    const rare = world.rare.of(`${this.id} ${run}`);
+    const failpoints = world.failpoints.of(`${this.id} ${run}`);
     const watch = new StoreWatch(world.checker, world.contents, this.id, this.losses);
     watch.opens(this.#log);
     const lineage = this.#lineageFile.open(this.#log, timers, () => this.freeBytes === 0);
@@ -237,7 +237,7 @@ export class SimStore {
           totalBytes: () => 2 * DEFAULT_FREE_BYTES,
         },
         log,
-        rare,
+        failpoints,
         codec: new MsgpackControlCodec(),
       },
       options: {

@@ -34,7 +34,7 @@ export class SimWorld {
   readonly deaf: Map<string, string> = new Map();
   /** Link quality when no fault is active. */
   readonly quality: LinkQuality;
-  readonly rare: SimFailpoints;
+  readonly failpoints: SimFailpoints;
   /** How often each event was logged, by any node. */
   readonly logged: Map<string, number> = new Map();
   /** Each receives every change that a command or an expiry makes, once. Add them before the stores start. */
@@ -43,7 +43,7 @@ export class SimWorld {
   constructor(seed: number) {
     this.seed = seed;
     this.random = new Prng(seed);
-    this.rare = new SimFailpoints(this.random.fork('rare'));
+    this.failpoints = new SimFailpoints(this.random.fork('rare'));
     this.events = new EventLog(() => this.time.monoMs());
     const character = this.random.fork('links');
     const delayMs = [0.05, 0.2, 0.5, 2][character.below(4)] as number;

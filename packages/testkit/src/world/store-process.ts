@@ -45,7 +45,7 @@ export class StoreProcess {
     const { metadata, network, ports, options, afterClusterId = (done) => done() } = parts;
     const { storeId, address, formatMax = entryFormats.max } = options;
     const { incarnation } = metadata;
-    const { clock, timers, hasher, log, rare } = ports;
+    const { clock, timers, hasher, log, failpoints } = ports;
     const mesh = new PeerMesh({
       ...parts.mesh,
       identity: { storeId, incarnation },
@@ -62,7 +62,7 @@ export class StoreProcess {
       hasher,
       compressor: new RunLengthCompressor(),
       log,
-      rare,
+      failpoints,
     });
     this.mesh = mesh;
     this.node = new StoreNode(

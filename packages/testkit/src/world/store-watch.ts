@@ -48,10 +48,10 @@ export class StoreWatch {
 
   /** Checks the log state that survived the crash. Called before the store starts. */
   opens(logStore: LogStore): void {
-    const damaged = logStore.damaged();
+    const corrupt = logStore.damaged();
     for (const record of logStore.replicas()) {
       // A replica with a corrupt log no longer participates.
-      if (damaged.some((group) => sameGroup(group, record.group))) continue;
+      if (corrupt.some((group) => sameGroup(group, record.group))) continue;
       const { group, raftId, start, generation, removed } = record;
       const watch = removed
         ? this.#findTombstoned(group, raftId)

@@ -139,11 +139,11 @@ describe('links', () => {
   });
 
   test('corruption changes a single byte of a message', () => {
-    const links = new SimLinks(new Prng(1), { ...quietLinks, damageProbability: 1 });
+    const links = new SimLinks(new Prng(1), { ...quietLinks, corruptionProbability: 1 });
     const copy = new Uint8Array(100);
     links.damage('a', 'b', copy);
     expect(copy.filter((byte) => byte !== 0)).toHaveLength(1);
-    expect(links.damaged).toBe(1);
+    expect(links.corrupted).toBe(1);
   });
 });
 

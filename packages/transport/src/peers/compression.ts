@@ -28,10 +28,10 @@ export class FrameCompressor {
   readonly #failpoints: Failpoints;
   #skip = 0;
 
-  constructor(compressor: Compressor, options: CompressionOptions, rare: Failpoints = noFailpoints) {
+  constructor(compressor: Compressor, options: CompressionOptions, failpoints: Failpoints = noFailpoints) {
     this.#compressor = compressor;
     this.#options = options;
-    this.#failpoints = rare;
+    this.#failpoints = failpoints;
   }
 
   /** Returns the compressed body, or undefined to send the frame uncompressed. */

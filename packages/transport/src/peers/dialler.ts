@@ -83,7 +83,7 @@ export class Dialler {
     const conflict = slot.peer.lineageConflict;
     if (conflict?.outdated === 'self' && conflict.address === this.#options.directory.addressOf(storeId))
       return;
-    const delayMs = this.#options.owner.rare.take('peer-dialled-at-once') ? 0 : slot.backoff.delayMs();
+    const delayMs = this.#options.owner.failpoints.take('peer-dialled-at-once') ? 0 : slot.backoff.delayMs();
     slot.timer = this.#options.owner.timers.set(delayMs, () => {
       slot.timer = undefined;
       const address = this.#options.directory.addressOf(storeId);

@@ -19,14 +19,14 @@ export class Keepalive {
     readonly clock: Clock;
     readonly timers: Timers;
     readonly tuning: PeerMeshTuning;
-    readonly rare: Failpoints;
+    readonly failpoints: Failpoints;
     readonly book: AddressBook;
     readonly clusterId: () => string;
   }) {
     this.#clock = options.clock;
     this.#timers = options.timers;
     this.#tuning = options.tuning;
-    this.#failpoints = options.rare;
+    this.#failpoints = options.failpoints;
     this.#book = options.book;
     this.#clusterId = options.clusterId;
   }

@@ -33,7 +33,7 @@ export interface LinkOwner {
   readonly compressor: Compressor;
   readonly tuning: PeerMeshTuning;
   readonly traffic: Traffic;
-  readonly rare: Failpoints;
+  readonly failpoints: Failpoints;
   /** Called when a dialled socket opens and the hello can be sent. */
   opened(link: Link): void;
   /** Called for each frame, in any phase. Throwing `DecodeError` closes the link. */
@@ -82,7 +82,7 @@ export class Link implements SocketHandler {
     this.lane = lane;
     this.dialled = dialled;
     this.lastReceivedAtMs = owner.clock.monoMs();
-    this.#compressor = new FrameCompressor(owner.compressor, owner.tuning.packing, owner.rare);
+    this.#compressor = new FrameCompressor(owner.compressor, owner.tuning.packing, owner.failpoints);
     this.#queue = new LaneQueue(0, 0);
   }
 
@@ -209,14 +209,14 @@ export class Link implements SocketHandler {
     assert(body.length <= limits.peerFrameBytes, () => `a body of ${body.length} bytes does not fit a frame`);
     const socket = this.#socket;
     if (this.phase !== 'up' || socket === undefined) return false;
-    const { rare, tuning, traffic } = this.#owner;
-    const waits = rare.take('frame-waits');
+    const { failpoints, tuning, traffic } = this.#owner;
+    const waits = failpoints.take('frame-waits');
     // Fast path: bypass the queue if it is empty and the socket has capacity.
     if (this.#queue.isEmpty && socket.bufferedBytes < tuning.socketBytes && !waits) {
       this.#write(socket, this.#frame(kind, body));
       return true;
     }
-    if (rare.take('frame-dropped') || !this.#queue.push(this.#frame(kind, body), urgency)) {
+    if (failpoints.take('frame-dropped') || !this.#queue.push(this.#frame(kind, body), urgency)) {
       traffic.framesDropped++;
       return false;
     }

@@ -47,6 +47,8 @@ export interface PeerMeshOptions {
   readonly hasher: Hasher;
   readonly compressor: Compressor;
   readonly log: LogSink;
+  readonly failpoints?: Failpoints | undefined;
+  /** @deprecated Use `failpoints`. */
   readonly rare?: Failpoints | undefined;
   readonly tuning?: Partial<PeerMeshTuning>;
   /** Overrides the supported protocol range in tests. */

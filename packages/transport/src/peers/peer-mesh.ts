@@ -103,7 +103,7 @@ export class PeerMesh implements PeerLinks {
       compressor: options.compressor,
       tuning: this.#tuning,
       traffic: this.traffic,
-      rare: options.rare ?? noFailpoints,
+      failpoints: options.failpoints ?? options.rare ?? noFailpoints,
       opened: (link) => this.#opened(link),
       received: (link, kind, body) => this.#received(link, kind, body),
       closed: (link, reason) => this.#closed(link, reason),
@@ -113,6 +113,7 @@ export class PeerMesh implements PeerLinks {
     this.#clusterId = options.clusterId;
     this.#formats = options.formats;
     this.#directory = new PeerDirectory(options, this.#tuning, {
+      failpoints: this.#owner.failpoints,
       isRunning: () => this.#state === 'running',
       clusterId: () => this.#clusterId,
       clusterOf: (storeId) => this.clusterOf(storeId),

@@ -20,15 +20,21 @@ export interface AdminFailure {
 
 export type AdminReply = { readonly ok: true; readonly result: ControlValue } | AdminFailure;
 
-export function writeAdmin(out: Writer, request: number, cold: Uint8Array): void {
+export function writeAdmin(out: Writer, request: number, payload: Uint8Array): void {
   out.u32(request);
-  out.raw(cold);
+  out.raw(payload);
 }
 
-export function readAdmin(body: Uint8Array): { readonly request: number; readonly cold: Uint8Array } {
+export function readAdmin(body: Uint8Array): {
+  readonly request: number;
+  readonly payload: Uint8Array;
+  /** @deprecated Use `payload`. */
+  readonly cold: Uint8Array;
+} {
   const from = new Reader(body);
   const request = from.u32();
-  return { request, cold: from.raw(from.remaining) };
+  const payload = from.raw(from.remaining);
+  return { request, payload, cold: payload };
 }
 
 /** Client side: validates the envelope of a response. */

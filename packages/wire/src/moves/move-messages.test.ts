@@ -7,12 +7,12 @@ import {
   type Delta,
   decodeCopyRequest,
   decodeMoveReply,
-  decodeMoveStepReply,
   decodeMoveStepRequest,
+  decodeMoveStepResult,
   encodeCopyRequest,
   encodeMoveReply,
-  encodeMoveStepReply,
   encodeMoveStepRequest,
+  encodeMoveStepResult,
   type MoveReply,
   MoveReplyStatus,
   MoveStepStatus,
@@ -110,9 +110,9 @@ describe('move messages', () => {
       const request = { id: 7, group, step };
       expect(decodeMoveStepRequest(encodeMoveStepRequest(request))).toEqual(request);
     }
-    expect(new Set(stepReplies.map((reply) => reply.fate))).toEqual(new Set(Object.values(MoveStepStatus)));
+    expect(new Set(stepReplies.map((reply) => reply.status))).toEqual(new Set(Object.values(MoveStepStatus)));
     for (const reply of stepReplies) {
-      expect(decodeMoveStepReply(encodeMoveStepReply(0, reply))).toEqual({ id: 0, reply });
+      expect(decodeMoveStepResult(encodeMoveStepResult(0, reply))).toEqual({ id: 0, reply });
     }
   });
 
@@ -125,7 +125,7 @@ describe('move messages', () => {
       ...steps.map(
         (step) => [decodeMoveStepRequest, encodeMoveStepRequest({ id: 1, group, step }), 20] as const,
       ),
-      ...stepReplies.map((reply) => [decodeMoveStepReply, encodeMoveStepReply(1, reply), 8] as const),
+      ...stepReplies.map((reply) => [decodeMoveStepResult, encodeMoveStepResult(1, reply), 8] as const),
     ];
     for (const [decode, bytes, kindAt] of messages) {
       for (let length = 0; length < bytes.length; length++)
@@ -167,7 +167,7 @@ describe('move messages', () => {
   });
 
   test('an overlong leader id is rejected', () => {
-    const reply = { fate: MoveStepStatus.notLeader, leader: 's'.repeat(65) };
-    expect(() => decodeMoveStepReply(encodeMoveStepReply(1, reply))).toThrow(DecodeError);
+    const reply = { status: MoveStepStatus.notLeader, leader: 's'.repeat(65) };
+    expect(() => decodeMoveStepResult(encodeMoveStepResult(1, reply))).toThrow(DecodeError);
   });
 });

@@ -419,12 +419,12 @@ export const MoveStepStatus = {
 } as const;
 export type MoveStepStatus = (typeof MoveStepStatus)[keyof typeof MoveStepStatus];
 
-export type MoveStepReply =
-  | { readonly fate: typeof MoveStepStatus.answered; readonly outcome: MoveOutcome }
+export type MoveStepResult =
+  | { readonly status: typeof MoveStepStatus.answered; readonly outcome: MoveOutcome }
   /** `leader` is the last known leader's store, or empty. */
-  | { readonly fate: typeof MoveStepStatus.notLeader; readonly leader: string }
-  | { readonly fate: typeof MoveStepStatus.overloaded; readonly retryAfterMs: number }
-  | { readonly fate: typeof MoveStepStatus.unknown };
+  | { readonly status: typeof MoveStepStatus.notLeader; readonly leader: string }
+  | { readonly status: typeof MoveStepStatus.overloaded; readonly retryAfterMs: number }
+  | { readonly status: typeof MoveStepStatus.unknown };
 
 export function encodeMoveStepRequest(request: MoveStepRequest): Uint8Array {
   const out = new Writer(96);
@@ -441,11 +441,11 @@ export function decodeMoveStepRequest(body: Uint8Array): MoveStepRequest {
   return request;
 }
 
-export function encodeMoveStepReply(id: number, reply: MoveStepReply): Uint8Array {
+export function encodeMoveStepResult(id: number, reply: MoveStepResult): Uint8Array {
   const out = new Writer(128);
   out.u53(id);
-  out.u8(reply.fate);
-  switch (reply.fate) {
+  out.u8(reply.status);
+  switch (reply.status) {
     case MoveStepStatus.answered:
       writeMoveOutcome(out, reply.outcome);
       break;
@@ -460,29 +460,29 @@ export function encodeMoveStepReply(id: number, reply: MoveStepReply): Uint8Arra
   return out.take();
 }
 
-export function decodeMoveStepReply(body: Uint8Array): {
+export function decodeMoveStepResult(body: Uint8Array): {
   readonly id: number;
-  readonly reply: MoveStepReply;
+  readonly reply: MoveStepResult;
 } {
   const from = new Reader(body);
   const id = from.u53();
-  const reply = readStepReply(from);
+  const reply = readStepResult(from);
   from.expectEnd();
   return { id, reply };
 }
 
-function readStepReply(from: Reader): MoveStepReply {
-  const fate = from.u8() as MoveStepStatus;
-  switch (fate) {
+function readStepResult(from: Reader): MoveStepResult {
+  const status = from.u8() as MoveStepStatus;
+  switch (status) {
     case MoveStepStatus.answered:
-      return { fate, outcome: readMoveOutcome(from) };
+      return { status, outcome: readMoveOutcome(from) };
     case MoveStepStatus.notLeader:
-      return { fate, leader: utf8Decode(from.bytes16(64)) };
+      return { status, leader: utf8Decode(from.bytes16(64)) };
     case MoveStepStatus.overloaded:
-      return { fate, retryAfterMs: from.u16() };
+      return { status, retryAfterMs: from.u16() };
     case MoveStepStatus.unknown:
-      return { fate };
+      return { status };
     default:
-      throw new DecodeError(`unknown move step status ${fate}`, { fate });
+      throw new DecodeError(`unknown move step status ${status}`, { status });
   }
 }

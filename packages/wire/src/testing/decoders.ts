@@ -65,12 +65,12 @@ import { readMoveEntry, readMoveOutcome, writeMoveEntry, writeMoveOutcome } from
 import {
   decodeCopyRequest,
   decodeMoveReply,
-  decodeMoveStepReply,
   decodeMoveStepRequest,
+  decodeMoveStepResult,
   encodeCopyRequest,
   encodeMoveReply,
-  encodeMoveStepReply,
   encodeMoveStepRequest,
+  encodeMoveStepResult,
   openDelta,
   openPage,
   sealDelta,
@@ -398,7 +398,11 @@ export const decoders: readonly Decoder[] = [
       ],
     ),
   ...stepReplies.map(
-    (reply, at): Decoder => [`fate ${at} of a move step`, decodeMoveStepReply, encodeMoveStepReply(1, reply)],
+    (reply, at): Decoder => [
+      `status ${at} of a move step`,
+      decodeMoveStepResult,
+      encodeMoveStepResult(1, reply),
+    ],
   ),
   [
     'poll',

@@ -12,7 +12,7 @@ import {
   CopyRequestKind,
   type MoveReply,
   MoveReplyStatus,
-  type MoveStepReply,
+  type MoveStepResult,
   MoveStepStatus,
 } from '../moves/move-messages.ts';
 
@@ -89,10 +89,10 @@ export const replies: readonly MoveReply[] = [
   { verdict: MoveReplyStatus.noReplica },
 ];
 
-export const stepReplies: readonly MoveStepReply[] = [
-  ...outcomes.map((outcome) => ({ fate: MoveStepStatus.answered, outcome })),
-  { fate: MoveStepStatus.notLeader, leader: '' },
-  { fate: MoveStepStatus.notLeader, leader: 's'.repeat(64) },
-  { fate: MoveStepStatus.overloaded, retryAfterMs: 0xffff },
-  { fate: MoveStepStatus.unknown },
+export const stepReplies: readonly MoveStepResult[] = [
+  ...outcomes.map((outcome) => ({ status: MoveStepStatus.answered, outcome })),
+  { status: MoveStepStatus.notLeader, leader: '' },
+  { status: MoveStepStatus.notLeader, leader: 's'.repeat(64) },
+  { status: MoveStepStatus.overloaded, retryAfterMs: 0xffff },
+  { status: MoveStepStatus.unknown },
 ];

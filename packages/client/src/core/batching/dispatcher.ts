@@ -85,7 +85,7 @@ export class Dispatcher implements DispatchContext {
 
   constructor(options: DispatcherOptions) {
     this.ports = options.ports;
-    this.#failpoints = options.ports.rare ?? noFailpoints;
+    this.#failpoints = options.ports.failpoints ?? noFailpoints;
     this.settings = options.settings;
     this.links = options.links;
     this.routes = options.routes;

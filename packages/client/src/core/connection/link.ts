@@ -301,7 +301,7 @@ export class Link implements ChannelEvents, StandbyOwner {
       }
       this.#owner.onReplies();
     } else if (kind === FrameKind.adminReply) {
-      const { request, cold: payload } = readAdmin(body);
+      const { request, payload } = readAdmin(body);
       this.#takePending(request)?.onAdminReply(payload);
       this.#owner.onReplies();
     } else if (kind === FrameKind.config) {
@@ -329,7 +329,7 @@ export class Link implements ChannelEvents, StandbyOwner {
   }
 
   #failpoint(point: Failpoint): boolean {
-    return this.#owner.ports.rare?.take(point) === true;
+    return this.#owner.ports.failpoints?.take(point) === true;
   }
 
   #tryRelay(nowMs: number): void {

@@ -158,7 +158,7 @@ export class RunCursor {
     if (!(cause instanceof CorruptionError)) return cause;
     const block = intersection(covered(this.#footer, this.#sectionAt), covered(this.#section, this.#blockAt));
     const range = intersection(this.slice, block);
-    // An index that contradicts the slice cannot be trusted to locate the damage.
+    // An index that contradicts the slice cannot be trusted to locate the corruption.
     const isLocated = !isEmptyRange(intersection(range, this.#range));
     return new CorruptRangeError(this.slice, isLocated ? range : this.slice, cause);
   }

@@ -5,7 +5,7 @@ import { limits, type StoreCounters } from '@flotilla/wire';
 import { isDataReplica } from '../../node/data-replicas.ts';
 import type { ServiceStats } from '../../rpc/service-stats.ts';
 
-/** Figures that only the console shows. A store collects them only when a survey asks for them. */
+/** Stats that only the console shows. A store collects them only when a survey asks for them. */
 
 export interface ProcessUsage {
   /** User and system time of all threads since the process started. */
@@ -80,7 +80,7 @@ export function encodeUsage({ counters, shards }: Usage): Uint8Array {
   return out.take();
 }
 
-/** Ignores trailing bytes, so that a later version can append figures. */
+/** Ignores trailing bytes, so that a later version can append stats. */
 export function decodeUsage(bytes: Uint8Array): Usage {
   const from = new Reader(bytes);
   const counters = {

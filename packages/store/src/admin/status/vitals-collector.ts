@@ -24,8 +24,8 @@ export class VitalsCollector {
     const { host, now } = context;
     this.#context = context;
     this.#sources = sources;
-    this.#syncLatency = new RecentLatency(() => host.figures().logSyncMs, now);
-    this.#writeLatency = new RecentLatency(() => host.figures().commitMs, now);
+    this.#syncLatency = new RecentLatency(() => host.stats().logSyncMs, now);
+    this.#writeLatency = new RecentLatency(() => host.stats().commitMs, now);
     this.#readLatency = new RecentLatency(sources.readMs, now);
   }
 
@@ -42,7 +42,7 @@ export class VitalsCollector {
       node: options.node,
       version: options.version,
       aheadMs: this.#sources.logClock.aheadMs,
-      isStateSlow: host.figures().isStateSlow,
+      isStateSlow: host.stats().isStateSlow,
       syncMs: this.#syncLatency.meanMs,
       writeMs: this.#writeLatency.p99Ms,
       readMs: this.#readLatency.p99Ms,

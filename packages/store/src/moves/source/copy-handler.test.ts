@@ -87,7 +87,7 @@ test('reports no replica for a missing, recreated or stopped group', () => {
   const other = take(page(1), { gid: 8, incarnation: 3 });
   const newer = take(page(2), { gid: 7, incarnation: 4 });
   time.advance(1);
-  replica.broken = 'damaged';
+  replica.broken = 'corrupt';
   const broken = take(page(3));
   time.advance(1);
   expect([other, newer, broken]).toEqual([[none], [none], [none]]);

@@ -21,7 +21,7 @@ export interface CopyHandlerOptions {
   readonly host: Host;
   readonly timers: Timers;
   readonly throttle: WriteThrottle;
-  readonly rare?: Failpoints | undefined;
+  readonly failpoints?: Failpoints | undefined;
 }
 
 /**
@@ -45,7 +45,7 @@ export class CopyHandler {
     }
     const name = `${groupNameText(group)} ${request.moveId} ${request.shard}`;
     const former = this.#waiting.get(name);
-    const isFull = this.#waiting.size >= WAITING_MAX || this.#options.rare?.take('desk-busy') === true;
+    const isFull = this.#waiting.size >= WAITING_MAX || this.#options.failpoints?.take('desk-busy') === true;
     if (former === undefined && isFull) {
       respond({ verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS });
       return;

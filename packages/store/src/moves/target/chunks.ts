@@ -23,7 +23,7 @@ export interface Chunk {
 }
 
 /** Why a response is unusable: it is corrupt, or does not match the copy's position. */
-export type ChunkRejection = 'damaged' | 'misfit';
+export type ChunkRejection = 'corrupt' | 'misfit';
 
 export function samePosition(left: CopyPosition, right: CopyPosition): boolean {
   if (left.isComplete !== right.isComplete || left.pos !== right.pos) return false;
@@ -39,7 +39,7 @@ export function chunkOfPage(
   hasher: Hasher,
 ): Chunk | ChunkRejection {
   const page = tryDecode(() => openPage(bytes, hasher));
-  if (page === undefined) return 'damaged';
+  if (page === undefined) return 'corrupt';
   const isSameMove = page.moveId === move.moveId && page.shard === move.shard;
   if (
     !isSameMove ||
@@ -63,7 +63,7 @@ export function chunkOfDelta(
   hasher: Hasher,
 ): Chunk | ChunkRejection {
   const delta = tryDecode(() => openDelta(bytes, hasher));
-  if (delta === undefined) return 'damaged';
+  if (delta === undefined) return 'corrupt';
   const isSameMove = delta.moveId === move.moveId && delta.shard === move.shard;
   if (!isSameMove || delta.from > position.pos || delta.to <= position.pos) return 'misfit';
   return {

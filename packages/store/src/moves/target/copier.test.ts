@@ -10,7 +10,7 @@ import {
   type MoveReply,
   MoveReplyStatus,
   MoveStep,
-  type MoveStepReply,
+  type MoveStepResult,
   MoveStepStatus,
   newGroupRecord,
   sealDelta,
@@ -53,8 +53,8 @@ let now: number;
 let events: string[];
 let requests: { to: StoreId; question: CopyRequestBody; answer: (reply: MoveReply | undefined) => void }[];
 let steps: MoveEntry[];
-let stepped: (reply: MoveStepReply) => void;
-let proposed: { chunk: Chunk; settle: (reply: MoveStepReply) => void }[];
+let stepped: (reply: MoveStepResult) => void;
+let proposed: { chunk: Chunk; settle: (reply: MoveStepResult) => void }[];
 let delays: { ms: number; end: () => void }[];
 let wakes: number;
 let limiter: CopyRateLimiter;
@@ -119,7 +119,10 @@ function changes(from: number, to: number, openBytes: number, bytes = 1_000): Mo
 function apply(): void {
   const next = proposed.shift();
   if (next === undefined) throw new Error('nothing was proposed');
-  next.settle({ fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...next.chunk.after } });
+  next.settle({
+    status: MoveStepStatus.answered,
+    outcome: { answer: MoveAnswer.staged, ...next.chunk.after },
+  });
 }
 
 describe('a copy', () => {
@@ -195,7 +198,7 @@ describe('a copy', () => {
     // The source trims a limited number of changes per entry.
     const again = [12, 19].map((r0) => {
       steps = [];
-      stepped({ fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.trimmed, r0 } });
+      stepped({ status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.trimmed, r0 } });
       copier.copy('changes', source, place);
       answer(changes(place.pos, place.pos + 1, 9 * MIB));
       place = { ...place, pos: place.pos + 1 };
@@ -326,7 +329,7 @@ describe('a copy', () => {
     // The position is unchanged because an item did not match its hash.
     proposed
       .shift()
-      ?.settle({ fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...start } });
+      ?.settle({ status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...start } });
     now += 900;
     copier.copy('page', source, start);
     expect(requests).toMatchObject([{ to: 's1', question: { cursor: EMPTY_BYTES } }]);
@@ -335,7 +338,7 @@ describe('a copy', () => {
   test('honours the retry delay of an overloaded leader', () => {
     copier.copy('page', source, start);
     answer(page());
-    proposed.shift()?.settle({ fate: MoveStepStatus.overloaded, retryAfterMs: 80 });
+    proposed.shift()?.settle({ status: MoveStepStatus.overloaded, retryAfterMs: 80 });
     now += 79;
     copier.copy('page', source, start);
     expect(requests).toEqual([]);
@@ -363,7 +366,7 @@ describe('a copy', () => {
     expect(requests).toEqual([]);
     expect(proposed.length).toBe(1);
     // A leader change loses the delta, so it is requested again.
-    proposed.shift()?.settle({ fate: MoveStepStatus.unknown });
+    proposed.shift()?.settle({ status: MoveStepStatus.unknown });
     copier.copy('changes', source, last);
     expect(requests).toMatchObject([{ question: { kind: CopyRequestKind.changes, from: 10 } }]);
   });
@@ -415,7 +418,7 @@ test('drops a page requested after a failed one without avoiding its store', () 
   copier.copy('page', source, start);
   answer(page());
   copier.copy('page', source, start);
-  proposed.shift()?.settle({ fate: MoveStepStatus.unknown });
+  proposed.shift()?.settle({ status: MoveStepStatus.unknown });
   answer(page(0, 6, Uint8Array.of(1, 5)));
   expect(proposed).toEqual([]);
   copier.copy('page', source, start);
@@ -429,10 +432,10 @@ test('does not avoid the store of a page proposed after a failed one', () => {
   copier.copy('page', source, start);
   const reader = requests[0]?.to;
   answer(page(0, 6, Uint8Array.of(1, 5)));
-  proposed.shift()?.settle({ fate: MoveStepStatus.unknown });
+  proposed.shift()?.settle({ status: MoveStepStatus.unknown });
   proposed
     .shift()
-    ?.settle({ fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...start } });
+    ?.settle({ status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...start } });
   copier.copy('page', source, start);
   expect(requests.map(({ to }) => to)).toEqual([reader]);
 });

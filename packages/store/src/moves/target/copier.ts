@@ -8,7 +8,7 @@ import {
   type MoveReply,
   MoveReplyStatus,
   MoveStep,
-  type MoveStepReply,
+  type MoveStepResult,
   MoveStepStatus,
 } from '@flotilla/wire';
 import type { MoveContext } from '../context.ts';
@@ -36,7 +36,7 @@ export interface CopierOptions {
   readonly limiter: CopyRateLimiter;
   readonly facts: MoveFacts;
   /** Proposes a chunk to the target. May call `done` synchronously. */
-  readonly propose: (chunk: Chunk, done: (reply: MoveStepReply) => void) => void;
+  readonly propose: (chunk: Chunk, done: (reply: MoveStepResult) => void) => void;
   /** Schedules the run's next step asynchronously. */
   readonly wake: () => void;
 }
@@ -76,10 +76,10 @@ export class Copier {
   constructor(order: MoveOrder, options: CopierOptions) {
     this.#order = order;
     this.#options = options;
-    const { storeId, links, rare, tuning } = options.context;
+    const { storeId, links, failpoints, tuning } = options.context;
     this.#finalCatchUp = new FinalCatchUp(tuning.closeBytes);
-    this.#pipeline = new CopyPipeline(() => options.limiter.chunksMax, rare);
-    this.#sources = new SourceSelector(storeId, (id) => links.isUp(id), rare);
+    this.#pipeline = new CopyPipeline(() => options.limiter.chunksMax, failpoints);
+    this.#sources = new SourceSelector(storeId, (id) => links.isUp(id), failpoints);
   }
 
   /** No chunk is queued or awaiting apply. */
@@ -143,7 +143,7 @@ export class Copier {
     const sinceMs = context.now();
     propose(chunk, (reply) => {
       const isPage = chunk.step.step === MoveStep.importChunk;
-      if (isPage && reply.fate === MoveStepStatus.answered) limiter.applied(context.now() - sinceMs);
+      if (isPage && reply.status === MoveStepStatus.answered) limiter.applied(context.now() - sinceMs);
       this.#onSettled(source, this.#readBy.get(chunk), chunk, reply);
     });
   }
@@ -255,7 +255,10 @@ export class Copier {
         limiter.take('page', reply.page.length, context.now());
         facts.log.totalBytes = reply.totalBytes;
         this.#recordBacklog(storeId, reply.openBytes);
-        if (reply.openBytes > context.tuning.catchUpBytes || context.rare?.take('catch-up-first') === true) {
+        if (
+          reply.openBytes > context.tuning.catchUpBytes ||
+          context.failpoints?.take('catch-up-first') === true
+        ) {
           this.isCatchingUp = true;
         }
         this.#onChunk(source, storeId, chunkOfPage(reply.page, position, this.#order, context.hasher));
@@ -329,18 +332,19 @@ export class Copier {
       return;
     }
     const { facts, context } = this.#options;
-    if (chunk === 'damaged') facts.log.corruptChunk(storeId);
+    if (chunk === 'corrupt') facts.log.corruptChunk(storeId);
     this.#sources.avoid(storeId, context.now() + BEHIND_MS);
   }
 
-  #onSettled(source: GroupRecord, from: StoreId | undefined, chunk: Chunk, reply: MoveStepReply): void {
+  #onSettled(source: GroupRecord, from: StoreId | undefined, chunk: Chunk, reply: MoveStepResult): void {
     const { facts, context } = this.#options;
-    if (reply.fate === MoveStepStatus.overloaded) this.#nextRequestAtMs = context.now() + reply.retryAfterMs;
+    if (reply.status === MoveStepStatus.overloaded)
+      this.#nextRequestAtMs = context.now() + reply.retryAfterMs;
     const isBehindFailure = this.#pipeline.isBroken;
     if (!this.#pipeline.settled(chunk, reply)) {
       this.#isResponseStale = true;
       // The target rejected an item, which can be invalid even when the chunk's checksum matches.
-      const isRefused = reply.fate === MoveStepStatus.answered && from !== undefined;
+      const isRefused = reply.status === MoveStepStatus.answered && from !== undefined;
       if (isRefused && !isBehindFailure) this.#sources.avoid(from, context.now() + SILENT_MS);
       return;
     }
@@ -350,7 +354,7 @@ export class Copier {
     this.rounds.recordApplied(chunk.bytes);
     this.#trimmable += chunk.bytes;
     const isTrimDue =
-      this.#trimmable >= context.tuning.trimBytes || context.rare?.take('trim-at-once') === true;
+      this.#trimmable >= context.tuning.trimBytes || context.failpoints?.take('trim-at-once') === true;
     if (isTrimDue && !facts.isPastFreeze) this.#trim(source, chunk.after.pos);
   }
 
@@ -360,7 +364,7 @@ export class Copier {
     const { calls, context } = this.#options;
     this.#trimmable = 0;
     calls.step(source, { step: MoveStep.trimExport, moveId, shard, to }, (reply) => {
-      const outcome = reply?.fate === MoveStepStatus.answered ? reply.outcome : undefined;
+      const outcome = reply?.status === MoveStepStatus.answered ? reply.outcome : undefined;
       // One entry trims only a few thousand changes. If some remain, trim again after the next delta.
       if (outcome?.answer === MoveAnswer.trimmed && outcome.r0 < to)
         this.#trimmable += context.tuning.trimBytes;

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, Xxh64 } from '@flotilla/base';
-import { MoveAnswer, type MoveStepReply, MoveStepStatus, sealDelta, sealPage } from '@flotilla/wire';
+import { MoveAnswer, type MoveStepResult, MoveStepStatus, sealDelta, sealPage } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { type Chunk, type CopyPosition, chunkOfDelta, chunkOfPage } from './chunks.ts';
 import { CopyPipeline } from './copy-pipeline.ts';
@@ -28,8 +28,8 @@ function chunk(from: number, next: number, size = 0): Chunk {
   return size === 0 ? found : { ...found, bytes: size };
 }
 
-function staged(after: CopyPosition): MoveStepReply {
-  return { fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...after } };
+function staged(after: CopyPosition): MoveStepResult {
+  return { status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...after } };
 }
 
 describe('a response from the source', () => {
@@ -65,11 +65,11 @@ describe('a response from the source', () => {
     for (let byte = 0; byte < intact.length; byte += 7) {
       const bytes = intact.slice();
       bytes[byte] = (bytes[byte] as number) ^ 0x10;
-      expect(chunkOfPage(bytes, position(3), move, hasher)).toBe('damaged');
+      expect(chunkOfPage(bytes, position(3), move, hasher)).toBe('corrupt');
     }
-    expect(chunkOfPage(intact.subarray(0, intact.length - 1), position(3), move, hasher)).toBe('damaged');
-    expect(chunkOfPage(EMPTY_BYTES, position(3), move, hasher)).toBe('damaged');
-    expect(chunkOfDelta(EMPTY_BYTES, position(3), move, hasher)).toBe('damaged');
+    expect(chunkOfPage(intact.subarray(0, intact.length - 1), position(3), move, hasher)).toBe('corrupt');
+    expect(chunkOfPage(EMPTY_BYTES, position(3), move, hasher)).toBe('corrupt');
+    expect(chunkOfDelta(EMPTY_BYTES, position(3), move, hasher)).toBe('corrupt');
   });
 });
 
@@ -134,11 +134,11 @@ describe('the copy pipeline', () => {
     expect(pipeline.hasCapacity).toBe(false);
   });
 
-  test.each<[string, MoveStepReply]>([
-    ['was not proposed', { fate: MoveStepStatus.overloaded, retryAfterMs: 50 }],
-    ['may be lost', { fate: MoveStepStatus.unknown }],
+  test.each<[string, MoveStepResult]>([
+    ['was not proposed', { status: MoveStepStatus.overloaded, retryAfterMs: 50 }],
+    ['may be lost', { status: MoveStepStatus.unknown }],
     ['changed nothing', staged(position(0))],
-    ['finds the copy deleted', { fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.stale } }],
+    ['finds the copy deleted', { status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.stale } }],
   ])('drains and continues from the applied state when a chunk %s', (_what, reply) => {
     const pipeline = new CopyPipeline(() => 4);
     const chunks = [1, 2].map((next) => {

@@ -1,6 +1,6 @@
 import { assert } from '@flotilla/base';
 import { type Failpoints, noFailpoints } from '@flotilla/ports';
-import { MoveAnswer, MoveStep, type MoveStepReply, MoveStepStatus } from '@flotilla/wire';
+import { MoveAnswer, MoveStep, type MoveStepResult, MoveStepStatus } from '@flotilla/wire';
 import { UNPACED_CHUNKS } from '../throttle/copy-rate-limiter.ts';
 import { type Chunk, type CopyPosition, samePosition } from './chunks.ts';
 
@@ -25,9 +25,9 @@ export class CopyPipeline {
    * `chunksMax` limits chunks that are proposed but not applied. The same number may be read ahead, because
    * chunks that commit together free their slots together.
    */
-  constructor(chunksMax: () => number, rare: Failpoints = noFailpoints) {
+  constructor(chunksMax: () => number, failpoints: Failpoints = noFailpoints) {
     this.#chunksMax = chunksMax;
-    this.#failpoints = rare;
+    this.#failpoints = failpoints;
   }
 
   get isIdle(): boolean {
@@ -70,12 +70,12 @@ export class CopyPipeline {
   }
 
   /** Records a chunk's outcome. Returns true if it was applied and the copy reached the expected position. */
-  settled(chunk: Chunk, reply: MoveStepReply): boolean {
+  settled(chunk: Chunk, reply: MoveStepResult): boolean {
     const at = this.#inFlight.indexOf(chunk);
     assert(at >= 0, 'a chunk is settled once');
     this.#inFlight.splice(at, 1);
     this.#bytes -= chunk.bytes;
-    const isDone = reply.fate === MoveStepStatus.answered && hasArrived(reply.outcome, chunk.after);
+    const isDone = reply.status === MoveStepStatus.answered && hasArrived(reply.outcome, chunk.after);
     if (!isDone) this.#isBroken = true;
     if (this.#isBroken) this.#queued = [];
     if (this.#inFlight.length === 0) this.#isBroken = false;
@@ -99,7 +99,7 @@ export class CopyPipeline {
 }
 
 function hasArrived(
-  outcome: Extract<MoveStepReply, { fate: typeof MoveStepStatus.answered }>['outcome'],
+  outcome: Extract<MoveStepResult, { status: typeof MoveStepStatus.answered }>['outcome'],
   place: CopyPosition,
 ): boolean {
   return outcome.answer === MoveAnswer.staged && samePosition(outcome, place);

@@ -30,7 +30,7 @@ export class FirstAssignments {
     proposeStep(this.#context, replica, step, (reply) => {
       this.#open.delete(key);
       // Leave a refused proposal to the next tick: an immediate retry would be refused in a busy loop.
-      if (reply.fate === MoveStepStatus.answered) this.#wake();
+      if (reply.status === MoveStepStatus.answered) this.#wake();
     });
   }
 }

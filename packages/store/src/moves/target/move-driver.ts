@@ -204,7 +204,7 @@ export class MoveDriver {
 
   #applyAdmission(each: TrackedMove, admission: Admission, movesMax: number): void {
     if (admission === 'runs') {
-      if (each.run !== undefined && this.#context.rare?.take('move-run-begun-anew') === true) {
+      if (each.run !== undefined && this.#context.failpoints?.take('move-run-begun-anew') === true) {
         each.run.stop();
         each.run = undefined;
       }

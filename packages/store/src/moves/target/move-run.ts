@@ -6,7 +6,7 @@ import {
   type MoveEntry,
   type MoveOutcome,
   MoveStep,
-  type MoveStepReply,
+  type MoveStepResult,
   MoveStepStatus,
 } from '@flotilla/wire';
 import type { DataReplica } from '../../node/data-replicas.ts';
@@ -189,7 +189,7 @@ export class MoveRun {
 
   get #hasCommitted(): boolean {
     const isFresh = this.#now - this.#committedAtMs < COMMIT_FRESH_MS;
-    return isFresh && this.#options.context.rare?.take('proof-wanted') !== true;
+    return isFresh && this.#options.context.failpoints?.take('proof-wanted') !== true;
   }
 
   #end(where: 'source' | 'target'): void {
@@ -223,8 +223,8 @@ export class MoveRun {
     return true;
   }
 
-  #onStepReply(reply: MoveStepReply | undefined, done: (outcome: MoveOutcome) => void): void {
-    if (reply?.fate !== MoveStepStatus.answered) {
+  #onStepReply(reply: MoveStepResult | undefined, done: (outcome: MoveOutcome) => void): void {
+    if (reply?.status !== MoveStepStatus.answered) {
       this.#backOff.failed(this.#now);
       return;
     }
@@ -293,11 +293,11 @@ export class MoveRun {
 
   // Steps in the target
 
-  #propose(step: MoveEntry, done: (reply: MoveStepReply) => void): void {
+  #propose(step: MoveEntry, done: (reply: MoveStepResult) => void): void {
     const { context, wake } = this.#options;
-    const settled = (reply: MoveStepReply): void => {
-      if (reply.fate === MoveStepStatus.answered) this.#committedAtMs = this.#now;
-      if (reply.fate === MoveStepStatus.overloaded)
+    const settled = (reply: MoveStepResult): void => {
+      if (reply.status === MoveStepStatus.answered) this.#committedAtMs = this.#now;
+      if (reply.status === MoveStepStatus.overloaded)
         this.log.problem = `group ${this.order.target} is overloaded`;
       done(reply);
       wake();
@@ -369,7 +369,7 @@ export class MoveRun {
       this.#inputs.source,
       { step: MoveStep.beginExport, moveId, shard, epoch },
       (reply) => {
-        if (reply?.fate !== MoveStepStatus.answered || reply.outcome.answer !== MoveAnswer.frozen) return;
+        if (reply?.status !== MoveStepStatus.answered || reply.outcome.answer !== MoveAnswer.frozen) return;
         this.#facts.frozen = reply.outcome.facts;
       },
     );
@@ -381,7 +381,7 @@ export class MoveRun {
   #importFinalDelta(delta: Uint8Array, facts: FrozenState): void {
     const position = this.#position();
     if (position === undefined || !position.isComplete) return;
-    if (this.#options.context.rare?.take('last-changes-asked-for') === true) return;
+    if (this.#options.context.failpoints?.take('last-changes-asked-for') === true) return;
     const isAll = delta.length === 0 && position.pos === facts.revision;
     if (isAll || this.#copier.take(this.#inputs.source, delta, position)) this.#activate(facts);
   }

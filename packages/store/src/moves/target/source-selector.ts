@@ -14,10 +14,10 @@ export class SourceSelector {
   readonly #avoided = new Map<StoreId, number>();
   #last: StoreId | undefined;
 
-  constructor(own: StoreId, isUp: (storeId: StoreId) => boolean, rare: Failpoints = noFailpoints) {
+  constructor(own: StoreId, isUp: (storeId: StoreId) => boolean, failpoints: Failpoints = noFailpoints) {
     this.#own = own;
     this.#isUp = isUp;
-    this.#failpoints = rare;
+    this.#failpoints = failpoints;
   }
 
   /** Returns undefined if no replica is eligible. */

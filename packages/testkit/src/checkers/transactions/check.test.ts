@@ -135,7 +135,7 @@ describe('against a brute-force search', () => {
     });
   }
 
-  /** An execution with occasional old snapshots, damaged reads, wrong outcomes and shifted times. */
+  /** An execution with occasional old snapshots, corrupted reads, wrong outcomes and shifted times. */
   function randomHistory(random: Prng): ListTransaction[] {
     const states: Lists[] = [{}];
     return Array.from({ length: 2 + random.below(5) }, (_, at): ListTransaction => {

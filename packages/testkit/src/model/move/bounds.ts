@@ -88,7 +88,7 @@ export const allBounds: readonly Bounds[] = [
   },
   {
     ...defaults,
-    name: 'damage',
+    name: 'corruption',
     about: 'a page corrupted in transit, detectable only by the digest',
     corruptions: 1,
     programs: [[x1]],

@@ -105,7 +105,7 @@ export class TableDisk implements StateDisk {
     this.#disk.failNextCommit();
   }
 
-  /** Damages one byte of the key's data block, or any byte of its table, whose indexes all its replicas share. */
+  /** Corrupts one byte of the key's data block, or any byte of its table, whose indexes all its replicas share. */
   corrupt(key: Uint8Array, lose: (keys: readonly Uint8Array[]) => boolean): void {
     const random = this.#random;
     const { table, block, ranges } = new MemoryTableView(this.#disk).locate(key);

@@ -1,4 +1,5 @@
 import type { StoreId } from '@flotilla/base';
+import type { Failpoints } from '@flotilla/ports';
 import type { AddressEntry } from '@flotilla/wire';
 import { Backoff } from '../backoff.ts';
 import type { Link } from '../link.ts';
@@ -10,6 +11,7 @@ import { Discovery, type SeedResponse } from './discovery.ts';
 
 /** What the directory needs from the peer mesh. */
 export interface DirectoryOwner {
+  readonly failpoints: Failpoints;
   readonly isRunning: () => boolean;
   readonly clusterId: () => string;
   /** The cluster ID that a peer reported, or undefined if it is not connected. */
@@ -120,7 +122,7 @@ export class PeerDirectory {
    */
   #needsDiscovery(): boolean {
     if (!this.#mesh.isRunning()) return false;
-    if (this.knownStores().length === 0 || this.#options.rare?.take('seeds-asked') === true) return true;
+    if (this.knownStores().length === 0 || this.#mesh.failpoints.take('seeds-asked')) return true;
     if (this.#mesh.clusterId() === '' && this.#seedResponses().some((answer) => answer !== 'blank'))
       return true;
     let reached = this.#wanted.size === 0;

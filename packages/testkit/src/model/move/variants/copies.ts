@@ -158,17 +158,17 @@ export const copies: readonly Variant[] = [
     ],
   },
   {
-    name: 'damaged-record',
+    name: 'corrupt-record',
     rule: 'a page with a mismatched item hash is rejected, as is a copy with a mismatched digest',
     harm: 'wrong content',
-    bounds: 'damage',
+    bounds: 'corruption',
     patches: [noDigest],
   },
   {
-    name: 'damaged-row',
+    name: 'corrupt-row',
     rule: 'the digest covers session rows, too',
     harm: 'wrong content',
-    bounds: 'damage',
+    bounds: 'corruption',
     patches: [noRowDigest],
   },
   {

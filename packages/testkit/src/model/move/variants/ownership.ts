@@ -200,7 +200,7 @@ export const ownership: readonly Variant[] = [
     name: 'staging-kept-when-it-differs',
     rule: 'a copy whose digest differs is dropped',
     harm: 'shard unavailable',
-    bounds: 'damage',
+    bounds: 'corruption',
     patches: [
       patch(
         target,
@@ -213,7 +213,7 @@ export const ownership: readonly Variant[] = [
     name: 'fence-raised-when-it-differs',
     rule: 'a copy whose digest differs may be made again',
     harm: 'shard unavailable',
-    bounds: 'damage',
+    bounds: 'corruption',
     patches: [
       patch(
         target,
