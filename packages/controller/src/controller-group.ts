@@ -34,8 +34,8 @@ import { type ControllerResponse, encodeControllerResponse, refusal, success } f
 import { ResponseTable } from './commands/response-table.ts';
 import { type ControllerEntryHead, Row, readControllerEntryHead, rowKey } from './format.ts';
 import { ConfigHistory } from './history.ts';
+import type { PlannedMove } from './planner/intents.ts';
 import { movesBetween } from './planner/intents.ts';
-import type { PlannedMove } from './planner/planner.ts';
 
 export interface ControllerGroupOptions {
   readonly store: StateStore;

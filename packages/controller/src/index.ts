@@ -38,9 +38,10 @@ export { INCOMING_PER_STORE_MAX, replacementsAhead } from './membership/replacem
 export type { RegisterStoreCommand } from './membership/stores.ts';
 export { groupOf, intendedStores } from './membership/targets.ts';
 export { blockedDrain, policyOf } from './placement/constraints.ts';
+export type { PlannedMove } from './planner/intents.ts';
 export { homeOf, movesBetween } from './planner/intents.ts';
 export type { ShardLoad } from './planner/loads.ts';
 export { decodeLoads, encodeLoads } from './planner/loads.ts';
-export type { PlanInput, PlannedMove, PlanShard } from './planner/planner.ts';
+export type { PlanInput, PlanShard } from './planner/planner.ts';
 export { plan, planInput } from './planner/planner.ts';
 export { controllerCheck } from './state-check.ts';

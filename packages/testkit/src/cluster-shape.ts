@@ -2,7 +2,7 @@ import { Prng } from '@flotilla/base';
 import type { MoveTuning } from '@flotilla/store';
 import { entryFormats, limits } from '@flotilla/wire';
 import { regionLayout } from './regions/regional-schedule.ts';
-import type { SimulationOptions } from './simulation.ts';
+import type { ScheduleOptions } from './schedule-options.ts';
 import { DOUBLINGS_MAX } from './workload/doubler.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import type { RegionLayout } from './world/sim-regions.ts';
@@ -91,7 +91,7 @@ const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 const REGION_ROUND_TRIPS_MS = [10, 40, 80, 80] as const;
 
 /** Defaults to one store per voter, plus three spare stores if shards move. */
-export function shapeOf(options: SimulationOptions): Shape {
+export function shapeOf(options: ScheduleOptions): Shape {
   const { seed, seconds, movesMs, stores, groups, replicas, thinkMs, burst } = options;
   const { workload = 'plain', clients = CLIENTS, workersPerClient = CALLERS } = options;
   const { checkpointMs = drawCheckpointMs(seed) } = options;
@@ -139,7 +139,7 @@ export function sequentialKeySpace({ registers, lists, counters, bursts }: Shape
 }
 
 /** Every third seed upgrades. An upgrade restarts stores, so runs with a chosen set of faults have none. */
-function drawFinalizeAtMs(options: SimulationOptions): number | undefined {
+function drawFinalizeAtMs(options: ScheduleOptions): number | undefined {
   const { seed, seconds, faults, sabotage, workload = 'plain' } = options;
   if (seed % 3 !== 2 || faults !== undefined || sabotage !== undefined) return undefined;
   // Transactions and watches are refused until the upgrade is finalized, which faults often postpone for long.
@@ -147,29 +147,29 @@ function drawFinalizeAtMs(options: SimulationOptions): number | undefined {
   return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * latestMs);
 }
 
-function drawUpgradeFrom(options: SimulationOptions): number | undefined {
+function drawUpgradeFrom(options: ScheduleOptions): number | undefined {
   if (drawFinalizeAtMs(options) === undefined) return undefined;
   const { min, max } = entryFormats;
   return min + new Prng(options.seed).fork('upgrade from').below(max - min);
 }
 
 /** The delays are shorter than many faults, so that stores return before, during and after their replacement. */
-function drawReplaceAfterMs({ seed, repairPercent = 0 }: SimulationOptions): number | undefined {
+function drawReplaceAfterMs({ seed, repairPercent = 0 }: ScheduleOptions): number | undefined {
   const random = new Prng(seed).fork('repair');
   return random.below(100) < repairPercent ? limits.replaceAfterMsMin + random.below(500) : undefined;
 }
 
-function drawLearnersMax({ seed, learnersPercent = 0 }: SimulationOptions): number | undefined {
+function drawLearnersMax({ seed, learnersPercent = 0 }: ScheduleOptions): number | undefined {
   const random = new Prng(seed).fork('learners');
   return random.below(100) < learnersPercent ? 1 + random.below(SPARE_STORES) : undefined;
 }
 
-function drawDoubleAtMs({ seed, seconds, doublingsPercent = 0 }: SimulationOptions): number | undefined {
+function drawDoubleAtMs({ seed, seconds, doublingsPercent = 0 }: ScheduleOptions): number | undefined {
   const random = new Prng(seed).fork('doublings');
   return random.below(100) < doublingsPercent ? Math.floor(random.unit() ** 3 * seconds * 400) : undefined;
 }
 
-function drawRegionRoundTripMs({ seed, regionsPercent = 0 }: SimulationOptions): number | undefined {
+function drawRegionRoundTripMs({ seed, regionsPercent = 0 }: ScheduleOptions): number | undefined {
   const random = new Prng(seed).fork('regions');
   if (random.below(100) >= regionsPercent) return undefined;
   return REGION_ROUND_TRIPS_MS[random.below(REGION_ROUND_TRIPS_MS.length)];

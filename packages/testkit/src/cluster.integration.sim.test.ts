@@ -7,7 +7,8 @@ import { drawSchedule } from './schedule.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
-import { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
+import { type SimulationResult, simulate } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 import { faultKinds } from './world/faults.ts';
 
 // Runs whole clusters under load and faults with all checkers. FLOTILLA_SEED=N shifts the seeds, so that

@@ -7,7 +7,8 @@ export { parseHistory } from './checkers/history-text.ts';
 export { checkLinearizability, type LinearizabilityOptions } from './checkers/linearizability.ts';
 export { InputError } from './input.ts';
 export { report } from './report.ts';
-export { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
+export { type SimulationResult, simulate } from './simulation.ts';
+export type { SimulationOptions } from './simulation-input.ts';
 export type { StormKind } from './user/storm.ts';
 export {
   type RunOptions,

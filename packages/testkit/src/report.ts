@@ -1,6 +1,7 @@
 import type { ProgressCounts, ProgressResult } from './progress/progress-run.ts';
-import type { SimulationOptions, SimulationResult } from './simulation.ts';
-import type { CoordinationCounts } from './workload/coordination/activity.ts';
+import type { SimulationResult } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
+import type { CoordinationCounts } from './workload/coordination/counts.ts';
 import { formatSimTime } from './world/event-log.ts';
 
 /** The simulator command, which differs between a source checkout and an installation. */

@@ -2,7 +2,7 @@ import { Prng } from '@flotilla/base';
 import { CLIENTS, REPLICAS, regionsOf, type Shape, shapeOf } from './cluster-shape.ts';
 import { type FrozenHarm, type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import { drawRegionalFaults } from './regions/regional-schedule.ts';
-import type { SimulationOptions } from './simulation.ts';
+import type { ScheduleOptions } from './schedule-options.ts';
 import { drawFailpoints, type EnabledFailpoints } from './world/failpoints.ts';
 import {
   type FaultKind,
@@ -47,7 +47,7 @@ const FROZEN_CHANCE = 0.5;
 const FIRST_OUTAGE = 1_000_000;
 
 /** Generates the schedule for the given seed and options. */
-export function drawSchedule(options: SimulationOptions): Schedule {
+export function drawSchedule(options: ScheduleOptions): Schedule {
   const { seed, seconds, movesMs, clients = CLIENTS } = options;
   const shape = shapeOf(options);
   const random = new Prng(seed);

@@ -5,7 +5,8 @@ import { shrink } from './shrink.ts';
 import { caseOptions, caseText, readCase } from './sim-case.ts';
 import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
-import { runOnce, type SimulationOptions, type SimulationResult } from './simulation.ts';
+import { runOnce, type SimulationResult } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 
 // Uses sabotage in place of a real bug to test the path from a failure to a minimal reproduction.
 

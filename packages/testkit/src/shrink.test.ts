@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { CheckFailure } from './checkers/failure.ts';
 import { drawSchedule, type Schedule } from './schedule.ts';
 import { type Shrunk, shrink } from './shrink.ts';
-import type { SimulationOptions, SimulationResult } from './simulation.ts';
+import type { SimulationResult } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 
 /** A fake run. Returns the name of the failing checker, or undefined if the run passes. */
 type Verdict = (schedule: Schedule, options: SimulationOptions) => string | undefined;

@@ -1,6 +1,7 @@
 import { CALLERS, CLIENTS } from './cluster-shape.ts';
 import type { Schedule } from './schedule.ts';
-import type { SimulationOptions, SimulationResult } from './simulation.ts';
+import type { SimulationResult } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 import { kindOf, type ScheduledFault } from './world/faults.ts';
 
 /**

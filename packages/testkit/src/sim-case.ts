@@ -5,7 +5,7 @@ import { CHECKPOINT_MS_MAX, type Shape, STORES_MAX } from './cluster-shape.ts';
 import { fieldsOf, InputError, integerOf, listOf, numberOf, oneOf, probabilityOf, textOf } from './input.ts';
 import { type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import type { Schedule } from './schedule.ts';
-import type { SimulationOptions } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 import { workloads } from './workload/coordination/workloads.ts';
 import type { EnabledFailpoints } from './world/failpoints.ts';
 import { readFaults } from './world/fault-fields.ts';

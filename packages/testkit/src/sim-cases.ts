@@ -6,7 +6,8 @@ import { report, simCommand } from './report.ts';
 import { shrink } from './shrink.ts';
 import { caseText, readCase, type SimCase } from './sim-case.ts';
 import { REGRESSIONS, type SimOptions } from './sim-options.ts';
-import { runOnce, type SimulationOptions, simulate } from './simulation.ts';
+import { runOnce, simulate } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 
 /** Reads case files for replay and writes them after shrinking. */
 

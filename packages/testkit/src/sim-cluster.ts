@@ -5,9 +5,10 @@ import type { AdminMethod, AdminParams, ClusterConfig, ReplicaPlace } from '@flo
 import { CheckFailure } from './checkers/failure.ts';
 import { REPLICAS } from './cluster-shape.ts';
 import { EntryWatch } from './entry-watch.ts';
+import type { DiskSabotage } from './sabotage.ts';
 import { SimClient, type SimClientOverrides } from './world/sim-client.ts';
 import { type RegionLayout, SimRegions } from './world/sim-regions.ts';
-import { type DiskQuality, type DiskSabotage, SimStore, type SimStoreOptions } from './world/sim-store.ts';
+import { type DiskQuality, SimStore, type SimStoreOptions } from './world/sim-store.ts';
 import { SimWorld } from './world/sim-world.ts';
 
 export interface ClusterOptions {

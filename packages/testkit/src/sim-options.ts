@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { limits } from '@flotilla/wire';
 import { CALLERS, CHECKPOINT_MS_MAX, CLIENTS, REPLICAS, STORES_MAX } from './cluster-shape.ts';
 import { simCommand } from './report.ts';
-import type { SimulationOptions } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 import { type Workload, workloads } from './workload/coordination/workloads.ts';
 import { type FaultKind, faultKinds } from './world/faults.ts';
 

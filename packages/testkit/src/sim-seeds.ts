@@ -1,7 +1,8 @@
 import { type ProgressCounts, runProgress } from './progress/progress-run.ts';
 import { progressReport, progressSummary, replayCommand, report, summary } from './report.ts';
 import type { SimOptions } from './sim-options.ts';
-import { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
+import { type SimulationResult, simulate } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 import { formatSimTime } from './world/event-log.ts';
 
 /** The result of one run. Plain data, so that a worker thread can post it. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type SimulationOptions, simulate } from './simulation.ts';
+import { simulate } from './simulation.ts';
+import type { SimulationOptions } from './simulation-input.ts';
 
 test('invalid options are rejected before the simulation starts', () => {
   const wrong = (options: Record<string, unknown>) => () =>

@@ -1,9 +1,20 @@
 import { limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, STORES_MAX } from './cluster-shape.ts';
 import { InputError, integerOf, listOf, numberOf, oneOf, show } from './input.ts';
-import type { SimulationOptions } from './simulation.ts';
+import type { Schedule } from './schedule.ts';
+import type { ScheduleOptions } from './schedule-options.ts';
 import { workloads } from './workload/coordination/workloads.ts';
 import { faultKinds } from './world/faults.ts';
+
+export interface SimulationOptions extends ScheduleOptions {
+  /**
+   * Replaces the generated schedule. The options for stores, groups, think time and fault kinds are then
+   * ignored.
+   */
+  readonly schedule?: Schedule;
+  /** Receives every trace event as it occurs. */
+  readonly trace?: (ms: number, words: string) => void;
+}
 
 /** Validates options, which may come from user programs. Throws an `InputError`. */
 export function checkSimulationOptions(options: SimulationOptions): void {

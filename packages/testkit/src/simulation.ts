@@ -14,9 +14,10 @@ import { FinalChecks } from './final-checks.ts';
 import { QuorumHealer } from './quorum-liveness.ts';
 import { PlacementChecker, type RegionCounts } from './regions/placement-checker.ts';
 import { placer } from './regions/placer.ts';
+import type { DiskSabotage, WorkerSabotage } from './sabotage.ts';
 import { BOOTSTRAP_FAULTS_MS, drawSchedule, type Schedule } from './schedule.ts';
 import { BOOTSTRAP_TIMEOUT_MS, CLOCK_RATE_SPREAD, SimCluster, WALL_SPREAD_MS } from './sim-cluster.ts';
-import { checkSimulationOptions } from './simulation-input.ts';
+import { checkSimulationOptions, type SimulationOptions } from './simulation-input.ts';
 import {
   cancelSome,
   finalizer,
@@ -28,76 +29,20 @@ import {
   shuffler,
 } from './workload/admin-requests.ts';
 import { CommandReplay } from './workload/command-replay.ts';
-import type { CoordinationCounts } from './workload/coordination/activity.ts';
 import type { Application } from './workload/coordination/application.ts';
+import type { CoordinationCounts } from './workload/coordination/counts.ts';
 import { CoordinationLoad } from './workload/coordination/load.ts';
-import type { Workload } from './workload/coordination/workloads.ts';
 import { DOUBLINGS_MAX, Doubler } from './workload/doubler.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
 import { StepReplay } from './workload/step-replay.ts';
-import { Worker, type WorkerSabotage } from './workload/worker.ts';
+import { Worker } from './workload/worker.ts';
 import { EventKind, formatSimTime } from './world/event-log.ts';
 import { describeFault } from './world/fault-text.ts';
-import type { FaultKind, ScheduledFault } from './world/faults.ts';
+import type { ScheduledFault } from './world/faults.ts';
 import { clockKinds, lossKinds } from './world/machine-faults.ts';
-import type { DiskSabotage, SimStore } from './world/sim-store.ts';
-
-export interface SimulationOptions {
-  /** Determines every random choice. An integer from 0 to 2^32 - 1. */
-  readonly seed: number;
-  /** Simulated seconds of load and faults. Bootstrap and the final checks add a few more. */
-  readonly seconds: number;
-  /** What the clients do. Default: `plain`. */
-  readonly workload?: Workload;
-  /** Default: `replicas`, plus 3 if shards move. */
-  readonly stores?: number;
-  /**
-   * Voters in the controller and the initial groups, and the maximum for later groups. Values below 3 disable
-   * disk loss. Default: 3.
-   */
-  readonly replicas?: number;
-  /** Initial data groups. Default: 2, or 3 to 4 if shards move. */
-  readonly groups?: number;
-  /** Client processes. Default: 5. */
-  readonly clients?: number;
-  /** Concurrent workers in each client. Default: 3. */
-  readonly workersPerClient?: number;
-  /** Mean time that a worker waits between calls. Default: derived from the seed. */
-  readonly thinkMs?: number;
-  /**
-   * Calls that each worker starts in one turn and awaits together. Default: derived from the seed, per
-   * client.
-   */
-  readonly burst?: number;
-  /** Mean interval between shard moves. If omitted, none are requested. */
-  readonly movesMs?: number;
-  /** Percentage of seeds that change replica counts and run self-repair. Default: 0. */
-  readonly repairPercent?: number;
-  /** Percentage of seeds with three regions, placement policies and regional faults. Default: 0. */
-  readonly regionsPercent?: number;
-  /** Percentage of seeds in which an operator doubles the shard count. Default: 0. */
-  readonly doublingsPercent?: number;
-  /** Percentage of seeds with read replicas and incremental snapshots. Default: 0. */
-  readonly learnersPercent?: number;
-  /**
-   * The flush interval of the state engine. With `off`, a plain map replaces the engine. Default: derived from
-   * the seed.
-   */
-  readonly checkpointMs?: number | 'off';
-  /** Restricts faults to these kinds. Default: a random subset of all kinds. */
-  readonly faults?: readonly FaultKind[];
-  /**
-   * Replaces the generated schedule. The options for stores, groups, think time and fault kinds are then
-   * ignored.
-   */
-  readonly schedule?: Schedule;
-  /** A deliberate defect, used to verify that the checkers detect it. */
-  readonly sabotage?: DiskSabotage | WorkerSabotage;
-  /** Receives every trace event as it occurs. */
-  readonly trace?: (ms: number, words: string) => void;
-}
+import type { SimStore } from './world/sim-store.ts';
 
 export interface SimulationResult {
   readonly seed: number;

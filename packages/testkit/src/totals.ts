@@ -2,7 +2,7 @@ import { failpointDescriptions } from '@flotilla/ports';
 import { regionalFaultKinds } from './regions/regional-schedule.ts';
 import { formatCoordination, progressSummary } from './report.ts';
 import type { SeedRun } from './sim-seeds.ts';
-import { type CoordinationCounts, emptyCounts } from './workload/coordination/activity.ts';
+import { type CoordinationCounts, emptyCounts } from './workload/coordination/counts.ts';
 import { faultKinds } from './world/faults.ts';
 
 const names = [

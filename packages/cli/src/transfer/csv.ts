@@ -2,16 +2,8 @@ import { type Options, Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { CommandFailure } from '../failure.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
-import { knownFields, type LoadRecord, quoted, recordOf } from './record.ts';
-import {
-  type Chunks,
-  countLineBreaks,
-  ENCODING_ADVICE,
-  type Entry,
-  type FieldOptions,
-  malformedInput,
-  peek,
-} from './source.ts';
+import { type FieldOptions, knownFields, type LoadRecord, quoted, recordOf } from './record.ts';
+import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entry, malformedInput, peek } from './source.ts';
 
 /** Reads CSV and TSV. The header row determines the delimiter. Cells are never converted. */
 

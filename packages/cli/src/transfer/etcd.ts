@@ -1,6 +1,6 @@
 import { CommandFailure } from '../failure.ts';
+import type { FieldOptions } from './record.ts';
 import { checkSizes, type Fields, type LoadRecord, warnOfUnknownFields } from './record.ts';
-import type { FieldOptions } from './source.ts';
 
 /** The key-value pairs that `etcdctl get -w json` prints. Their keys and values are in base64. */
 

@@ -4,14 +4,8 @@ import { decodeInput } from './decode.ts';
 import { readJsonDocument } from './json-document.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
 import { NOT_UTF8, readLines } from './line-reader.ts';
-import {
-  type Chunks,
-  countLineBreaks,
-  ENCODING_ADVICE,
-  type Entry,
-  type FieldOptions,
-  peek,
-} from './source.ts';
+import type { FieldOptions } from './record.ts';
+import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entry, peek } from './source.ts';
 
 /** Detects the format of the input and reads its records. */
 

@@ -2,14 +2,8 @@ import { Tokenizer, TokenType } from '@streamparser/json';
 import { CommandFailure } from '../failure.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
-import {
-  type Chunks,
-  countLineBreaks,
-  ENCODING_ADVICE,
-  type Entry,
-  type FieldOptions,
-  malformedInput,
-} from './source.ts';
+import type { FieldOptions } from './record.ts';
+import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entry, malformedInput } from './source.ts';
 
 /**
  * Reads a sequence of JSON values, each an array of records, an etcd response or a single record. The

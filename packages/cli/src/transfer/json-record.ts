@@ -1,7 +1,7 @@
 import { CommandFailure } from '../failure.ts';
 import { etcdRecordOf, looksLikeEtcd } from './etcd.ts';
+import type { FieldOptions } from './record.ts';
 import { type Fields, type LoadRecord, recordOf } from './record.ts';
-import type { FieldOptions } from './source.ts';
 
 /**
  * A record in JSON: {"key": text, "value": anything}. A non-string value is stored as its original JSON tokens

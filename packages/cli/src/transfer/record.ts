@@ -2,7 +2,6 @@ import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
-import type { FieldOptions } from './source.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
 
@@ -18,6 +17,14 @@ export interface LoadRecord {
   /** Milliseconds since the Unix epoch. */
   readonly expiresAt?: number;
   readonly ifAbsent?: true;
+}
+
+export interface FieldOptions {
+  readonly keyField: string;
+  readonly valueField: string;
+  readonly ignoredFields: readonly string[];
+  /** May be called repeatedly with the same message. */
+  readonly warn: (message: string) => void;
 }
 
 export type Fields = Readonly<Record<string, unknown>>;

@@ -15,14 +15,6 @@ export interface Entry {
   readonly parse: () => LoadRecord;
 }
 
-export interface FieldOptions {
-  readonly keyField: string;
-  readonly valueField: string;
-  readonly ignoredFields: readonly string[];
-  /** May be called repeatedly with the same message. */
-  readonly warn: (message: string) => void;
-}
-
 export const MALFORMED_INPUT = 'FLOTILLA_INPUT';
 
 /** The error for input that cannot be read any further. */

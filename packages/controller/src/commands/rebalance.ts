@@ -1,10 +1,10 @@
 import { encodeCause, must } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
-import { homeOf, sendAll } from '../planner/intents.ts';
+import { homeOf, type PlannedMove, sendAll } from '../planner/intents.ts';
 import { balanceLoads } from '../planner/load-planner.ts';
 import { decodeLoads, loadOf } from '../planner/loads.ts';
-import { type PlannedMove, plan, planInput } from '../planner/planner.ts';
+import { plan, planInput } from '../planner/planner.ts';
 import { describeShardChanges } from '../planner/replan.ts';
 import { plural } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';

@@ -1,6 +1,14 @@
 import { assert, must } from '@flotilla/base';
 import { type ClusterConfig, MovePhase, type ShardRecord } from '@flotilla/wire';
-import type { PlannedMove } from './planner.ts';
+
+/** A shard whose home changes. */
+export interface PlannedMove {
+  readonly shard: number;
+  /** Its owner; 0 for none. */
+  readonly from: number;
+  /** Its new home. If that is the owner, an earlier move is cancelled. */
+  readonly to: number;
+}
 
 /**
  * Move intents. A shard has at most one, which remains until the source or target reports the outcome.

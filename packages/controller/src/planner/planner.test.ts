@@ -1,6 +1,7 @@
 import { Prng } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { type PlanInput, type PlannedMove, type PlanShard, plan, planUnassigned } from './planner.ts';
+import type { PlannedMove } from './intents.ts';
+import { type PlanInput, type PlanShard, plan, planUnassigned } from './planner.ts';
 
 function homes(input: PlanInput): number[] {
   return input.shards.map((shard) => shard.home);

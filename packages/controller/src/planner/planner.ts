@@ -1,6 +1,6 @@
 import { assert, must } from '@flotilla/base';
 import { type ClusterConfig, MovePhase } from '@flotilla/wire';
-import { homeOf } from './intents.ts';
+import { homeOf, type PlannedMove } from './intents.ts';
 
 /**
  * Plans shard placement. The plan is a pure function of the shard map and the eligible groups, so all
@@ -34,15 +34,6 @@ export interface PlanInput {
   readonly shards: readonly PlanShard[];
   /** Groups that may hold shards, in any order. Excludes leaving groups. */
   readonly groups: readonly number[];
-}
-
-/** A shard whose home changes. */
-export interface PlannedMove {
-  readonly shard: number;
-  /** Its owner; 0 for none. */
-  readonly from: number;
-  /** Its new home. If that is the owner, an earlier move is cancelled. */
-  readonly to: number;
 }
 
 export function planInput(config: ClusterConfig): PlanInput {

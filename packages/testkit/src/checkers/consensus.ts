@@ -9,13 +9,13 @@ import { ReplicaWatch } from './replica-watch.ts';
  */
 export class ConsensusChecker {
   readonly #hasher: Hasher;
-  readonly #groups = new Map<string, GroupWatch>();
+  readonly #groups = new Map<string, GroupWatch<ReplicaWatch>>();
 
   constructor(hasher: Hasher) {
     this.#hasher = hasher;
   }
 
-  group(name: GroupName): GroupWatch {
+  group(name: GroupName): GroupWatch<ReplicaWatch> {
     const text = groupNameText(name);
     let group = this.#groups.get(text);
     if (group === undefined) {
@@ -46,7 +46,7 @@ export class ConsensusChecker {
     );
   }
 
-  groups(): readonly GroupWatch[] {
+  groups(): readonly GroupWatch<ReplicaWatch>[] {
     return [...this.#groups.values()];
   }
 }

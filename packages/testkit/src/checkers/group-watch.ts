@@ -2,7 +2,7 @@ import { type ConfState, type Entry, type GroupName, groupNameText } from '@flot
 import type { Hasher } from '@flotilla/ports';
 import { ConfHistory } from './conf-history.ts';
 import { CheckFailure } from './failure.ts';
-import type { ReplicaWatch } from './replica-watch.ts';
+import type { LogMirror } from './log-mirror.ts';
 
 /** An entry observed in this group. Its hash covers all preceding entries. */
 interface Seen {
@@ -23,6 +23,15 @@ interface Digest {
   readonly by: string;
 }
 
+/** What the checks of a group read from each replica. */
+export interface WatchedReplica {
+  readonly name: string;
+  readonly written: LogMirror;
+  hasDurable(index: number, term: number): boolean;
+  /** Describes the replica in a failure report. */
+  words(): string;
+}
+
 /**
  * Checks the invariants of a Raft group:
  *
@@ -33,10 +42,10 @@ interface Digest {
  * - durability: an entry that is applied or announced as committed is durable on a (joint) quorum;
  * - membership: all replicas have the same configuration after each entry.
  */
-export class GroupWatch {
+export class GroupWatch<Replica extends WatchedReplica = WatchedReplica> {
   readonly group: GroupName;
   readonly name: string;
-  readonly replicas: Map<number, ReplicaWatch> = new Map();
+  readonly replicas: Map<number, Replica> = new Map();
   readonly #hasher: Hasher;
   readonly #leaders = new Map<number, string>();
   readonly #seen: (Seen[] | undefined)[] = [];
@@ -63,7 +72,7 @@ export class GroupWatch {
   }
 
   /** Records that the replica acts as leader of `term`. */
-  leads(replica: ReplicaWatch, term: number): void {
+  leads(replica: WatchedReplica, term: number): void {
     const known = this.#leaders.get(term);
     if (known === replica.name) return;
     if (known !== undefined)
@@ -83,7 +92,7 @@ export class GroupWatch {
   }
 
   /** Records entries written by a replica. `previousTerm` is the term of the preceding entry. */
-  holds(replica: ReplicaWatch, entries: readonly Entry[], previousTerm: number): void {
+  holds(replica: WatchedReplica, entries: readonly Entry[], previousTerm: number): void {
     const first = entries[0] as Entry;
     let before = this.#find(first.index - 1, previousTerm);
     if (before === undefined && first.index > 1) {
@@ -115,7 +124,7 @@ export class GroupWatch {
   }
 
   /** A replica applied the entry that its log has at `index`. */
-  applies(replica: ReplicaWatch, index: number, term: number): void {
+  applies(replica: WatchedReplica, index: number, term: number): void {
     const known = this.#applied[index];
     if (known !== undefined) {
       if (known.term === term) return;
@@ -131,7 +140,7 @@ export class GroupWatch {
   }
 
   /** Records that the leader announces `index` as committed. */
-  announces(replica: ReplicaWatch, index: number): void {
+  announces(replica: WatchedReplica, index: number): void {
     if (index <= this.#announced) return;
     const { written } = replica;
     // Followers may be ahead of the leader's disk. The entry's term is known only once the leader writes it.
@@ -144,7 +153,7 @@ export class GroupWatch {
     this.#announced = index;
   }
 
-  #mustBeDurable(replica: ReplicaWatch, index: number, term: number, what: string): void {
+  #mustBeDurable(replica: WatchedReplica, index: number, term: number, what: string): void {
     const hasIt = (id: number): boolean => this.replicas.get(id)?.hasDurable(index, term) === true;
     const decides = (voters: readonly number[]): boolean =>
       voters.length === 0 || voters.filter(hasIt).length * 2 > voters.length;
@@ -159,7 +168,7 @@ export class GroupWatch {
   }
 
   /** Records the replica's configuration after the entry at `index`. */
-  isConfigured(replica: ReplicaWatch, index: number, conf: ConfState): void {
+  isConfigured(replica: WatchedReplica, index: number, conf: ConfState): void {
     const other = this.#confs.learn(index, conf, replica.name);
     if (other === undefined) return;
     this.fail('membership', `after entry ${index} ${other} and ${replica.name} disagree on the membership`);
@@ -171,7 +180,7 @@ export class GroupWatch {
   }
 
   /** The state of a replica right after `index` was applied, as a digest of all its keys and values. */
-  isAt(replica: ReplicaWatch, index: number, high: number, low: number): void {
+  isAt(replica: WatchedReplica, index: number, high: number, low: number): void {
     const known = this.#digests.get(index);
     if (known === undefined) {
       this.#digests.set(index, { high, low, by: replica.name });

@@ -1,8 +1,9 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { type Job, runJobs } from './jobs.ts';
-import { type FaultyVariant, type Model, models, type SearchBounds } from './models.ts';
+import { type Model, models } from './models.ts';
 import type { SearchResult, Violation } from './search.ts';
+import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 
 /** `npm run model`: model-checks the production code, then verifies that faulty variants are detected. */
 

@@ -1,35 +1,13 @@
 import { allBounds as moveBounds } from './move/bounds.ts';
 import { variants as moveVariants } from './move/variants/index.ts';
-import type { Patch } from './patches.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
 import { variants as raftVariants } from './raft/variants/index.ts';
+import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 import { allBounds as splitBounds } from './split/bounds.ts';
 import { variants as splitVariants } from './split/variants.ts';
 
 // The model registry. It must not import the code under test, which `search-child.ts` loads after installing
 // the patches.
-
-/** The properties of a search that the runner needs. */
-export interface SearchBounds {
-  readonly name: string;
-  readonly about: string;
-  /** Takes minutes. */
-  readonly isLarge: boolean;
-  /** Uses random walks because the state space is too large to enumerate. */
-  readonly walks: boolean;
-  readonly patches: readonly Patch[];
-}
-
-/** A faulty variant: the code under test with one rule removed. */
-export interface FaultyVariant {
-  readonly name: string;
-  readonly rule: string;
-  readonly harm: string;
-  /** The search that finds it. */
-  readonly bounds: string;
-  readonly isDeep?: true;
-  readonly patches: readonly Patch[];
-}
 
 export interface Model {
   readonly name: string;

@@ -1,10 +1,11 @@
 import type { Job, JobLine } from './jobs.ts';
-import { type FaultyVariant, models, type SearchBounds } from './models.ts';
+import { models } from './models.ts';
 import { allBounds as moveBounds } from './move/bounds.ts';
 import { loadWith, noAssertions } from './patches.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
 import { opened } from './raft/opened-source.ts';
 import type { SearchLimits, SearchResult } from './search.ts';
+import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 import { allBounds as splitBounds } from './split/bounds.ts';
 
 /** Runs the searches that its argument names and prints one line of JSON for each; see `jobs.ts`. */

@@ -4,6 +4,7 @@ import type { Timers } from '@flotilla/ports';
 import { ReadLevel } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { Call, Condition, Outcome, ScanObservation } from '../checkers/history.ts';
+import type { WorkerSabotage } from '../sabotage.ts';
 import { CLOCK_RATE_SPREAD } from '../sim-cluster.ts';
 import { DRIFT_MAX } from '../world/machine-faults.ts';
 import { ExpiringWrite, failureOutcome, SimRead, SimWrite } from './calls.ts';
@@ -28,12 +29,6 @@ export interface WorkerOptions {
   readonly clockSpreadMs?: (() => number) | undefined;
   readonly sabotage?: WorkerSabotage | undefined;
 }
-
-/**
- * Client bugs that the checkers must detect: resending a write of unknown outcome as a new one, and stale
- * reads.
- */
-export type WorkerSabotage = 'blind-retry' | 'stale-reads';
 
 const EXPIRING_KEYS = 40;
 

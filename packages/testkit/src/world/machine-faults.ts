@@ -1,5 +1,4 @@
 import type { Prng } from '@flotilla/base';
-import type { FaultAction } from './faults.ts';
 
 /** Faults of individual machines, disks and links. */
 export type MachineAction =
@@ -79,7 +78,14 @@ export interface FaultTarget {
   readonly later: (shortest: number, longest: number) => number;
 }
 
-export function machineFaultActions(kind: MachineFaultKind, target: FaultTarget): FaultAction[] {
+/** A machine action, or the general action that ends it. */
+type MachineStep = { readonly atMs: number } & (
+  | MachineAction
+  | { readonly kind: 'heal'; readonly name: string }
+  | { readonly kind: 'restart'; readonly store: string }
+);
+
+export function machineFaultActions(kind: MachineFaultKind, target: FaultTarget): MachineStep[] {
   const { atMs, name, store, victim, right, random, later } = target;
   switch (kind) {
     case 'bandwidth':

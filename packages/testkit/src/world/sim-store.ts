@@ -6,6 +6,7 @@ import type { IntegrityTuning, MoveTuning, StoreNode } from '@flotilla/store';
 import { type MemoryNetwork, MsgpackControlCodec } from '@flotilla/transport';
 import { entryFormats, type Lineage } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
+import type { DiskSabotage } from '../sabotage.ts';
 import type { DiskImage } from './disk-copies/copy-process.ts';
 import { SimLineageFile } from './disk-copies/sim-lineage-file.ts';
 import { DiskLosses } from './disk-losses.ts';
@@ -31,9 +32,6 @@ export interface DiskQuality {
   readonly tailProbability: number;
   readonly tailMs: number;
 }
-
-/** Deliberate durability violations. The checkers must detect each of them. */
-export type DiskSabotage = 'disk-lies' | 'disk-blank';
 
 export interface SimStoreOptions {
   readonly bootstrap: readonly string[] | undefined;

@@ -1,6 +1,5 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import { type Command, commandBytes, Op, type Read, ReadKind, ReadLevel, type Result } from '@flotilla/wire';
-import type { OperationQueue } from '../batching/operation-queue.ts';
 import type { ClientFailure, RetryReason } from '../failure.ts';
 import type { Session } from '../retry/session.ts';
 
@@ -51,7 +50,7 @@ export abstract class Operation {
   result: Result | undefined;
   failure: ClientFailure | undefined;
   /** The containing queue and list links, maintained by the queue. */
-  queue: OperationQueue | undefined;
+  queue: { readonly length: number; remove(operation: Operation): void } | undefined;
   ahead: Operation | undefined;
   behind: Operation | undefined;
 

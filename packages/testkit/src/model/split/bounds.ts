@@ -1,4 +1,4 @@
-import type { SearchBounds } from '../models.ts';
+import type { SearchBounds } from '../search-spec.ts';
 
 /**
  * The cluster starts with shard 0 in group 1 and shard 1 in group 2. A key is named after its hash modulo 8: keys 0, 2 and 6

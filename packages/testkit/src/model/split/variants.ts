@@ -1,6 +1,6 @@
-import type { FaultyVariant } from '../models.ts';
 import { batch, noRowDigest, patch, shard, writer } from '../move/variants/variant.ts';
 import type { Patch } from '../patches.ts';
+import type { FaultyVariant } from '../search-spec.ts';
 import type { ViolationKind } from './violations.ts';
 
 const split = 'kv/src/split/split.ts';

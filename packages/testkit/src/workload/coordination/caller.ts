@@ -12,7 +12,7 @@ import { EventKind, type EventLog } from '../../world/event-log.ts';
 import type { SimClient } from '../../world/sim-client.ts';
 import { failureOutcome, SimWrite } from '../calls.ts';
 import type { Recorder } from '../recorder.ts';
-import type { CoordinationCounts } from './activity.ts';
+import type { CoordinationCounts } from './counts.ts';
 import { type Task, wait } from './task.ts';
 
 /** Short timeouts produce unknown outcomes; long ones outlast an election and an abandoned intent. */

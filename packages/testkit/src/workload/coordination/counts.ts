@@ -1,0 +1,40 @@
+/** What the clients of a run did. */
+export interface CoordinationCounts {
+  /** Completed reads, writes and commits, with any outcome, and watch events. */
+  calls: number;
+  commits: number;
+  /** Commits that used two-phase commit, according to the client's routes. */
+  distributed: number;
+  conflicts: number;
+  /** Commits that ended with an unknown outcome. */
+  unknownCommits: number;
+  /** Calls refused because the cluster was still at format 1. */
+  unsupported: number;
+  watchEvents: number;
+  resumedWatches: number;
+  /** Completed and checked. */
+  backups: number;
+  failedBackups: number;
+  /** Intents of unfinished transactions in the completed backups. */
+  backupIntents: number;
+  clientCrashes: number;
+  clientPauses: number;
+}
+
+export function emptyCounts(): CoordinationCounts {
+  return {
+    calls: 0,
+    commits: 0,
+    distributed: 0,
+    conflicts: 0,
+    unknownCommits: 0,
+    unsupported: 0,
+    watchEvents: 0,
+    resumedWatches: 0,
+    backups: 0,
+    failedBackups: 0,
+    backupIntents: 0,
+    clientCrashes: 0,
+    clientPauses: 0,
+  };
+}
