@@ -1,6 +1,6 @@
 // Suites too slow for CI, mostly randomized searches with a new seed on each run. `npm run test:long` runs
 // all of them; `npm run test:long -- fuzz attacks` runs the named ones. Options after a single name go to
-// that suite. The last line counts suites as `N passed, N failed, N skipped`.
+// that suite. `--list` prints the names as JSON. The last line counts suites as `N passed, N failed, N skipped`.
 import { finish, step } from './steps.mjs';
 
 const seed = process.env.FLOTILLA_SEED ?? String(Math.floor(Date.now() / 1000));
@@ -109,7 +109,9 @@ const firstOption = words.findIndex((word) => word.startsWith('-'));
 const named = firstOption < 0 ? words : words.slice(0, firstOption);
 const options = words.slice(named.length);
 const unknown = named.filter((name) => !Object.hasOwn(suites, name));
-if (unknown.length > 0) {
+if (words[0] === '--list') {
+  process.stdout.write(`${JSON.stringify(Object.keys(suites))}\n`);
+} else if (unknown.length > 0) {
   process.stderr.write(
     `no such suite: ${unknown.join(', ')}. There are ${Object.keys(suites).join(', ')}.\n`,
   );
