@@ -131,7 +131,7 @@ describe('a log write', () => {
     ...parts,
   });
   const entries = [{ index: 5, term: 2, kind: EntryKind.normal, data: new Uint8Array(1) }];
-  const bench = (stored?: { term: number; vote: number; commit: number }) => {
+  const setUp = (stored?: { term: number; vote: number; commit: number }) => {
     const logStore = { hardState: () => stored } as unknown as LogStore;
     const replica = {
       group: GROUP,
@@ -144,17 +144,17 @@ describe('a log write', () => {
   };
 
   test('is immediate for a new term or vote, even without entries', () => {
-    const { write } = bench({ term: 2, vote: 1, commit: 3 });
+    const { write } = setUp({ term: 2, vote: 1, commit: 3 });
     expect(write({ term: 3, vote: 0, commit: 3 })).toEqual({
       group: GROUP,
       hardState: { term: 3, vote: 0, commit: 3 },
     });
     expect(write({ term: 2, vote: 2, commit: 3 })?.hardState).toEqual({ term: 2, vote: 2, commit: 3 });
-    expect(bench().write({ term: 1, vote: 0, commit: 0 })?.hardState?.term).toBe(1);
+    expect(setUp().write({ term: 1, vote: 0, commit: 0 })?.hardState?.term).toBe(1);
   });
 
   test('of only a commit index is deferred, and the next write carries the newest one', () => {
-    const { write, replica } = bench({ term: 2, vote: 1, commit: 3 });
+    const { write, replica } = setUp({ term: 2, vote: 1, commit: 3 });
     expect(write({ term: 2, vote: 1, commit: 4 })).toBeUndefined();
     expect(write({ term: 2, vote: 1, commit: 5 })).toBeUndefined();
     expect(write({})).toBeUndefined();
@@ -164,7 +164,7 @@ describe('a log write', () => {
   });
 
   test('never overwrites a newer term with a deferred commit index', () => {
-    const { write } = bench({ term: 2, vote: 1, commit: 3 });
+    const { write } = setUp({ term: 2, vote: 1, commit: 3 });
     write({ term: 2, vote: 1, commit: 4 });
     expect(write({ term: 3, vote: 0, commit: 4, entries })?.hardState).toEqual({
       term: 3,
@@ -175,7 +175,7 @@ describe('a log write', () => {
   });
 
   test('of a snapshot requires a matching staged generation and includes the following entries', () => {
-    const { write, replica } = bench({ term: 2, vote: 1, commit: 3 });
+    const { write, replica } = setUp({ term: 2, vote: 1, commit: 3 });
     const snapshot = { index: 4, term: 2, confState: CONF, data: new Uint8Array(0) };
     expect(() => write({ snapshot })).toThrow(CorruptionError);
     replica.staging.staged = { meta: { ...snapshot, index: 3 }, generation: 9 };

@@ -15,7 +15,7 @@ interface Actor {
   role: string;
 }
 
-function bench(rank = 0) {
+function setUp(rank = 0) {
   const time = new VirtualTime();
   const actor: Actor = {
     broken: undefined,
@@ -68,7 +68,7 @@ function bench(rank = 0) {
 describe('after the connection to the leader dropped', () => {
   test('a follower forgets it when the promise ends, and campaigns after 150 ms plus 10 ms per rank', () => {
     for (const rank of [0, 1, 4]) {
-      const { time, actor, replica, failover } = bench(rank);
+      const { time, actor, replica, failover } = setUp(rank);
       time.advance(1_000);
       actor.promisedUntil = 1_100;
       failover.dropped('s1', [replica]);
@@ -78,7 +78,7 @@ describe('after the connection to the leader dropped', () => {
   });
 
   test('a promise that outlasts the 150 ms also delays the campaign', () => {
-    const { time, actor, replica, failover } = bench();
+    const { time, actor, replica, failover } = setUp();
     actor.promisedUntil = 400;
     failover.dropped('s1', [replica]);
     time.advance(1_000);
@@ -86,7 +86,7 @@ describe('after the connection to the leader dropped', () => {
   });
 
   test('a heartbeat from the leader cancels the failover', () => {
-    const { time, actor, replica, failover } = bench();
+    const { time, actor, replica, failover } = setUp();
     actor.promisedUntil = 100;
     failover.dropped('s1', [replica]);
     time.advance(50);
@@ -96,7 +96,7 @@ describe('after the connection to the leader dropped', () => {
   });
 
   test('followers of other leaders, leaders and broken replicas do nothing', () => {
-    const { time, actor, replica, failover } = bench();
+    const { time, actor, replica, failover } = setUp();
     failover.dropped('s2', [replica]);
     actor.isLeader = true;
     failover.dropped('s1', [replica]);
@@ -108,12 +108,12 @@ describe('after the connection to the leader dropped', () => {
   });
 
   test('a replica that became leader does not campaign, and a stopped host does nothing', () => {
-    const { time, actor, replica, failover } = bench();
+    const { time, actor, replica, failover } = setUp();
     failover.dropped('s1', [replica]);
     actor.isLeader = true;
     time.advance(1_000);
     expect(actor.actions).toEqual(['forget 0']);
-    const stopped = bench();
+    const stopped = setUp();
     stopped.failover.dropped('s1', [stopped.replica]);
     stopped.failover.stop();
     stopped.failover.dropped('s1', [stopped.replica]);
@@ -125,7 +125,7 @@ describe('after the connection to the leader dropped', () => {
 
 describe('a vote rejection', () => {
   const leaderless = (rank = 0) => {
-    const all = bench(rank);
+    const all = setUp(rank);
     all.actor.leader = 0;
     return all;
   };
@@ -177,7 +177,7 @@ describe('a vote rejection', () => {
 
 describe('a vote for another candidate', () => {
   test('postpones the scheduled campaign by the promise duration', () => {
-    const { time, actor, replica, failover } = bench(1);
+    const { time, actor, replica, failover } = setUp(1);
     failover.dropped('s1', [replica]);
     time.advance(155);
     failover.voted(replica);
@@ -186,7 +186,7 @@ describe('a vote for another candidate', () => {
   });
 
   test('schedules no new campaign', () => {
-    const { time, actor, replica, failover } = bench();
+    const { time, actor, replica, failover } = setUp();
     actor.leader = 0;
     failover.voted(replica);
     time.advance(1_000);
@@ -197,7 +197,7 @@ describe('a vote for another candidate', () => {
 describe('a pre-vote for another candidate', () => {
   test('postpones the scheduled campaign, for any candidate', () => {
     for (const candidate of [1, 3]) {
-      const { time, actor, replica, failover } = bench(1);
+      const { time, actor, replica, failover } = setUp(1);
       failover.dropped('s1', [replica]);
       time.advance(155);
       failover.preVoted(replica, candidate);
@@ -208,7 +208,7 @@ describe('a pre-vote for another candidate', () => {
   });
 
   test('with a lower Raft ID aborts the running pre-vote, which is retried later', () => {
-    const { time, actor, replica, failover } = bench(1);
+    const { time, actor, replica, failover } = setUp(1);
     failover.dropped('s1', [replica]);
     time.advance(165);
     failover.preVoted(replica, 1);
@@ -221,7 +221,7 @@ describe('a pre-vote for another candidate', () => {
   });
 
   test('with a higher Raft ID does not affect the running pre-vote', () => {
-    const { time, actor, replica, failover } = bench(1);
+    const { time, actor, replica, failover } = setUp(1);
     failover.dropped('s1', [replica]);
     time.advance(165);
     failover.preVoted(replica, 3);
@@ -231,7 +231,7 @@ describe('a pre-vote for another candidate', () => {
   });
 
   test('has no effect without a running or scheduled campaign', () => {
-    const { time, actor, replica, failover } = bench();
+    const { time, actor, replica, failover } = setUp();
     actor.leader = 0;
     failover.preVoted(replica, 1);
     time.advance(1_000);
@@ -240,7 +240,7 @@ describe('a pre-vote for another candidate', () => {
 });
 
 test('a starting replica campaigns after its startup delay, in rank order', () => {
-  const { time, actor, replica, failover } = bench(2);
+  const { time, actor, replica, failover } = setUp(2);
   actor.leader = 0;
   failover.started(replica, 150);
   time.advance(1_000);
@@ -252,7 +252,7 @@ test('a replica of a new group campaigns three times, and the first member has a
     [0, 50],
     [1, 340],
   ] as const) {
-    const { time, actor, replica, failover } = bench(rank);
+    const { time, actor, replica, failover } = setUp(rank);
     failover.created(replica);
     time.advance(first - 1 + 10 * rank);
     expect(actor.actions).toEqual([]);
@@ -264,7 +264,7 @@ test('a replica of a new group campaigns three times, and the first member has a
 });
 
 test('a replica of a new group stops campaigning when a leader contacts it', () => {
-  const { time, actor, replica, failover } = bench(0);
+  const { time, actor, replica, failover } = setUp(0);
   failover.created(replica);
   time.advance(60);
   failover.onLeaderContact(replica);

@@ -5,7 +5,7 @@ import type { Replica } from '../replica/replica.ts';
 import { hostTuning } from '../tuning.ts';
 import { type AppendWork, Committer } from './committer.ts';
 
-function bench(tuning = hostTuning) {
+function setUp(tuning = hostTuning) {
   const commits: { readonly writes: readonly LogWrite[]; readonly done: (failure?: Error) => void }[] = [];
   const durable: (readonly AppendWork[])[] = [];
   const failures: Error[] = [];
@@ -46,7 +46,7 @@ function work(gid: number, bytes = 1, broken?: string): AppendWork {
 const gidsOf = (writes: readonly LogWrite[]): number[] => writes.map((write) => write.group.gid);
 
 test('one commit runs at a time, and later writes form the next one in order', () => {
-  const { committer, commits, durable } = bench();
+  const { committer, commits, durable } = setUp();
   committer.add(work(1));
   committer.start();
   committer.add(work(2));
@@ -61,7 +61,7 @@ test('one commit runs at a time, and later writes form the next one in order', (
 });
 
 test('an empty queue commits nothing, and responses without a write wait for earlier writes', () => {
-  const { committer, commits, durable } = bench();
+  const { committer, commits, durable } = setUp();
   committer.start();
   expect(commits).toHaveLength(0);
   committer.add(work(1));
@@ -76,14 +76,14 @@ test('an empty queue commits nothing, and responses without a write wait for ear
 });
 
 test('commits are split in order at the byte and write limits, and hold at least one write', () => {
-  const byBytes = bench({ ...hostTuning, commitBytesMax: 1_000 });
+  const byBytes = setUp({ ...hostTuning, commitBytesMax: 1_000 });
   for (const bytes of [600, 300, 600, 5_000, 1]) byBytes.committer.add(work(bytes, bytes));
   for (let at = 0; at < 4; at++) {
     byBytes.committer.start();
     byBytes.commits[at]?.done();
   }
   expect(byBytes.commits.map(({ writes }) => gidsOf(writes))).toEqual([[600, 300], [600], [5_000], [1]]);
-  const byCount = bench({ ...hostTuning, commitWritesMax: 4 });
+  const byCount = setUp({ ...hostTuning, commitWritesMax: 4 });
   for (let gid = 1; gid <= 5; gid++) byCount.committer.add(work(gid));
   for (let at = 0; at < 3; at++) {
     byCount.committer.start();
@@ -93,7 +93,7 @@ test('commits are split in order at the byte and write limits, and hold at least
 });
 
 test('the pending time of a commit is measured from its own start', () => {
-  const { committer, commits, wait } = bench();
+  const { committer, commits, wait } = setUp();
   wait(100);
   expect(committer.pendingMs(100)).toBe(0);
   committer.add(work(1));
@@ -104,7 +104,7 @@ test('the pending time of a commit is measured from its own start', () => {
 });
 
 test('a failure is reported once, and nothing is reported durable', () => {
-  const { committer, commits, durable, failures } = bench();
+  const { committer, commits, durable, failures } = setUp();
   committer.add(work(1));
   committer.start();
   commits[0]?.done(new Error('input/output error'));
@@ -113,7 +113,7 @@ test('a failure is reported once, and nothing is reported durable', () => {
 });
 
 test('the write of a corrupt replica is skipped, so that it cannot fail the commit', () => {
-  const { committer, commits } = bench();
+  const { committer, commits } = setUp();
   committer.add(work(1, 1, 'a checksum does not fit'));
   committer.add(work(2));
   committer.start();
@@ -121,19 +121,19 @@ test('the write of a corrupt replica is skipped, so that it cannot fail the comm
 });
 
 test('corruption during a commit fails the store, and an invariant violation propagates', () => {
-  const corrupt = bench();
+  const corrupt = setUp();
   corrupt.committer.add(work(1));
   corrupt.refuse(new CorruptionError('a run is gone'));
   corrupt.committer.start();
   expect(corrupt.failures.map((cause) => cause.message)).toEqual(['a run is gone']);
-  const wrong = bench();
+  const wrong = setUp();
   wrong.committer.add(work(1));
   wrong.refuse(new InvariantError('a gap'));
   expect(() => wrong.committer.start()).toThrow('a gap');
 });
 
 test('a stopped committer starts no commit', () => {
-  const { committer, commits } = bench();
+  const { committer, commits } = setUp();
   committer.add(work(1));
   committer.start();
   committer.add(work(3));

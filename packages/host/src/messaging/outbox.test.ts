@@ -9,7 +9,7 @@ import { Outbox } from './outbox.ts';
 
 const GROUP = { gid: 1, incarnation: 1 };
 
-function bench() {
+function setUp() {
   const frames: { to: string; kind: number; body: Uint8Array; urgency: string; at: number }[] = [];
   const rounds = new Rounds();
   const clock = { now: 0, readings: 0 };
@@ -46,7 +46,7 @@ function messagesIn(body: Uint8Array): Message[] {
 }
 
 test('a flush sends one frame of each kind to each store, and none when the outbox is empty', () => {
-  const { outbox, frames } = bench();
+  const { outbox, frames } = setUp();
   outbox.flush();
   for (const to of ['s2', 's3']) {
     outbox.addHeartbeat(to, heartbeat(1));
@@ -78,7 +78,7 @@ test('a flush sends one frame of each kind to each store, and none when the outb
 });
 
 test('all stores share one round, whose timestamp precedes its frames', () => {
-  const { outbox, frames, rounds, clock } = bench();
+  const { outbox, frames, rounds, clock } = setUp();
   for (const to of ['s2', 's3', 's4']) outbox.addHeartbeat(to, heartbeat(1));
   outbox.flush();
   expect(clock.readings).toBe(1);
@@ -93,7 +93,7 @@ test('all stores share one round, whose timestamp precedes its frames', () => {
 });
 
 test('heartbeats and responses above the frame limit are split into frames of the same round', () => {
-  const { outbox, frames } = bench();
+  const { outbox, frames } = setUp();
   const count = limits.groupsMax + 10;
   for (let gid = 1; gid <= count; gid++) {
     outbox.addHeartbeat('s2', heartbeat(gid));
@@ -118,7 +118,7 @@ test('heartbeats and responses above the frame limit are split into frames of th
 });
 
 test('no frame exceeds the size limit, and message order is preserved across frames', () => {
-  const { outbox, frames } = bench();
+  const { outbox, frames } = setUp();
   const data = new Uint8Array(limits.batchBytes);
   for (let index = 1; index <= 5; index++) {
     const entries = [{ index, term: 1, kind: EntryKind.normal, data }];
@@ -133,7 +133,7 @@ test('no frame exceeds the size limit, and message order is preserved across fra
 });
 
 test('a large batch is split into small frames that a heartbeat can overtake', () => {
-  const { outbox, frames } = bench();
+  const { outbox, frames } = setUp();
   const entries = [{ index: 1, term: 1, kind: EntryKind.normal, data: new Uint8Array(100_000) }];
   for (let count = 0; count < 5; count++)
     outbox.add('s2', GROUP, { ...plainMessage(MessageKind.app, 1, 2, 3), entries });
@@ -142,7 +142,7 @@ test('a large batch is split into small frames that a heartbeat can overtake', (
 });
 
 test('messages queued for a disconnected store are dropped', () => {
-  const { outbox, frames } = bench();
+  const { outbox, frames } = setUp();
   outbox.addHeartbeat('s2', heartbeat(1));
   outbox.drop('s2');
   outbox.flush();

@@ -2,7 +2,7 @@ import { VirtualTime } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { DirectoryMonitor } from './directory-monitor.ts';
 
-function bench() {
+function setUp() {
   const timers = new VirtualTime();
   const logged: Record<string, unknown>[] = [];
   const fatal: string[] = [];
@@ -40,7 +40,7 @@ test.each([
     },
   ],
 ])('an error in %s is logged once with its stack, and is a warning until it ends', async (_, failing) => {
-  const { health, monitor, logged, fatal, check } = bench();
+  const { health, monitor, logged, fatal, check } = setUp();
   const working = { ...health };
   Object.assign(health, failing);
   await check();
@@ -58,7 +58,7 @@ test.each([
 });
 
 test('a changed file stops the store', async () => {
-  const { health, fatal, check } = bench();
+  const { health, fatal, check } = setUp();
   health.fileFault = () => 'state/data.mdb was deleted';
   await check();
   await check();
