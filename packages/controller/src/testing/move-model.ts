@@ -16,14 +16,14 @@ interface MoveProgress {
 }
 
 export class MoveModel {
-  readonly #bench: ControllerHarness;
+  readonly #harness: ControllerHarness;
   readonly #moves = new Map<string, MoveProgress>();
   /** The serving group of each shard; 0 if the shard is unassigned or frozen. */
   readonly serving: number[];
 
-  constructor(bench: ControllerHarness) {
-    this.#bench = bench;
-    this.serving = bench.config.shards.map(() => 0);
+  constructor(harness: ControllerHarness) {
+    this.#harness = harness;
+    this.serving = harness.config.shards.map(() => 0);
   }
 
   /**
@@ -33,7 +33,7 @@ export class MoveModel {
   advance(shard: number, isEager: boolean): boolean {
     const progress = this.#progressOf(shard);
     if (progress === undefined) return false;
-    const isCancelling = this.#bench.config.shards[shard]?.intent?.phase === MovePhase.cancelling;
+    const isCancelling = this.#harness.config.shards[shard]?.intent?.phase === MovePhase.cancelling;
     if (progress.state === 'open') {
       if (isCancelling && !isEager) progress.state = 'closed';
       else if (progress.source === 0) this.#activate(progress);
@@ -59,7 +59,7 @@ export class MoveModel {
   }
 
   #progressOf(shard: number): MoveProgress | undefined {
-    const { owner, intent } = must(this.#bench.config.shards[shard], 'only shards that exist move');
+    const { owner, intent } = must(this.#harness.config.shards[shard], 'only shards that exist move');
     if (intent === undefined) return undefined;
     const { moveId, target } = intent;
     const key = `${moveId} ${shard}`;

@@ -1,7 +1,7 @@
-import type { GroupRecord } from '@flotilla/wire';
+import { must } from '@flotilla/base';
 import { ReadLevel } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import type { Links } from '../connection/links.ts';
+import { Harness } from '../../testing/harness.ts';
 import { Group } from './group.ts';
 import { chooseTarget } from './targets.ts';
 
@@ -9,19 +9,21 @@ const roundTripsMs: Record<string, number> = { s1: 200, s2: 1, s3: 80 };
 
 /** The stores from which three clients without a region read. */
 function chosenStores(regions: Record<string, string>): unknown[] {
-  const links = {
-    of: (storeId: string) => ({
-      storeId,
-      isOpen: true,
-      readiness: () => 'open',
-      roundTripMs: roundTripsMs[storeId],
-    }),
-    regionOf: (storeId: string) => regions[storeId],
-  } as unknown as Links;
-  const replicas = Object.keys(roundTripsMs).map((storeId) => ({ storeId }));
+  const { core, cluster, time } = new Harness({ groups: [1] }).connect();
+  const { links } = core;
+  // Asking for the readiness of a link dials it.
+  for (const link of links.all()) link.readiness(time.monoMs());
+  time.advance(50);
+  for (const [storeId, ms] of Object.entries(roundTripsMs))
+    must(links.of(storeId), 'a link').roundTripMs = ms;
+  const config = cluster.config();
+  links.take({
+    ...config,
+    stores: config.stores.map((store) => ({ ...store, region: must(regions[store.storeId], 'a region') })),
+  });
   return [0, 1, 2].map((cursor) => {
-    const group = new Group({ gid: 1, incarnation: 1, replicas } as unknown as GroupRecord, cursor);
-    const choice = chooseTarget(group.readLane(ReadLevel.stale, 5_000), links, undefined, 0);
+    const group = new Group(must(config.groups[0], 'group 1'), cursor);
+    const choice = chooseTarget(group.readLane(ReadLevel.stale, 5_000), links, undefined, time.monoMs());
     return 'link' in choice ? choice.link.storeId : choice;
   });
 }
