@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { SlowFirst } from './tools/slow-first.ts';
 
@@ -16,9 +17,10 @@ import { SlowFirst } from './tools/slow-first.ts';
 const conditions = ['flotilla-source'];
 const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
-const threeWorkers = { maxWorkers: 3, sequence: { groupOrder: 1 } };
+// Process tests often wait, and simulations use the time. `freePorts` has a range for each of these workers.
+const mixed = { maxWorkers: 4, sequence: { groupOrder: 1 } };
 const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
-// Native imports avoid the module runner's overhead on each access, which slows simulations.
+// Native imports avoid the module runner's transform of each module and its overhead on each access.
 const native = {
   experimental: { viteModuleRunner: false },
   execArgv: conditions.map((name) => `--conditions=${name}`),
@@ -49,6 +51,7 @@ function projectsOf(
   suite: string,
   stem: string,
   exclude: readonly string[],
+  simulations: TestProjectInlineConfiguration['test'] = {},
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
@@ -56,8 +59,8 @@ function projectsOf(
   const shared = { ...io, ...pure };
   return [
     project(`${suite}:unit`, `${files}.test.ts`, [...others, '**/*.{io,sim}.test.ts'], shared),
-    project(`${suite}:io`, `${files}.io.test.ts`, others, io),
-    project(`${suite}:sim`, `${files}.sim.test.ts`, others, shared),
+    project(`${suite}:io`, `${files}.io.test.ts`, others, { ...io, ...native }),
+    project(`${suite}:sim`, `${files}.sim.test.ts`, others, { ...shared, ...simulations }),
   ];
 }
 
@@ -72,13 +75,20 @@ export default defineConfig({
     projects: [
       ...projectsOf('quick', '*', ['**/*.integration.*']),
       project('quick:smoke', smoke, [], { ...parallel, ...processes }),
-      ...projectsOf('integration', '*.integration', []),
-      // Process tests mostly wait, so three files run at once. Those that measure real time run last, one at a time.
+      ...projectsOf('integration', '*.integration', [], { ...mixed, ...processes }),
       project('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
-        ...threeWorkers,
+        ...mixed,
         ...processes,
-        globalSetup: 'test/process/harness/warm-up.ts',
+        globalSetup: 'test/process/harness/bundle.ts',
+        // Below node_modules, so that the bundle finds lmdb.
+        env: {
+          FLOTILLA_TEST_PACKAGE: join(
+            import.meta.dirname,
+            `node_modules/.cache/flotilla/package-${process.pid}`,
+          ),
+        },
       }),
+      // Tests that measure real time run last, one at a time.
       project('integration:timed', timed, [], { ...serial, ...processes }),
       project('long', long, [], { ...serial, ...processes }),
     ],

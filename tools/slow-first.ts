@@ -5,13 +5,16 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  * one of these could run last while the other workers are idle.
  */
 const slow = [
+  'src/cluster.integration.sim',
   'process/install',
   'process/dev',
   'process/kubernetes',
-  'process/examples',
-  'process/inspect',
+  'process/restore',
+  'process/recover',
+  'process/commands',
   'process/members',
-  'src/cluster.integration.sim',
+  'process/moves',
+  'src/shrink.integration.sim',
   'model/model.integration.io',
 ];
 

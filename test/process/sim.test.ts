@@ -51,5 +51,5 @@ test('an invalid replay file is rejected with the location of the error', async 
 test('an unknown option prints the usage', async () => {
   const { code, err } = await flotilla(['sim', '--sed', '7']);
   expect(code).toBe(1);
-  expect(err).toMatch(/^Unknown option '--sed'.*\nusage: npm run sim -- \[options\]/s);
+  expect(err).toMatch(/^Unknown option '--sed'.*\nusage: flotilla sim \[options\]/s);
 });

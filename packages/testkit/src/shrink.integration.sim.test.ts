@@ -41,7 +41,8 @@ test.each(planted)(
     expect(again.failure?.report()).toBe(failed.failure?.report());
     expect(again.hash).toBe(failed.hash);
 
-    const nowMs = (): number => performance.now();
+    // CPU time, so that other tests on the machine do not use up the budget.
+    const nowMs = (): number => process.threadCpuUsage().user / 1000;
     const shrunk = shrink({ ...options, sabotage }, { budgetMs: BUDGET_MS, nowMs, run: runOnce });
     if (shrunk === undefined) return expect.unreachable('it fails');
     const { checker = '', message = '' } = shrunk.result.failure ?? {};

@@ -14,9 +14,9 @@ function listen(port: number): Promise<Server | undefined> {
 }
 
 /** Below the ephemeral port range. */
-const PORTS = { first: 12_000, count: 6_000 };
+const PORTS = { first: 12_000, count: 4_500 };
 /** One range per concurrently running test file. */
-const RANGES = 3;
+const RANGES = 4;
 
 interface PortRange {
   readonly first: number;

@@ -8,7 +8,10 @@ import { createInterface } from 'node:readline';
 export const root: string = join(import.meta.dirname, '..', '..', '..');
 const pinned = join(root, 'node_modules', 'node', 'bin', 'node');
 const node = existsSync(pinned) ? pinned : process.execPath;
-const main = join(root, 'packages', 'cli', 'src', 'main.ts');
+/** Set where `bundle.ts` has built the package. */
+const bundled = process.env.FLOTILLA_TEST_PACKAGE;
+const main =
+  bundled === undefined ? join(root, 'packages/cli/src/main.ts') : join(bundled, 'dist/bundle/esm/main.js');
 
 export interface Exit {
   readonly code: number | undefined;

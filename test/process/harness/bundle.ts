@@ -1,0 +1,17 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { must } from '@flotilla/base';
+import type { TestProject } from 'vitest/node';
+import { flotillaManifest } from '../../../tools/pack/manifests.ts';
+import { bundleFlotilla } from '../../../tools/pack/packages.ts';
+
+/**
+ * Bundles the command once for the process tests. They start it hundreds of times, and it starts faster from
+ * the bundle than from its sources. The smoke test and the timed tests still start the sources.
+ */
+export async function setup({ config }: TestProject): Promise<() => void> {
+  const directory = must(config.env.FLOTILLA_TEST_PACKAGE, 'a directory for the package');
+  await bundleFlotilla(directory);
+  writeFileSync(join(directory, 'package.json'), JSON.stringify(flotillaManifest()));
+  return () => rmSync(directory, { recursive: true, force: true });
+}
