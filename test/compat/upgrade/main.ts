@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { entryFormats } from '@flotilla/wire';
 import { removeDirectories } from '../../process/harness/resources.ts';
 import { endAll } from '../../process/harness/running.ts';
 import { type Checkout, workingTree } from '../checkout.ts';
@@ -149,9 +150,15 @@ async function timeout(): Promise<never> {
 
 try {
   const releases = (named.length > 0 ? named : recordedReleases()).map((name) => installRelease(name));
-  const runs = releases.flatMap((release) =>
-    [rollingUpgrade, oldClientOnNewCluster].map((scenario) => ({ release, scenario })),
-  );
+  const runs = releases.flatMap((release) => {
+    // The rolling upgrade ends with a finalization, which needs a newer format.
+    const isOlder = describeRelease(release.name).format < entryFormats.max;
+    if (!isOlder) progress(`${release.name} has the newest format, so only its client is tested`);
+    return [...(isOlder ? [rollingUpgrade] : []), oldClientOnNewCluster].map((scenario) => ({
+      release,
+      scenario,
+    }));
+  });
   for (const { release, scenario } of runs) {
     const cluster = await MixedCluster.allocate();
     try {
