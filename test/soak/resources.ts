@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { memoryMiB, metricsOf, processorMs } from '../../tools/bench/vitals.ts';
+import { allocatedBytes, memoryMiB, metricsOf, processorMs } from '../../tools/bench/vitals.ts';
 import { type Deployment, SERVERS, type ServerName } from './deployment.ts';
 import { growsSteadily, periodMinima } from './growth.ts';
 
@@ -105,11 +105,4 @@ async function heapOf(address: string): Promise<{ youngMiB: number; liveMiB: num
   const oldBytes =
     sumOf('nodejs_heap_size_used_bytes') - sumOf('nodejs_heap_space_size_used_bytes{space="new"}');
   return { youngMiB: Math.round(youngBytes / MIB), liveMiB: Math.round((oldBytes + externalBytes) / MIB) };
-}
-
-function allocatedBytes(directory: string): number {
-  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).reduce(
-    (sum, name) => sum + 512 * (statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0),
-    0,
-  );
 }

@@ -1,9 +1,7 @@
 // Measures random overwrites and cold reads at the level of the state store, in one process. Linux only.
 //
 //   node tools/bootstrap.mjs tools/bench/large-state.ts --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
-import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import type { StateStore } from '../../packages/ports/src/index.ts';
@@ -13,6 +11,7 @@ import { initializeCatalog } from '../../packages/storage/src/lsm/disk/lmdb-cata
 import { stateSizesOf } from '../../packages/storage/src/memory-budget.ts';
 import { NodeTimers } from '../../packages/transport/src/index.ts';
 import { bytesOf, positiveOption, printLine, readOptions, refuse } from './program.ts';
+import { allocatedBytes, evictFromPageCache } from './vitals.ts';
 
 const PUTS_PER_TURN = 256;
 const GETS = 200_000;
@@ -24,7 +23,7 @@ const COLD_PUTS = 1_000;
 const options = readOptions('Reads and overwrites random records of one state store, as apply does.', {
   data: { fallback: '', help: 'directory for the state; loaded if it does not exist (required)' },
   keys: { fallback: '1000000', help: 'stored records, with 46-byte keys and 150-byte values' },
-  puts: { fallback: '2000000', help: 'overwrites to measure, including their flushs' },
+  puts: { fallback: '2000000', help: 'overwrites to measure, including their flushes' },
   memory: { fallback: '2048MiB', help: 'memory budget' },
   cold: { fallback: false, help: 'instead, measure the bytes read from disk with an empty page cache' },
 });
@@ -57,17 +56,6 @@ async function withStore(use: (store: StateStore) => Promise<void>): Promise<voi
   });
   await use(store);
   await store.close();
-}
-
-function files(): string[] {
-  return readdirSync(options.data).map((name) => join(options.data, name));
-}
-
-function diskBytes(): number {
-  return files().reduce(
-    (sum, file) => sum + 512 * (statSync(file, { throwIfNoEntry: false })?.blocks ?? 0),
-    0,
-  );
 }
 
 function microsecondsEach(count: number, work: () => void): number {
@@ -118,7 +106,7 @@ async function measurePuts(store: StateStore): Promise<void> {
   let peakBytes = 0;
   const sampler = setInterval(() => {
     anonymousKib = Math.max(anonymousKib, counter('status', 'RssAnon'));
-    peakBytes = Math.max(peakBytes, diskBytes());
+    peakBytes = Math.max(peakBytes, allocatedBytes(options.data));
   }, 100);
   const [startedAt, written, cpu] = [performance.now(), counter('io', 'wchar'), process.cpuUsage()];
   const read = counter('io', 'read_bytes');
@@ -144,7 +132,7 @@ async function measurePuts(store: StateStore): Promise<void> {
 /** Returns the KiB read from disk, and the duration. */
 async function cold(use: (store: StateStore) => unknown): Promise<{ kib: number; ms: number }> {
   const result = { kib: 0, ms: 0 };
-  for (const file of files()) execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0', 'status=none']);
+  evictFromPageCache(options.data);
   await withStore(async (store) => {
     const [startedAt, before] = [performance.now(), counter('io', 'read_bytes')];
     await use(store);
@@ -173,7 +161,6 @@ function report(figures: Readonly<Record<string, number>>): void {
   printLine(
     JSON.stringify({
       bench: 'large-state',
-
       keys: keyCount,
       ...Object.fromEntries(rounded),
     }),

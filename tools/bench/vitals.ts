@@ -1,5 +1,7 @@
-// Reads the metrics, CPU time and memory usage of a store process.
-import { readFileSync } from 'node:fs';
+// Reads the metrics, CPU time, memory and disk usage of a store process.
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import type { DevStore } from '../../test/process/harness/cluster.ts';
 
 /** Returns anonymous resident memory, which excludes the reclaimable pages of mapped data files. */
@@ -25,11 +27,21 @@ export async function metricsOf({ address }: Pick<DevStore, 'address'>): Promise
     lines.reduce((sum, line) => sum + (line.startsWith(name) ? Number(line.split(' ').at(-1)) : 0), 0);
 }
 
-/** Describes how many read batches were served under a lease, without a heartbeat round. */
-export async function leaseShareText(stores: readonly DevStore[]): Promise<string> {
-  const metrics = await Promise.all(stores.map(metricsOf));
-  const total = (name: string): number => metrics.reduce((sum, of) => sum + of(name), 0);
-  const batches = total('flotilla_read_batches_total');
-  const leased = total('flotilla_read_batches_total{basis="lease"}');
-  return `${leased} of ${batches} batches of reads were answered under a lease`;
+function filesIn(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => join(parentPath, name));
+}
+
+/** The disk space of all files below a directory. Files may be removed meanwhile. */
+export function allocatedBytes(directory: string): number {
+  return filesIn(directory).reduce(
+    (sum, file) => sum + 512 * (statSync(file, { throwIfNoEntry: false })?.blocks ?? 0),
+    0,
+  );
+}
+
+export function evictFromPageCache(directory: string): void {
+  for (const file of filesIn(directory))
+    execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0', 'status=none']);
 }

@@ -1,4 +1,4 @@
-import { createReadStream, existsSync, globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createReadStream, globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { type Checkout, workingTree } from '../../../test/compat/checkout.ts';
@@ -8,6 +8,7 @@ import { type EtcdCluster, startEtcd } from '../etcd/cluster.ts';
 import { EtcdDriver } from '../etcd/driver.ts';
 import type { Load, Timing } from '../load.ts';
 import { progress } from '../program.ts';
+import { dataSetOf, loadOnce } from './data-set.ts';
 import { fill, measure, withCluster } from './flotilla.ts';
 import { describe, type Found, type Round } from './report.ts';
 import { type Case, RELEASE, type Subject } from './rows.ts';
@@ -50,15 +51,13 @@ export class Runner {
       this.#release = installRelease(RELEASE);
     }
     for (const { subject, load } of this.#cases) {
-      const directory = this.#dataSetOf(subject, load);
-      const marker = join(directory, 'loaded');
-      if (subject.isReused !== true || existsSync(marker)) continue;
-      progress(`loading ${subject.name}`);
-      mkdirSync(directory, { recursive: true });
-      if (subject.system === 'etcd')
-        await withEtcd(directory, (cluster) => (this.#driver as EtcdDriver).fill(cluster, load));
-      else await withCluster(workingTree, directory, subject.layout, ({ db }) => fill(db, load));
-      writeFileSync(marker, '');
+      if (subject.isReused !== true) continue;
+      const directory = dataSetOf(this.#dataDirectory, subject.system, load);
+      await loadOnce(directory, () =>
+        subject.system === 'etcd'
+          ? withEtcd(directory, (cluster) => (this.#driver as EtcdDriver).fill(cluster, load))
+          : withCluster(workingTree, directory, subject.layout, ({ db }) => fill(db, load)),
+      );
     }
   }
 
@@ -82,14 +81,10 @@ export class Runner {
     return round;
   }
 
-  #dataSetOf({ system }: Subject, { keys }: Load): string {
-    return join(this.#dataDirectory, `${system}-${keys}-keys`);
-  }
-
   /** Starts the subject's cluster with every key of `data` stored. */
   async #withSubject(subject: Subject, data: Load, use: (run: Measure) => Promise<void>): Promise<void> {
     const { isReused = false, system, layout } = subject;
-    const directory = isReused ? this.#dataSetOf(subject, data) : temporaryDirectory();
+    const directory = isReused ? dataSetOf(this.#dataDirectory, system, data) : temporaryDirectory();
     if (isReused) await cacheStateFiles(directory);
     if (system === 'etcd') {
       const driver = this.#driver as EtcdDriver;
