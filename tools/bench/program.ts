@@ -8,6 +8,7 @@ const units: Readonly<Record<string, number>> = {
   GB: 1e9,
   KiB: 1024,
   MiB: 1024 ** 2,
+  GiB: 1024 ** 3,
 };
 
 /** `100MB`, `4KiB` or a bare number. */
