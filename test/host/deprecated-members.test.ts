@@ -25,3 +25,13 @@ test('deprecated Host methods still transfer leadership', () => {
   cluster.run(200);
   expect(cluster.leader().id).toBe(other.id);
 });
+
+test('the former names of `stats` and `wake` still work', () => {
+  const cluster = new HostCluster(3).withLeader();
+  const leader = cluster.leader();
+  cluster.run(10_000);
+  expect(leader.host.figures()).toEqual(leader.host.stats());
+  expect(leader.replica().quiet.isQuiesced).toBe(true);
+  leader.host.rouse(leader.replica());
+  expect(leader.replica().quiet.isQuiesced).toBe(false);
+});

@@ -6,7 +6,10 @@ export class ViewUnavailableError extends FlotillaError {
   override readonly retry = 'backoff';
 }
 
-/** Also true for a failed system call, such as opening a table when the process has no free file descriptor. */
+/**
+ * Also true for a plain `Error`. A failed system call throws one, such as opening a table without a free descriptor. So
+ * does an expired snapshot of an adapter that was written for 0.2.0.
+ */
 export function isViewUnavailable(cause: unknown): cause is Error {
-  return cause instanceof ViewUnavailableError || (cause instanceof Error && 'syscall' in cause);
+  return cause instanceof ViewUnavailableError || (cause instanceof Error && cause.constructor === Error);
 }
