@@ -1,23 +1,9 @@
 export { compressorContract } from './compressor.ts';
 export { controlCodecContract } from './control-codec.ts';
+export * from './deprecated.ts';
 export { hasherContract } from './hasher.ts';
 export { type LogStoreHarness, logStoreContract } from './log-store.ts';
 export { type NetworkHarness, networkContract } from './network.ts';
 export { type LogSinkHarness, logSinkContract } from './observe.ts';
 export { clockContract, randomContract, type TimeHarness, timersContract } from './platform.ts';
 export { type StateStoreHarness, stateStoreContract } from './state-store.ts';
-
-// Former names, kept for compatibility.
-
-export {
-  /** @deprecated Use `controlCodecContract`. */
-  controlCodecContract as coldCodecContract,
-} from './control-codec.ts';
-export type {
-  /** @deprecated Use `NetworkHarness`. */
-  NetworkHarness as NetworkLab,
-} from './network.ts';
-export type {
-  /** @deprecated Use `TimeHarness`. */
-  TimeHarness as WorldLab,
-} from './platform.ts';

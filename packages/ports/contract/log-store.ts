@@ -15,7 +15,7 @@ export interface LogStoreHarness {
 const group: GroupName = { gid: 7, incarnation: 3 };
 const emptyConfState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
-export function replica(name: GroupName, changes: Partial<ReplicaRecord> = {}): ReplicaRecord {
+function replica(name: GroupName, changes: Partial<ReplicaRecord> = {}): ReplicaRecord {
   const confState = { ...emptyConfState, voters: [1, 2, 3] };
   return {
     group: name,
@@ -28,7 +28,7 @@ export function replica(name: GroupName, changes: Partial<ReplicaRecord> = {}): 
 }
 
 /** Entries `from` … `to` of a term; the payload depends on index and term. */
-export function entries(from: number, to: number, term: number, bytes = 10): Entry[] {
+function entries(from: number, to: number, term: number, bytes = 10): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, at) => ({
     index: from + at,
     term,

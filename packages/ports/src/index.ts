@@ -1,6 +1,7 @@
 export type { Compressor } from './compressor.ts';
 export type { ControlCodec, ControlValue } from './control-codec.ts';
 export { ANONYMOUS, type Credential } from './credential.ts';
+export * from './deprecated.ts';
 export type { DiskSpace } from './disk-space.ts';
 export { type Failpoint, type Failpoints, failpointDescriptions, noFailpoints } from './failpoints.ts';
 export type { Hasher } from './hash.ts';
@@ -21,26 +22,3 @@ export type {
 } from './state-compactor.ts';
 export type { CommitUrgency, StateSnapshot, StateStore, StateView } from './state-store.ts';
 export { isViewUnavailable, ViewUnavailableError } from './view-errors.ts';
-
-// Former names, kept for compatibility.
-
-export type {
-  /** @deprecated Use `ControlCodec`. */
-  ControlCodec as ColdCodec,
-  /** @deprecated Use `ControlValue`. */
-  ControlValue as ColdValue,
-} from './control-codec.ts';
-export {
-  /** @deprecated Use `Failpoint`. */
-  type Failpoint as RarePoint,
-  /** @deprecated Use `Failpoints`. */
-  type Failpoints as RareBranches,
-  /** @deprecated Use `failpointDescriptions`. */
-  failpointDescriptions as rarePoints,
-  /** @deprecated Use `noFailpoints`. */
-  noFailpoints as neverRare,
-} from './failpoints.ts';
-export type {
-  /** @deprecated Use `TrustLevel`. */
-  TrustLevel as Standing,
-} from './network.ts';
