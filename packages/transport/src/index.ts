@@ -2,6 +2,7 @@ export { formatAddress, type HostPort, parseAddress, senderOf } from './address.
 export { RunLengthCompressor, ZstdCompressor } from './codec/compressors.ts';
 export { MsgpackControlCodec } from './codec/msgpack-codec.ts';
 export { PlainControlCodec } from './codec/plain-codec.ts';
+export * from './deprecated.ts';
 export type { LineageStorage } from './lineage/ledger.ts';
 export type { LinkPolicy } from './memory/link-policy.ts';
 export {
@@ -24,28 +25,3 @@ export { WsNetwork } from './ws/network.ts';
 export type { WsNetworkOptions } from './ws/options.ts';
 export type { Refusal } from './ws/refusal.ts';
 export { defaultWsTuning, SUBPROTOCOL, type WsTuning } from './ws/tuning.ts';
-
-// Former names, kept for compatibility.
-
-export {
-  /** @deprecated Use `MsgpackControlCodec`. */
-  MsgpackControlCodec as MsgpackColdCodec,
-} from './codec/msgpack-codec.ts';
-export {
-  /** @deprecated Use `PlainControlCodec`. */
-  PlainControlCodec as PlainColdCodec,
-} from './codec/plain-codec.ts';
-export type {
-  /** @deprecated Use `PeerMeshOptions`. */
-  PeerMeshOptions as FabricOptions,
-} from './peers/options.ts';
-export {
-  /** @deprecated Use `PeerMesh`. */
-  PeerMesh as Fabric,
-} from './peers/peer-mesh.ts';
-export {
-  /** @deprecated Use `defaultPeerMeshTuning`. */
-  defaultPeerMeshTuning as defaultFabricTuning,
-  /** @deprecated Use `PeerMeshTuning`. */
-  type PeerMeshTuning as FabricTuning,
-} from './peers/tuning.ts';

@@ -4,9 +4,9 @@ import type { ControlValue } from '@flotilla/ports';
 /** Limits on control messages, common to all codecs. */
 
 /** Maximum container nesting. The top-level value is at depth 0. */
-export const DEPTH_MAX = 16;
+const DEPTH_MAX = 16;
 /** Maximum total of list items and object members in a message. */
-export const ELEMENTS_MAX = 4096;
+const ELEMENTS_MAX = 4096;
 
 /** Enforces the limits during decoding. Throws before an oversized container is allocated. */
 export class Budget {

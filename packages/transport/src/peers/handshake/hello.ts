@@ -19,7 +19,7 @@ export interface LocalIdentity {
   readonly protocol: { readonly min: number; readonly max: number };
 }
 
-export type RefusalCode =
+type RefusalCode =
   | 'wrong-role'
   | 'wrong-protocol'
   | 'wrong-format'

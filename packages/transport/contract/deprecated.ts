@@ -1,0 +1,6 @@
+// Former names, kept for compatibility.
+
+export {
+  /** @deprecated Use `MeshLab`. */
+  MeshLab as FabricLab,
+} from './mesh-lab.ts';
