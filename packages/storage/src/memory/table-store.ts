@@ -8,9 +8,8 @@ import type { MemoryStateStore } from './state-store.ts';
 const SLICE_KEYS = 16;
 
 /**
- * The production memtables over a simulated disk. A crash loses the memtables and keeps the disk.
- *
- * @deprecated Use `MemoryLsmStore`, which runs the whole engine.
+ * The production memtables over a simulated disk. A crash loses the memtables and keeps the disk. It is kept only
+ * because a release exported it.
  */
 export class MemoryTableStore extends TableStateStore {
   /** Like {@link MemoryStateStore.raw}: ignores corruption, and its results may be retained. */

@@ -25,7 +25,7 @@ const RUN_BYTES_MAX = 256 * 1024;
 const RUN_COST_BYTES = 160;
 
 /** The size that a run counts for. The host limits the sum, and thereby the size of the index. */
-export function costOf(run: Run): number {
+function costOf(run: Run): number {
   return run.bytes + RUN_COST_BYTES;
 }
 

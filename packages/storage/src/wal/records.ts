@@ -47,14 +47,14 @@ export interface StateRecord {
   readonly corruption: string | undefined;
 }
 
-export interface HardStateRecord {
+interface HardStateRecord {
   readonly kind: typeof RecordKind.hardState;
   readonly group: GroupName;
   readonly hardState: HardState;
 }
 
 /** `append` replaces the log from `run.first` on. `move` gives an existing run a new location. */
-export interface RunRecord {
+interface RunRecord {
   readonly kind: typeof RecordKind.append | typeof RecordKind.move;
   readonly group: GroupName;
   readonly run: Run;

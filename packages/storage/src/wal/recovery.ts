@@ -4,7 +4,7 @@ import { Replay, type ReplayedGroup } from './replay.ts';
 import { decodeSegmentHeader, type Segment, segmentName } from './segment.ts';
 import type { SegmentSource } from './segment-source.ts';
 
-export interface Block {
+interface Block {
   readonly segment: number;
   readonly offset: number;
 }

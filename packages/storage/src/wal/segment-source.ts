@@ -3,7 +3,7 @@ import { plainBytes } from '@flotilla/base';
 import { BLOCK_BYTES } from './frame.ts';
 import { segmentNumbers, segmentPath } from './segment.ts';
 
-export interface SegmentContents {
+interface SegmentContents {
   readonly bytes: Uint8Array;
   /** The offsets of the blocks that the disk cannot read, ascending. `bytes` has zeros there. */
   readonly unreadable: readonly number[];

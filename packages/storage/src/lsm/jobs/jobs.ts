@@ -22,13 +22,13 @@ interface Output {
 }
 
 /** Writes a table from entries in ascending order, encoded as one block without a checksum. */
-export interface WriteJob extends Output {
+interface WriteJob extends Output {
   readonly kind: 'write';
   readonly entries: Uint8Array<ArrayBuffer>;
 }
 
 /** Merges the start of a range into at most one table. */
-export interface MergeJob extends Output {
+interface MergeJob extends Output {
   readonly kind: 'merge';
   /** Newest first. */
   readonly inputs: readonly Pick<Run, 'slices'>[];
@@ -36,7 +36,7 @@ export interface MergeJob extends Output {
   readonly dropsTombstones: boolean;
 }
 
-export interface RemoveJob {
+interface RemoveJob {
   readonly kind: 'remove';
   readonly numbers: readonly number[];
 }
