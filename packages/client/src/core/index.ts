@@ -2,12 +2,13 @@ export { Cut } from './backup/cut.ts';
 export type { Answer } from './backup/group-call.ts';
 export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
+export * from './deprecated.ts';
 export { type ClientFailure, type FailureCode, failure, type RetryReason } from './failure.ts';
 export { AdminCall } from './operations/admin-call.ts';
 export { DeleteRange } from './operations/delete-range.ts';
 export { GetMany, type ReadChoice } from './operations/get-many.ts';
 export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operations/operation.ts';
-export { boundedRange, isEmptyRange, type KeyRange, prefixRange, shardsOfRange } from './operations/range.ts';
+export { boundedRange, isEmptyRange, type KeyRange, prefixRange } from './operations/range.ts';
 export { ScanCursor, type ScannedPage, type ScanOptions } from './operations/scan.ts';
 export { type BulkWrite, WriteMany } from './operations/write-many.ts';
 export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from './options.ts';
@@ -23,10 +24,3 @@ export {
 } from './transactions/parts.ts';
 export { Reservation } from './transactions/reserve.ts';
 export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
-
-// Former names, kept for compatibility.
-
-export type {
-  /** @deprecated Use `RetryReason`. */
-  RetryReason as Trouble,
-} from './failure.ts';

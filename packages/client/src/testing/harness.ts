@@ -1,5 +1,5 @@
 import { Prng, utf8Decode, utf8Encode, VirtualTime, Xxh64 } from '@flotilla/base';
-import { Flag, Op, type PageRecord, ReadLevel, Status } from '@flotilla/wire';
+import { Op, type PageRecord, ReadLevel, Status } from '@flotilla/wire';
 import type { ClientEvent } from '../core/client-event.ts';
 import {
   boundedRange,
@@ -188,5 +188,3 @@ export class Harness {
     return [...counts].filter(([, count]) => count > 1).map(([name]) => name);
   }
 }
-
-export { Flag, Op };

@@ -24,7 +24,7 @@ import type { DispatchContext } from './dispatch-context.ts';
 import { OperationQueue } from './operation-queue.ts';
 import { ReplyHandler } from './reply-handler.ts';
 
-export function outcomeOf(operation: Operation): Outcome {
+function outcomeOf(operation: Operation): Outcome {
   const isDoubtful =
     operation instanceof WriteOperation &&
     operation.changesData &&

@@ -1,6 +1,5 @@
 import { compareBytes, EMPTY_BYTES, prefixEnd } from '@flotilla/base';
-import type { Hasher } from '@flotilla/ports';
-import { hashTag, shardOf } from '@flotilla/wire';
+import { hashTag } from '@flotilla/wire';
 
 /** A half-open key range. */
 export interface KeyRange {
@@ -26,11 +25,4 @@ export function isEmptyRange(range: KeyRange): boolean {
 /** Keys are hashed, so a range spans all shards, unless its prefix contains a complete hash tag. Returns that prefix. */
 export function taggedPrefix({ prefix }: KeyRange): Uint8Array | undefined {
   return prefix !== undefined && hashTag(prefix) !== prefix ? prefix : undefined;
-}
-
-/** @deprecated Use `Routes.shards`, which knows about splits. */
-export function shardsOfRange(range: KeyRange, shardCount: number, hasher: Hasher): number[] {
-  const prefix = taggedPrefix(range);
-  if (prefix !== undefined) return [shardOf(prefix, shardCount, hasher)];
-  return Array.from({ length: shardCount }, (_, shard) => shard);
 }

@@ -11,7 +11,7 @@ import type { Operation } from '../operations/operation.ts';
  * holds one kind and goes to one store.
  */
 
-export const WRITE_LANE = 0;
+const WRITE_LANE = 0;
 
 const FORGET_SEARCH_MS = 3_000;
 
