@@ -21,7 +21,7 @@ export interface KeyCommand extends BaseCommand {
 }
 
 /** Runs alone on its connection: after all earlier commands, and before all later ones. */
-export interface SessionCommand extends BaseCommand {
+interface SessionCommand extends BaseCommand {
   readonly beforeAuth?: true;
   /** Runs at once after MULTI, or is queued as another command. By default it is refused there. */
   readonly inMulti?: 'run' | KeyCommand;
