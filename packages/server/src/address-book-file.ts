@@ -15,7 +15,7 @@ import { decodeChecksummed, encodeChecksummed } from './datadir/checksummed.ts';
 const FILE = 'address-book';
 const FORMAT = 1;
 
-export function encodeAddressBook(entries: readonly AddressEntry[]): Uint8Array {
+function encodeAddressBook(entries: readonly AddressEntry[]): Uint8Array {
   return encodeChecksummed(FORMAT, (out) => writeAddressBook(out, entries));
 }
 

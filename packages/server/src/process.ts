@@ -3,7 +3,7 @@ import type { LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
 import type { StoreConfig } from './config/settings.ts';
 import type { StaticPages } from './http.ts';
-import { onShutdownSignal } from './signals.ts';
+import { onShutdownSignal } from './shutdown-signals.ts';
 import { type RunningStore, startStore } from './start-store.ts';
 
 /** Runs a store as a process: signals, lifecycle events and exit codes. */

@@ -2,7 +2,7 @@
 export type RouteRule = 'open' | 'user' | 'monitor';
 
 /** A new HTTP route does not compile without a row here. The transport restricts `/peer` to stores. */
-export const routeRules = {
+const routeRules = {
   '/startupz': 'open',
   '/livez': 'open',
   '/readyz': 'open',

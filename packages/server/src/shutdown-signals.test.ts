@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { onShutdownSignal } from './signals.ts';
+import { onShutdownSignal } from './shutdown-signals.ts';
 
 test('signals within a second of the first are ignored, and a later one is delivered', () => {
   vi.useFakeTimers();
