@@ -5,6 +5,7 @@ export { formatOperation } from './checkers/history.ts';
 export { HistoryReader, operationLine, type RecordedHistory } from './checkers/history-lines.ts';
 export { parseHistory } from './checkers/history-text.ts';
 export { checkLinearizability, type LinearizabilityOptions } from './checkers/linearizability.ts';
+export { operationWords } from './deprecated.ts';
 export { InputError } from './input.ts';
 export { report } from './report.ts';
 export { type SimulationResult, simulate } from './simulation.ts';
@@ -19,10 +20,3 @@ export {
 } from './user/test-cluster.ts';
 export type { Workload } from './workload/coordination/workloads.ts';
 export { type FaultKind, faultKinds } from './world/faults.ts';
-
-// Former names, kept for compatibility.
-
-export {
-  /** @deprecated Use `formatOperation`. */
-  formatOperation as operationWords,
-} from './checkers/history.ts';

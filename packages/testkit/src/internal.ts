@@ -1,6 +1,7 @@
 // Building blocks for this repository's scenario tests. They may change without notice.
 export { checkAppends } from './checkers/exactly-once.ts';
 export { checkScans } from './checkers/scans.ts';
+export { Finale } from './deprecated.ts';
 export { FinalChecks } from './final-checks.ts';
 export { type Patch, patched } from './model/patches.ts';
 export { caseOptions, caseText, readCase } from './sim-case.ts';
@@ -15,10 +16,3 @@ export type { SimClient } from './world/sim-client.ts';
 export type { SimStore } from './world/sim-store.ts';
 export { replicaOf } from './world/state-keys.ts';
 export { emptyMetadata, type StoreMetadata, StoreProcess } from './world/store-process.ts';
-
-// Former names, kept for compatibility.
-
-export {
-  /** @deprecated Use `FinalChecks`. */
-  FinalChecks as Finale,
-} from './final-checks.ts';

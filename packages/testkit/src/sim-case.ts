@@ -20,7 +20,7 @@ export interface SimCase {
   readonly schedule: Schedule;
 }
 
-export interface Found {
+interface Found {
   /** Human-readable reason for keeping the case. */
   readonly story: string;
   readonly checker: string;
@@ -121,7 +121,7 @@ function readOptions(value: unknown): SimCase['options'] {
 }
 
 /** Throws {@link InputError}. */
-export function readSchedule(value: unknown, place: string): Schedule {
+function readSchedule(value: unknown, place: string): Schedule {
   const fields = fieldsOf(value, place, ['shape', 'founding', 'faults', 'rare', 'frozen']);
   const names = Object.keys(shapeRow) as (keyof Shape)[];
   const given = fieldsOf(fields.shape, `${place}.shape`, names);

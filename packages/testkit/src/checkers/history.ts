@@ -97,7 +97,7 @@ function formatCondition(condition: Condition | undefined): string {
   }
 }
 
-export function formatCall(call: Call): string {
+function formatCall(call: Call): string {
   switch (call.kind) {
     case 'get':
       return 'get';
@@ -110,7 +110,7 @@ export function formatCall(call: Call): string {
   }
 }
 
-export function formatOutcome(outcome: Outcome): string {
+function formatOutcome(outcome: Outcome): string {
   const at = 'version' in outcome && outcome.version !== undefined ? `, version ${outcome.version}` : '';
   switch (outcome.kind) {
     case 'ok':

@@ -14,7 +14,7 @@ import { type ApiClient, type ApiCluster, pick } from './api-cluster.ts';
 
 /** What an operator can start. An action resolves when its request is accepted or its client's work is done. */
 
-export interface ActionContext extends ApiClient {
+interface ActionContext extends ApiClient {
   readonly cluster: ApiCluster;
   readonly random: Prng;
 }

@@ -6,9 +6,9 @@ import { type ActionName, actions } from './actions.ts';
 import { type ApiClient, type ApiCluster, pick } from './api-cluster.ts';
 
 /** Two actions end within this time, with all that they started. An abandoned backup mark would last six times longer. */
-export const PAIR_MS_MAX = 10_000;
+const PAIR_MS_MAX = 10_000;
 /** A refusal arrives within this time of the request. */
-export const REFUSAL_MS_MAX = 3_000;
+const REFUSAL_MS_MAX = 3_000;
 /** One-way delays between an operator and the stores. They widen the window in which two actions race. */
 const DELAYS_MS = [0, 5, 20, 50] as const;
 /** The second action starts up to this many one-way delays after the first. */

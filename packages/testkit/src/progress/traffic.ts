@@ -4,7 +4,7 @@ import { CheckFailure } from '../checkers/failure.ts';
 import type { ApiCluster } from './api-cluster.ts';
 
 /** Below the second after which the stores abort a commit, so that a deadlock exceeds it. */
-export const CALL_MS_MAX = 900;
+const CALL_MS_MAX = 900;
 
 /** One step of a client's work, repeated for the whole run. */
 export type Step = (traffic: Traffic, random: Prng) => Promise<void>;

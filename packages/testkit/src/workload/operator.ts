@@ -20,7 +20,7 @@ export type OperatorRequest = {
 export type Decision = (situation: DecisionContext) => OperatorRequest | undefined;
 
 /** The inputs of a decision. */
-export interface DecisionContext {
+interface DecisionContext {
   readonly random: Prng;
   readonly stores: readonly string[];
   /** The latest config. Using older ones would not produce additional kinds of request. */

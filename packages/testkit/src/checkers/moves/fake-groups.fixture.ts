@@ -21,9 +21,9 @@ import { INITIAL_FACTS, type ShardFacts } from './shard-facts.ts';
 export const SHARD = 3;
 export const A = { gid: 1, incarnation: 5 };
 export const B = { gid: 2, incarnation: 5 };
-export const session: Uint8Array = makeSession(1_000, { u32: () => 7 });
+const session: Uint8Array = makeSession(1_000, { u32: () => 7 });
 
-export const digestsOf = (mark: number): ShardDigests => ({
+const digestsOf = (mark: number): ShardDigests => ({
   records: { hi: mark, lo: 0 },
   rows: { hi: 0, lo: mark },
 });

@@ -12,12 +12,12 @@ export interface ShardFacts {
   readonly staged: Staged | undefined;
 }
 
-export interface OpenedExport {
+interface OpenedExport {
   readonly moveId: number;
   readonly r0: number;
 }
 
-export interface Staged {
+interface Staged {
   readonly cursor: Uint8Array;
   readonly isComplete: boolean;
   readonly pos: number;

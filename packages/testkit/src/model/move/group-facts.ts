@@ -22,7 +22,7 @@ const KeyKind = { record: 1, row: 2, expiry: 3, change: 4 } as const;
 const REVISION_AT = { [KeyKind.record]: 1, [KeyKind.row]: 8 } as const;
 const HASH_BYTES = 8;
 
-export interface Item {
+interface Item {
   /** Kind and name, as in a cursor. */
   readonly id: string;
   /** A description for traces. */
@@ -64,7 +64,7 @@ function shardOf(key: Uint8Array): number {
   return (key[PREFIX.length] as number) * 256 + (key[PREFIX.length + 1] as number);
 }
 
-export function itemId(kind: number, name: Uint8Array): string {
+function itemId(kind: number, name: Uint8Array): string {
   return `${kind}${hexEncode(name)}`;
 }
 

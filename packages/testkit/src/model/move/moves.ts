@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/base';
-import { type ClusterConfig, MovePhase } from '@flotilla/wire';
+import type { ClusterConfig } from '@flotilla/wire';
 
 /** The immutable properties of a move, taken from the config that started it. */
 export interface Move {
@@ -105,8 +105,4 @@ export function openMove(config: ClusterConfig, placeOf: (gid: number) => number
     sourceIncarnation: source?.incarnation ?? 0,
     targetGid: intent.target,
   };
-}
-
-export function isCancelling(config: ClusterConfig): boolean {
-  return config.shards[0]?.intent?.phase === MovePhase.cancelling;
 }

@@ -109,7 +109,7 @@ function commandOf(write: Write, epoch: number, unitMs: number): Command {
 }
 
 /** Returns the ID of a session opened at a log time. The last byte identifies the client. */
-export function sessionOf(client: number, openedAt: number): Uint8Array {
+function sessionOf(client: number, openedAt: number): Uint8Array {
   const session = new Uint8Array(16);
   let rest = openedAt;
   for (let at = 5; at >= 0; at--) {

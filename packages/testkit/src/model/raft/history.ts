@@ -3,7 +3,7 @@ import { Interner } from '../interner.ts';
 import { Decoder, Encoder, IDENTITY, type Renaming } from './codec.ts';
 
 /** A term that had a leader, and that leader's longest log. */
-export interface LeaderLog {
+interface LeaderLog {
   readonly term: number;
   readonly log: readonly Entry[];
 }

@@ -6,7 +6,7 @@ import type { ProgressState, Role } from '@flotilla/raft';
  * every `#name` to `$name` on load (`opened-source.ts`).
  */
 
-export interface OpenProgress {
+interface OpenProgress {
   readonly id: RaftId;
   isLearner: boolean;
   state: ProgressState;
@@ -19,14 +19,14 @@ export interface OpenProgress {
   readonly inflights: { reset(): void };
 }
 
-export interface OpenTracker {
+interface OpenTracker {
   readonly conf: ConfState;
   readonly members: readonly OpenProgress[];
   readonly $votes: Map<RaftId, boolean>;
   configure(conf: ConfState, fresh: readonly RaftId[], lastIndex: number): void;
 }
 
-export interface OpenLog {
+interface OpenLog {
   $committed: number;
   $applying: number;
   $applied: number;
@@ -65,7 +65,7 @@ export interface OpenCore {
   readonly outboxAfterAppend: readonly unknown[];
 }
 
-export interface OpenReady {
+interface OpenReady {
   $leaderId: RaftId;
   $role: Role;
   $term: number;

@@ -10,7 +10,7 @@ import { NodeMachine, type Outcome } from './node-machine.ts';
 
 export const NODES: number = 3;
 /** Row layout: three cells, the history, three inboxes and the used budget. */
-export const HISTORY: number = NODES;
+const HISTORY: number = NODES;
 export const KEY_WORDS: number = HISTORY + 1;
 export const INBOX: number = KEY_WORDS;
 export const BUDGET: number = INBOX + NODES;

@@ -13,7 +13,7 @@ export type Call =
   | { readonly kind: 'transaction'; readonly keys: readonly Key[] };
 
 /** The splits of one stage are concurrent, and may be repeated in any later stage. A move goes to the other group. */
-export type Stage = { readonly split: readonly number[]; readonly depth: number } | { readonly move: number };
+type Stage = { readonly split: readonly number[]; readonly depth: number } | { readonly move: number };
 
 export interface Bounds extends SearchBounds {
   /** The keys that exist at the start. */

@@ -54,7 +54,7 @@ export interface Client {
 export type Routes = (shard: number) => number;
 
 /** The value that a call writes. */
-export function tokenOf(client: number): string {
+function tokenOf(client: number): string {
   return String.fromCharCode(0x41 + client);
 }
 
