@@ -50,7 +50,7 @@ export interface ReadContext {
  * Lets reads omit records that have expired on the leader's clock, but not yet by log time. The caller must discard
  * their results until log time has reached `awaited`: a leader with a slower clock would serve those records again.
  */
-export interface ReadExpiry {
+interface ReadExpiry {
   /** The leader's time, taken after the reads began. */
   readonly cutoff: number;
   /** The latest expiry time among those records; 0 if the reads met none. */

@@ -30,7 +30,7 @@ const VALUE_BYTES = 4;
 /** Maximum entries that the tally advances over per call. It overestimates until it has caught up. */
 const TALLY_STEP = 4096;
 
-export interface Change {
+interface Change {
   readonly revision: number;
   /** The live kind, whether or not the item still exists. */
   readonly kind: LiveItemKind;

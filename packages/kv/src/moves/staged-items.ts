@@ -27,7 +27,7 @@ export interface PresentItem {
   readonly revision: number;
 }
 
-export interface DeletedItem {
+interface DeletedItem {
   readonly kind: DeletedItemKind;
   readonly name: Uint8Array;
   /** Revision of the deletion. */

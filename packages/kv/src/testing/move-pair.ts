@@ -99,7 +99,7 @@ function bigOf({ hi, lo }: { readonly hi: number; readonly lo: number }): bigint
   return (BigInt(hi) << 32n) | BigInt(lo);
 }
 
-export function entryOf(step: PlainStep): MoveEntry {
+function entryOf(step: PlainStep): MoveEntry {
   const of = { moveId: step.moveId, shard: 0 };
   switch (step.step) {
     case MoveStep.beginImport:

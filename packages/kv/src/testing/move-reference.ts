@@ -13,7 +13,7 @@ export interface PlainItem {
   readonly body: string | undefined;
 }
 
-export interface PlainChunk {
+interface PlainChunk {
   readonly moveId: number;
   readonly shard: number;
   readonly isCorrupt: boolean;

@@ -10,7 +10,7 @@ export function raw(text: string): Uint8Array {
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
 }
 
-export function isRecord(name: string): boolean {
+function isRecord(name: string): boolean {
   return name.startsWith(RECORD);
 }
 
