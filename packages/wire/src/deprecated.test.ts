@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeMoveStepReply, encodeMoveStepReply } from './deprecated.ts';
+import { decodeMoveStepReply, encodeMoveStepReply } from './index.ts';
 import { encodeMoveStepResult, MoveStepStatus } from './moves/move-messages.ts';
 
 test('the former codec of step results calls the status `fate`, and writes the same bytes', () => {

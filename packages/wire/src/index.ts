@@ -3,7 +3,16 @@ export * from './admin/compaction.ts';
 export * from './admin/envelope.ts';
 export type { KeySample } from './admin/key-sample.ts';
 export * from './admin/load-history.ts';
-export * from './admin/methods.ts';
+export {
+  type AdminMethod,
+  type AdminParams,
+  type AdminRequest,
+  type AdminResults,
+  adminMethods,
+  adminSpecs,
+  type JoinGroup,
+  REQUEST_ID_LENGTH_MAX,
+} from './admin/methods.ts';
 export * from './admin/parse.ts';
 export {
   type ChangeResult,
@@ -82,4 +91,12 @@ export * from './replication/snapshot-frames.ts';
 export * from './replication/snapshot-summaries.ts';
 export * from './transactions/recovery-messages.ts';
 export * from './transactions/transactions.ts';
-export * from './versions.ts';
+export {
+  entryFormats,
+  features,
+  isSupportedFormat,
+  protocol,
+  protocolFeatures,
+  protocolSupports,
+  supports,
+} from './versions.ts';
