@@ -3,7 +3,7 @@ import { allReplicas, type GroupRecord, type ReplicaPlace, sameReplicas } from '
 import { highest } from './copies.ts';
 import type { ReplicaContent, ReplicaReport, SurvivorReport } from './report.ts';
 
-export interface IntactReplica {
+interface IntactReplica {
   readonly store: SurvivorReport;
   readonly content: ReplicaContent;
 }

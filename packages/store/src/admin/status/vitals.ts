@@ -4,7 +4,7 @@ import { limits, type StatusProblem } from '@flotilla/wire';
 
 /** Free space levels: unrestricted; no new replicas; no writes that consume space. */
 const diskSpaceLevels = ['enough', 'low', 'none'] as const;
-export type DiskSpaceLevel = (typeof diskSpaceLevels)[number];
+type DiskSpaceLevel = (typeof diskSpaceLevels)[number];
 
 /** The connection to another store, as one end sees it. Times in ms. */
 export interface LinkReport {
