@@ -12,7 +12,7 @@ const clock = new Intl.DateTimeFormat('en', {
 });
 
 /** @param {number} value */
-export function countText(value) {
+function countText(value) {
   return whole.format(value);
 }
 
