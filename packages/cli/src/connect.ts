@@ -11,7 +11,7 @@ export function checkPostQuantum({ tlsCa, tlsPostQuantum }: Access): void {
     throw new CommandFailure('--tls-post-quantum require needs TLS: set --tls-ca');
 }
 
-export function readCredentials(access: Access): Partial<ConnectOptions> {
+function readCredentials(access: Access): Partial<ConnectOptions> {
   checkPostQuantum(access);
   const { tlsCa, tlsCert, tlsKey, tlsPostQuantum: postQuantum, tokenFile } = access;
   const cert = tlsCert === undefined ? {} : { cert: readFileSync(tlsCert) };

@@ -10,9 +10,9 @@ import { CommandFailure } from './failure.ts';
 
 /** Options that every command takes, before or after its name. */
 
-export const DEFAULT_ENDPOINTS = '127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403';
+const DEFAULT_ENDPOINTS = '127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403';
 
-export interface ReadOptions {
+interface ReadOptions {
   readonly read: 'linearizable' | 'follower' | 'stale';
   /** Maximum staleness of a `stale` read in milliseconds. Defaults to the client's. */
   readonly maxAge?: number;
@@ -130,7 +130,7 @@ function readTimeout(text: string | undefined): number {
   return ms;
 }
 
-export function readLevel(text: string): ReadOptions {
+function readLevel(text: string): ReadOptions {
   if (text === 'linearizable' || text === 'follower' || text === 'stale') return { read: text };
   if (text.startsWith('stale=')) return { read: 'stale', maxAge: parseDuration(text.slice(6)) };
   throw new CommandFailure(`"${text}" is not a read level: use linearizable, follower, stale or stale=2s`);

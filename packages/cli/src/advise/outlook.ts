@@ -4,10 +4,10 @@ import type { LoadHistory, LoadSample } from '@flotilla/client';
 /** Turns one store's history into the time until its disk or its event loop is full. */
 
 /** An hourly mean above this leaves no room for bursts or for the groups of a failed store. */
-export const UTILIZATION_LIMIT = 0.8;
+const UTILIZATION_LIMIT = 0.8;
 export const FORECAST_DAYS_MAX = 365;
 
-export interface SeriesOutlook {
+interface SeriesOutlook {
   readonly current: number;
   /** The highest value expected within the planning period. */
   readonly peak: number;

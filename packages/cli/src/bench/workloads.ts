@@ -2,7 +2,7 @@ import type { Distribution } from './key-choice.ts';
 
 /** Operation types. The shares of a workload sum to 100. */
 
-export const actions = [
+const actions = [
   'read',
   'write',
   'append',

@@ -62,7 +62,7 @@ function listOf<T>(fields: Fields, name: string, read: (item: unknown) => T): T[
   return list.map((item, at) => parseOption(`${name}[${at}]`, () => read(item)));
 }
 
-export function parseTransaction(text: string): Required<AtomicRequest> {
+function parseTransaction(text: string): Required<AtomicRequest> {
   if (text.trim() === '') throw new CommandFailure(`the input is empty: expected ${SHAPE}`);
   const fields = fieldsOf(
     parseOption('not JSON', () => JSON.parse(text)),

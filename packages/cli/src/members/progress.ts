@@ -3,7 +3,7 @@ import type { ClusterConfig, ClusterStatus } from '@flotilla/client';
 
 /** The phase of a replica replacement, derived from the config and status. */
 
-export type ReplicaPhase =
+type ReplicaPhase =
   /** Not scheduled yet. */
   | 'queued'
   /** The target store has not started the replica. */
