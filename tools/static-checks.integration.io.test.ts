@@ -13,7 +13,7 @@ function findings(tool: string, args: readonly string[], files: Readonly<Record<
   const cwd = mkdtempSync(join(tmpdir(), 'flotilla-checks-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   symlinkSync(modules, join(cwd, 'node_modules'));
-  for (const name of ['.oxlintrc.json', 'knip.jsonc', 'pnpm-workspace.yaml']) {
+  for (const name of ['.oxlintrc.json', 'knip.config.ts', 'pnpm-workspace.yaml']) {
     copyFileSync(join(root, name), join(cwd, name));
   }
   for (const [path, text] of Object.entries(files)) {
@@ -54,4 +54,18 @@ test('knip reports a dependency that its package never imports', () => {
   });
   expect(output).toContain('lmdb');
   expect(output).not.toContain('yaml');
+});
+
+test('knip reports an export without an importer, unless a release exported it', () => {
+  const output = findings('knip/bin/knip.js', [], {
+    'package.json': '{}',
+    'packages/a/package.json': JSON.stringify({ name: 'a', exports: { '.': './src/index.ts' } }),
+    'packages/a/src/index.ts': "export { released, forwarded } from './values.ts';",
+    'packages/a/src/values.ts': 'export const released = 1, forwarded = 2;\nexport type Unused = 3;',
+    'test/package.json': JSON.stringify({ name: 'test', devDependencies: { a: 'workspace:*' } }),
+    'test/compat/releases/0.1.0/exports.txt': 'value a released:',
+  });
+  expect(output).toContain('forwarded');
+  expect(output).toContain('Unused');
+  expect(output).not.toContain('released');
 });

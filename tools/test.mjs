@@ -33,7 +33,7 @@ if (suite === 'quick') {
   await step('types of tests', [tsc, '-p', 'tsconfig.test.json']);
   await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
   await step('promises, switches and import cycles', [oxlint, '--type-aware']);
-  await step('unused dependencies', [knip, '--no-progress']);
+  await step('unused dependencies and exports', [knip, '--no-progress']);
   await step('source patches', ['--conditions=flotilla-source', 'test/mutants/main.ts', 'check']);
 }
 if (!checkOnly) {

@@ -1,7 +1,7 @@
 // Checks every file in the repository against the layer table and the style rules. The rules and their unit
 // tests are in tools/tidy.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkReferences } from './tidy/doc-references.ts';
 import { checkSnippets } from './tidy/doc-snippets.ts';
@@ -15,7 +15,14 @@ import {
   checkVersions,
   type Manifest,
 } from './tidy/repository-rules.ts';
-import { checkImports, checkPurity, checkStyle, type SourceFile, sourceFile } from './tidy/source-rules.ts';
+import {
+  checkDeprecated,
+  checkImports,
+  checkPurity,
+  checkStyle,
+  type SourceFile,
+  sourceFile,
+} from './tidy/source-rules.ts';
 import { describeViolation, type Violation } from './tidy/violation.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -94,6 +101,13 @@ test('pure packages are compiled without the types of Node', () => {
 
 test('sources follow the style rules', () => {
   expectNone(sources.flatMap(checkStyle));
+});
+
+test('deprecated names are kept apart from the code', () => {
+  const entryPoints = [...manifests].flatMap(([name, { exports = {} }]) =>
+    Object.values(exports).map((entry) => posix.join('packages', name, entry['flotilla-source'] ?? '')),
+  );
+  expectNone(sources.flatMap((file) => checkDeprecated(file, entryPoints)));
 });
 
 test('every version is exact', () => {

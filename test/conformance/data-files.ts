@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 /** Finds data files and assigns each to a suite. */
 
-export const SUITES = ['quorum', 'confchange', 'interaction'] as const;
+const SUITES = ['quorum', 'confchange', 'interaction'] as const;
 export type Suite = (typeof SUITES)[number];
 
 export interface DataFile {

@@ -46,7 +46,7 @@ export function renderEntry(entry: Entry): string {
   return [head, name, ...changes].join(' ');
 }
 
-export function renderConfState(conf: ConfState): string {
+function renderConfState(conf: ConfState): string {
   const list = (ids: readonly RaftId[]): string => `[${ids.join(' ')}]`;
   return (
     `Voters:${list(conf.voters)} VotersOutgoing:${list(conf.votersOutgoing)} ` +
@@ -54,7 +54,7 @@ export function renderConfState(conf: ConfState): string {
   );
 }
 
-export function renderSnapshot(snapshot: SnapshotMeta): string {
+function renderSnapshot(snapshot: SnapshotMeta): string {
   return `Index:${snapshot.index} Term:${snapshot.term} ConfState:${renderConfState(snapshot.confState)}`;
 }
 
@@ -142,7 +142,7 @@ const ESCAPES = new Map([
 ]);
 
 /** Quotes and escapes data like Go's %q. */
-export function quote(data: Uint8Array): string {
+function quote(data: Uint8Array): string {
   let text = '"';
   for (const char of new TextDecoder().decode(data)) {
     const code = char.codePointAt(0) as number;

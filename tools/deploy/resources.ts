@@ -6,7 +6,7 @@ export interface Resource {
   readonly metadata: Metadata;
 }
 
-export interface Metadata {
+interface Metadata {
   readonly name?: string;
   readonly labels?: Labels;
   readonly annotations?: Labels;
@@ -14,7 +14,7 @@ export interface Metadata {
 
 export type Labels = Readonly<Record<string, string>>;
 
-export interface Selector {
+interface Selector {
   readonly matchLabels: Labels;
 }
 
@@ -39,7 +39,7 @@ export interface Job extends Resource {
   readonly spec: { readonly backoffLimit: number; readonly template: PodTemplate };
 }
 
-export interface CronJob extends Resource {
+interface CronJob extends Resource {
   readonly kind: 'CronJob';
   readonly spec: { readonly jobTemplate: Pick<Job, 'spec'> };
 }
@@ -58,7 +58,7 @@ export interface Service extends Resource {
   };
 }
 
-export interface NetworkPolicy extends Resource {
+interface NetworkPolicy extends Resource {
   readonly kind: 'NetworkPolicy';
   readonly spec: {
     readonly podSelector: Selector;
@@ -66,7 +66,7 @@ export interface NetworkPolicy extends Resource {
   };
 }
 
-export interface PodDisruptionBudget extends Resource {
+interface PodDisruptionBudget extends Resource {
   readonly kind: 'PodDisruptionBudget';
   readonly spec: {
     readonly selector: Selector;
@@ -94,7 +94,7 @@ export interface PodSpec {
   readonly volumes?: readonly Volume[];
 }
 
-export interface Volume {
+interface Volume {
   readonly name: string;
   readonly secret?: {
     readonly secretName: string;
@@ -122,7 +122,7 @@ export interface Container {
   readonly volumeMounts?: readonly { readonly name: string; readonly mountPath: string }[];
 }
 
-export interface EnvironmentVariable {
+interface EnvironmentVariable {
   readonly name: string;
   readonly value?: string;
   readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };

@@ -77,6 +77,3 @@ export const nodeModules: Readonly<Record<string, readonly string[]>> = {
 
 /** Modules that every test may import. */
 export const testTools: readonly string[] = ['vitest', 'fast-check'];
-
-/** A test that needs more than its package may import belongs in another of these packages, or in `test`. */
-export const packageNames: readonly string[] = Object.keys(layers);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { checkImports, checkPurity, checkStyle, sourceFile } from './source-rules.ts';
+import { checkDeprecated, checkImports, checkPurity, checkStyle, sourceFile } from './source-rules.ts';
 
 const imports = (path: string, text: string, declared: readonly string[] = []) =>
   checkImports(sourceFile(path, text), declared).map((found) => found.rule);
@@ -144,4 +144,18 @@ describe('style', () => {
     expect(style(testPath, "test.skipIf(windows)('a', f);")).toEqual([]);
     expect(style(path, 'reader.skip(4);')).toEqual([]);
   });
+});
+
+test('deprecated exports belong in deprecated.ts, which only an entry point imports', () => {
+  const linesOf = (name: string, text: string) =>
+    checkDeprecated(sourceFile(`packages/kv/src/${name}`, text), ['packages/kv/src/index.ts']).map(
+      ({ line }) => line,
+    );
+  const aliases =
+    "export {\n/** @deprecated */\ntype A as B,\nc } from './a.ts';\n/** @deprecated */\nexport const d = 1;";
+  expect(linesOf('index.ts', aliases)).toEqual([3, 6]);
+  expect(linesOf('deprecated.ts', aliases)).toEqual([]);
+  expect(linesOf('shard.ts', 'export class Shard {\n/** @deprecated */\nold() {} }')).toEqual([]);
+  expect(linesOf('index.ts', "export * from './deprecated.ts';")).toEqual([]);
+  expect(linesOf('shard.ts', "import { d } from './deprecated.ts';")).toEqual([1]);
 });

@@ -13,7 +13,7 @@ export function sourceFile(path: string, text: string): SourceFile {
   return { path, ...parseSyntax(path, text) };
 }
 
-export function isTest(path: string): boolean {
+function isTest(path: string): boolean {
   return (
     /\.(?:test|bench)\.ts$/.test(path) ||
     /^packages\/[^/]+\/contract\//.test(path) ||
@@ -194,4 +194,27 @@ export function checkStyle(file: SourceFile): readonly Violation[] {
   const bans = configuration ? everywhere.slice(1) : everywhere;
   if (isTest(file.path)) return findBans(file, [...bans, ...inTests]);
   return findBans(file, file.path === BYTE_VIEW ? bans : [...bans, ...inProduct]);
+}
+
+const deprecatedExport: Ban = {
+  pattern: /^<deprecated export>$/,
+  rule: 'a deprecated export outside deprecated.ts',
+  advice: 'Move it to the deprecated.ts beside the entry point',
+};
+
+/** Former names are declared in `deprecated.ts`, which only the package's entry points import. */
+export function checkDeprecated(file: SourceFile, entryPoints: readonly string[]): readonly Violation[] {
+  const isDeprecated = (path: string): boolean => path.endsWith('/deprecated.ts');
+  const imports = entryPoints.includes(file.path) ? [] : file.imports;
+  return [
+    ...(isDeprecated(file.path) ? [] : findBans(file, [deprecatedExport])),
+    ...imports
+      .filter(({ specifier }) => isDeprecated(specifier))
+      .map(({ specifier, line }) => ({
+        file: file.path,
+        line,
+        rule: `only an entry point may import ${specifier}`,
+        advice: 'Use the current name',
+      })),
+  ];
 }

@@ -6,8 +6,11 @@ export interface ImportOf {
   readonly line: number;
 }
 
-export interface Usage {
-  /** A reference (`Date.now`, `new Date`) or a construct: `<async>`, `<await>`, `<enum>`, `<export default>`. */
+interface Usage {
+  /**
+   * A reference (`Date.now`, `new Date`) or a construct: `<async>`, `<await>`, `<enum>`, `<export default>`,
+   * `<deprecated export>`.
+   */
   readonly what: string;
   readonly line: number;
 }
@@ -27,7 +30,7 @@ function dottedName(node: Node): string {
 }
 
 export function parseSyntax(path: string, text: string): Syntax {
-  const { program, errors } = parseSync(path, text, { sourceType: 'module' });
+  const { program, comments, errors } = parseSync(path, text, { sourceType: 'module' });
   if (errors[0] !== undefined) throw new SyntaxError(`${path}: ${errors[0].message}`);
   const lineStarts = [0, ...[...text.matchAll(/\n/g)].map(({ index }) => index + 1)];
   const lineOf = (node: Node): number => lineStarts.findLastIndex((start) => start <= node.start) + 1;
@@ -41,6 +44,12 @@ export function parseSyntax(path: string, text: string): Syntax {
   const onImport = ({ source }: { readonly source: Node | null }): void => {
     if (source?.type === 'Literal') imports.push({ specifier: String(source.value), line: lineOf(source) });
   };
+  const deprecations = comments.filter(({ value }) => value.includes('@deprecated'));
+  const onExport = (node: Node): void => {
+    if (deprecations.some(({ end }) => end <= node.start && text.slice(end, node.start).trim() === '')) {
+      use('<deprecated export>', node);
+    }
+  };
   const onFunction = (node: Node & { readonly async: boolean }): void => {
     if (node.async) use('<async>', node);
   };
@@ -49,7 +58,10 @@ export function parseSyntax(path: string, text: string): Syntax {
     ImportExpression: onImport,
     TSImportType: onImport,
     ExportAllDeclaration: onImport,
-    ExportNamedDeclaration: onImport,
+    ExportNamedDeclaration(node) {
+      onImport(node);
+      onExport(node);
+    },
     FunctionDeclaration: onFunction,
     FunctionExpression: onFunction,
     ArrowFunctionExpression: onFunction,
@@ -63,6 +75,7 @@ export function parseSyntax(path: string, text: string): Syntax {
     TSEnumDeclaration: (node) => use('<enum>', node),
     ExportDefaultDeclaration: (node) => use('<export default>', node),
     ExportSpecifier(node) {
+      onExport(node);
       if (dottedName(node.exported) === 'default') use('<export default>', node);
     },
     NewExpression: (node) => use(`new ${dottedName(node.callee)}`, node),

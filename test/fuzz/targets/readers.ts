@@ -10,7 +10,7 @@ import type { Target } from '../fuzz.ts';
 /** Fuzz targets for decoders of untrusted bytes. Each must return a value or throw `DecodeError`. */
 
 /** Returns the error message without input-specific values. */
-export function outcomeOf(error: unknown): string {
+function outcomeOf(error: unknown): string {
   if (!(error instanceof DecodeError)) throw error;
   return error.message.replaceAll(/"[^"]*"|0x[0-9a-f]+|[0-9.]+/g, '#').slice(0, 60);
 }

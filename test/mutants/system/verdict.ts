@@ -5,7 +5,7 @@ export interface Task {
 }
 
 /** A listed check failed for one of the seeds. */
-export interface Caught {
+interface Caught {
   readonly kind: 'caught';
   /** Undefined if a scripted test failed. */
   readonly seed: number | undefined;
@@ -15,7 +15,7 @@ export interface Caught {
   readonly says: string;
 }
 
-export interface Survived {
+interface Survived {
   readonly kind: 'survived';
   readonly tried: number;
   /** The first failure of a check that the sabotage does not list. */
@@ -23,7 +23,7 @@ export interface Survived {
 }
 
 /** The patched sources could not be run. This does not count as caught. */
-export interface Broken {
+interface Broken {
   readonly kind: 'broken';
   readonly why: string;
 }

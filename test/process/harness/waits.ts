@@ -2,7 +2,7 @@ import type { Result } from './running.ts';
 
 /** Polling with a timeout, for conditions that raise no event. */
 
-export const pollIntervalMs = 20;
+const pollIntervalMs = 20;
 
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));

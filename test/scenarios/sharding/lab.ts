@@ -40,7 +40,7 @@ const DEFAULT_PLACEMENT: LabOptions['places'] = {
   3: ['s7', 's8', 's9'],
 };
 
-export const SHARDS = 16;
+const SHARDS = 16;
 const CHUNK_BYTES = 4_096;
 /** Time limit for any request, and for moves that are not blocked. */
 const TIMEOUT_MS = 60_000;

@@ -7,16 +7,16 @@ import type { SimCluster } from '@flotilla/testkit/internal';
  */
 
 /** Each message is delayed by between 0 and this many ms. */
-export const DELAY_MS_MAX = 26;
+const DELAY_MS_MAX = 26;
 /** Probability that a request or reply is lost. */
-export const LOSS = 0.1;
+const LOSS = 0.1;
 /** Probability that a reply gets a long delay on the reordering network. */
-export const LONG_DELAY_CHANCE = 2 / 3;
+const LONG_DELAY_CHANCE = 2 / 3;
 /** Range of the long delay. */
 const LONG_DELAY_MS_MIN = 200;
 const LONG_DELAY_MS_MAX = 2_200;
 
-export const networks = ['reliable', 'unreliable', 'reordering'] as const;
+const networks = ['reliable', 'unreliable', 'reordering'] as const;
 export type NetworkKind = (typeof networks)[number];
 
 /** Injects network faults until the cluster is healed. */

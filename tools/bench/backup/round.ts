@@ -18,7 +18,7 @@ export interface Settings {
 }
 
 /** One command, from the start of its process to its exit. */
-export interface Run {
+interface Run {
   readonly seconds: number;
   readonly commandMiB: number;
   /** The peak of the largest store. */

@@ -5,7 +5,7 @@ import { measureBesideWatches, measureCommits, measureLoad } from './flotilla.ts
 
 /** What is measured in a round, and the ratios that are derived from it. */
 
-export interface Case {
+interface Case {
   readonly name: string;
   /** A load runs against both systems, a function only against Flotilla. */
   readonly run: Load | ((db: Db, timing: Timing) => Promise<Measurement>);
