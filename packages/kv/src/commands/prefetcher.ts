@@ -29,6 +29,10 @@ export class Prefetcher {
     this.#lookup = lookup;
   }
 
+  get isActive(): boolean {
+    return this.#store.isCold === true;
+  }
+
   entries(entries: readonly { readonly data: Uint8Array }[], done: () => void): boolean {
     return this.#prefetch(done, (add) => {
       const command = emptyCommand();
@@ -61,7 +65,7 @@ export class Prefetcher {
     done: () => void,
     collect: (add: (item: { shard: number; key: Uint8Array }) => void) => void,
   ): boolean {
-    if (this.#store.isCold !== true) return false;
+    if (!this.isActive) return false;
     const keys: Uint8Array[] = [];
     try {
       collect(({ shard: field, key }) => {

@@ -102,12 +102,14 @@ function executeGet(
     writeRefused(out, `a key of ${read.key.length} bytes (1 to ${limits.keyBytes} are allowed)`);
     return;
   }
-  records.find(shard, read.key, cutoffOf(context, now));
-  const isHeld = records.isExpired && locks?.holdsExpiry(read.key, records.storedExpiresAt) === true;
+  records.find(shard, read.key, now);
+  const expiresAt = records.storedExpiresAt;
+  const hasExpired = expiresAt !== 0 && isExpired(expiresAt, cutoffOf(context, now));
+  const isHeld = hasExpired && locks?.holdsExpiry(read.key, expiresAt) === true;
   if (isHeld || locks?.blocks(keySpan(read.key), false, now) === true) {
     writeLocked(out);
-  } else if (records.version === 0) {
-    noteExpired(context, records.storedExpiresAt, now);
+  } else if (hasExpired || records.version === 0) {
+    noteExpired(context, expiresAt, now);
     writeStatus(out, Status.absent);
   } else {
     writeRecord(out, records.version, records.createVersion, records.value());

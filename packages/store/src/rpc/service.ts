@@ -291,14 +291,26 @@ export class RpcService implements BatchOwner {
     const now = this.#options.now();
     const bytesMax = this.#hitsFailpoint('read-page-cut') ? 0 : RESULT_BYTES_SOFT;
     const work = new ClientReadBatch(this, replica, connection, { head, body, at: from.at, bytesMax }, now);
+    const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
+    if (isServedHere && replica.machine.prefetcher.isActive)
+      this.#prefetch(replica, work, connection, head, from);
+    else this.#serve(replica, work, connection, head);
+  }
+
+  #prefetch(
+    replica: DataReplica,
+    work: ClientReadBatch,
+    connection: ClientConnection,
+    head: ReadHead,
+    reads: Reader,
+  ): void {
     const loaded = (): void => {
       if (this.#options.host.replica(head.gid) === replica) this.#serve(replica, work, connection, head);
       else work.refused({ kind: 'not-leader' });
       this.flush();
     };
-    const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
-    if (isServedHere && replica.machine.prefetcher.reads(body, from.at, head.count, loaded)) return;
-    this.#serve(replica, work, connection, head);
+    if (!replica.machine.prefetcher.reads(reads.bytes, reads.at, head.count, loaded))
+      this.#serve(replica, work, connection, head);
   }
 
   #serve(replica: Replica, work: ClientReadBatch, connection: ClientConnection, head: ReadHead): void {
