@@ -1,7 +1,7 @@
-import { compareBytes, Prng } from '@flotilla/base';
+import { compareBytes, Prng, Writer } from '@flotilla/base';
 import { Flag, limits, Op, type Read, ReadKind, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { bytes, command, Rig, sessionOf } from '../testing/rig.ts';
+import { bytes, command, Rig, read, sessionOf } from '../testing/rig.ts';
 
 interface Page {
   readonly keys: string[];
@@ -210,5 +210,14 @@ test('expiredBytesRead counts only gets of expired records', () => {
   for (const key of ['new', 'never']) rig.get(key);
   expect(rig.group.expiredBytesRead).toBe(0);
   rig.get('old');
+  expect(rig.group.expiredBytesRead).toBeGreaterThan(1_000);
+});
+
+test("expiredBytesRead counts a record that has expired only on the leader's clock", () => {
+  const rig = Rig.serving();
+  rig.run({ op: Op.put, key: bytes('old'), value: new Uint8Array(1_000), flags: Flag.ttl, ttl: 5 });
+  const expiry = { cutoff: rig.now + 5, awaited: 0 };
+  const get = read({ kind: ReadKind.get, key: bytes('old') });
+  rig.group.read(get, new Writer(), { clock: () => expiry.cutoff, isStale: false, expiry });
   expect(rig.group.expiredBytesRead).toBeGreaterThan(1_000);
 });

@@ -103,13 +103,14 @@ function executeGet(
     return;
   }
   records.find(shard, read.key, now);
-  const expiresAt = records.storedExpiresAt;
-  const hasExpired = expiresAt !== 0 && isExpired(expiresAt, cutoffOf(context, now));
-  const isHeld = hasExpired && locks?.holdsExpiry(read.key, expiresAt) === true;
+  // Computing the cutoff allocates, so only a record with a TTL pays for it.
+  if (records.expiresAt !== 0 && isExpired(records.expiresAt, cutoffOf(context, now)))
+    records.find(shard, read.key, cutoffOf(context, now));
+  const isHeld = records.isExpired && locks?.holdsExpiry(read.key, records.storedExpiresAt) === true;
   if (isHeld || locks?.blocks(keySpan(read.key), false, now) === true) {
     writeLocked(out);
-  } else if (hasExpired || records.version === 0) {
-    noteExpired(context, expiresAt, now);
+  } else if (records.version === 0) {
+    noteExpired(context, records.storedExpiresAt, now);
     writeStatus(out, Status.absent);
   } else {
     writeRecord(out, records.version, records.createVersion, records.value());
