@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { ApiCluster } from '../../packages/testkit/src/progress/api-cluster.ts';
 import { runProgress } from '../../packages/testkit/src/progress/progress-run.ts';
+import { Traffic } from '../../packages/testkit/src/progress/traffic.ts';
 
 const TIMEOUT_MS = 120_000;
 
@@ -18,4 +20,20 @@ test.each([
 test('a seed determines all events of its progress run', { timeout: TIMEOUT_MS }, async () => {
   const { counts } = await runProgress({ seed: 1 });
   expect((await runProgress({ seed: 1 })).counts).toEqual(counts);
+});
+
+// A refusal also counts as progress, so something must show that the actions can succeed.
+test('actions that do not conflict are not refused', { timeout: TIMEOUT_MS }, async () => {
+  const pairs = (['backup', 'move', 'double', 'join'] as const).map((name) => [name, 'compact'] as const);
+  const { failure, counts } = await runProgress({ seed: 1, pairs });
+  expect(failure?.report()).toBeUndefined();
+  expect(counts).toMatchObject({ pairs: 4, refusals: 0 });
+});
+
+test('a call that is stuck when the faults begin fails the run', () => {
+  const cluster = new ApiCluster(1, 2);
+  const traffic = new Traffic(cluster);
+  void traffic.call('a get', () => new Promise(() => {}));
+  cluster.sim.world.time.advance(1_000);
+  expect(() => traffic.beginFaults()).toThrow('a get took 1000 ms without any fault');
 });

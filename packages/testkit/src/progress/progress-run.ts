@@ -123,7 +123,7 @@ async function program(
   traffic.start('expiry', expiringRecord(cluster, cluster.client('c4', 'app').db));
   for (const pair of remaining) await pairs.run(pair, operators);
 
-  traffic.hasFaults = true;
+  traffic.beginFaults();
   planStorm(cluster.sim, 1, STORM_MS, stormKinds);
   await cluster.sleep(STORM_MS);
   cluster.sim.heal();

@@ -9,12 +9,18 @@ const CALL_MS_MAX = 900;
 /** One step of a client's work, repeated for the whole run. */
 export type Step = (traffic: Traffic, random: Prng) => Promise<void>;
 
+interface Call {
+  readonly what: string;
+  readonly startMs: number;
+}
+
 /** Repeats the clients' steps, and limits the duration of their calls until faults begin. */
 export class Traffic {
   calls = 0;
   longestMs = 0;
   /** Once set, calls may be slow or fail, which ends their step. Their results must still be right. */
-  hasFaults = false;
+  #hasFaults = false;
+  readonly #open = new Set<Call>();
   readonly #cluster: ApiCluster;
   readonly #loops: Promise<void>[] = [];
   #isStopped = false;
@@ -28,19 +34,38 @@ export class Traffic {
     this.#loops.push(loop.catch((error: Error) => this.#cluster.programs.end(error)));
   }
 
+  get hasFaults(): boolean {
+    return this.#hasFaults;
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#loops);
   }
 
-  async call<T>(what: string, call: () => Promise<T>): Promise<T> {
-    const startMs = this.#cluster.nowMs;
-    const result = await call();
-    this.calls++;
-    if (this.hasFaults) return result;
+  /** Also checks the calls that are still open, because the faults would excuse one that is already stuck. */
+  beginFaults(): void {
+    for (const call of this.#open) this.#checkDuration(call);
+    this.#hasFaults = true;
+  }
+
+  async call<T>(what: string, work: () => Promise<T>): Promise<T> {
+    const call = { what, startMs: this.#cluster.nowMs };
+    this.#open.add(call);
+    try {
+      const result = await work();
+      this.calls++;
+      if (!this.#hasFaults) this.#checkDuration(call);
+      return result;
+    } finally {
+      this.#open.delete(call);
+    }
+  }
+
+  #checkDuration({ what, startMs }: Call): void {
     const tookMs = Math.round(this.#cluster.nowMs - startMs);
     this.longestMs = Math.max(this.longestMs, tookMs);
-    if (tookMs <= CALL_MS_MAX) return result;
+    if (tookMs <= CALL_MS_MAX) return;
     throw new CheckFailure(
       'progress',
       `${what} took ${tookMs} ms without any fault; the limit is ${CALL_MS_MAX} ms`,
@@ -55,7 +80,7 @@ export class Traffic {
         if (!(error instanceof FlotillaError)) throw error;
         if (error instanceof PermissionDeniedError)
           throw new CheckFailure('access control', `a permitted call was denied: ${error.message}`);
-        if (!this.hasFaults)
+        if (!this.#hasFaults)
           throw new CheckFailure('progress', `a call failed without any fault: ${error.message}`);
       }
       await this.#cluster.sleep(50 + random.below(200));
