@@ -1,9 +1,9 @@
 import { statfs } from 'node:fs/promises';
+import { availableBytesOf } from './disk-space.ts';
 
 const FREE_BYTES_MIN = 1024 * 1024;
 
 /** LMDB crashes the process if it cannot create the first pages of its files. It reports a later lack of space. */
 export async function requireSpaceForEnvironment(directory: string): Promise<void> {
-  const { bavail, bsize } = await statfs(directory);
-  if (bavail * bsize < FREE_BYTES_MIN) throw new Error('the disk is full');
+  if (availableBytesOf(await statfs(directory)) < FREE_BYTES_MIN) throw new Error('the disk is full');
 }

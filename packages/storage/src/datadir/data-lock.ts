@@ -16,6 +16,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
+import { isOutOfSpace } from '../out-of-space.ts';
 import { DataDirectoryError } from './errors.ts';
 
 /**
@@ -176,7 +177,7 @@ function writeHolder(directory: string, holder: string): void {
   try {
     writeFileSync(holderPath(directory), holder, { mode: 0o600 });
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+    if (!isOutOfSpace(error)) throw error;
   }
 }
 

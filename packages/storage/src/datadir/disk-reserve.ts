@@ -4,6 +4,7 @@ import { appendFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reserveLimits, storageTuning } from '../limits.ts';
 import type { TableSpace } from '../lsm/ports.ts';
+import { isOutOfSpace } from '../out-of-space.ts';
 import { availableBytesOf, SampledDiskSpace } from './disk-space.ts';
 
 const FILE_NAME = 'reserve';
@@ -72,7 +73,7 @@ export class DiskReserve extends SampledDiskSpace implements SpaceRetry, TableSp
   }
 
   retry(writer: object, cause: unknown, bytes: number, again: () => void): boolean {
-    if ((cause as NodeJS.ErrnoException | undefined)?.code !== 'ENOSPC') return false;
+    if (!isOutOfSpace(cause)) return false;
     if (this.#release(bytes + reserveLimits.slackBytes, 0) > 0) setImmediate(again);
     else if (this.#isClosed) return false;
     else {

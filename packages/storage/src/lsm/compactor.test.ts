@@ -1,6 +1,6 @@
 import { must, Prng } from '@flotilla/base';
 import type { CompactionFailure, CompactionProgress } from '@flotilla/ports';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { bytes, Rig, recordsOf, tinyTuning } from './test-harness.ts';
 import { defaultLsmTuning } from './tuning.ts';
 
@@ -191,4 +191,22 @@ test('merges are behind when flushes succeed and they do not', () => {
     job.kind === 'merge' ? rig.time.soon(() => done({ kind: 'failed', message: 'EIO' })) : run(job, done);
   for (let at = 0; at < 4; at++) rig.write([[keyOf(at), NEW]]);
   expect(statsOf(rig)).toMatchObject({ isBehind: true });
+});
+
+test('a compaction of a store near its limit of runs does not hold up flushes until it ends', () => {
+  const rig = overwritten();
+  const run = rig.disk.run.bind(rig.disk);
+  const failing = vi.spyOn(rig.disk, 'run').mockImplementation((job, done) => {
+    if (job.kind !== 'merge') run(job, done);
+    else rig.time.soon(() => done({ kind: 'failed', message: 'EIO' }));
+  });
+  while (rig.store.stats().runs < tinyTuning.runsMax - 1) rig.write([[keyOf(COUNT - 1), NEW]]);
+  failing.mockRestore();
+  // A failure that is still on its way would end the compaction.
+  rig.time.advance(1);
+  const { progress, until, finish } = start(rig);
+  until(() => progress.at(-1)?.phase === 'copying');
+  for (const at of [0, 1]) rig.write([[keyOf(at), NEW]]);
+  expect(statsOf(rig).debtBytes).toBeGreaterThan(rig.store.stats().tableBytes / 2);
+  expect(finish()).toBeUndefined();
 });

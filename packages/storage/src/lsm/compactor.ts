@@ -16,8 +16,6 @@ import { statsOf } from './tree/version-stats.ts';
 import type { LsmTuning } from './tuning.ts';
 
 const POLL_MS = 50;
-/** Node.js begins the message of a failed system call with its code. */
-const NO_SPACE = /^(ENOSPC|EDQUOT)\b/;
 
 export interface CompactorOptions {
   readonly tree: Tree;
@@ -35,6 +33,7 @@ interface Compaction {
   readonly formerFailure: JobMeter['lastFailure'];
   readonly formerMergedBytes: number;
   timer?: TimerId;
+  isFlushed?: boolean;
   merge?: FullMerge;
   total: number;
   /** Set when the merge has ended: the replaced tables whose files still exist. */
@@ -87,7 +86,11 @@ export class TreeCompactor implements StateCompactor {
     const run: Compaction = { onProgress, done, ...former, total: 0 };
     this.#running = run;
     this.#poll(run);
-    if (this.#running === run) whenDurable(() => this.#running === run && this.#merge(run));
+    if (this.#running !== run) return;
+    whenDurable(() => {
+      run.isFlushed = true;
+      if (this.#running === run) this.#poll(run);
+    });
   }
 
   /** Ends a compaction that cannot continue, without waiting for its timer. */
@@ -95,14 +98,15 @@ export class TreeCompactor implements StateCompactor {
     if (this.#running !== undefined) this.#poll(this.#running);
   }
 
-  #merge(run: Compaction): void {
-    const { tree } = this.#options;
+  /** A full merge keeps its runs until it ends, so it starts only if that leaves room for the flushes of that time. */
+  #mergeIfDue(run: Compaction): void {
+    const { tree, tuning } = this.#options;
+    if (run.isFlushed !== true || run.merge !== undefined || isCrowded(tree.version, tuning)) return;
     run.merge = tree.mergeAll(() => {
       run.replaced = tree.unusedFiles();
       if (this.#running === run) this.#poll(run);
     });
     run.total = run.merge.remainingBytes(tree.version);
-    this.#poll(run);
   }
 
   #poll(run: Compaction): void {
@@ -114,6 +118,7 @@ export class TreeCompactor implements StateCompactor {
     }
     const failure = this.#failure(run);
     if (failure === undefined) {
+      this.#mergeIfDue(run);
       run.timer = timers.set(POLL_MS, () => this.#poll(run));
       run.onProgress(this.#progress(run));
       if (run.replaced?.length !== 0 || this.#running !== run) return;
@@ -147,8 +152,8 @@ export class TreeCompactor implements StateCompactor {
         message: 'its state can no longer be written. Check its log and its disk',
       };
     if (jobs.lastFailure === undefined || jobs.lastFailure === formerFailure) return undefined;
-    const { message } = jobs.lastFailure;
-    if (!NO_SPACE.test(message))
+    const { message, isDiskFull } = jobs.lastFailure;
+    if (isDiskFull !== true)
       return { kind: 'compaction-failed', message: `${message}. Check its disk, and try again` };
     return {
       kind: 'no-space',

@@ -7,7 +7,7 @@ export class JobMeter implements JobRunner {
   readonly writtenBytes = { flush: 0, merge: 0, remove: 0 };
   readonly failures = { flush: 0, merge: 0, remove: 0 };
   /** A new object for every failure. */
-  lastFailure: { readonly job: keyof JobMeter['failures']; readonly message: string } | undefined;
+  lastFailure: Extract<JobResult, { kind: 'failed' }> | undefined;
   readonly #runner: JobRunner;
 
   constructor(runner: JobRunner) {
@@ -20,7 +20,7 @@ export class JobMeter implements JobRunner {
       if (result.kind === 'done') this.writtenBytes[name] += result.written?.info.bytes ?? 0;
       if (result.kind === 'failed') {
         this.failures[name]++;
-        this.lastFailure = { job: name, message: result.message };
+        this.lastFailure = { ...result };
       }
       done(result);
     });

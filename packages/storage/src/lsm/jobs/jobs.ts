@@ -1,5 +1,7 @@
 /** The background work on table files. Jobs and their results are plain data, so they can pass between threads. */
+
 import type { KeyRange } from '../../key-range.ts';
+import { isOutOfSpace } from '../../out-of-space.ts';
 import type { TableFiles } from '../ports.ts';
 import { EntryCursor, TOMBSTONE } from '../table/entries.ts';
 import type { TableIdentity } from '../table/format.ts';
@@ -87,9 +89,9 @@ export function runJob(files: TableFiles, job: Job): JobResult {
         table: error.table,
         message: error.message,
       };
-    const { syscall, code, message } = error as NodeJS.ErrnoException;
+    const { syscall, message } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
-    const isDiskFull = code === 'ENOSPC';
+    const isDiskFull = isOutOfSpace(error);
     // The partial file holds the last free space, which the log may need.
     if (isDiskFull && job.kind !== 'remove')
       runJob(files, { kind: 'remove', numbers: [job.identity.number] });
