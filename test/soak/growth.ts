@@ -10,10 +10,13 @@ export function periodMinima(samples: readonly number[]): number[] {
   );
 }
 
-/** Whether every step adds at least a tenth of the allowance, and all of them together exceed it. */
+/**
+ * Whether every step adds at least a tenth of the allowance, and the rate would exceed the allowance over all steps. The
+ * rate leaves out the largest step, because a burst that exceeds all earlier ones raises resident memory once.
+ */
 export function growsSteadily(minima: readonly number[], allowance: number): boolean {
   const steps = minima.slice(1).map((value, at) => value - (minima[at] as number));
-  return (
-    steps.every((step) => step >= allowance / 10) && steps.reduce((sum, step) => sum + step, 0) > allowance
-  );
+  const usual = steps.toSorted((left, right) => left - right).slice(0, -1);
+  const rate = usual.reduce((sum, step) => sum + step, 0) / usual.length;
+  return steps.every((step) => step >= allowance / 10) && rate * steps.length > allowance;
 }
