@@ -7,13 +7,16 @@ import type { Measurement, Timing } from './load.ts';
 /** One operation. It calls `restartClock` to exclude its work so far from its latency. */
 export type Step = (random: RandomInt, restartClock: () => void) => Promise<unknown>;
 
+/** A measurement that repeated the keys of the previous one would find them in the caches. */
+let lastSeed = 0;
+
 /** Unlike `flotilla bench`, ignores operations that complete after the end, and stops at the first error. */
 export async function closedLoop(callers: number, timing: Timing, step: Step): Promise<Measurement> {
   const begin = performance.now() + timing.warmupSeconds * 1000;
   const end = begin + timing.seconds * 1000;
   const latencies = new Latencies();
-  const caller = async (_: unknown, number: number): Promise<number> => {
-    const random = seededRandom(number + 1);
+  const caller = async (): Promise<number> => {
+    const random = seededRandom(++lastSeed);
     let startedAt = performance.now();
     const restartClock = (): void => {
       startedAt = performance.now();
