@@ -58,8 +58,9 @@ function filesOf({ directory }: Application, name: string): ReadonlyMap<string, 
 /** Compiles `body` as an ES module and as CommonJS, without Node's own type declarations. */
 async function compile(application: Application, body: string): Promise<void> {
   const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: [] };
-  application.write('tsconfig.json', JSON.stringify({ compilerOptions }));
-  for (const name of ['program.mts', 'program.cts']) application.write(name, body);
+  const files = ['program.mts', 'program.cts'];
+  application.write('tsconfig.json', JSON.stringify({ compilerOptions, files }));
+  for (const name of files) application.write(name, body);
   await application.run(process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc'));
 }
 
