@@ -92,11 +92,18 @@ export const allBounds: readonly Bounds[] = [
     about: 'a page corrupted in transit, detectable only by the digest',
     corruptions: 1,
     programs: [[x1]],
+    // The corrupt item gets a matching hash, so that it passes the check of single items.
     patches: [
       {
         file: 'packages/kv/src/moves/staged-items.ts',
         find: 'if (!matchesHash(hasher, from.bytes.subarray(nameAt, from.at))) return undefined;',
-        replace: '',
+        replace: `const sealed = sealItem(hasher, from.bytes.slice(nameAt, from.at), nameBytes);
+          return { kind, name, stored: sealed, revision: itemRevision(kind, sealed) };`,
+      },
+      {
+        file: 'packages/kv/src/moves/staged-items.ts',
+        find: 'itemRevision, matchesHash }',
+        replace: 'itemRevision, sealItem }',
       },
     ],
   },
