@@ -111,7 +111,8 @@ async function program(
   if (!isRestoring) await setup.db.putMany(ballast());
   if (isRestoring || !supports(clusterFormat(cluster.config), 'transactions')) {
     await pairs.run(remaining.shift() as Pair, [setup, cluster.client('other')]);
-    await pairs.run(['finalize', 'rebalance'], [setup, setup]);
+    // This finalization must succeed, so its partner starts no move.
+    await pairs.run(['finalize', 'compact'], [setup, setup]);
   }
   await addUsers(setup.db);
   await setup.db.close();
