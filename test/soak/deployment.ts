@@ -21,7 +21,7 @@ export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
 /** Four stores and a gateway with default settings, run from packages that are installed outside the checkout. */
 export class Deployment {
   /** The installed client library. */
-  readonly library: typeof Client;
+  readonly clientModule: typeof Client;
   readonly #application: Application;
   readonly #firstPort: number;
   readonly #running = new Map<ServerName, Running>();
@@ -35,7 +35,7 @@ export class Deployment {
     onFailure: (error: Error) => void,
   ) {
     this.#application = application;
-    this.library = library;
+    this.clientModule = library;
     this.#firstPort = firstPort;
     this.#onFailure = onFailure;
   }
@@ -77,7 +77,7 @@ export class Deployment {
   }
 
   connect(): Promise<Client.Db> {
-    return this.library.connect({ endpoints: STORES.map((id) => this.addressOf(id)) });
+    return this.clientModule.connect({ endpoints: STORES.map((id) => this.addressOf(id)) });
   }
 
   /** Runs the installed command, and rejects unless it exits with 0. */
