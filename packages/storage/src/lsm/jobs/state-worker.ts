@@ -6,7 +6,7 @@ import { type Job, runJob } from './jobs.ts';
 const files = new DirectoryFiles(workerData as string);
 parentPort?.on('message', (job: Job) => {
   const result = runJob(files, job);
-  // Frees the buffer now. This thread allocates so little that its next garbage collection can be hours away.
+  // Frees the buffer now. This thread allocates so little that it rarely collects garbage.
   if (job.kind === 'write') job.entries.buffer.transfer(0);
   parentPort?.postMessage(result);
 });
