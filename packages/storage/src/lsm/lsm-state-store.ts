@@ -52,7 +52,7 @@ export class LsmStateStore extends TableStateStore {
   }
 
   get isCold(): boolean {
-    return this.#file.tree.version.length > 0 && this.#pageCache?.isCold === true;
+    return this.#file.tree.version.length > 0 && this.#pageCache?.isCold(this.#file.lookups) === true;
   }
 
   prefetch(keys: readonly Uint8Array[], done: () => void): boolean {
@@ -90,6 +90,7 @@ export class LsmStateStore extends TableStateStore {
 class TreeFile implements StateFile {
   readonly tree: Tree;
   readonly prefetcher: Prefetcher | undefined;
+  lookups = 0;
   readonly #options: LsmOptions;
   readonly #readers: TableReaders;
   readonly #reader: TreeReader;
@@ -115,6 +116,7 @@ class TreeFile implements StateFile {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    this.lookups++;
     return this.#reader.get(this.tree.version, key);
   }
 

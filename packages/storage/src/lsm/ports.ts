@@ -33,8 +33,8 @@ export interface BlockPlace {
 
 /** The cache through which table files are read. */
 export interface PageCache {
-  /** True while reads often miss it. */
-  readonly isCold: boolean;
+  /** True while lookups often miss it. `lookups` counts those since the start. */
+  isCold(lookups: number): boolean;
   readonly parallelLoadsMax: number;
   /** Calls `done` later, once the block is cached or cannot be. */
   load(block: BlockPlace, done: () => void): void;

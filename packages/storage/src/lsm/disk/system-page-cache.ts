@@ -6,6 +6,11 @@ import { tablePath } from './directory-files.ts';
 const SAMPLE_MS = 20;
 /** Lookups count as cold while the process reads this fast from the disk: one block per millisecond. */
 const COLD_BYTES_PER_MS = 4_096;
+/**
+ * It must also read this much per lookup, which means that about one lookup in eight misses. A prefetch costs much more
+ * than a lookup that hits, so rarer misses are cheaper to wait for.
+ */
+const COLD_BYTES_PER_LOOKUP = 1_024;
 /** So that the disk need not be read at every moment. */
 const COLD_MS = 500;
 /** Threads of Node's pool that stay free for the log and the catalog. */
@@ -22,6 +27,7 @@ export class SystemPageCache implements PageCache {
   readonly #discarded = new Uint8Array(DISCARD_BYTES);
   #sampledAtMs = performance.now();
   #readBytes = diskReadBytes();
+  #lookups = 0;
   /** Nothing is known before the first lookups, and a store often starts with an empty page cache. */
   #coldUntilMs: number | undefined;
 
@@ -29,14 +35,16 @@ export class SystemPageCache implements PageCache {
     this.#directory = directory;
   }
 
-  get isCold(): boolean {
+  isCold(lookups: number): boolean {
     const now = performance.now();
     this.#coldUntilMs ??= now + COLD_MS;
     if (now - this.#sampledAtMs >= SAMPLE_MS) {
       const readBytes = diskReadBytes();
       // After a pause, the bytes belong to the batch before it.
       const ms = Math.min(now - this.#sampledAtMs, COLD_MS);
-      if (readBytes - this.#readBytes >= COLD_BYTES_PER_MS * ms) this.#coldUntilMs = now + COLD_MS;
+      const coldBytes = Math.max(COLD_BYTES_PER_MS * ms, COLD_BYTES_PER_LOOKUP * (lookups - this.#lookups));
+      if (readBytes - this.#readBytes >= coldBytes) this.#coldUntilMs = now + COLD_MS;
+      this.#lookups = lookups;
       this.#sampledAtMs = now;
       this.#readBytes = readBytes;
     }

@@ -19,7 +19,7 @@ function coldStore() {
       loaded.add(`${number}/${offset}`);
       done();
     });
-  rig.pageCache = { isCold: true, parallelLoadsMax: 3, load };
+  rig.pageCache = { isCold: () => true, parallelLoadsMax: 3, load };
   rig.write(Array.from({ length: 300 }, (_, at) => [keyOf(at), 'old']));
   rig.write(Array.from({ length: 30 }, (_, at) => [keyOf(14 * at), 'new']));
   rig.reopen();

@@ -78,7 +78,7 @@ export class TableDisk implements StateDisk {
       loadMsMax === undefined
         ? undefined
         : {
-            isCold: true,
+            isCold: () => true,
             parallelLoadsMax: 4,
             load: (_, done) => timers.set(random.unit() * loadMsMax, done),
           };
