@@ -28,11 +28,15 @@ export class FlushSource {
   /** Continues the current table, and returns its entries once it is full or the memtable has ended. */
   copy(keysMax: number): Uint8Array<ArrayBuffer> | undefined {
     const turnEnd = this.#end + keysMax * BYTES_PER_KEY_MAX;
-    for (let keys = 0; !this.isDone && this.#end < this.#tableBytes; keys++) {
+    for (let keys = 0; !this.isDone; keys++) {
       if (keys === keysMax || this.#end >= turnEnd) return undefined;
       const key = this.#memtable.key(this.#item);
       const value = this.#memtable.value(this.#item);
-      this.#reserve(ENTRY_HEADER_BYTES_MAX + key.length + (value?.length ?? 0));
+      const bytes = ENTRY_HEADER_BYTES_MAX + key.length + (value?.length ?? 0);
+      // The pages of the buffer take no memory until they are written.
+      if (this.#end === 0)
+        this.#buffer = new Uint8Array(bytes + Math.min(this.#memtable.bytes, this.#tableBytes));
+      else if (this.#end + bytes > this.#buffer.length) break;
       this.#end = putEntry(this.#buffer, this.#end, key, key.length, 0, value);
       this.#item = this.#next();
     }
@@ -40,15 +44,5 @@ export class FlushSource {
     this.#buffer = new Uint8Array(0);
     this.#end = 0;
     return entries;
-  }
-
-  /** The first allocation usually suffices. Its pages take no memory until they are written. */
-  #reserve(bytes: number): void {
-    if (this.#end + bytes <= this.#buffer.length) return;
-    const grown = new Uint8Array(
-      Math.max(this.#end, Math.min(this.#memtable.bytes, this.#tableBytes)) + 2 * bytes,
-    );
-    grown.set(this.#buffer.subarray(0, this.#end));
-    this.#buffer = grown;
   }
 }
