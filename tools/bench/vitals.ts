@@ -45,3 +45,8 @@ export function evictFromPageCache(directory: string): void {
   for (const file of filesIn(directory))
     execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0', 'status=none']);
 }
+
+/** Bytes that a process has read from the disk rather than from the page cache. */
+export function diskReadBytes(pid: number): number {
+  return Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
+}

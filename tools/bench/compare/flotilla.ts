@@ -11,7 +11,7 @@ import { pause } from '../../../test/process/harness/waits.ts';
 import { closedLoop, type Step } from '../closed-loop.ts';
 import type { Load, Measurement, Timing } from '../load.ts';
 import { progress } from '../program.ts';
-import { processorMs } from '../vitals.ts';
+import { diskReadBytes, processorMs } from '../vitals.ts';
 
 /** Starts, fills and measures a local cluster of any checkout, through the client of that checkout. */
 
@@ -38,6 +38,8 @@ export interface LocalCluster {
 export interface StoreMeasurement extends Measurement {
   /** CPU time of the store that used the most, per operation of the whole cluster. */
   readonly busiestUs: number;
+  /** What all stores read from the disk. More than a few MiB means that the page cache has lost part of the data. */
+  readonly diskReadMib: number;
 }
 
 /** Runs a cluster in `directory`, which may hold the data of an earlier run with the same layout. */
@@ -105,14 +107,21 @@ function stepOf(db: Db, { workload, keys, valueBytes }: Load): Step {
   }
 }
 
-/** Returns the cores that the busiest store used during the measurement. */
-async function busiestCores(stores: readonly DevStore[], timing: Timing): Promise<number> {
+/** What the stores used during the measurement. `cores` is that of the busiest store. */
+async function usageOf(
+  stores: readonly DevStore[],
+  timing: Timing,
+): Promise<{ cores: number; readBytes: number }> {
+  const readBytes = (): number => stores.reduce((sum, { pid }) => sum + diskReadBytes(pid), 0);
   await pause(timing.warmupSeconds * 1000);
-  const startedAt = performance.now();
+  const [startedAt, readBefore] = [performance.now(), readBytes()];
   const before = stores.map(({ pid }) => processorMs(pid));
   await pause(timing.seconds * 1000);
   const usedMs = stores.map(({ pid }, at) => processorMs(pid) - (before[at] as number));
-  return Math.max(...usedMs) / (performance.now() - startedAt);
+  return {
+    cores: Math.max(...usedMs) / (performance.now() - startedAt),
+    readBytes: readBytes() - readBefore,
+  };
 }
 
 export async function measure(
@@ -120,9 +129,9 @@ export async function measure(
   load: Load,
   timing: Timing,
 ): Promise<StoreMeasurement> {
-  const [found, cores] = await Promise.all([
+  const [found, { cores, readBytes }] = await Promise.all([
     closedLoop(load.callers, timing, stepOf(db, load)),
-    busiestCores(stores, timing),
+    usageOf(stores, timing),
   ]);
-  return { ...found, busiestUs: (1e6 * cores) / found.opsPerSecond };
+  return { ...found, busiestUs: (1e6 * cores) / found.opsPerSecond, diskReadMib: readBytes / 2 ** 20 };
 }

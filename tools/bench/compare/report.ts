@@ -5,7 +5,7 @@ import { ratioCells, ratioTitles } from '../ratios.ts';
 import type { StoreMeasurement } from './flotilla.ts';
 import type { Case, Row } from './rows.ts';
 
-/** etcd's CPU time is not measured. */
+/** etcd's use of CPU and disk is not measured. */
 export type Found = Measurement & Partial<StoreMeasurement>;
 export type Round = ReadonlyMap<Case, Found>;
 
@@ -22,11 +22,12 @@ const formats: Readonly<Record<Row['field'] | 'maxMs', (value: number) => string
 
 export function describe({ subject, load }: Case, found: Found): string {
   const cpu = found.busiestUs === undefined ? '' : `, busiest store ${formats.busiestUs(found.busiestUs)}/op`;
+  const disk = found.diskReadMib === undefined ? '' : `, ${Math.round(found.diskReadMib)} MiB read from disk`;
   const latencies = (['p50Ms', 'p99Ms', 'maxMs'] as const).map(
     (field) => `${field.slice(0, 3)} ${formats[field](found[field])}`,
   );
   const rate = formats.opsPerSecond(found.opsPerSecond);
-  return `${subject.name}, ${load.workload} x ${load.callers}: ${rate}, ${latencies.join(', ')}${cpu}`;
+  return `${subject.name}, ${load.workload} x ${load.callers}: ${rate}, ${latencies.join(', ')}${cpu}${disk}`;
 }
 
 /** Divides within each round, because machine speed varies between rounds. */
