@@ -13,9 +13,10 @@ import type { SimulationOptions } from './simulation-input.ts';
 const BUDGET_MS = 60_000;
 const ACTIONS_MAX = 10;
 
+/** The first failure needs load, so its runs are slow. Its shrinking ends as soon as it has few enough actions. */
 const planted = [
-  ['a client that retries an indeterminate write as a new write', 'blind-retry'],
-  ['a disk that is wiped on restart', 'disk-blank'],
+  ['a client that retries an indeterminate write as a new write', 'blind-retry', ACTIONS_MAX],
+  ['a disk that is wiped on restart', 'disk-blank', -1],
 ] as const;
 
 function firstFailure(sabotage: SimulationOptions['sabotage']): [SimulationOptions, SimulationResult] {
@@ -29,7 +30,7 @@ function firstFailure(sabotage: SimulationOptions['sabotage']): [SimulationOptio
 
 test.each(planted)(
   `%s is replayed by the command that is printed, and shrinks to ${ACTIONS_MAX} fault actions at most`,
-  (_title, sabotage) => {
+  (_title, sabotage, enoughActions) => {
     const [options, failed] = firstFailure(sabotage);
     const text = report(options, failed);
     const command = /^replay: npm run sim -- (.+)$/m.exec(text)?.[1] ?? '';
@@ -42,8 +43,16 @@ test.each(planted)(
     expect(again.hash).toBe(failed.hash);
 
     // CPU time, so that other tests on the machine do not use up the budget.
-    const nowMs = (): number => process.threadCpuUsage().user / 1000;
-    const shrunk = shrink({ ...options, sabotage }, { budgetMs: BUDGET_MS, nowMs, run: runOnce });
+    let skippedMs = 0;
+    const nowMs = (): number => skippedMs + process.threadCpuUsage().user / 1000;
+    const run = (candidate: SimulationOptions): SimulationResult => {
+      const result = runOnce(candidate);
+      const actions = result.schedule.founding.length + result.schedule.faults.length;
+      if (result.failure?.checker === failed.failure?.checker && actions <= enoughActions)
+        skippedMs = BUDGET_MS;
+      return result;
+    };
+    const shrunk = shrink({ ...options, sabotage }, { budgetMs: BUDGET_MS, nowMs, run });
     if (shrunk === undefined) return expect.unreachable('it fails');
     const { checker = '', message = '' } = shrunk.result.failure ?? {};
     expect(checker).toBe(failed.failure?.checker);
