@@ -26,8 +26,8 @@ const native = {
   execArgv: conditions.map((name) => `--conditions=${name}`),
 };
 // Files without I/O share workers, because loading and optimizing the code takes longer than most of their
-// tests. Simulations allocate much, and a large young generation saves a tenth of their time.
-const pure = { ...native, isolate: false, execArgv: [...native.execArgv, '--min-semi-space-size=32'] };
+// tests.
+const pure = { ...native, isolate: false };
 // Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
 const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
 const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
