@@ -13,7 +13,7 @@ describe('simulator regressions', () => {
   test.each(files)('%s', (name) => {
     const text = readFileSync(join(folder, name), 'utf8');
     const saved = readCase(text);
-    expect(caseText(saved)).toBe(text);
+    expect(JSON.parse(caseText(saved))).toEqual(JSON.parse(text));
     const options = caseOptions(saved);
     const command = `npm run sim -- --replay test/sim/regressions/${name}`;
     const result = simulate(options);

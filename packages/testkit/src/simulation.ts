@@ -216,6 +216,8 @@ class Simulation {
       for (const store of this.#cluster.stores) store.formatMax = upgradeFrom;
     }
     if (this.#schedule.founding.length > 0) this.#injectBootstrapFaults();
+    // Self-repair counts downtime from the first config on, so its checker must too.
+    if (replaceAfterMs !== undefined) this.#repairs = new RepairChecker(this.#cluster, replaceAfterMs);
     this.#cluster.bootstrap();
     if (this.#options.movesMs !== undefined) {
       this.#setPolicy();
@@ -225,7 +227,8 @@ class Simulation {
     this.#startLoad();
     if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
-    if (replaceAfterMs !== undefined) this.#startRepair(replaceAfterMs);
+    if (replaceAfterMs !== undefined)
+      this.#startOperator('resizer', RESIZE_INTERVAL_MS, resizer(replaceAfterMs));
     if (learnersMax !== undefined)
       this.#startOperator('sites', LEARNERS_INTERVAL_MS, learnerPlacer(learnersMax));
     if (world.links.regions !== undefined) this.#startPlacement();
@@ -390,11 +393,6 @@ class Simulation {
       SHUFFLE_INTERVAL_FACTOR * movesMs,
       slowed(shuffler(MOVING_GROUPS_MIN, MOVING_GROUPS_MAX)),
     );
-  }
-
-  #startRepair(replaceAfterMs: number): void {
-    this.#repairs = new RepairChecker(this.#cluster, replaceAfterMs);
-    this.#startOperator('resizer', RESIZE_INTERVAL_MS, resizer(replaceAfterMs));
   }
 
   #startPlacement(): void {
