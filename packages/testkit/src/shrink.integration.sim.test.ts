@@ -43,13 +43,12 @@ test.each(planted)(
     expect(again.hash).toBe(failed.hash);
 
     // CPU time, so that other tests on the machine do not use up the budget.
-    let skippedMs = 0;
-    const nowMs = (): number => skippedMs + process.threadCpuUsage().user / 1000;
+    let isEnough = false;
+    const nowMs = (): number => (isEnough ? Number.POSITIVE_INFINITY : process.threadCpuUsage().user / 1000);
     const run = (candidate: SimulationOptions): SimulationResult => {
       const result = runOnce(candidate);
       const actions = result.schedule.founding.length + result.schedule.faults.length;
-      if (result.failure?.checker === failed.failure?.checker && actions <= enoughActions)
-        skippedMs = BUDGET_MS;
+      isEnough ||= result.failure?.checker === failed.failure?.checker && actions <= enoughActions;
       return result;
     };
     const shrunk = shrink({ ...options, sabotage }, { budgetMs: BUDGET_MS, nowMs, run });

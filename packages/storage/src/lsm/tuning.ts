@@ -9,7 +9,7 @@ export interface TableShape {
   readonly blockEntriesMax: number;
   /** The blocks of a section share one index and one filter, which are read and cached together. */
   readonly sectionBlocks: number;
-  /** A flush or merge ends a table once it has reached this size. */
+  /** A flush or merge ends a table at about this size. */
   readonly tableBytes: number;
   /** Keys that differ in this many leading bytes belong to different owners, and never share a block or a slice. */
   readonly ownerPrefixBytes: number;
