@@ -1,5 +1,5 @@
 /** The samples are divided into this many periods. The first is the warm-up. */
-const PERIODS = 5;
+export const PERIODS = 5;
 
 /** The lowest sample of each period after the warm-up. Bursts and garbage raise the peaks, but only a leak raises these. */
 export function periodMinima(samples: readonly number[]): number[] {

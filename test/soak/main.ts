@@ -14,6 +14,7 @@ import { endAll } from '../process/harness/running.ts';
 import { applicationActivities } from './application-activities.ts';
 import type { Activity, Context } from './context.ts';
 import { Deployment, SERVERS, STORES } from './deployment.ts';
+import { PERIODS } from './growth.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
@@ -78,6 +79,8 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
       const [name, activity] = left.splice(schedule.below(left.length), 1)[0] as [string, Activity];
       await run(name, activity);
       const pauseMs = schedule.below(round === 0 ? PAUSE_MS_MAX.firstRound : PAUSE_MS_MAX.later);
+      // Resident memory takes several rounds to reach its peak, which must happen within the warm-up.
+      if (elapsedMs() < durationMs / PERIODS) continue;
       await Promise.race([sleep(Math.max(0, Math.min(pauseMs, durationMs - elapsedMs()))), failure.promise]);
     }
     if (round === 0) await run('backup and doubling', backupAndDoubling);
