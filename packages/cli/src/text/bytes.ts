@@ -1,3 +1,4 @@
+import { plainBytes } from '@flotilla/base';
 import type { KeyRecord } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
@@ -7,7 +8,6 @@ import { CommandFailure } from '../failure.ts';
  */
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const encoder = new TextEncoder();
 
 /** Returns undefined for invalid UTF-8. */
 function textOf(bytes: Uint8Array): string | undefined {
@@ -36,7 +36,8 @@ export function bytesOfText(text: string, what: string): Uint8Array {
   if (!text.isWellFormed()) {
     throw new CommandFailure(`${what} contains a lone surrogate, which UTF-8 cannot encode: use hexadecimal`);
   }
-  return encoder.encode(text);
+  // Unlike TextEncoder, this takes small arrays from a pool, which is several times faster.
+  return plainBytes(Buffer.from(text));
 }
 
 /**

@@ -3,7 +3,7 @@ import { parse } from 'csv-parse/sync';
 import { CommandFailure } from '../failure.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import { type FieldOptions, knownFields, type LoadRecord, quoted, recordOf } from './record.ts';
-import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entry, malformedInput, peek } from './source.ts';
+import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, malformedInput, peek } from './source.ts';
 
 /** Reads CSV and TSV. The header row determines the delimiter. Cells are never converted. */
 
@@ -125,7 +125,7 @@ export async function* readCsv(
   chunks: Chunks,
   firstLine: number,
   options: FieldOptions,
-): AsyncGenerator<Entry> {
+): Entries {
   const found = await findHeader(chunks, firstLine, options);
   if (found === undefined) return;
   const { header, line: headerLine, rest } = found;
@@ -143,11 +143,13 @@ export async function* readCsv(
   let nextLine = headerLine;
   let rowBytes = 0;
 
-  async function* entriesOf(chunk?: Uint8Array): AsyncGenerator<Entry> {
-    const error = await new Promise<unknown>((resolve) => {
+  const parse = (chunk?: Uint8Array): Promise<unknown> =>
+    new Promise((resolve) => {
       if (chunk === undefined) parser.end(resolve as () => void);
       else parser.write(chunk, resolve);
     });
+
+  function* entriesOf(error: unknown, chunk?: Uint8Array): Generator<Entry> {
     rowBytes = rows.length > 0 ? 0 : rowBytes + (chunk?.length ?? 0);
     for (const { record: cells, raw } of rows.splice(0)) {
       const line = nextLine;
@@ -167,8 +169,8 @@ export async function* readCsv(
       );
     }
   }
-  for await (const chunk of rest) yield* entriesOf(chunk);
-  yield* entriesOf();
+  for await (const chunk of rest) yield entriesOf(await parse(chunk), chunk);
+  yield entriesOf(await parse());
 }
 
 /** Concatenated files repeat their header. After a byte order mark, the parser keeps the quotes of a cell. */

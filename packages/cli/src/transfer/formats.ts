@@ -3,9 +3,9 @@ import { headerOf, readCsv } from './csv.ts';
 import { decodeInput } from './decode.ts';
 import { readJsonDocument } from './json-document.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
-import { NOT_UTF8, readLines } from './line-reader.ts';
+import { type Line, NOT_UTF8, readLinesByChunk } from './line-reader.ts';
 import type { FieldOptions } from './record.ts';
-import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entry, peek } from './source.ts';
+import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, peek } from './source.ts';
 
 /** Detects the format of the input and reads its records. */
 
@@ -37,16 +37,17 @@ async function* readJsonLines(
   firstLine: number,
   dialect: Dialect,
   options: FieldOptions,
-): AsyncGenerator<Entry> {
-  for await (const { number, text, fault } of readLines(chunks)) {
-    if (text?.trim() === '') continue;
+): Entries {
+  const entryOf = ({ number, text, fault }: Line): Entry => {
     const line = firstLine + number - 1;
     const parse: Entry['parse'] = () => {
       if (text !== undefined) return parseJsonRecord(text, dialect, options);
       throw new CommandFailure(fault === NOT_UTF8 ? ENCODING_ADVICE : fault);
     };
-    yield { line, nextLine: line + 1, parse };
-  }
+    return { line, nextLine: line + 1, parse };
+  };
+  for await (const lines of readLinesByChunk(chunks))
+    yield lines.filter(({ text }) => text?.trim() !== '').map(entryOf);
 }
 
 function isTable(start: string, options: InputOptions): boolean {
@@ -56,7 +57,7 @@ function isTable(start: string, options: InputOptions): boolean {
   return headerOf(start.split(/[\r\n]/, 1)[0] as string, options) !== undefined;
 }
 
-export async function* readEntries(chunks: Chunks, options: InputOptions): AsyncGenerator<Entry> {
+export async function* readEntries(chunks: Chunks, options: InputOptions): Entries {
   const { head, from } = await peek(decodeInput(chunks, options.encoding), hasFirstLine);
   const banner = NPM_BANNER.exec(head.toString('latin1', 0, HEAD_BYTES_MAX))?.[0] ?? '';
   if (banner !== '') options.warn('the npm banner at the start is ignored; npm run --silent omits it');

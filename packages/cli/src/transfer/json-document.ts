@@ -3,7 +3,7 @@ import { CommandFailure } from '../failure.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import type { FieldOptions } from './record.ts';
-import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entry, malformedInput } from './source.ts';
+import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, malformedInput } from './source.ts';
 
 /**
  * Reads a sequence of JSON values, each an array of records, an etcd response or a single record. The
@@ -146,13 +146,13 @@ export async function* readJsonDocument(
   firstLine: number,
   dialect: Dialect,
   options: FieldOptions,
-): AsyncGenerator<Entry> {
+): Entries {
   const splitter = new Splitter(firstLine, dialect, options);
   function* entriesOf(chunk?: Uint8Array): Generator<Entry> {
     const failure = splitter.write(chunk);
     yield* splitter.entries.splice(0);
     if (failure !== undefined) throw failure;
   }
-  for await (const chunk of chunks) yield* entriesOf(chunk);
-  yield* entriesOf();
+  for await (const chunk of chunks) yield entriesOf(chunk);
+  yield entriesOf();
 }

@@ -16,10 +16,15 @@ export const NOT_UTF8 = 'not UTF-8';
 const NEWLINE = 10;
 const RETURN = 13;
 
-export async function* readLines(
+export async function* readLines(chunks: AsyncIterable<Uint8Array>, lineBytesMax?: number): AsyncGenerator<Line> {
+  for await (const lines of readLinesByChunk(chunks, lineBytesMax)) yield* lines;
+}
+
+/** Yields the lines that end in each chunk. */
+export async function* readLinesByChunk(
   chunks: AsyncIterable<Uint8Array>,
   lineBytesMax: number = LINE_BYTES_MAX,
-): AsyncGenerator<Line> {
+): AsyncGenerator<readonly Line[]> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let number = 0;
   let parts: Uint8Array[] = [];
@@ -40,18 +45,19 @@ export async function* readLines(
     const end = bytes.length > 0 && bytes[bytes.length - 1] === RETURN ? bytes.length - 1 : bytes.length;
     try {
       // The decoder strips a byte order mark.
-      return { number, text: decoder.decode(bytes.subarray(0, end)), fault: '' };
+      return { number, text: decoder.decode(end === bytes.length ? bytes : bytes.subarray(0, end)), fault: '' };
     } catch {
       return { number, text: undefined, fault: NOT_UTF8 };
     }
   };
 
   for await (const chunk of chunks) {
+    const lines: Line[] = [];
     let begin = 0;
     for (;;) {
       const end = chunk.indexOf(NEWLINE, begin);
       if (end === -1) break;
-      yield finish(chunk.subarray(begin, end));
+      lines.push(finish(chunk.subarray(begin, end)));
       begin = end + 1;
     }
     const rest = chunk.subarray(begin);
@@ -63,6 +69,7 @@ export async function* readLines(
     } else if (rest.length > 0) {
       parts.push(rest);
     }
+    yield lines;
   }
-  if (length > 0) yield finish(new Uint8Array(0));
+  if (length > 0) yield [finish(new Uint8Array(0))];
 }

@@ -1,10 +1,8 @@
-import { once } from 'node:events';
-import { plural } from '@flotilla/base';
+import { plural, binaryText } from '@flotilla/base';
 import type { WriteOptions } from '@flotilla/client';
-import PQueue from 'p-queue';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../failure.ts';
 import type { LoadRecord } from './record.ts';
-import { type Entry, MALFORMED_INPUT } from './source.ts';
+import { type Entries, type Entry, MALFORMED_INPUT } from './source.ts';
 
 /**
  * Writes a stream of records concurrently with bounded memory. Writes to the same key are serialized, so the
@@ -53,29 +51,22 @@ function severity({ exitCode, report }: Failure): number {
   return (exitCode === ExitCode.unavailable ? 1 : 0) + (report.outcome === 'unknown' ? 2 : 0);
 }
 
-/** Writes a record with the earlier of its two possible expiries. */
-async function store(target: LoadTarget, record: LoadRecord): Promise<'stored' | 'existing' | 'expired'> {
-  const { key, value, ifAbsent, expiresAt = Number.POSITIVE_INFINITY } = record;
-  const ttl = Math.min(record.ttl ?? Number.POSITIVE_INFINITY, expiresAt - Date.now());
-  if (ttl < 1) return 'expired';
-  try {
-    await target.put(key, value, {
-      ...(Number.isFinite(ttl) ? { ttl } : {}),
-      ...(ifAbsent ? { ifAbsent } : {}),
-    });
-    return 'stored';
-  } catch (error) {
-    if (ifAbsent && failureOf(error).report.code === 'FLOTILLA_CONFLICT') return 'existing';
-    throw error;
-  }
+/** The earlier of the record's two possible expiries, in ms from now; infinite if it has none. */
+function ttlOf({ ttl = Number.POSITIVE_INFINITY, expiresAt }: LoadRecord): number {
+  return expiresAt === undefined ? ttl : Math.min(ttl, expiresAt - Date.now());
+}
+
+function writeOptions(ttl: number, ifAbsent: true | undefined): WriteOptions | undefined {
+  if (Number.isFinite(ttl)) return ifAbsent ? { ttl, ifAbsent } : { ttl };
+  return ifAbsent ? { ifAbsent } : undefined;
 }
 
 export async function loadEntries(
-  entries: AsyncIterable<Entry>,
+  entries: Entries,
   target: LoadTarget,
   options: LoadOptions,
 ): Promise<LoadSummary> {
-  const queue = new PQueue({ concurrency: options.writesMax ?? 2_048 });
+  const writesMax = options.writesMax ?? 2_048;
   const bytesMax = options.bytesMax ?? 16 * 1024 * 1024;
   const keysInFlight = new Set<string>();
   let bytesInFlight = 0;
@@ -105,62 +96,84 @@ export async function loadEntries(
   const onSignal = (): void => interrupt(STOPPED);
   const reader = entries[Symbol.asyncIterator]();
   // The input may be idle for hours, so stopping must not wait for the next line.
-  const nextEntry = (): Promise<Entry | undefined> =>
+  const nextPart = (): Promise<Iterable<Entry> | undefined> =>
     new Promise((resolve) => {
       wake = () => {
         if (mustStop()) resolve(undefined);
       };
       reader.next().then(({ value }) => resolve(value), interrupt);
     });
+  /** Resolves when a write has ended or the load is interrupted. */
+  const nextChange = (): Promise<void> =>
+    new Promise((resolve) => {
+      wake = () => {
+        wake = undefined;
+        resolve();
+      };
+    });
 
+  /** Never rejects. */
   const write = async (name: string, line: number, record: LoadRecord): Promise<void> => {
-    const size = record.key.length + record.value.length;
+    const { key, value, ifAbsent } = record;
+    const size = key.length + value.length;
+    const ttl = ttlOf(record);
+    keysInFlight.add(name);
+    bytesInFlight += size;
     try {
-      // The load may have ended while this write was queued.
-      if (mustStop()) return endAt(line);
-      const result = await store(target, record);
-      counts[result] += 1;
-      if (result === 'stored') bytes += size;
+      if (ttl < 1) counts.expired += 1;
+      else {
+        await target.put(key, value, writeOptions(ttl, ifAbsent));
+        counts.stored += 1;
+        bytes += size;
+      }
     } catch (error) {
       const failure = failureOf(error);
-      if (writeFailure === undefined || severity(failure) > severity(writeFailure)) writeFailure = failure;
-      await fail(line, failure.report.message, failure.exitCode === ExitCode.unavailable);
-    } finally {
-      keysInFlight.delete(name);
-      bytesInFlight -= size;
+      if (ifAbsent && failure.report.code === 'FLOTILLA_CONFLICT') counts.existing += 1;
+      else {
+        if (writeFailure === undefined || severity(failure) > severity(writeFailure)) writeFailure = failure;
+        await fail(line, failure.report.message, failure.exitCode === ExitCode.unavailable).catch(interrupt);
+      }
     }
+    keysInFlight.delete(name);
+    bytesInFlight -= size;
     options.onProgress(counts.stored);
     wake?.();
   };
 
+  const mustWait = (name: string, { key, value }: LoadRecord): boolean =>
+    keysInFlight.size >= writesMax ||
+    keysInFlight.has(name) ||
+    (bytesInFlight > 0 && bytesInFlight + key.length + value.length > bytesMax);
+
+  const writeAll = async (part: Iterable<Entry>): Promise<void> => {
+    for (const entry of part) {
+      let record: LoadRecord;
+      try {
+        record = entry.parse();
+      } catch (error) {
+        await fail(entry.line, (error as Error).message);
+        nextLine = entry.nextLine;
+        if (mustStop()) return;
+        continue;
+      }
+      const name = binaryText(record.key);
+      // Backpressure: the input is not read while a write waits.
+      while (!mustStop() && mustWait(name, record)) await nextChange();
+      if (mustStop()) return;
+      void write(name, entry.line, record);
+      nextLine = entry.nextLine;
+    }
+  };
+
   options.signal?.addEventListener('abort', onSignal);
   while (!mustStop()) {
-    const entry = await nextEntry();
-    if (entry === undefined || mustStop()) break;
-    let record: LoadRecord;
-    try {
-      record = entry.parse();
-    } catch (error) {
-      await fail(entry.line, (error as Error).message);
-      nextLine = entry.nextLine;
-      continue;
-    }
-    const name = Buffer.from(record.key).toString('latin1');
-    const size = record.key.length + record.value.length;
-    while (keysInFlight.has(name) || (bytesInFlight > 0 && bytesInFlight + size > bytesMax)) {
-      await once(queue, 'next');
-    }
-    if (mustStop()) break;
-    bytesInFlight += size;
-    keysInFlight.add(name);
-    queue.add(() => write(name, entry.line, record)).catch(interrupt);
-    nextLine = entry.nextLine;
-    // Backpressure: the input is not read while a write waits for a free slot.
-    if (queue.size > 0) await queue.onEmpty();
+    const part = await nextPart();
+    if (part === undefined || mustStop()) break;
+    await writeAll(part).catch(interrupt);
   }
   // Not awaited: the input is closed only after a read that may still be waiting.
   void reader.return?.();
-  await queue.onIdle();
+  while (keysInFlight.size > 0) await nextChange();
   options.signal?.removeEventListener('abort', onSignal);
   // Also applies at EOF: Ctrl-C kills the process feeding the pipe too, which looks like a normal end of
   // input.

@@ -15,6 +15,12 @@ export interface Entry {
   readonly parse: () => LoadRecord;
 }
 
+/**
+ * The records of the input, in one part for each chunk, because an `await` per record would cost more than parsing it.
+ * A part must be read to its end before the next is requested. Reading it throws if the input is malformed.
+ */
+export type Entries = AsyncIterable<Iterable<Entry>>;
+
 export const MALFORMED_INPUT = 'FLOTILLA_INPUT';
 
 /** The error for input that cannot be read any further. */

@@ -25,7 +25,7 @@ test.each([
   ['a quoted header that is repeated', '\xef\xbb\xbf"key","value"\na,x\n'.repeat(2), ['x', 'x']],
 ])('a file with %s gives its values', async (_, input, expected) => {
   const records = [];
-  for await (const entry of entriesOf(input)) records.push(entry.parse());
+  for await (const part of entriesOf(input)) for (const entry of part) records.push(entry.parse());
   expect(records.flatMap((record) => (record ? [text(record.value)] : []))).toEqual(expected);
 });
 

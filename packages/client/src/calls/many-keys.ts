@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, hexEncode } from '@flotilla/base';
+import { binaryText, EMPTY_BYTES } from '@flotilla/base';
 import { Op, Status } from '@flotilla/wire';
 import { type BulkWrite, GetMany, WriteMany } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
@@ -111,6 +111,8 @@ export async function deleteMany(
 
 /** Sends only the last write of each key, because retries can reorder writes. */
 function writeMany({ core }: Scope, writes: readonly BulkWrite[], options: CallOptions): Promise<WriteMany> {
-  const last = [...new Map(writes.map((write) => [hexEncode(write.key), write])).values()];
+  const byKey = new Map<string, BulkWrite>();
+  for (const write of writes) byKey.set(binaryText(write.key), write);
+  const last = byKey.size === writes.length ? writes : [...byKey.values()];
   return runToEnd(options.signal, (done) => new WriteMany(core, last, timeoutOf(options), done));
 }

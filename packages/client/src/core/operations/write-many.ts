@@ -40,7 +40,13 @@ export class WriteMany extends Bulk<Item> {
 
   protected create(index: number): Item {
     const { op, key, value, ttl } = this.#writes[index] as BulkWrite;
-    return Object.assign(new Item(this), { op, key, value, ttl, flags: ttl === 0 ? 0 : Flag.ttl });
+    const item = new Item(this);
+    item.op = op;
+    item.key = key;
+    item.value = value;
+    item.ttl = ttl;
+    item.flags = ttl === 0 ? 0 : Flag.ttl;
+    return item;
   }
 
   protected take({ result, failure }: Item): ClientFailure | undefined {
