@@ -94,7 +94,9 @@ test(`membership changes lose no writes while stores are killed (${rounds} round
 test('replace and drain report progress, wait for completion and reject impossible requests', async () => {
   const fleet = await Fleet.around({ more: 1 });
   const replaced = await fleet.run(['replace', '1', '--from', 's1', '--to', 's4']);
-  expect(replaced).toMatchObject({ code: 0, err: '' });
+  expect(replaced.code).toBe(0);
+  // Only a slow replacement reports its progress.
+  expect(replaced.err).toMatch(/^((\d+ %|group 1 {2}s1 -> s4) .*\n?)*$/);
   expect(replaced.out).toMatch(/^group 1 replaces s1 by s4; it serves all the time\n/);
   expect(replaced.out).toMatch(/\ngroup 1 runs on s2, s3, s4$/);
   const plan = await fleet.run(['drain', 's2', '--plan']);

@@ -1,5 +1,6 @@
 import { CorruptionError, EntryKind } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
+import { FrameKind } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { ClusterFixture } from './fixture/cluster.ts';
 import {
@@ -31,6 +32,24 @@ describe('a replica is replaced', () => {
     sendAdmin(cluster, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
     expectMembers(cluster, 's1 s2 s4');
     expect(cluster.store('s4').events.some((event) => event.startsWith('snapshot-installed'))).toBe(true);
+  });
+
+  test('with the progress of its snapshot in the status', () => {
+    const cluster = serving(4, { tuning: { logKeepBytes: 1 } });
+    for (let at = 0; at < 40; at++) write(cluster, `key${at}`);
+    const { id, links } = cluster.leader(1);
+    const send = links.send.bind(links);
+    let hasSent = false;
+    vi.spyOn(links, 'send').mockImplementation((to, lane, kind, body, urgency) => {
+      hasSent ||= kind === FrameKind.snapshotChunk;
+      return kind === FrameKind.snapshotChunk || send(to, lane, kind, body, urgency);
+    });
+    sendAdmin(cluster, 'replace', { plan: false, gid: 1, from: id === 's3' ? 's2' : 's3', to: 's4' });
+    cluster.until(() => hasSent);
+    const { incoming } = cluster.admin('status', { after: '' }).groups.find(({ gid }) => gid === 1) ?? {};
+    expect(incoming).toMatchObject({ storeId: 's4', match: 0 });
+    expect(incoming?.snapshot?.totalBytes).toBeGreaterThan(40 * 40);
+    expect(incoming?.snapshot?.bytes).toBeGreaterThan(40 * 40);
   });
 
   test('by one on a store that stays ready while the learner catches up', () => {

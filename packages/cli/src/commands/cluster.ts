@@ -3,7 +3,7 @@ import type { CommandSpec } from '../command-spec.ts';
 import { configHistory } from '../config-history.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { placeGroups, placementWarnings, withReadReplicas } from '../members/placement.ts';
-import { followMoves } from '../moves/follow.ts';
+import { waitForMoves } from '../moves/wait.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 import { configJson, configLines, summaryLine } from '../text/config.ts';
 import { gidOf, groupsOf, numberOf, storeIdOf } from './arguments.ts';
@@ -49,7 +49,7 @@ const join: CommandSpec = {
     const result = await database.admin.join(groups, { plan });
     for (const warning of placementWarnings(groups, status)) context.output.note(warning);
     await printChange(context, result, plan, { groups });
-    if (options.wait === true) await followMoves(context.output, database, false);
+    if (options.wait === true) await waitForMoves(context.output, database, result);
   },
 };
 
@@ -67,9 +67,10 @@ const leave: CommandSpec = {
     const database = await context.database();
     const groups = options.ifExists === true ? (await database.admin.config()).groups : undefined;
     const leaving = gids.filter((gid) => groups?.some((group) => group.gid === gid) ?? true);
-    if (leaving.length > 0) await printChange(context, await database.admin.leave(leaving, { plan }), plan);
+    const result = leaving.length > 0 ? await database.admin.leave(leaving, { plan }) : undefined;
+    if (result !== undefined) await printChange(context, result, plan);
     else if (!context.output.json) context.output.note('none of these groups exists');
-    if (options.wait === true) await followMoves(context.output, database, false);
+    if (options.wait === true) await waitForMoves(context.output, database, result);
   },
 };
 

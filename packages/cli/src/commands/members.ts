@@ -201,7 +201,7 @@ const drain: CommandSpec = {
       await printResult(context, result, onlyPlan);
     }
     if (onlyPlan) return;
-    for (const store of stores) await waitForReplicas(context, database, { store });
+    await waitForReplicas(context, database, ...stores.map((store) => ({ store })));
     for (const store of stores) {
       const text = `store ${store} holds no replica any more: shut it down, then run: flotilla forget ${store}`;
       await (output.json ? output.value({ store, replicas: 0 }) : output.line(text));

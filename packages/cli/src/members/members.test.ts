@@ -2,7 +2,7 @@ import type { ClusterConfig, ClusterStatus } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import type { Output } from '../output.ts';
 import { activeReplacements, progressText, type ReplicaProgress, type Watched } from './progress.ts';
-import { watchReplicas } from './watch.ts';
+import { watchPhases, watchReplicas } from './watch.ts';
 
 const places = ['s1', 's2', 's3'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'i' }));
 const add = { raftId: 4, storeId: 's4', storeIncarnation: 'i' };
@@ -25,15 +25,14 @@ function progressLines(
   return activeReplacements(config, status, watched).map(progressText);
 }
 
-test('progress shows the phase and log lag of a replacement', () => {
+test('progress shows the phase of a replacement', () => {
   expect(progressLines(false, undefined)).toEqual(['group 1  s1 -> s4  waiting for the new store']);
   expect(progressLines(false, { role: 'unknown', match: 0 })).toEqual([
     'group 1  s1 -> s4  waiting for the new store',
   ]);
-  expect(progressLines(false, { role: 'learner', match: 200 })).toEqual([
-    'group 1  s1 -> s4  copying, 3,000 entries to go',
-  ]);
+  expect(progressLines(false, { role: 'learner', match: 200 })).toEqual(['group 1  s1 -> s4  copying']);
   expect(progressLines(false, { role: 'follower', match: 3_200 })).toEqual(['group 1  s1 -> s4  joining']);
+  expect(progressLines(false, { role: 'follower', match: 0 })).toEqual(['group 1  s1 -> s4  copying']);
   expect(progressLines(true, { role: 'learner', match: 0 })).toEqual(['group 1  s1 -> s4  cancelling']);
   expect(progressLines(false, undefined, { gid: 2 })).toEqual([]);
 });
@@ -67,22 +66,28 @@ test('a lost quorum is reported with the missing stores, but an election is not'
 const copying: ReplicaProgress = { gid: 1, from: 's1', to: 's4', phase: 'copying', lag: 9 };
 
 test('an addition is distinguished from a replacement', () => {
-  expect(progressText({ ...copying, from: '' })).toBe('group 1  add s4  copying, 9 entries to go');
+  expect(progressText({ ...copying, from: '' })).toBe('group 1  add s4  copying');
 });
 
-async function watch(polls: readonly (readonly ReplicaProgress[] | Error)[], stopAfter = 99) {
+/** Polls every five seconds. */
+async function watch(
+  follow: typeof watchReplicas,
+  polls: readonly (readonly ReplicaProgress[] | Error)[],
+  stopAfter = 99,
+) {
   const lines: string[] = [];
   const stop = new AbortController();
   let pollCount = 0;
   const output = {
-    terminal: undefined,
-    json: false,
+    value: async (value: object) => void lines.push(JSON.stringify(value)),
+    note: (text: string) => void lines.push(text),
     line: async (text: string) => void lines.push(text),
     flush: async () => {},
   } as unknown as Output;
   const source = {
     signal: stop.signal,
     pause: async () => {},
+    nowMs: () => 5_000 * pollCount,
     poll: async () => {
       const found = polls[pollCount++] as readonly ReplicaProgress[] | Error;
       if (pollCount >= stopAfter) stop.abort();
@@ -90,25 +95,44 @@ async function watch(polls: readonly (readonly ReplicaProgress[] | Error)[], sto
       return found;
     },
   };
-  return { isOver: await watchReplicas(source, output), lines };
+  return { isOver: await follow(source, output), lines };
 }
 
-test('each phase is printed once, and transient errors are retried', async () => {
-  const transient = Object.assign(new Error('no leader'), { retry: 'backoff' });
-  const polls = [
-    [copying],
-    [{ ...copying, lag: 4 }],
-    transient,
-    [{ ...copying, phase: 'joining' as const }],
-    [],
-  ];
-  expect(await watch(polls)).toEqual({
-    isOver: true,
-    lines: ['group 1  s1 -> s4  copying, 9 entries to go', 'group 1  s1 -> s4  joining'],
-  });
-  await expect(watch([[copying], new Error('refused')])).rejects.toThrow('refused');
+const sending = (mebibytes: number): ReplicaProgress => ({
+  ...copying,
+  snapshot: { bytes: mebibytes * 2 ** 20, totalBytes: 100 * 2 ** 20 },
 });
 
-test('an interrupted watch reports that it is incomplete', async () => {
-  expect((await watch([[copying], [copying], [copying]], 2)).isOver).toBe(false);
+test('JSON has each phase once, and transient errors are retried', async () => {
+  const transient = Object.assign(new Error('no leader'), { retry: 'backoff' });
+  const joining = { ...copying, phase: 'joining' as const };
+  expect(
+    await watch(watchPhases, [[sending(1)], [{ ...copying, lag: 4 }], transient, [joining], []]),
+  ).toEqual({
+    isOver: true,
+    lines: [JSON.stringify(copying), JSON.stringify(joining)],
+  });
+  await expect(watch(watchPhases, [[copying], new Error('refused')])).rejects.toThrow('refused');
 });
+
+test('the progress of several groups is combined, and ends with a summary', async () => {
+  const queued: ReplicaProgress = { ...copying, gid: 2, to: '', phase: 'queued' };
+  const second = { ...sending(50), gid: 2 };
+  const polls = [[copying, queued], [sending(50), queued], [sending(100), queued], [second], [second], []];
+  expect((await watch(watchReplicas, polls)).lines).toEqual([
+    '0 %  0 of 2 groups  time left unknown',
+    '23 %  0 of 2 groups  10 MiB/s  16 s left',
+    '47 %  0 of 2 groups  10 MiB/s  11 s left',
+    '73 %  1 of 2 groups  10 MiB/s  5.3 s left',
+    'group 2  s1 -> s4  copying',
+    '73 %  1 of 2 groups  7.5 MiB/s  7.1 s left',
+    'finished 2 groups (150 MiB) in 30 s, 5.0 MiB/s',
+  ]);
+});
+
+test.each([watchPhases, watchReplicas])(
+  'an interrupted watch reports that it is incomplete',
+  async (follow) => {
+    expect((await watch(follow, [[copying], [copying], [copying]], 2)).isOver).toBe(false);
+  },
+);

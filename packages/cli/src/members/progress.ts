@@ -1,4 +1,3 @@
-import { plural } from '@flotilla/base';
 import type { ClusterConfig, ClusterStatus } from '@flotilla/client';
 
 /** The phase of a replica replacement, derived from the config and status. */
@@ -26,6 +25,8 @@ export interface ReplicaProgress {
   readonly phase: ReplicaPhase;
   /** Entries that the new replica lacks, if known. */
   readonly lag: number | undefined;
+  /** The snapshot that the new replica is being sent. */
+  readonly snapshot?: { readonly bytes: number; readonly totalBytes: number } | undefined;
   /** For a blocked group, the stores without a healthy, reachable replica. */
   readonly missing?: readonly string[];
 }
@@ -69,7 +70,14 @@ function learnerSteps(
   if (group === undefined || next === undefined) return [];
   const progress = { gid, from: '', to: next.storeId };
   if (next.role === 'unknown') return [{ ...progress, phase: 'waiting', lag: undefined }];
-  return [{ ...progress, phase: 'copying', lag: Math.max(0, group.commitIndex - next.match) }];
+  return [
+    {
+      ...progress,
+      phase: 'copying',
+      lag: Math.max(0, group.commitIndex - next.match),
+      snapshot: next.snapshot,
+    },
+  ];
 }
 
 function steps(
@@ -94,11 +102,12 @@ function steps(
       const progress = { gid, from, to: change.add.storeId };
       if (change.cancelling) return [{ ...progress, phase: 'cancelling', lag: undefined }];
       if (progress.to === '') return [{ ...progress, phase: 'removing', lag: undefined }];
-      const { role = 'unknown', match = 0 } = seen?.incoming ?? {};
+      const { role = 'unknown', match = 0, snapshot } = seen?.incoming ?? {};
       if (role === 'unknown') return [{ ...progress, phase: 'waiting', lag: undefined }];
-      if (role !== 'learner') return [{ ...progress, phase: 'joining', lag: 0 }];
+      // Until its snapshot is installed, the new replica does not know that it is a learner.
+      if (role !== 'learner' && match > 0) return [{ ...progress, phase: 'joining', lag: 0 }];
       const lag = Math.max(0, (seen?.commitIndex ?? 0) - match);
-      return [{ ...progress, phase: 'copying', lag }];
+      return [{ ...progress, phase: 'copying', lag, snapshot }];
     },
   );
 }
@@ -113,14 +122,13 @@ const phaseLabels: Readonly<Record<ReplicaPhase, string>> = {
   blocked: 'waiting for a quorum',
 };
 
-/** `group 1  s3 -> s4  copying, 3,120 entries to go`. */
-export function progressText({ gid, from, to, phase, lag, missing }: ReplicaProgress): string {
+/** `group 1  s3 -> s4  copying`. */
+export function progressText({ gid, from, to, phase, missing }: ReplicaProgress): string {
   const name = gid === 0 ? 'controller' : `group ${gid}`;
   const way = to === '' ? from : from === '' ? `add ${to}` : `${from} -> ${to}`;
-  const left = phase === 'copying' && lag !== undefined ? `, ${plural(lag, 'entry', 'entries')} to go` : '';
   const why =
     missing === undefined
       ? ''
       : `: the replicas on ${missing.join(', ')} are unavailable; see flotilla doctor`;
-  return `${name}  ${way}  ${phaseLabels[phase]}${left}${why}`;
+  return `${name}  ${way}  ${phaseLabels[phase]}${why}`;
 }

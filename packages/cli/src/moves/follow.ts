@@ -9,21 +9,32 @@ export async function printMoves(output: Output, moves: readonly MoveInput[]): P
   else for (const line of snapshotLines(moves)) await output.line(line);
 }
 
-/** Shows progress until all moves finish. Throws if a signal ends the wait first. */
-export async function followMoves(output: Output, database: Db, all: boolean): Promise<void> {
+/** Runs a watch, which returns false if it is interrupted. Throws in that case. */
+export async function withMoveSource(
+  output: Output,
+  database: Db,
+  all: boolean,
+  watch: (source: WatchSource) => Promise<boolean>,
+): Promise<void> {
   await output.flush();
-  const isOver = await untilSignal((signal) => {
-    const source: WatchSource = {
+  const isOver = await untilSignal((signal) =>
+    watch({
       signal,
       all,
       nowMs: () => performance.now(),
       poll: () => database.admin.moves({ all: true, signal }),
-    };
+    }),
+  );
+  if (!isOver) throw interrupted('the moves continue in the background: see flotilla moves');
+}
+
+/** Shows each move until all have finished. */
+export function followMoves(output: Output, database: Db, all: boolean): Promise<void> {
+  return withMoveSource(output, database, all, (source) => {
     if (output.terminal !== undefined) return watchLive(source, output.terminal);
     return watchChanges(source, async (changed) => {
       await printMoves(output, [changed]);
       await output.flush();
     });
   });
-  if (!isOver) throw interrupted('the moves continue in the background: see flotilla moves');
 }

@@ -8,11 +8,12 @@ export class MoveTracker {
   readonly #moves = new Map<string, MoveInput>();
   /** Moves that finished before the watch began. */
   readonly #old = new Set<string>();
-  #skipsEnded: boolean;
+  readonly #endedSince: number;
+  #isFirstPoll = true;
 
-  /** With `all`, includes moves that finished before the watch began. */
-  constructor(all: boolean) {
-    this.#skipsEnded = !all;
+  /** Of the moves that finished before the watch began, includes those of config `endedSince` and later ones. */
+  constructor(endedSince: number) {
+    this.#endedSince = endedSince;
   }
 
   /** Ordered by config, then by shard. */
@@ -39,10 +40,10 @@ export class MoveTracker {
     for (const move of polled) {
       const name = moveName(move);
       gone.delete(name);
-      if (this.#skipsEnded && hasEnded(move)) this.#old.add(name);
+      if (this.#isFirstPoll && hasEnded(move) && move.moveId < this.#endedSince) this.#old.add(name);
       else if (!this.#old.has(name)) note(move);
     }
-    this.#skipsEnded = false;
+    this.#isFirstPoll = false;
     for (const name of gone) {
       const move = this.#moves.get(name);
       if (move === undefined || hasEnded(move)) continue;

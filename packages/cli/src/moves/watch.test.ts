@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import type { Output } from '../output.ts';
 import { FakeTerminal } from '../testing/fake-terminal.ts';
 import type { MoveInput } from '../text/moves.ts';
+import { watchCombined } from './wait.ts';
 import { type WatchSource, watchChanges, watchLive } from './watch.ts';
 
 const move = (shard: number, change: Partial<MoveInput> = {}): MoveInput => ({
@@ -26,6 +28,7 @@ class Script implements WatchSource {
   readonly stop = new AbortController();
   readonly signal = this.stop.signal;
   readonly all: boolean;
+  endedSince: number | undefined;
   polls = 0;
   pauses = 0;
   onPause: (pauses: number) => void = () => {};
@@ -209,5 +212,39 @@ describe('a stream of changes', () => {
     const reported: MoveInput[] = [];
     await watchChanges(new Script([[]]), async (each) => void reported.push(each));
     expect(reported).toEqual([]);
+  });
+});
+
+describe('the combined view', () => {
+  async function linesOf(script: Script): Promise<string[]> {
+    const lines: string[] = [];
+    const write = (text: string): void => void lines.push(text);
+    script.nowMs = () => 5_000 * script.polls;
+    expect(await watchCombined(script, { line: write, note: write } as unknown as Output)).toBe(true);
+    return lines;
+  }
+
+  test('counts the moves that finished before the first poll, but not those of earlier changes', async () => {
+    const old = { ...done(1), moveId: 16 };
+    const queued = move(6, { state: 'waiting', totalBytes: 0, problem: 'queued' });
+    const stuck = move(5, { bytes: 50, problem: 'group 1 has no reachable leader' });
+    const script = new Script([
+      [old, done(4), move(5), queued],
+      [old, done(4), stuck, queued],
+      [old, done(4), stuck, queued],
+      [old, done(4), done(5, 41), { ...queued, state: 'cancelled' }],
+    ]);
+    script.endedSince = 17;
+    expect(await linesOf(script)).toEqual([
+      '33 %  1 of 3 shards  time left unknown',
+      '50 %  1 of 3 shards  10 B/s  15 s left',
+      'group 1 has no reachable leader',
+      '50 %  1 of 3 shards  5 B/s  30 s left',
+      'moved 2 shards (200 B) in 20 s, 10 B/s; 1 move cancelled; longest write pause 41 ms',
+    ]);
+  });
+
+  test('is empty without moves', async () => {
+    expect(await linesOf(new Script([[done(1)]]))).toEqual([]);
   });
 });

@@ -15,6 +15,8 @@ export interface WatchSource extends PollSource<readonly MoveInput[]> {
   readonly nowMs: () => number;
   /** Include moves that finished before the watch began. */
   readonly all: boolean;
+  /** Without `all`, include those of them that this config or a later one ordered. */
+  readonly endedSince?: number | undefined;
 }
 
 interface PollResult {
@@ -28,8 +30,8 @@ interface PollResult {
   readonly isOver: boolean;
 }
 
-async function* pollMoves(source: WatchSource): AsyncGenerator<PollResult, void, undefined> {
-  const tracker = new MoveTracker(source.all);
+export async function* pollMoves(source: WatchSource): AsyncGenerator<PollResult, void, undefined> {
+  const tracker = new MoveTracker(source.all ? 0 : (source.endedSince ?? Number.POSITIVE_INFINITY));
   const beginMs = source.nowMs();
   // Without an earlier result there is nothing to keep displaying.
   const tolerates: Tolerance = (error, failures) =>

@@ -3,39 +3,37 @@ import { CommandFailure, failureOf } from '../failure.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { polls } from '../poll.ts';
-import { Progress } from '../text/progress.ts';
-import { doublingText } from '../text/status.ts';
+import { WaitProgress } from '../text/wait-progress.ts';
 
 const POLL_MS = 300;
-const LOG_INTERVAL_MS = 5_000;
+const EVENT_INTERVAL_MS = 5_000;
 
 /** Shows progress, and what may delay it, until the cluster has more than `from` shards. Returns their number. */
 export function followDoubling(database: Db, output: Output, from: number): Promise<number> {
-  const progress = new Progress(output, 'shards');
-  const shown = new Set<string>();
-  let loggedAtMs = 0;
+  const progress = new WaitProgress(output, 'shard');
+  let splitBefore: number | undefined;
+  let eventAtMs = performance.now();
   const advice = `the doubling continues: follow it with flotilla shards double --from ${from}`;
   return untilSignal(async (signal) => {
     try {
       const source = { poll: () => database.admin.status({ signal }), signal };
       for await (const { value } of polls(source, POLL_MS)) {
         const { shardCount, splitShards = 0, problems } = value;
-        if (shardCount > from) return shardCount;
-        for (const { severity, what, evidence, code } of problems) {
-          if (output.json || shown.has(what) || (severity === 'advice' && code !== 'doubling-paused'))
-            continue;
-          shown.add(what);
-          progress.clear();
-          output.note(`${what}: ${evidence}`);
+        splitBefore ??= splitShards;
+        if (shardCount > from) {
+          if (!output.json) await output.line(`split ${progress.summary(from - splitBefore)}`);
+          return shardCount;
         }
-        progress.update(splitShards, from, splitShards);
-        if (output.showsProgress || progress.elapsedMs - loggedAtMs < LOG_INTERVAL_MS) continue;
-        loggedAtMs = progress.elapsedMs;
-        output.note(
-          output.json
-            ? JSON.stringify({ event: 'doubling', shardCount, splitShards })
-            : doublingText(from, splitShards),
-        );
+        for (const { severity, what, evidence, code } of problems) {
+          if (!output.json && (severity !== 'advice' || code === 'doubling-paused'))
+            progress.note(`${what}: ${evidence}`, what);
+        }
+        if (!output.json || output.showsProgress) {
+          progress.update({ done: splitShards, total: from, share: splitShards / from, bytes: 0 });
+        } else if (performance.now() - eventAtMs >= EVENT_INTERVAL_MS) {
+          eventAtMs = performance.now();
+          output.note(JSON.stringify({ event: 'doubling', shardCount, splitShards }));
+        }
       }
     } catch (error) {
       // A script that repeated the command without --from could double again.

@@ -2,6 +2,7 @@ import { formatBytes, formatDuration, plural } from '@flotilla/base';
 import { rangesText } from './config.ts';
 import { barText } from './progress.ts';
 import { alignedLines, tableLines, width } from './table.ts';
+import type { WorkState } from './wait-progress.ts';
 
 /** Renders planned and active shard moves. */
 
@@ -173,9 +174,45 @@ export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): str
   const left = open.reduce((sum, move) => sum + Math.max(0, sizeOf(move, meanBytes) - move.bytes), 0);
   if (open.length === 0) parts.push(`took ${formatDuration(elapsedMs)}`);
   else if (rate > 0) parts.push(rateText(rate), `about ${formatDuration((left / rate) * 1000)} left`);
+  return `${parts.join('; ')}${longestPauseText(moves)}`;
+}
+
+function longestPauseText(moves: readonly MoveInput[]): string {
   const pauses = moves.flatMap(({ pauseMs }) => (pauseMs === undefined ? [] : [pauseMs]));
-  if (pauses.length > 0) parts.push(`longest write pause ${pauseText(Math.max(...pauses))}`);
-  return parts.join('; ');
+  return pauses.length === 0 ? '' : `; longest write pause ${pauseText(Math.max(...pauses))}`;
+}
+
+/** The end of the summary of finished moves. */
+export function outcomeText(moves: readonly MoveInput[]): string {
+  const cancelled = moves.filter(({ state }) => state === 'cancelled').length;
+  return `${cancelled === 0 ? '' : `; ${plural(cancelled, 'move')} cancelled`}${longestPauseText(moves)}`;
+}
+
+/** Queued moves wait for the others, so their problems come last. */
+function obstacleOf(open: readonly MoveInput[]): string | undefined {
+  const troubled = open.filter(({ problem }) => problem !== '');
+  const move = troubled.find((each) => !isIdle(each)) ?? troubled[0];
+  if (move !== undefined) return problemText(move);
+  const paused = open.find(({ state }) => state === 'paused');
+  return paused === undefined ? undefined : `moves are paused: see flotilla resume ${paused.moveId}`;
+}
+
+/** Adds up the moves that were not cancelled. Each counts as one more byte, so that empty shards also advance. */
+export function combinedProgress(all: readonly MoveInput[]): WorkState {
+  const moves = all.filter(({ state }) => state !== 'cancelled');
+  const open = moves.filter((move) => !hasEnded(move));
+  const meanBytes = meanSize(moves);
+  const sum = (of: readonly MoveInput[], term: (move: MoveInput) => number): number =>
+    of.reduce((total, move) => total + term(move), 0);
+  const weight = (move: MoveInput): number => sizeOf(move, meanBytes) + 1;
+  const left = sum(open, (move) => weight(move) * (1 - Math.min(0.99, shareOf(move) ?? 0)));
+  return {
+    done: moves.length - open.length,
+    total: moves.length,
+    share: 1 - left / Math.max(1, sum(moves, weight)),
+    bytes: sum(moves, ({ bytes }) => bytes),
+    obstacle: obstacleOf(open),
+  };
 }
 
 const BAR_WIDTH_MAX = 30;

@@ -4,6 +4,8 @@ import type { Output } from '../output.ts';
 const REDRAW_MS = 100;
 const BAR_WIDTH_MAX = 30;
 
+export const ERASE_LINE = '\r\x1b[K';
+
 export interface ProgressState {
   /** The bar's position, such as bytes read. `total` is 0 if unknown. */
   readonly done: number;
@@ -24,7 +26,11 @@ export function progressLine(state: ProgressState, noun: string, columns: number
     parts.unshift(`${Math.floor(share * 100)} %`);
     parts.push(leftMs === undefined ? 'time left unknown' : `${formatDuration(leftMs)} left`);
   }
-  const text = parts.join('  ');
+  return withBar(share, parts.join('  '), columns);
+}
+
+/** Fits the text into one line, after a bar if the share is known and there is space. */
+export function withBar(share: number | undefined, text: string, columns: number): string {
   const barWidth = Math.min(BAR_WIDTH_MAX, columns - text.length - 5);
   if (share === undefined || barWidth < 5) return text.slice(0, Math.max(0, columns - 1));
   return `${barText(share, barWidth)} ${text}`;
@@ -55,17 +61,18 @@ export class Progress {
   }
 
   update(done: number, total: number, count: number): void {
+    if (!this.#output.showsProgress) return;
     const now = performance.now();
-    if (!this.#output.showsProgress || now - this.#drawnMs < REDRAW_MS) return;
+    if (now - this.#drawnMs < REDRAW_MS) return;
     this.#drawnMs = now;
     this.#drawn = true;
     const state = { done, total, count, elapsedMs: this.elapsedMs };
-    this.#output.draw(`\r\x1b[K${progressLine(state, this.#noun, this.#output.progressColumns)}`);
+    this.#output.draw(`${ERASE_LINE}${progressLine(state, this.#noun, this.#output.progressColumns)}`);
   }
 
   /** Erases the line so that other output can follow. */
   clear(): void {
-    if (this.#drawn) this.#output.draw('\r\x1b[K');
+    if (this.#drawn) this.#output.draw(ERASE_LINE);
     this.#drawn = false;
     this.#drawnMs = Number.NEGATIVE_INFINITY;
   }

@@ -85,7 +85,7 @@ export function statusLines(status: StatusInput): string[] {
   return lines;
 }
 
-export function doublingText(shardCount: number, splitShards: number): string {
+function doublingText(shardCount: number, splitShards: number): string {
   return `doubling to ${2 * shardCount} shards: ${splitShards} of ${shardCount} have split`;
 }
 

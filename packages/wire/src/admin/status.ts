@@ -76,6 +76,8 @@ export type ReplicaStatus = {
   readonly role: ReplicaRole;
   /** Highest index that the leader knows to be durable there; 0 when unknown. */
   readonly match: number;
+  /** From the start of a snapshot until the replica has installed it. `totalBytes` is an estimate. */
+  readonly snapshot?: { readonly bytes: number; readonly totalBytes: number } | undefined;
 };
 
 export type GroupStatus = {
@@ -183,6 +185,7 @@ const replicaStatus = record<ReplicaStatus>({
   storeId,
   role: enumOf(['leader', 'follower', 'candidate', 'learner', 'unknown']),
   match: count,
+  snapshot: optionalOf(record({ bytes: count, totalBytes: count })),
 });
 
 const replicaStatuses = listOf(4 * limits.replicasPerGroup, replicaStatus);

@@ -9,6 +9,7 @@ import { decodeConditions, encodeConditions } from '../conditions.ts';
 import type { StuckMove } from '../moves/stall-detector.ts';
 import type { ReplyFields } from '../survey.ts';
 import type { LoadMeter, ShardRate } from './load-meter.ts';
+import { readSnapshotReports, type SnapshotReport, snapshotReports } from './snapshots.ts';
 import { decodeUsage, encodeUsage, type Usage } from './usage.ts';
 import { readVitals, type Vitals, writeVitals } from './vitals.ts';
 
@@ -56,6 +57,8 @@ export interface StoreReport {
   readonly hasBackup?: true;
   /** The addresses of some of its protocol 1 clients. Also encoded separately. */
   readonly oldClients?: readonly string[];
+  /** The snapshots that its leaders are sending. Also encoded separately. */
+  readonly snapshots?: readonly SnapshotReport[];
 }
 
 const roles: readonly ReplicaRole[] = ['leader', 'follower', 'candidate', 'learner', 'unknown'];
@@ -129,11 +132,13 @@ export function makeReport(inputs: ReportInputs): StoreReport {
   const hasBackup = [...host.replicas()]
     .filter(isDataReplica)
     .some(({ isLeader, machine }) => isLeader && machine.backups.usage().marks > 0);
+  const snapshots = snapshotReports(host);
   return {
     storeId,
     vitals,
     replicas,
     stuck,
+    ...(snapshots.length > 0 ? { snapshots } : {}),
     ...(hasSpike ? { hasSpike } : {}),
     ...(hasBackup ? { hasBackup } : {}),
     ...(oldClients.length > 0 ? { oldClients } : {}),
@@ -154,6 +159,7 @@ export function reportReply(report: StoreReport): ReplyFields {
     ...(report.hasSpike === true ? { hasSpike: true } : {}),
     hasBackup: report.hasBackup,
     oldClients: report.oldClients,
+    snapshots: report.snapshots,
   };
 }
 
@@ -206,7 +212,7 @@ export function encodeReport(report: StoreReport): Uint8Array {
 
 export function decodeReport(
   bytes: Uint8Array,
-  { conditions, incarnation, node, usage, hasSpike, hasBackup, oldClients }: ReplyFields = {},
+  { conditions, incarnation, node, usage, hasSpike, hasBackup, oldClients, snapshots }: ReplyFields = {},
 ): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
@@ -267,6 +273,7 @@ export function decodeReport(
     ...(usage instanceof Uint8Array ? { usage: decodeUsage(usage) } : {}),
     ...(hasSpike === true ? { hasSpike } : {}),
     ...(hasBackup === true ? { hasBackup } : {}),
+    ...(snapshots === undefined ? {} : { snapshots: readSnapshotReports(snapshots) }),
     ...(Array.isArray(oldClients)
       ? { oldClients: oldClients.filter((each) => typeof each === 'string') }
       : {}),

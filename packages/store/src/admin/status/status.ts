@@ -108,16 +108,23 @@ function groupStatus(
   reports: ReadonlyMap<StoreId, StoreReport>,
 ): GroupStatus {
   let leader: ReplicaReport | undefined;
+  let snapshots: StoreReport['snapshots'];
   // The new replica may lead before the config names it among the members.
-  for (const { raftId } of [...record.replicas, ...incoming(record)]) {
+  for (const { raftId, storeId } of [...record.replicas, ...incoming(record)]) {
     const report = reportOn(record, raftId, reports);
-    if (report?.role === 'leader' && report.term > (leader?.term ?? -1)) leader = report;
+    if (report?.role !== 'leader' || report.term <= (leader?.term ?? -1)) continue;
+    leader = report;
+    snapshots = reports.get(storeId)?.snapshots;
   }
   const statusOf = ({ raftId, storeId }: ReplicaPlace): ReplicaStatus => {
     const report = reportOn(record, raftId, reports);
     // A replica that claims leadership in an older term has been deposed.
     const role = report?.role === 'leader' && report !== leader ? 'follower' : (report?.role ?? 'unknown');
-    return { raftId, storeId, role, match: leader?.matches.get(raftId) ?? 0 };
+    const status = { raftId, storeId, role, match: leader?.matches.get(raftId) ?? 0 };
+    const sent = snapshots?.find((each) => each.gid === record.gid && each.raftId === raftId);
+    return sent === undefined
+      ? status
+      : { ...status, snapshot: { bytes: sent.bytes, totalBytes: sent.totalBytes } };
   };
   const leaderId = leader?.raftId;
   const replicas = record.replicas.map(statusOf);
