@@ -71,6 +71,18 @@ export class Fleet {
     return fleet;
   }
 
+  /** Starts further standalone stores, which join the running ones. */
+  async add(count: number): Promise<void> {
+    const { endpoints } = this;
+    const port = await freePorts(count);
+    const directory = temporaryDirectory();
+    const added = idsFrom(this.#stores.size + 1, count);
+    added.forEach((id, at) => {
+      this.#addStore(id, `${HOST}:${port + at}`, join(directory, id), endpoints, []);
+    });
+    await this.revive(...added);
+  }
+
   /** Starts `flotilla dev` and `more` standalone stores, with consecutive ids. */
   static async around(options: ClusterOptions & { readonly more: number }): Promise<Fleet> {
     const count = options.stores ?? 3;
