@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Load } from '../load.ts';
 import { progress } from '../program.ts';
@@ -14,6 +14,7 @@ export async function loadOnce(directory: string, load: () => Promise<void>): Pr
   const marker = join(directory, 'loaded');
   if (existsSync(marker)) return;
   progress(`loading ${basename(directory)}`);
+  rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   await load();
   writeFileSync(marker, '');

@@ -28,6 +28,8 @@ export interface Layout {
   readonly shards: number;
   /** Groups that are spread evenly over the stores, as are their leaders. Default: the groups of `flotilla dev`. */
   readonly groups?: number;
+  /** Without `groups`: how many groups `flotilla dev` creates. */
+  readonly devGroups?: number;
 }
 
 export interface LocalCluster {
@@ -46,10 +48,11 @@ export interface StoreMeasurement extends Measurement {
 export async function withCluster<T>(
   checkout: Checkout,
   directory: string,
-  { stores, shards, groups }: Layout,
+  { stores, shards, groups, devGroups }: Layout,
   use: (cluster: LocalCluster) => Promise<T>,
 ): Promise<T> {
-  const args = [`--shards=${shards}`, ...(groups === undefined ? [] : ['--groups=0'])];
+  const created = groups === undefined ? devGroups : 0;
+  const args = [`--shards=${shards}`, ...(created === undefined ? [] : [`--groups=${created}`])];
   const dev = checkout.spawn(devArgs(join(directory, 'dev'), await freePorts(stores), stores, args));
   try {
     const ready = await dev.event('ready');
@@ -70,7 +73,10 @@ async function spreadGroups(db: Db, stores: number, groups: number): Promise<voi
   await db.admin.join(Object.fromEntries(places.map((ids, group) => [group + 1, ids])));
   await settled(db, TIMEOUT_MS);
   for (const [group, ids] of places.entries())
-    await db.admin.transferLeader(group + 1, ids[group % REPLICAS] as string);
+    await db.admin.transferLeader(
+      group + 1,
+      ids[Math.floor((group * REPLICAS) / stores) % REPLICAS] as string,
+    );
 }
 
 /** Writes every key of the load once. */
