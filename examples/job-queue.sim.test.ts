@@ -1,58 +1,55 @@
+import { FlotillaError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
-import { JobQueue } from './job-queue.ts';
+import { runOneJob } from './job-queue.ts';
 
 // Tests the queue under faults. The real stores and client run in this process on a simulated network, disks
 // and clocks. A simulated minute takes under a second, and failures are reproducible by seed.
 
-const JOBS = 12;
-const LEASE_MS = 2_000;
+const TASKS = Array.from({ length: 12 }, (_, at) => `task ${10 + at}`);
 
-/** Takes jobs until all are done. Returns the tasks that this worker finished. */
-async function work(cluster: TestCluster, name: string, workMs: () => number): Promise<string[]> {
+/** Runs jobs until all are done. */
+async function work(cluster: TestCluster, name: string, runs: string[]): Promise<void> {
   const db = cluster.client({ name, timeout: 30_000 });
-  const queue = new JobQueue(db, { leaseMs: LEASE_MS, now: () => cluster.now() });
-  const finished: string[] = [];
-  for (;;) {
-    const job = await queue.take();
-    if (job === undefined) {
-      const results = [...(await queue.results()).values()];
-      if (results.every((result) => result !== undefined)) return finished;
-      await cluster.advance(100);
-      continue;
-    }
-    await cluster.advance(workMs());
-    if (await queue.finish(job, `${job.task} by ${name}`)) finished.push(job.task);
+  const run = async (task: string): Promise<string> => {
+    runs.push(`${task} by ${name}`);
+    await cluster.advance(300 + 200 * cluster.random());
+    return `${task} by ${name}`;
+  };
+  while ((await db.count({ prefix: 'job/' })) > 0) {
+    const hasRun = await runOneJob(db, run).catch((error) => {
+      if (!(error instanceof FlotillaError && error.retry === 'backoff')) throw error;
+    });
+    if (!hasRun) await cluster.advance(100);
   }
 }
 
-for (const seed of [1, 2]) {
-  test(`every job is done once, through a power cut and a partition (seed ${seed})`, async () => {
-    using cluster = testCluster({ seed, stores: 3 });
-    await cluster.run(async () => {
-      const queue = new JobQueue(cluster.client(), { leaseMs: LEASE_MS, now: () => cluster.now() });
-      for (let number = 1; number <= JOBS; number++) await queue.add(`${number}`, `task ${number}`);
+test.each([1, 2])('every job has one result, through a power cut and a partition (seed %i)', async (seed) => {
+  using cluster = testCluster({ seed, stores: 3 });
+  await cluster.run(async () => {
+    const db = cluster.client();
+    for (const task of TASKS) await db.put(`job/${task}`, task);
+    const runs: string[] = [];
+    const workers = ['anna', 'bert', 'cleo'].map((name) => work(cluster, name, runs));
 
-      const workers = ['anna', 'bert', 'cleo'].map((name) =>
-        // Occasionally a worker outlasts its lease, and another worker takes over the job.
-        work(cluster, name, () => (cluster.random() < 0.1 ? 2 * LEASE_MS : 200 * cluster.random())),
-      );
+    await cluster.advance(200);
+    // Bert is cut off during a job for longer than its lock lasts, so another worker takes the job over.
+    cluster.partition(['bert'], cluster.stores);
+    cluster.powerCut(cluster.leaderOf('job/task 10') ?? 's1');
+    await cluster.advance(1_000);
+    for (const store of cluster.stores) if (!cluster.isUp(store)) cluster.restart(store);
+    await cluster.advance(6_000);
+    cluster.heal();
+    await Promise.all(workers);
 
-      await cluster.advance(200);
-      cluster.powerCut(cluster.leaderOf('job/1') ?? 's1');
-      await cluster.advance(1_000);
-      cluster.recover();
-      cluster.partition(['s2', 'bert']);
-      await cluster.advance(3_000);
-      cluster.heal();
-
-      const finished = (await Promise.all(workers)).flat();
-      expect(finished.toSorted()).toEqual(
-        Array.from({ length: JOBS }, (_, at) => `task ${at + 1}`).toSorted(),
-      );
-      for (const [name, result] of await queue.results()) expect(result).toMatch(`task ${name} by `);
-    });
-    // Checks the cluster rather than the queue: the history of all clients must be linearizable.
-    cluster.check();
+    const results = await Array.fromAsync(db.scan({ prefix: 'result/' }));
+    expect(runs).toHaveLength(TASKS.length + 1);
+    expect(results.map((record) => record.text())).toEqual(
+      runs.filter((run) => !run.endsWith('bert')).toSorted(),
+    );
+    // Each result was written once.
+    expect(results.filter(({ version, createVersion }) => version !== createVersion)).toEqual([]);
   });
-}
+  // Checks the cluster rather than the queue: the history of all clients must be linearizable.
+  cluster.check();
+});

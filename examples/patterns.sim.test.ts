@@ -1,6 +1,7 @@
 import { testCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';
 import {
+  announce,
   consumeOrders,
   eachPage,
   logChanges,
@@ -52,6 +53,21 @@ test('reports are built one at a time', async () => {
   await cluster.run(async () => {
     await Promise.all([publish(db, build), publish(db, build)]);
     expect([steps, (await db.get('report'))?.text()]).toEqual([['begin', 'end', 'begin', 'end'], '4']);
+  });
+});
+
+test('a service announces itself again after its record was removed', async () => {
+  using cluster = testCluster({ shards: 4 });
+  using warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  using log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  const db = cluster.client();
+  await cluster.run(async () => {
+    await using service = await announce(db, 'web-1', '10.0.0.1');
+    await db.delete('services/web-1');
+    await cluster.advance(4_000);
+    expect((await db.get('services/web-1'))?.text()).toBe('10.0.0.1');
+    expect(warn).toHaveBeenCalledOnce();
+    expect(log).toHaveBeenCalledWith(`registered again, with token ${service.token}`);
   });
 });
 

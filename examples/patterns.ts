@@ -4,6 +4,7 @@ import {
   FlotillaError,
   type KeyRecord,
   type Mirror,
+  type Registration,
   type WatchEvent,
 } from '@flotilla/client';
 
@@ -41,6 +42,14 @@ export async function publish(db: Db, build: (signal: AbortSignal) => Promise<st
   await using lock = await db.lock('report', { ttl: 10_000 });
   const value = await build(lock.signal);
   await db.atomic({ checks: [lock.check], writes: [{ type: 'put', key: 'report', value }] });
+}
+
+/** Publishes the address of a service for as long as its process runs. */
+export async function announce(db: Db, id: string, address: string): Promise<Registration> {
+  const service = await db.register(`services/${id}`, address, { ttl: 10_000 });
+  service.on('lost', (reason) => console.warn(reason.message));
+  service.on('registered', (token) => console.log(`registered again, with token ${token}`));
+  return service;
 }
 
 /** Calls `visit` with consecutive pages of at most `limit` records. */

@@ -80,6 +80,16 @@ test('lock passes on the token and the exit code, and releases the lock', async 
   expect(Number(second.out)).toBeGreaterThan(Number(first.out));
 });
 
+test('lock --try runs the command only if the lock is free', async () => {
+  const holder = start('lock', 'busy', '--try', '--', 'sh', '-c', 'echo held; sleep 600');
+  await holder.line(/^held/);
+  expect(await cluster.run(['lock', 'busy', '--try', '--', 'true'])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('the lock busy is taken'),
+  });
+  await holder.stop();
+});
+
 test('lock stops the command and its children when the lock is lost', async () => {
   const holder = start(
     'lock',

@@ -15,6 +15,7 @@ import { applicationActivities } from './application-activities.ts';
 import type { Activity, Context } from './context.ts';
 import { Deployment, SERVERS, STORES } from './deployment.ts';
 import { PERIODS } from './growth.ts';
+import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
@@ -74,7 +75,7 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
   const schedule = new Prng(random.below(2 ** 31));
   await run('load', load);
   for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
-    const left = Object.entries({ ...applicationActivities, ...operatorActivities });
+    const left = Object.entries({ ...applicationActivities, ...lockActivities, ...operatorActivities });
     while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {
       const [name, activity] = left.splice(schedule.below(left.length), 1)[0] as [string, Activity];
       await run(name, activity);

@@ -116,6 +116,50 @@ test.each([[undefined], [{}], [{ ttl: 30 }], [5_000]])('the options %j are rejec
   }),
 );
 
+test('a registration returns after a loss with a new token, until it is released', () =>
+  withTwo(async (first, second, cluster) => {
+    const registration = await first.register('node/1', 'up', { ttl });
+    const { token, signal } = registration;
+    const events: unknown[] = [];
+    for (const name of ['lost', 'registered', 'close'] as const)
+      registration.on(name, (value) => events.push(value));
+    cluster.partition(['first'], cluster.stores);
+    await cluster.advance(10 * ttl);
+    expect([signal.aborted, await second.exists('node/1')]).toEqual([true, false]);
+    cluster.heal();
+    await cluster.advance(4 * ttl);
+    const record = await second.get('node/1');
+    expect([record?.text(), record?.createVersion, registration.signal.aborted]).toEqual([
+      'up',
+      registration.token,
+      false,
+    ]);
+    expect(registration.token).toBeGreaterThan(token);
+    await fenced(first, [registration.check], 'first');
+    await registration.release();
+    await cluster.advance(ttl);
+    expect(await second.exists('node/1')).toBe(false);
+    expect(events).toEqual([signal.reason, registration.token, undefined]);
+  }));
+
+test('a registration waits while another record has its key, and stops with its client', () =>
+  withTwo(async (first, second, cluster) => {
+    const registration = await first.register('node/1', 'first', { ttl });
+    await expect(second.register('node/1', 'second', { ttl })).rejects.toMatchObject({
+      code: 'FLOTILLA_CONFLICT',
+    });
+    await second.delete('node/1');
+    const other = await second.lease('node/1', 'second', { ttl });
+    await cluster.advance(2 * ttl);
+    expect([registration.signal.aborted, other.signal.aborted]).toEqual([true, false]);
+    await other.release();
+    await cluster.advance(100);
+    expect((await second.get('node/1'))?.text()).toBe('first');
+    const closed = new Promise((resolve) => registration.on('close', resolve));
+    await first.close();
+    expect(await closed).toMatchObject({ code: 'FLOTILLA_CLOSED' });
+  }));
+
 test('an observer sees each leader once, in order', () =>
   withTwo(async (first, second, cluster) => {
     const seen: unknown[] = [];

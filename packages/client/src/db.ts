@@ -10,7 +10,8 @@ import type { ClientCore } from './core/index.ts';
 import { KeySpace } from './key-space.ts';
 import { Election } from './leases/election.ts';
 import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
-import { lockKey, waitForLease } from './leases/lock.ts';
+import { NamedLock } from './leases/lock.ts';
+import { Registration } from './leases/registration.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { traced } from './telemetry.ts';
@@ -204,11 +205,24 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Acquires a lock, which is a lease on the key `flotilla/lock/NAME`. Waits while another client holds it:
+   * Like `lease`, but acquires the lease again after each loss, with a new token. For announcing that a service is up,
+   * not for mutual exclusion.
+   */
+  register(key: Bytes, value: Bytes, options: LeaseOptions): Promise<Registration> {
+    return Registration.open(this.#scope, key, value, options);
+  }
+
+  /**
+   * Acquires a lock, which is a lease on the key `flotilla/lock/NAME`. Callers wait for it in order of arrival:
    * indefinitely, unless the options have a `timeout`.
    */
   async lock(name: Bytes, options: LeaseOptions): Promise<Lease> {
-    return waitForLease(this.#scope, lockKey('lock', name), EMPTY_BYTES, options);
+    return new NamedLock(this.#scope, 'lock', name).wait(EMPTY_BYTES, options);
+  }
+
+  /** Like `lock`, but returns undefined at once if the lock is held or has waiters. */
+  async tryLock(name: Bytes, options: LeaseOptions): Promise<Lease | undefined> {
+    return new NamedLock(this.#scope, 'lock', name).attempt(options);
   }
 
   /** Returns the election with this name, whose key is `flotilla/election/NAME`. It sends no request. */

@@ -87,6 +87,7 @@ export {
 } from './errors.ts';
 export type { Election, Leader } from './leases/election.ts';
 export type { Lease, LeaseOptions } from './leases/lease.ts';
+export type { Registration, RegistrationEvents } from './leases/registration.ts';
 export type { WriteOptions } from './options/write.ts';
 export type {
   CallOptions,

@@ -19,6 +19,7 @@ import { GroupReader } from './group/group-reader.ts';
 import { GroupRecord } from './group/group-record.ts';
 import { TimeEntries } from './group/time-entries.ts';
 import { ItemWriter } from './items/item-writer.ts';
+import { LockTable } from './locks/lock-table.ts';
 import { MoveApplier } from './moves/applier.ts';
 import { ChangeIndex } from './moves/change-index.ts';
 import { CopyReader } from './moves/copy-reader.ts';
@@ -79,6 +80,7 @@ export class DataGroup {
   readonly transactions: TransactionTable;
   readonly reservations: ReservationGate;
   readonly polls: PollReader;
+  readonly locks: LockTable;
   readonly backups: BackupTable;
   readonly prefetcher: Prefetcher;
   readonly #store: StateStore;
@@ -114,6 +116,7 @@ export class DataGroup {
     const sessions = new SessionTable(store, hasher, writer, options.rowCacheBytes ?? ROW_CACHE_BYTES);
     const items = new SystemItems(store, hasher, writer);
     const watches = new WatchTable(items);
+    const locks = new LockTable(shards, items);
     const transactions = new TransactionTable(items);
     const backups = new BackupTable(
       store,
@@ -128,7 +131,7 @@ export class DataGroup {
       lookup,
       shardCount,
       sessions,
-      new Executor(store, records),
+      new Executor(store, records, locks),
       new TransactionApplier({ store, shards, records, sessions, table: transactions, counts, format }),
       watches,
       new RestoreApplier({ hasher, shardCount, records, items, watches }),
@@ -147,11 +150,12 @@ export class DataGroup {
       purge,
       activated,
     });
-    const timeEntries = new TimeEntries({ store, group, shards, records, sessions, watches, backups });
+    const timeEntries = new TimeEntries({ store, group, shards, records, sessions, watches, locks, backups });
 
     this.transactions = transactions;
     this.reservations = new ReservationGate(shards, transactions);
     this.polls = new PollReader(lookup, shards);
+    this.locks = locks;
     this.backups = backups;
     this.prefetcher = new Prefetcher(store, lookup);
     this.#store = store;
@@ -170,6 +174,7 @@ export class DataGroup {
       shards,
       sessions,
       watches,
+      locks,
       batches,
       timeEntries,
       moves,
@@ -197,6 +202,7 @@ export class DataGroup {
     if (!supports(this.#group.format, 'systemItems')) return;
     this.transactions.load(shard);
     this.#watches.load(shard);
+    this.locks.load(shard);
     loadMarker(this.#systemItems, shard);
     loadSplitPoints(this.#store, shard);
   }

@@ -6,6 +6,7 @@ export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
 export { backupEntry, moveEntry, recoveryEntry, splitEntry, timeEntry, upgradeEntry } from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
+export { waiterName } from './locks/shard-queues.ts';
 export type { StoredRecord } from './offline/offline-shards.ts';
 export { assignShards, storedRecords } from './offline/offline-shards.ts';
 export { GROUP_SHARD } from './records/keys.ts';

@@ -72,6 +72,7 @@ export * from './connection/lineage.ts';
 export * from './connection/relay.ts';
 export * as controlFields from './control-fields.ts';
 export * from './data/commands.ts';
+export * from './data/locks.ts';
 export * from './data/placement.ts';
 export * from './data/reads.ts';
 export * from './data/requests.ts';

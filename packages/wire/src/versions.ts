@@ -40,6 +40,8 @@ export const features = {
   expiryIgnoresLaterIntents: 3,
   /** A transaction that exceeds a limit only because of expired records is throttled instead of failed. */
   throttlingOnExpiredRecords: 3,
+  /** The commands `acquire` and `leaveQueue`, and the waiters that they store. */
+  lockQueues: 3,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -9,6 +9,7 @@ import { endAll } from '../../process/harness/running.ts';
 import { type Checkout, workingTree } from '../checkout.ts';
 import { describeRelease, installRelease, recordedReleases } from '../releases.ts';
 import { CheckedLoad } from './checked-load.ts';
+import { CheckedLocks } from './checked-locks.ts';
 import { CheckedTransfers } from './checked-transfers.ts';
 import { openDataset, verifyDataset } from './dataset.ts';
 import { MixedCluster, STORES } from './mixed-cluster.ts';
@@ -51,6 +52,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   const load = new CheckedLoad({ oldClient, newClient }, seed);
   const hasFormat2 = describeRelease(release.name).format >= 2;
   const transfers = hasFormat2 ? await CheckedTransfers.start([oldClient, newClient], seed) : undefined;
+  const locks = hasFormat2 ? new CheckedLocks([oldClient, newClient], seed) : undefined;
 
   const step = async (title: string, work: () => Promise<unknown>): Promise<void> => {
     progress(title);
@@ -59,6 +61,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
     await cluster.healthy(workingTree);
     await load.round();
     await transfers?.round();
+    await locks?.round();
   };
   const restart = (id: string, version: Checkout, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> =>
     step(`restart ${id} after ${signal}: ${version.name}`, async () => {
@@ -124,6 +127,8 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   }
   await verifyDataset(newClient, dataset);
   if (transfers !== undefined) progress(`${await transfers.verify()} transactions, none failed, all watched`);
+  if (locks !== undefined)
+    progress(`${(await locks.verify()).join(' and ')} turns at one lock, never two holders`);
   const requests = await load.verify(newClient);
   progress(`${dataset.records.size} records intact; ${requests} requests, none failed, linearizable`);
 }

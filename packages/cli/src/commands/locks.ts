@@ -53,13 +53,25 @@ const lock: CommandSpec = {
     'lock report -- ./report.sh --daily',
     'lock report --ttl 30s --wait 1m -- printenv FLOTILLA_LOCK_TOKEN',
   ],
-  options: leaseOptions,
+  options: (command) => {
+    leaseOptions(command);
+    command.option('--try', 'exit with 1 at once if the lock is held or has waiters');
+  },
   async run(context, [text = '', ...command], options) {
     const name = bytesOfArgument(text, 'the name', false);
     const database = await context.database();
     await untilSignal(async (signal) => {
       const terms = termsOf(options, signal);
-      await using lease = await waitFor(context, `the lock ${printable(name)}`, database.lock(name, terms));
+      const what = `the lock ${printable(name)}`;
+      await using lease = await (options.try === true
+        ? database.tryLock(name, terms)
+        : waitFor(context, what, database.lock(name, terms)));
+      if (lease === undefined)
+        throw new CommandFailure(
+          `${what} is taken; the command was not run`,
+          ExitCode.refused,
+          'FLOTILLA_CONFLICT',
+        );
       const code = await runGuarded(command, {
         env: { ...context.io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) },
         stop: AbortSignal.any([signal, lease.signal]),

@@ -4,6 +4,7 @@ export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
 export * from './deprecated.ts';
 export { type ClientFailure, type FailureCode, failure, type RetryReason } from './failure.ts';
+export { hasLockQueues, LockWaiter } from './locks/lock-waiter.ts';
 export { AdminCall } from './operations/admin-call.ts';
 export { DeleteRange } from './operations/delete-range.ts';
 export { GetMany, type ReadChoice } from './operations/get-many.ts';

@@ -1,10 +1,9 @@
 import { FlotillaError } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
-import { get } from '../calls/single-key.ts';
 import type { Bytes } from '../values.ts';
 import { KeyChanges } from './key-changes.ts';
 import type { Lease, LeaseOptions } from './lease.ts';
-import { lockKey, waitForLease } from './lock.ts';
+import { NamedLock } from './lock.ts';
 
 /** The value and the fencing token of an election's leader. Undefined while there is no leader. */
 export type Leader = { readonly value: Uint8Array; readonly token: number } | undefined;
@@ -12,16 +11,16 @@ export type Leader = { readonly value: Uint8Array; readonly token: number } | un
 /** A lock that publishes the value of its holder. */
 export class Election {
   readonly #scope: Scope;
-  readonly #key: Uint8Array;
+  readonly #lock: NamedLock;
 
   constructor(scope: Scope, name: Bytes) {
     this.#scope = scope;
-    this.#key = lockKey('election', name);
+    this.#lock = new NamedLock(scope, 'election', name);
   }
 
-  /** Waits until the caller is the leader. Releasing the lease resigns. */
+  /** Waits until the caller is the leader, in order of arrival like `db.lock`. Releasing the lease resigns. */
   campaign(value: Bytes, options: LeaseOptions): Promise<Lease> {
-    return waitForLease(this.#scope, this.#key, value, options);
+    return this.#lock.wait(value, options);
   }
 
   /** Returns the current leader. */
@@ -33,7 +32,7 @@ export class Election {
   async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<Leader> {
     const { signal } = options;
     let last = await this.#read(signal);
-    const changes = new KeyChanges(this.#scope, this.#key, signal);
+    const changes = new KeyChanges(this.#scope, this.#lock.key, signal);
     try {
       yield last;
       for (;;) {
@@ -52,7 +51,7 @@ export class Election {
   }
 
   async #read(signal: AbortSignal | undefined): Promise<Leader> {
-    const record = await get(this.#scope, this.#key, signal && { signal });
+    const record = await this.#lock.read(signal && { signal });
     return record && { value: record.value, token: record.createVersion };
   }
 }

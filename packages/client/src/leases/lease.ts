@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
-import { Op } from '@flotilla/wire';
+import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
 import { type FailureCode, failure } from '../core/index.ts';
@@ -11,7 +11,7 @@ import { type CallOptions, checkSignal, watchSignal } from '../promise-operation
 import type { Check } from '../transactions/types.ts';
 import { type Bytes, keyOf, textOf, valueBytes, wholeNumber } from '../values.ts';
 
-/** The options of `lease`, `lock` and `campaign`. `signal` and `timeout` apply to the acquisition only. */
+/** The options of `lease`, `register`, `lock`, `tryLock` and `campaign`. `signal` and `timeout` apply to the acquisition only. */
 export type LeaseOptions = CallOptions & {
   /** How long the record remains after its last renewal, in ms; at least 2,000. */
   readonly ttl: number;
@@ -34,7 +34,7 @@ export interface Lease extends AsyncDisposable {
 
 const TTL_MIN_MS = 2_000;
 /** Largest delay of a timer. */
-const TTL_MAX_MS = 2 ** 31 - 1;
+export const TIMER_MS_MAX: number = 2 ** 31 - 1;
 /** Shares of the TTL, counted from when the last successful write was sent. The rest allows for clock differences. */
 const RENEW_AT = 1 / 3;
 const LOST_AT = 0.8;
@@ -42,11 +42,11 @@ const RETRY_MS = 100;
 
 export function checkLeaseOptions(call: string, options: LeaseOptions): void {
   checkOptions(call, options, leaseRules);
-  if (wholeNumber(options.ttl, 'ttl', TTL_MIN_MS) > TTL_MAX_MS)
+  if (wholeNumber(options.ttl, 'ttl', TTL_MIN_MS) > TIMER_MS_MAX)
     throw new InvalidArgumentError('the ttl of a lease must be less than 24 days');
 }
 
-interface Terms {
+export interface Terms {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly ttl: number;
@@ -185,23 +185,42 @@ function awaitGrant(
   });
 }
 
-/** Throws `ConflictError` if the key exists. The options must have been checked. */
+/** Copies the key and the value, because the renewals use them after the call has returned. */
+export function termsOf(key: Bytes, value: Bytes, ttl: number): Terms {
+  return { key: new Uint8Array(keyOf(key)), value: new Uint8Array(valueBytes(value)), ttl };
+}
+
+/**
+ * Throws `ConflictError` if the key exists, and with `Op.acquire` also if anyone waits for it. The options must have been
+ * checked.
+ */
 export async function acquire(
   scope: Scope,
   key: Bytes,
   value: Bytes,
   { ttl, timeout, signal }: LeaseOptions,
+  op: typeof Op.put | typeof Op.acquire = Op.put,
 ): Promise<Lease> {
-  const terms = { key: new Uint8Array(keyOf(key)), value: new Uint8Array(valueBytes(value)), ttl };
+  const terms = termsOf(key, value, ttl);
   const { core } = scope;
   const sentAtMs = core.ports.clock.monoMs();
   checkSignal(signal);
   // The write outlasts the caller's limits, so that a late grant can be released.
   const options = { ttl, ifAbsent: true, timeout: Math.max(timeout ?? 0, core.settings.timeoutMs) };
-  const granting = write(scope, Op.put, terms.key, terms.value, options).then(
+  const operand = op === Op.put ? terms.value : withWaiter(NO_WAITER, terms.value);
+  const granting = write(scope, op, terms.key, operand, options).then(
     ({ version }) => new HeldLease(scope, terms, version, sentAtMs),
   );
   const lease = await awaitGrant(scope, granting, timeout === options.timeout ? undefined : timeout, signal);
+  return usable(lease, terms);
+}
+
+/** Starts to renew a record that a request sent at `sentAtMs` has created. Throws if it is too late for that. */
+export function hold(scope: Scope, terms: Terms, token: number, sentAtMs: number): Lease {
+  return usable(new HeldLease(scope, terms, token, sentAtMs), terms);
+}
+
+function usable(lease: Lease, terms: Terms): Lease {
   if (!lease.signal.aborted) return lease;
   void lease[Symbol.asyncDispose]();
   throw new DeadlineError(

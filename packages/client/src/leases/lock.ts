@@ -1,63 +1,69 @@
-import { concatBytes, FlotillaError, utf8Encode } from '@flotilla/base';
+import { concatBytes, EMPTY_BYTES, utf8Encode } from '@flotilla/base';
+import { Op } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
-import { ConflictError, DeadlineError } from '../errors.ts';
-import { checkSignal, timeoutOf } from '../promise-operations.ts';
-import { type Bytes, keyOf, textOf } from '../values.ts';
-import { KeyChanges } from './key-changes.ts';
+import { ConflictError, PermissionDeniedError } from '../errors.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
 import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './lease.ts';
+import { hasQueues, waitForLease } from './wait.ts';
 
-export function lockKey(kind: 'lock' | 'election', name: Bytes): Uint8Array {
-  return concatBytes(utf8Encode(`flotilla/${kind}/`), keyOf(name));
-}
+/** A lock or an election, by its name. */
+export class NamedLock {
+  readonly key: Uint8Array;
+  readonly #scope: Scope;
+  readonly #kind: string;
+  readonly #name: string;
 
-/**
- * Acquires a lease, waiting while another caller holds it or the cluster is unavailable. Without a timeout it waits
- * indefinitely. Only the conditional write grants the lease: a deletion wakes every waiter, and all but one fail again.
- */
-export async function waitForLease(
-  scope: Scope,
-  key: Uint8Array,
-  value: Bytes,
-  options: LeaseOptions,
-): Promise<Lease> {
-  checkLeaseOptions('a lock', options);
-  const { core } = scope;
-  const { signal, ttl } = options;
-  const deadlineMs = core.deadlineMs(timeoutOf(options) ?? Number.POSITIVE_INFINITY);
-  const timeLeft = (): number => Math.ceil(deadlineMs - core.ports.clock.monoMs());
-  const limits = () => ({
-    timeout: Math.max(1, Math.min(timeLeft(), core.settings.timeoutMs)),
-    ...(signal === undefined ? {} : { signal }),
-  });
-  let changes: KeyChanges | undefined;
-  let failure: FlotillaError | undefined;
-  try {
-    while (timeLeft() > 0) {
-      try {
-        // A waiter reads first, because a failed write costs a log entry.
-        const isFree = changes === undefined || (await get(scope, key, limits())) === undefined;
-        if (isFree) return await acquire(scope, key, value, { ...limits(), ttl });
-        failure = undefined;
-      } catch (error) {
-        if (
-          !(error instanceof FlotillaError) ||
-          (error.retry !== 'backoff' && !(error instanceof ConflictError))
-        )
-          throw error;
-        failure = error instanceof ConflictError ? undefined : error;
-      }
-      changes ??= new KeyChanges(scope, key, signal);
-      await changes.next('delete', timeLeft());
-      checkSignal(signal);
-    }
-  } finally {
-    changes?.close();
+  constructor(scope: Scope, kind: 'lock' | 'election', name: Bytes) {
+    const bytes = keyOf(name);
+    this.key = concatBytes(utf8Encode(`flotilla/${kind}/`), bytes);
+    this.#scope = scope;
+    this.#kind = kind;
+    this.#name = textOf(bytes);
   }
-  throw (
-    failure ??
-    new DeadlineError(
-      `"${textOf(key)}" stayed locked until the deadline: increase the timeout, or omit it to keep waiting`,
-    )
-  );
+
+  async wait(value: Bytes, options: LeaseOptions): Promise<Lease> {
+    checkLeaseOptions('a lock', options);
+    try {
+      return await waitForLease(this.#scope, this.key, value, options);
+    } catch (error) {
+      throw this.#explain(error, 'read and write');
+    }
+  }
+
+  /** Returns undefined if the lock is held or has waiters. */
+  async attempt(options: LeaseOptions): Promise<Lease | undefined> {
+    checkLeaseOptions('a lock', options);
+    const { ttl: _, ...limits } = options;
+    try {
+      const op = (await hasQueues(this.#scope, this.key, limits)) ? Op.acquire : Op.put;
+      return await acquire(this.#scope, this.key, EMPTY_BYTES, options, op);
+    } catch (error) {
+      if (error instanceof ConflictError) return undefined;
+      throw this.#explain(error, 'read and write');
+    }
+  }
+
+  async read(options: CallOptions | undefined): Promise<KeyRecord | undefined> {
+    try {
+      return await get(this.#scope, this.key, options);
+    } catch (error) {
+      throw this.#explain(error, 'read');
+    }
+  }
+
+  /** A store's denial names no key. Outside a namespace, a role covers a lock by its name. */
+  #explain(error: unknown, access: string): unknown {
+    if (!(error instanceof PermissionDeniedError)) return error;
+    const stored = this.#scope.keys.stored(this.key);
+    const namespace = stored.subarray(0, stored.length - this.key.length);
+    const prefix = namespace.length === 0 ? this.#name : textOf(namespace);
+    const need = `the ${this.#kind} "${this.#name}" needs ${access} permission on the prefix "${prefix}" or a shorter one`;
+    return new PermissionDeniedError(`${need}: ${error.message}`, {
+      outcome: error.outcome,
+      details: { ...error.details, name: this.#name, prefix },
+      cause: error,
+    });
+  }
 }

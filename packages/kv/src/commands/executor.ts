@@ -1,6 +1,15 @@
 import { compareBytes, EMPTY_BYTES, equalBytes, unreachable } from '@flotilla/base';
 import { type StateStore, scanPage } from '@flotilla/ports';
-import { type Command, Flag, limits, Op, Status, type TransactionCommand } from '@flotilla/wire';
+import {
+  type Command,
+  Flag,
+  limits,
+  Op,
+  Status,
+  type TransactionCommand,
+  WAITER_BYTES,
+} from '@flotilla/wire';
+import type { LockTable } from '../locks/lock-table.ts';
 import { setU16, setU32 } from '../records/fields.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, recordExpiresAt } from '../records/record-format.ts';
@@ -37,10 +46,12 @@ export class Executor {
   work = 0;
   readonly #store: StateStore;
   readonly #records: RecordTable;
+  readonly #locks: LockTable;
 
-  constructor(store: StateStore, records: RecordTable) {
+  constructor(store: StateStore, records: RecordTable, locks: LockTable) {
     this.#store = store;
     this.#records = records;
+    this.#locks = locks;
   }
 
   run(shard: Shard, command: SessionCommand, now: number): void {
@@ -74,6 +85,13 @@ export class Executor {
         return;
       case Op.increment:
         this.#increment(shard, command, now);
+        return;
+      case Op.acquire:
+        this.#acquire(shard, command, now);
+        return;
+      case Op.leaveQueue:
+        this.#locks.leave(shard, command);
+        this.#setOutcome(Status.ok, 0);
         return;
       default:
         unreachable(command.op);
@@ -122,6 +140,17 @@ export class Executor {
     const existed = this.#records.version !== 0;
     this.#records.remove();
     this.#setOutcome(Status.ok, existed ? shard.revision : 0);
+  }
+
+  /** Creates the record if the key is absent and nobody waits ahead of the caller. */
+  #acquire(shard: Shard, command: Command, now: number): void {
+    const { version } = this.#records;
+    if (!this.#locks.admit(shard, command, version !== 0, now)) {
+      this.#setOutcome(Status.conflict, version);
+      return;
+    }
+    this.#write(shard, command, now, 0, EMPTY_BYTES, command.value.subarray(WAITER_BYTES));
+    this.#locks.leave(shard, command);
   }
 
   #append(shard: Shard, command: Command, now: number): void {

@@ -17,6 +17,7 @@ import {
 import type { BackupTable } from '../backup/backup-table.ts';
 import type { BatchApplier } from '../commands/batch.ts';
 import { isWellFormedBatch } from '../commands/batch-validation.ts';
+import type { LockTable } from '../locks/lock-table.ts';
 import type { MoveApplier } from '../moves/applier.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
@@ -32,6 +33,7 @@ export interface EntryApplierOptions {
   readonly shards: ShardTable;
   readonly sessions: SessionTable;
   readonly watches: WatchTable;
+  readonly locks: LockTable;
   readonly batches: BatchApplier;
   readonly timeEntries: TimeEntries;
   readonly moves: MoveApplier;
@@ -48,8 +50,9 @@ export class EntryApplier {
   }
 
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
-    const { gid, group, sessions, watches } = this.#options;
+    const { gid, group, sessions, watches, locks } = this.#options;
     watches.beginEntry();
+    locks.beginEntry();
     // Raft's own entries are empty.
     if (entry.length === 0) return;
     const format = entry[0];
@@ -134,10 +137,11 @@ export class EntryApplier {
       if (out !== undefined) writeMoveOutcome(out, { answer: MoveAnswer.stale });
       return;
     }
-    const { group, moves, shards, watches } = this.#options;
+    const { group, moves, shards, watches, locks } = this.#options;
     group.advanceTime(head.stamp);
     const outcome = moves.apply(index, step, group.time, group.format, out !== undefined);
     watches.afterMove(shards.get(step.shard));
+    locks.afterMove(shards.get(step.shard));
     if (out !== undefined) writeMoveOutcome(out, outcome);
   }
 }

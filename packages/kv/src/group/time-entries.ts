@@ -2,6 +2,7 @@ import type { StateStore } from '@flotilla/ports';
 import { limits, type TimeShare } from '@flotilla/wire';
 import type { BackupTable } from '../backup/backup-table.ts';
 import { timeEntry } from '../entries.ts';
+import type { LockTable } from '../locks/lock-table.ts';
 import { countExpired, findNextDue, removeExpired } from '../records/expiry.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
@@ -17,10 +18,11 @@ export interface TimeEntriesOptions {
   readonly records: RecordTable;
   readonly sessions: SessionTable;
   readonly watches: WatchTable;
+  readonly locks: LockTable;
   readonly backups: BackupTable;
 }
 
-/** Plans and applies time entries, which remove what has expired: records, session rows, feeds, events and marks. */
+/** Plans and applies time entries, which remove what has expired: records, session rows, feeds, events, waiters and marks. */
 export class TimeEntries {
   readonly #options: TimeEntriesOptions;
   /** First shard of the next time entry. Rotates so that busy shards cannot starve the others. */
@@ -31,10 +33,11 @@ export class TimeEntries {
   }
 
   apply(index: number, shares: readonly TimeShare[]): void {
-    const { store, group, shards, records, sessions, watches, backups } = this.#options;
+    const { store, group, shards, records, sessions, watches, locks, backups } = this.#options;
     sessions.flush();
     let left = limits.removedBytes;
     let watchItemsLeft: number = limits.timeEntryItems;
+    let waitersLeft: number = limits.timeEntryItems;
     for (const share of shares) {
       const shard = shards.get(share.shard);
       if (shard === undefined || !mayExpire(shard)) continue;
@@ -42,6 +45,7 @@ export class TimeEntries {
       backups.expire(shard, now, index);
       left -= removeExpired(store, records, sessions, shard, now, group.format, share.items, left);
       watchItemsLeft -= watches.expire(shard, now, watchItemsLeft);
+      waitersLeft -= locks.expire(shard, now, waitersLeft);
       if (left <= 0) return;
     }
   }
@@ -79,7 +83,7 @@ export class TimeEntries {
     return timeEntry(shares, stamp);
   }
 
-  /** Feeds, events and marks do not use the item limit of a time entry, so together they count as one item. */
+  /** Feeds, events, waiters and marks do not use the item limit of a time entry, so together they count as one item. */
   #countDue(shard: Shard, now: number, itemsMax: number): number {
     const { store, group } = this.#options;
     const upkeep = upkeepDueAt(shard) <= now ? 1 : 0;
@@ -96,10 +100,11 @@ function mayExpire({ state, restoring }: Shard): boolean {
   return state === ShardState.serving && restoring === undefined;
 }
 
-/** When a feed, an event or the mark of the shard expires next. */
-function upkeepDueAt({ feeds, mark }: Shard): number {
+/** When a feed, an event, a waiter or the mark of the shard expires next. */
+function upkeepDueAt({ feeds, queues, mark }: Shard): number {
   return Math.min(
     feeds?.dueAt ?? Number.POSITIVE_INFINITY,
+    queues?.dueAt ?? Number.POSITIVE_INFINITY,
     mark?.fields.expiresAt ?? Number.POSITIVE_INFINITY,
   );
 }

@@ -78,11 +78,12 @@ export class ItemWriter {
     if (matching !== undefined) feeds?.emit(matching, now, created, name, recordValue(stored));
   }
 
-  /** Removes a record, if it is stored. */
+  /** Removes a record, if it is stored. If it is a lock, this wakes its first waiter. */
   removeRecord(shard: Shard, item: ItemHandle, now: number): void {
     if (!item.exists) return;
     const matching = shard.feeds?.matching(item.name);
     if (matching !== undefined) shard.feeds?.emit(matching, now, 0, item.name, EMPTY_BYTES);
+    shard.queues?.noteRemoved(item.name);
     this.replace(shard, item, undefined);
   }
 

@@ -1,6 +1,7 @@
 import { assert, compareBytes, must } from '@flotilla/base';
 import type { SplitPoint } from '@flotilla/wire';
 import { Mark, type MarkFields } from '../backup/mark.ts';
+import type { ShardQueues } from '../locks/shard-queues.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace, Kind } from '../records/keys.ts';
 import { Split } from '../split/split.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
@@ -124,6 +125,8 @@ export class Shard extends ShardCopy {
   transactions: ShardTransactions | undefined = undefined;
   /** The feeds and events. Undefined if there are none. */
   feeds: ShardFeeds | undefined = undefined;
+  /** The waiters for locks. Undefined if there are none. */
+  queues: ShardQueues | undefined = undefined;
   /** The ID of the backup that is being restored. While it is set, clients wait and nothing expires. */
   restoring: string | undefined = undefined;
   /** The splits that produced the shard, oldest first. */

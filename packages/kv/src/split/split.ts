@@ -3,6 +3,7 @@ import type { Hasher, StateView } from '@flotilla/ports';
 import { DigestSum, ItemKind, type LiveItemKind, shardOf } from '@flotilla/wire';
 import { compareToCursor, cursorEnd } from '../items/cursor.ts';
 import { scanItems } from '../items/item-scan.ts';
+import { waiterKey } from '../locks/shard-queues.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import { payloadOf, SystemItemType } from '../system/system-format.ts';
 import { eventKey } from '../watch/history.ts';
@@ -25,7 +26,7 @@ export class Split {
   /** Keeps the parent's number. */
   readonly lower: ShardCopy;
   readonly upper: ShardCopy;
-  /** The part of the parent's digest of rows that the lower half lacks. */
+  /** The part of the parent's digest of rows that the lower half lacks: the events and waiters of the upper. */
   readonly upperEvents: DigestSum = new DigestSum();
   cursor: Uint8Array = EMPTY_BYTES;
   /** The weight of the items copied, less that of the writes ahead of the cursor. Not stored: it serves only for pacing. */
@@ -79,6 +80,7 @@ export class Split {
     // A row does not say which key a result belongs to.
     if (kind === ItemKind.row) return [lower, upper];
     if (name[0] === SystemItemType.event) return [this.#halfOf(hasher, eventKey(payloadOf(stored)))];
+    if (name[0] === SystemItemType.waiter) return [this.#halfOf(hasher, waiterKey(name.subarray(1)))];
     // Participants and homes refer to each other by shard number.
     if (name[0] === SystemItemType.intent || name[0] === SystemItemType.decision) return [lower];
     return [lower, upper];
@@ -91,7 +93,8 @@ export class Split {
 
   /** Whether `upperEvents` covers this item of a half. */
   isUpperEvent(half: ShardCopy, kind: LiveItemKind, name: Uint8Array): boolean {
-    return half === this.upper && kind === ItemKind.system && name[0] === SystemItemType.event;
+    if (half !== this.upper || kind !== ItemKind.system) return false;
+    return name[0] === SystemItemType.event || name[0] === SystemItemType.waiter;
   }
 }
 

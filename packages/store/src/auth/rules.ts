@@ -33,6 +33,7 @@ export const frameRules: Readonly<Record<number, 'open' | 'by-method' | 'by-key'
   [FrameKind.write]: 'by-key',
   [FrameKind.read]: 'by-key',
   [FrameKind.poll]: 'by-key',
+  [FrameKind.turn]: 'by-key',
   [FrameKind.backup]: 'admin',
 };
 
@@ -92,6 +93,8 @@ export const commandRules: { readonly [O in Op]: Rule<Command> } = {
   [Op.expire]: writesKey,
   [Op.append]: updatesKey,
   [Op.increment]: updatesKey,
+  [Op.acquire]: updatesKey,
+  [Op.leaveQueue]: updatesKey,
   [Op.deleteRange]: deletesRange,
   [Op.prepare]: transacts,
   [Op.commit]: transacts,

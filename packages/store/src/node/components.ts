@@ -189,6 +189,7 @@ export class StoreComponents {
     const relay = register(new ClientRelay(context, acceptClient));
     this.transactions = register(new TransactionRecovery(context, () => this.logClock.nowMs()));
     register(this.service.polls);
+    register(this.service.turns);
     register(this.service.backups);
     register(new ImageLimiter(context));
 

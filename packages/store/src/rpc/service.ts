@@ -26,6 +26,7 @@ import { BackupService } from '../backup/backup-service.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import { KeySampler } from '../doubling/key-sampler.ts';
 import type { WaitingReads } from '../expiry/waiting-reads.ts';
+import { TurnService } from '../locks/turn-service.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
@@ -60,6 +61,7 @@ export class RpcService implements BatchOwner {
   readonly stats: ServiceStats = new ServiceStats();
   readonly logTime = (): number => this.#options.stamps.nowMs();
   readonly polls: PollService;
+  readonly turns: TurnService;
   readonly backups: BackupService;
   readonly keys: KeySampler;
   readonly #options: ServiceOptions;
@@ -72,6 +74,7 @@ export class RpcService implements BatchOwner {
   constructor(options: ServiceOptions) {
     this.#options = options;
     this.keys = new KeySampler(options.timers);
+    this.turns = new TurnService(options.host, () => this.flush());
     this.backups = new BackupService({
       host: options.host,
       links: options.links,
@@ -195,6 +198,9 @@ export class RpcService implements BatchOwner {
         break;
       case FrameKind.poll:
         if (protocolSupports(connection.protocol, 'watches')) this.polls.onPoll(connection, body);
+        break;
+      case FrameKind.turn:
+        this.turns.onRequest(connection, body);
         break;
       case FrameKind.backup:
         if (protocolSupports(connection.protocol, 'backups')) this.backups.onRequest(connection, body);

@@ -66,6 +66,8 @@ export const FrameKind = {
   poll: 58,
   /** One step of a backup in one group, answered by a `reply`. Since protocol 2. */
   backup: 60,
+  /** Waits for a waiter's turn at a lock, and is answered by a `reply`. Since format 3. */
+  turn: 62,
   /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
   recovery: 56,
   recoveryReply: 57,

@@ -2,6 +2,7 @@ import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/ba
 import { ENTRY_FORMAT } from '../entries/entry.ts';
 import { limits, restoreLimits, transactionLimits } from '../limits.ts';
 import { features, supports } from '../versions.ts';
+import { WAITER_BYTES } from './locks.ts';
 import { shardField } from './placement.ts';
 
 /**
@@ -32,6 +33,9 @@ export const Op = {
   /** Watches; `value` is the filter (see `watch.ts`). */
   openFeed: 24,
   renewFeed: 25,
+  /** Lock queues; `value` starts with the waiter's ID (see `locks.ts`). */
+  acquire: 32,
+  leaveQueue: 33,
   /** `value` is one step of a restore (see `restore.ts`). */
   restore: 40,
 } as const;
@@ -62,6 +66,8 @@ const feed = {
   valueBytesMax: 1 + limits.keyBytes,
   hasSession: false,
 };
+
+const lock = { since: features.lockQueues, isRange: false, hasSession: true };
 
 /** The opcode table. A new member of {@link Op} does not compile without a row here and a case in the executor. */
 export const operations: { readonly [O in Op]: OperationSpec } = {
@@ -109,6 +115,8 @@ export const operations: { readonly [O in Op]: OperationSpec } = {
   [Op.reserve]: { ...transaction, needsSpace: false },
   [Op.openFeed]: { ...feed, needsSpace: true },
   [Op.renewFeed]: { ...feed, needsSpace: false },
+  [Op.acquire]: { ...lock, valueBytesMax: WAITER_BYTES + limits.valueBytes, needsSpace: true },
+  [Op.leaveQueue]: { ...lock, valueBytesMax: WAITER_BYTES, needsSpace: false },
   [Op.restore]: {
     since: features.restores,
     isRange: false,
@@ -234,6 +242,9 @@ export function commandFault(command: Command, format: number = ENTRY_FORMAT): s
     return `an expected value of ${command.expected.length} bytes (limit ${limits.valueBytes})`;
   }
   if (command.op === Op.delete && command.value.length > 0) return 'a delete with a value';
+  if ((command.op === Op.acquire || command.op === Op.leaveQueue) && command.value.length < WAITER_BYTES)
+    return 'a lock command without a waiter';
+  if (command.op === Op.acquire && (command.flags & Flag.ttl) === 0) return 'an acquisition without a TTL';
   if (isRange && (command.flags & ~Flag.ttl) !== 0) return 'a range delete with conditions';
   return undefined;
 }

@@ -40,6 +40,7 @@ import {
   RelayEvent,
 } from '../connection/relay.ts';
 import { emptyCommand, Op, readCommand, writeCommand } from '../data/commands.ts';
+import { readTurnRequest, writeTurnRequest } from '../data/locks.ts';
 import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../data/reads.ts';
 import {
   BatchStatus,
@@ -412,6 +413,13 @@ export const decoders: readonly Decoder[] = [
       const positions = [{ shard: 1, epoch: 2, depth: 0, revision: 3 }];
       writePoll(out, { request: 1, gid: 2, mayWait: true, bytesMax: 3, filter, positions });
     }),
+  ],
+  [
+    'turn',
+    (bytes) => readTurnRequest(new Reader(bytes)),
+    written((out) =>
+      writeTurnRequest(out, { request: 1, gid: 2, shard: 3, waiter: 4, key: utf8Encode('k') }),
+    ),
   ],
   [
     'events',

@@ -39,7 +39,7 @@ export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
   readonly #command = emptyCommand();
-  /** Shards that transactions or watches have used. Locks delay their commands, and events take revisions. */
+  /** Shards that transactions, watches or lock queues have used. Intents delay their commands, and events and waiters take revisions. */
   readonly #unpredicted = new Set<number>();
 
   readonly #depths = new Map<number, number>();
@@ -68,7 +68,7 @@ export class SessionModel {
 
   /**
    * Returns the expected number of executed commands for each shard in the batch. It is undefined for a serving shard that
-   * has received a command without a session: the histories of transactions and watches check those.
+   * has received a command without a session, or an `acquire`: the histories of transactions, watches and locks check those.
    */
   apply(
     entry: Uint8Array,
@@ -89,7 +89,7 @@ export class SessionModel {
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
       if (command.op === Op.restore) this.restored.add(shard);
-      if (!hasSession(command.op)) {
+      if (!hasSession(command.op) || command.op === Op.acquire) {
         for (const each of [shard, ...partShards(command)]) {
           this.#unpredicted.add(each);
           executed.set(each, 0);

@@ -1,0 +1,88 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import { type Command, lockLimits, NO_WAITER, type TurnRequest, waiterOf } from '@flotilla/wire';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import { SystemItemType } from '../system/system-format.ts';
+import type { SystemItems } from '../system/system-items.ts';
+import { ShardQueues, type WaiterItems } from './shard-queues.ts';
+
+/** Maintains `Shard.queues` for the shards of a group. A lock itself is an ordinary record. */
+export class LockTable {
+  readonly #shards: ShardTable;
+  readonly #items: SystemItems;
+  readonly #woken = new Set<string>();
+
+  constructor(shards: ShardTable, items: SystemItems) {
+    this.#shards = shards;
+    this.#items = items;
+  }
+
+  /** The names of the waiters whose turn has come with the last entry, or whose place it renewed, removed or moved. */
+  get woken(): ReadonlySet<string> {
+    return this.#woken;
+  }
+
+  placeOf({ shard, key, waiter }: TurnRequest): ReturnType<ShardQueues['placeOf']> {
+    return this.#shards.get(shard)?.queues?.placeOf(key, waiter) ?? 'none';
+  }
+
+  beginEntry(): void {
+    if (this.#woken.size > 0) this.#woken.clear();
+  }
+
+  /** Loads the waiters of a serving shard. After a split, those of the parent must find their half. */
+  load(shard: Shard): void {
+    shard.queues?.wakeAll();
+    const stored: { id: Uint8Array; payload: Uint8Array }[] = [];
+    this.#items.scan(
+      shard,
+      SystemItemType.waiter,
+      EMPTY_BYTES,
+      (id, payload) => stored.push({ id: new Uint8Array(id), payload: new Uint8Array(payload) }) > 0,
+    );
+    shard.queues = stored.length === 0 ? undefined : this.#newQueues(shard);
+    shard.queues?.load(stored);
+  }
+
+  /** Called after a move step. The waiters of a shard that is no longer served must find its new group. */
+  afterMove(shard: Shard | undefined): void {
+    if (shard?.queues === undefined || shard.state === ShardState.serving) return;
+    shard.queues.wakeAll();
+    shard.queues = undefined;
+  }
+
+  /** Returns whether an `acquire` gets the lock. Otherwise its waiter joins the queue, or renews its place. */
+  admit(shard: Shard, { key, value, ttl }: Command, isHeld: boolean, now: number): boolean {
+    const waiter = waiterOf(value);
+    const isGranted = !isHeld && shard.queues?.isNext(key, waiter) !== false;
+    if (!isGranted && waiter !== NO_WAITER) {
+      shard.queues ??= this.#newQueues(shard);
+      shard.queues.keep(key, waiter, shard.revision, now + Math.min(ttl, lockLimits.placeTtlMax));
+    }
+    if (isHeld || isGranted) shard.queues?.noteHeld(key);
+    return isGranted;
+  }
+
+  /** Removes the waiter of a command, if it has a place. */
+  leave(shard: Shard, { key, value }: Command): void {
+    shard.queues?.leave(key, waiterOf(value));
+    if (shard.queues?.isEmpty === true) shard.queues = undefined;
+  }
+
+  /** Removes up to `itemsMax` expired waiters of a serving shard. Returns their number. */
+  expire(shard: Shard, now: number, itemsMax: number): number {
+    const { queues } = shard;
+    if (queues === undefined || queues.dueAt > now) return 0;
+    const count = queues.expire(now, itemsMax, () => shard.advanceRevision());
+    if (queues.isEmpty) shard.queues = undefined;
+    return count;
+  }
+
+  #newQueues(shard: Shard): ShardQueues {
+    const items: WaiterItems = {
+      put: (id, payload) => this.#items.put(shard, SystemItemType.waiter, id, payload),
+      delete: (id) => this.#items.delete(shard, SystemItemType.waiter, id),
+    };
+    return new ShardQueues(items, this.#woken);
+  }
+}

@@ -1,0 +1,88 @@
+import { Reader } from '@flotilla/base';
+import type { Host, Replica } from '@flotilla/host';
+import { waiterName } from '@flotilla/kv';
+import { beginResults, endResults, readTurnRequest, writeBatchDenied } from '@flotilla/wire';
+import { isDataReplica, isLedGroup } from '../node/data-replicas.ts';
+import type { ClientConnection } from '../rpc/client-connection.ts';
+
+interface Wait {
+  readonly connection: ClientConnection;
+  readonly request: number;
+}
+
+/** A wait counts as in flight only while it is answered, so that it cannot block writes or delay a shutdown. */
+function replied(connection: ClientConnection): void {
+  connection.inFlight++;
+  connection.replied();
+}
+
+function answer({ connection, request }: Wait, shouldRetry: boolean): void {
+  if (!connection.isOpen) return;
+  const lengthAt = beginResults(connection.replies, request);
+  connection.replies.bool(shouldRetry);
+  endResults(connection.replies, lengthAt);
+  replied(connection);
+}
+
+/**
+ * Holds the request of a lock's waiter until its turn has come. The answer grants nothing, so it needs no confirmation of
+ * leadership. Each place in a queue has at most one request, which ends with the place, so the queues bound their number.
+ */
+export class TurnService {
+  readonly #host: Host;
+  readonly #flush: () => void;
+  /** By the name of the waiter. */
+  readonly #waits = new Map<Replica, Map<string, Wait>>();
+
+  /** `flush` sends the replies that were written outside a turn of the host. */
+  constructor(host: Host, flush: () => void) {
+    this.#host = host;
+    this.#flush = flush;
+  }
+
+  /** Handles a `turn` frame. Throws `DecodeError` if it is malformed. */
+  onRequest(connection: ClientConnection, body: Uint8Array): void {
+    const turn = readTurnRequest(new Reader(body));
+    const { access, replies } = connection;
+    if (!access.rights.read.has(turn.key)) {
+      writeBatchDenied(replies, turn.request, access.deny('turn', 'read'));
+      replied(connection);
+      return;
+    }
+    const wait = { connection, request: turn.request };
+    const replica = this.#host.replica(turn.gid);
+    const place = isLedGroup(replica) ? replica.machine.locks.placeOf(turn) : 'none';
+    if (replica === undefined || place !== 'waiting') {
+      answer(wait, place === 'due');
+      return;
+    }
+    const waits = this.#waits.get(replica) ?? new Map<string, Wait>();
+    const name = waiterName(turn.key, turn.waiter);
+    const replaced = waits.get(name);
+    if (replaced !== undefined) answer(replaced, false);
+    this.#waits.set(replica, waits.set(name, wait));
+  }
+
+  /** Called after each entry. */
+  applied(replica: Replica): void {
+    const waits = this.#waits.get(replica);
+    if (waits === undefined || !isDataReplica(replica)) return;
+    for (const name of replica.machine.locks.woken) {
+      const wait = waits.get(name);
+      if (wait === undefined) continue;
+      waits.delete(name);
+      answer(wait, true);
+    }
+    if (waits.size === 0) this.#waits.delete(replica);
+  }
+
+  /** Ends the waits of replicas that no longer lead. */
+  tick(): void {
+    for (const [replica, waits] of this.#waits) {
+      if (this.#host.replica(replica.group.gid) === replica && isLedGroup(replica)) continue;
+      this.#waits.delete(replica);
+      for (const wait of waits.values()) answer(wait, false);
+      this.#flush();
+    }
+  }
+}
