@@ -19,6 +19,7 @@ test('transactions, watches and backups keep their guarantees through faults, mo
     'distributed',
     'conflicts',
     'unsupported',
+    'lockHandovers',
     'watchEvents',
     'resumedWatches',
     'backups',

@@ -92,6 +92,7 @@ export function formatCoordination(counts: CoordinationCounts): string {
     `${counts.conflicts} conflicts`,
     `${counts.unknownCommits} unknown`,
     `${counts.unsupported} unsupported`,
+    `${counts.lockHandovers} lock handovers`,
     `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions)`,
     `${counts.backups} backups (${counts.backupIntents} intents in them, ${counts.failedBackups} more failed)`,
     `${counts.clientCrashes} client crashes`,

@@ -204,6 +204,7 @@ class Simulation {
       recorder: this.#recorder,
       random: this.#random.fork('coordination'),
       upgrades: shape.finalizeAtMs !== undefined && (shape.upgradeFrom ?? 1) === 1,
+      clockSpreadMs: this.#clockSpreadMs(),
       skipsBackup: (random) => this.#doubler?.holdsOff(world.configs.newest, random) === true,
       shardCountMax: shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     });

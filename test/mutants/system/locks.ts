@@ -1,9 +1,17 @@
 import { changeOf } from '../named/mutant.ts';
-import { type Row, type Sabotage, type Script, sabotagesOf } from './sabotage.ts';
+import { type Row, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
 
 const lease = changeOf('client/leases/lease.ts');
 
 const cluster: Script = { test: 'test/store/leases.test.ts' };
+
+const waiter = changeOf('client/core/locks/lock-waiter.ts');
+const queues = changeOf('kv/locks/shard-queues.ts');
+const table = changeOf('kv/locks/lock-table.ts');
+
+const scripted: Script = { test: 'test/store/lock-queues.test.ts' };
+const waiting: World = { workload: 'locks', seconds: 4, thinkMs: 15, faults: [] };
+const moving: World = { ...waiting, stores: 3, groups: 3, movesMs: 80 };
 
 const rows: readonly Row[] = [
   [
@@ -65,7 +73,70 @@ const rows: readonly Row[] = [
     cluster,
     lease('{ key: terms.key, createVersion: token }', '{ key: terms.key, value: terms.value }'),
   ],
+  [
+    'lock-queue-ignored',
+    'a free lock goes to its first waiter',
+    ['lock order'],
+    waiting,
+    table('!isHeld && shard.queues?.isNext(key, waiter) !== false', '!isHeld'),
+  ],
+  [
+    'lock-taken-from-its-holder',
+    'the first waiter gets the lock only when it is free',
+    ['mutual exclusion'],
+    waiting,
+    table('const isGranted = !isHeld && ', 'const isGranted = '),
+  ],
+  [
+    'lock-queue-loaded-out-of-order',
+    'the order of waiters survives a move or a restart',
+    ['lock order', 'shard content'],
+    moving,
+    queues('of stored.sort(byTicket))', 'of stored)'),
+  ],
+  [
+    'lock-waiter-never-expires',
+    'the place of a dead waiter expires',
+    ['bounded waiting'],
+    { ...waiting, seconds: 8 },
+    table('now + Math.min(ttl, lockLimits.placeTtlMax)', 'now + 1_000 * lockLimits.placeTtlMax'),
+  ],
+  [
+    'lock-release-wakes-nobody',
+    'the removal of a lock wakes its first waiter',
+    ['bounded waiting'],
+    waiting,
+    changeOf('kv/items/item-writer.ts')('shard.queues?.noteRemoved(item.name);', ''),
+  ],
+  [
+    'lock-waiters-sleep-through-a-move',
+    'a freeze wakes the waiters of its shard',
+    ['survives a move'],
+    scripted,
+    table('    shard.queues.wakeAll();\n', ''),
+  ],
+  [
+    'lock-waiters-sleep-through-a-split',
+    'a split wakes the waiters of its shard',
+    ['survives a doubling'],
+    scripted,
+    table('shard.queues?.wakeAll();', ''),
+  ],
+  [
+    'lock-waiters-left-in-the-lower-half',
+    'a split puts a waiter in the half of its lock',
+    ['survives a doubling'],
+    scripted,
+    changeOf('kv/split/split.ts')('[this.#halfOf(hasher, waiterKey(name.subarray(1)))]', '[lower]'),
+  ],
+  [
+    'lock-place-not-renewed',
+    'a waiter renews its place before it expires',
+    ['keeps its place'],
+    scripted,
+    waiter('const RENEW_AT = 1 / 3;', 'const RENEW_AT = 3;'),
+  ],
 ];
 
-/** The leases of clients, on which locks and elections are built. */
+/** The leases of clients, and the queues of locks and elections. */
 export const locks: readonly Sabotage[] = sabotagesOf(rows);

@@ -37,6 +37,8 @@ export interface CallerContext {
   readonly counts: CoordinationCounts;
   /** Whether the run starts at format 1, which has no transactions or watches. */
   readonly upgrades: boolean;
+  /** The current bound on the skew between stores' clocks; undefined if the run has clock faults. */
+  readonly clockSpreadMs: (() => number) | undefined;
 }
 
 /** One sequential thread of an application. */
@@ -46,7 +48,7 @@ export class Caller {
   readonly core: ClientCore;
   readonly random: Prng;
   readonly context: CallerContext;
-  /** Called when a commit starts. */
+  /** Called when a commit or the wait for a lock starts. */
   onCommit: () => void = () => {};
   readonly #timeoutsMs: readonly number[];
 

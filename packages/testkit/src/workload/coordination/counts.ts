@@ -10,6 +10,8 @@ export interface CoordinationCounts {
   unknownCommits: number;
   /** Calls refused because the cluster was still at format 1. */
   unsupported: number;
+  /** Locks granted to a waiter whose place the order check could rely on. */
+  lockHandovers: number;
   watchEvents: number;
   resumedWatches: number;
   /** Completed and checked. */
@@ -29,6 +31,7 @@ export function emptyCounts(): CoordinationCounts {
     conflicts: 0,
     unknownCommits: 0,
     unsupported: 0,
+    lockHandovers: 0,
     watchEvents: 0,
     resumedWatches: 0,
     backups: 0,

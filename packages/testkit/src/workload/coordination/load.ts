@@ -11,6 +11,7 @@ import { Caller, type CallerContext, FINAL_TIMEOUTS_MS } from './caller.ts';
 import { type CoordinationCounts, emptyCounts } from './counts.ts';
 import { Fencing } from './fencing.ts';
 import { Lists } from './lists.ts';
+import { Locks } from './locks.ts';
 import { Shifts } from './shifts.ts';
 import { runTask, type Task } from './task.ts';
 import { Watches } from './watches.ts';
@@ -23,6 +24,7 @@ const activityOf: Record<Exclude<Workload, 'plain' | 'coordination' | 'backup'>,
   append: () => new Lists(),
   skew: () => new Shifts(),
   fencing: () => new Fencing(),
+  locks: () => new Locks(),
   watch: (world, shardCountMax) => new Watches(world, shardCountMax),
 };
 
@@ -41,6 +43,7 @@ export interface CoordinationLoadOptions {
   readonly recorder: Recorder;
   readonly random: Prng;
   readonly upgrades: boolean;
+  readonly clockSpreadMs: CallerContext['clockSpreadMs'];
   /** The shard count after the last doubling that the run may have. */
   readonly shardCountMax: number;
   readonly skipsBackup: (random: Prng) => boolean;
@@ -56,9 +59,9 @@ export class CoordinationLoad {
   readonly #backups: readonly Activity[];
 
   constructor(options: CoordinationLoadOptions) {
-    const { workload, cluster, recorder, upgrades } = options;
+    const { workload, cluster, recorder, upgrades, clockSpreadMs } = options;
     this.#options = options;
-    this.#context = { recorder, events: cluster.world.events, counts: this.counts, upgrades };
+    this.#context = { recorder, events: cluster.world.events, counts: this.counts, upgrades, clockSpreadMs };
     this.#activities = makersOf(workload).map((make) => make(cluster.world, options.shardCountMax));
     this.#backups =
       workload === 'coordination' || workload === 'backup'

@@ -6,6 +6,7 @@ export const workloads = [
   'append',
   'skew',
   'fencing',
+  'locks',
   'watch',
   'backup',
 ] as const;
