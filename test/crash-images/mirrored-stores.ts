@@ -1,6 +1,6 @@
 import { writeSync } from 'node:fs';
 import { assert, groupNameText, hexEncode, prefixEnd } from '@flotilla/base';
-import type { CommitUrgency, LogWrite, Timers } from '@flotilla/ports';
+import type { CommitUrgency, LogWrite, SortedRecords, Timers } from '@flotilla/ports';
 import { type DataDirectory, MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import {
   digestOfLog,
@@ -49,6 +49,12 @@ export class MirroredStores {
     this.#touch(key);
     this.state.put(key, value);
     this.#real.stateStore.put(key, value);
+  }
+
+  ingest(sorted: SortedRecords): void {
+    this.#touch(sorted.from);
+    this.state.ingest(sorted);
+    this.#real.stateStore.ingest(sorted);
   }
 
   deleteRange(from: Uint8Array, to: Uint8Array): void {

@@ -1,5 +1,5 @@
-import { type Entry, EntryKind, type GroupName, type Prng } from '@flotilla/base';
-import type { LogWrite, ReplicaRecord } from '@flotilla/ports';
+import { EMPTY_BYTES, type Entry, EntryKind, type GroupName, type Prng, Writer } from '@flotilla/base';
+import { type LogWrite, type ReplicaRecord, writeRecord } from '@flotilla/ports';
 import { PART_BYTES } from './guarantees.ts';
 import type { MirroredStores } from './mirrored-stores.ts';
 
@@ -112,9 +112,12 @@ export class Replica {
     const index = this.#stores.log.span(this.#name).last + this.#random.below(50);
     const start = { index, term: this.#term, confState };
     this.#record = { ...before, generation: before.generation + 1, start };
+    const out = new Writer();
     for (let record = 1; record <= records; record++) {
-      this.#stores.put(this.#key(100 + record), drawBytes(this.#random).subarray(0, 40));
+      writeRecord(out, this.#key(100 + record), drawBytes(this.#random).subarray(0, 40));
     }
+    const range = { from: this.#key(101), to: this.#key(101 + records) };
+    this.#stores.ingest({ ...range, prefix: EMPTY_BYTES, records: out.take() });
     this.#apply(index);
     await this.#stores.commitState('soon');
     this.#checkpointed = index;

@@ -154,7 +154,7 @@ export const hostTuning: HostTuning = {
   snapshotsInMax: 2,
   snapshotsOutMax: 2,
   snapshotWindow: 4,
-  snapshotAheadBytesMax: 8_388_608,
+  snapshotAheadBytesMax: 33_554_432,
   snapshotBytesPerSecond: 67_108_864,
   snapshotSilenceMs: 30_000,
 };

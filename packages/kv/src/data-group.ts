@@ -112,7 +112,7 @@ export class DataGroup {
 
     const changes = new ChangeIndex(store);
     const writer = new ItemWriter(store, hasher, changes);
-    const records = new RecordTable(store, hasher, writer);
+    const records = new RecordTable(store, writer);
     const sessions = new SessionTable(store, hasher, writer, options.rowCacheBytes ?? ROW_CACHE_BYTES);
     const items = new SystemItems(store, hasher, writer);
     const watches = new WatchTable(items);
@@ -134,14 +134,15 @@ export class DataGroup {
       new Executor(store, records, locks),
       new TransactionApplier({ store, shards, records, sessions, table: transactions, counts, format }),
       watches,
-      new RestoreApplier({ hasher, shardCount, records, items, watches }),
+      new RestoreApplier({ hasher, shardCount, writer, records, items, watches }),
       hasher,
     );
-    const copyReader = new CopyReader(store, hasher, changes, pieceBytes ?? limits.importPieceBytes);
+    const copyReader = new CopyReader(store, hasher, changes, pieceBytes);
     const target = new MoveTarget(store, hasher, writer, format, activated);
     const moves = new MoveApplier(shards, sessions, purge, new MoveSource(changes, copyReader), target);
     const splits = new SplitApplier({
       store,
+      hasher,
       writer,
       shards,
       sessions,

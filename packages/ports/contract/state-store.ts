@@ -1,5 +1,5 @@
-import { compareBytes, Prng } from '@flotilla/base';
-import type { StateStore, StateView } from '@flotilla/ports';
+import { compareBytes, Prng, Writer } from '@flotilla/base';
+import { ingest, type StateStore, type StateView, writeRecord } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
 export interface StateStoreHarness {
@@ -103,6 +103,80 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       put('b', '2');
       await harness.reopen();
       expect(list('', undefined)).toEqual(['a=1']);
+    });
+
+    describe('ingest', () => {
+      /** So large that a store does not put the records one by one. */
+      const LARGE = 'v'.repeat(10_000);
+      const add = (from: string, to: string, ...suffixes: string[]): void => {
+        const out = new Writer();
+        for (const suffix of suffixes) writeRecord(out, bytes(suffix), bytes(`${suffix}${LARGE}`));
+        const sorted = { prefix: bytes('m'), from: bytes(from), to: bytes(to), records: out.finish() };
+        ingest(harness.store, sorted);
+        for (const borrowed of Object.values(sorted)) borrowed.fill(0xee);
+      };
+      const keys = (options: Parameters<typeof list>[2] = {}): string =>
+        list('', undefined, options)
+          .map((pair) => pair.replace(/=.*/, ''))
+          .join(' ');
+
+      test('is visible like puts, and later writes replace its records', async () => {
+        for (const key of ['a', 'm5', 'z']) put(key, 'old');
+        await commit();
+        expect(get('m2')).toBeUndefined();
+        add('m6', 'n', '6', '7');
+        add('m', 'm3', '', '1', '2');
+        add('m3', 'm5', '3', '4');
+        add('m50', 'm6');
+        put('m1', 'new');
+        put('m11', 'new');
+        harness.store.delete(bytes('m3'));
+        for (const level of ['open', 'durable', 'reopened']) {
+          if (level === 'durable') await commit();
+          if (level === 'reopened') await harness.reopen();
+          expect(keys()).toBe('a m m1 m11 m2 m4 m5 m6 m7 z');
+          expect(keys({ reverse: true })).toBe('z m7 m6 m5 m4 m2 m11 m1 m a');
+          const found = ['m1', 'm2', 'm21', 'm3', 'm5', 'm8'].map((key) => get(key));
+          expect(found).toEqual(['new', `2${LARGE}`, undefined, undefined, 'old', undefined]);
+        }
+      });
+
+      test.each(['open', 'durable'])('is not hidden by earlier deletions that are %s', async (level) => {
+        add('m', 'n', '1', '2', '3');
+        await commit();
+        harness.store.deleteRange(bytes('m'), bytes('n'));
+        if (level === 'durable') await commit();
+        add('m', 'n', '2', '4');
+        expect(keys()).toBe('m2 m4');
+        await commit();
+        await harness.reopen();
+        expect(keys()).toBe('m2 m4');
+      });
+
+      test('belongs to the open transaction', async () => {
+        add('m', 'm3', '1', '2');
+        const first = commit();
+        add('m3', 'n', '3', '4');
+        await first;
+        expect(keys()).toBe('m1 m2 m3 m4');
+        await harness.reopen();
+        expect(keys()).toBe('m1 m2');
+      });
+
+      test('is undone by a release before the commit', async () => {
+        add('m', 'n', '1', '2');
+        harness.store.release(bytes('m'), bytes('n'));
+        await commit();
+        await until(() => keys() === '');
+      });
+
+      test('rejects keys that are out of order or outside the range, without effect', () => {
+        expect(() => add('m', 'n', '2', '1')).toThrow('must ascend');
+        expect(() => add('m', 'n', '1', '1')).toThrow('must ascend');
+        expect(() => add('m2', 'n', '1', '2')).toThrow('in their range');
+        expect(() => add('m', 'm2', '1', '2')).toThrow('in their range');
+        expect(keys()).toBe('');
+      });
     });
 
     test('commit callbacks run once each, in order and asynchronously', async () => {

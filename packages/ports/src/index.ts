@@ -12,6 +12,7 @@ export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus,
 export { Lane } from './peers.ts';
 export type { Clock, Random, TimerId, Timers } from './platform.ts';
 export { scanPage } from './scan-page.ts';
+export { assertSorted, ingest, putRecords, RecordCursor, writeRecord } from './sorted-records.ts';
 export type { StateCheck } from './state-check.ts';
 export type {
   CompactionFailure,
@@ -20,5 +21,12 @@ export type {
   StateCompactor,
   StateFileUsage,
 } from './state-compactor.ts';
-export type { CommitUrgency, StateSnapshot, StateStore, StateView } from './state-store.ts';
+export type {
+  CommitUrgency,
+  ScanOptions,
+  SortedRecords,
+  StateSnapshot,
+  StateStore,
+  StateView,
+} from './state-store.ts';
 export { isViewUnavailable, ViewUnavailableError } from './view-errors.ts';

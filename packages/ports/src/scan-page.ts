@@ -1,4 +1,4 @@
-import type { StateView } from './state-store.ts';
+import type { ScanOptions, StateView } from './state-store.ts';
 
 /**
  * Scans one page of [from, to). `take` receives each pair, and returns false to leave it for the next page. Returns a copy of
@@ -11,7 +11,7 @@ export function scanPage(
   from: Uint8Array,
   to: Uint8Array | undefined,
   take: (key: Uint8Array, value: Uint8Array) => boolean,
-  options?: { readonly reverse?: boolean },
+  options?: ScanOptions,
 ): Uint8Array | undefined {
   let next: Uint8Array | undefined;
   const visit = (key: Uint8Array, value: Uint8Array): boolean => {

@@ -17,8 +17,24 @@ export interface StateView {
     from: Uint8Array,
     to: Uint8Array | undefined,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
-    options?: { readonly reverse?: boolean },
+    options?: ScanOptions,
   ): void;
+}
+
+export interface ScanOptions {
+  readonly reverse?: boolean;
+  /** The scan is part of one pass over much data. It fills no cache and causes no merge. */
+  readonly isBulk?: boolean;
+}
+
+/** Records whose keys ascend within [from, to). */
+export interface SortedRecords {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+  /** Each key is this prefix followed by the suffix of a record. */
+  readonly prefix: Uint8Array;
+  /** As written by `writeRecord`. */
+  readonly records: Uint8Array;
 }
 
 /** A view of the durable state at the time it was opened. Expires when idle for long; reads then throw `ViewUnavailableError`. */
@@ -39,6 +55,11 @@ export interface StateStore extends StateView {
   delete(key: Uint8Array): void;
   /** Removes [from, to) as one write. For bounded ranges; unbounded ones go through `release`. */
   deleteRange(from: Uint8Array, to: Uint8Array): void;
+  /**
+   * Has the effect of a `put` of each record, at a fraction of the cost. The store must hold no key in their range.
+   * Successive calls are cheapest if each range starts where the previous one ended. Everything is copied.
+   */
+  ingest?(sorted: SortedRecords): void;
   /** @deprecated Nothing calls it. */
   filled?(from: Uint8Array, to: Uint8Array, bytes: number): void;
   /**

@@ -98,7 +98,15 @@ export const flushLimits: {
   readonly deletionsMax: number;
   /** Limits the keys and values written between flushes, overwrites included, and thus the replay after a crash. */
   readonly writtenBytesMax: number;
-} = { paceMs: 4_000, busyBytesMin: 4 * mebibyte, deletionsMax: 4_096, writtenBytesMax: 64 * mebibyte };
+  /** Ingested records are not merged later, so waiting for more than a large table of them would only use memory. */
+  readonly ingestedBytesMax: number;
+} = {
+  paceMs: 4_000,
+  busyBytesMin: 4 * mebibyte,
+  deletionsMax: 4_096,
+  writtenBytesMax: 64 * mebibyte,
+  ingestedBytesMax: 16 * mebibyte,
+};
 
 /**
  * The value that reaches `bytesMax` is still cached. Above `valueBytesMax`, copying costs more than the

@@ -100,7 +100,7 @@ const rows: readonly Row[] = [
     'a snapshot is staged apart from the state that is in use',
     ['durability', 'state-machine safety', 'no error'],
     still,
-    receiver('generation: replica.staging.allocateGeneration(),', 'generation: replica.generation,'),
+    receiver('generation = replica.staging.allocateGeneration();', 'generation = replica.generation;'),
   ],
   [
     'snapshot-in-two-transactions',

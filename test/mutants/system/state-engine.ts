@@ -42,7 +42,20 @@ const rows: readonly Row[] = [
     'a release removes its range from every run',
     ['liveness'],
     releases,
-    tree('runs: ALL_RUNS,', 'runs: { ...ALL_RUNS, oldest: (this.version.at(-1)?.id ?? 0) + 1 },'),
+    tree(
+      'runs: ALL_RUNS, range, slices: []',
+      'runs: { ...ALL_RUNS, oldest: (this.version.at(-1)?.id ?? 0) + 1 }, range, slices: []',
+    ),
+  ],
+  [
+    'table-ingested-under-tombstones',
+    'an ingested range is removed from all newer runs',
+    ['the store agrees with a map'],
+    { test: 'packages/storage/src/lsm/model.test.ts' },
+    tree(
+      'runs: ALL_RUNS, range, slices: overlapping',
+      'runs: { ...ALL_RUNS, newest: this.version.at(-1)?.id ?? Infinity }, range, slices: overlapping',
+    ),
   ],
   [
     'table-files-left-after-a-release',

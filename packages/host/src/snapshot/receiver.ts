@@ -2,6 +2,7 @@ import {
   CorruptionError,
   concatBytes,
   DecodeError,
+  EMPTY_BYTES,
   type Message,
   MessageKind,
   prefixEnd,
@@ -14,10 +15,12 @@ import {
   type DiskSpace,
   type Failpoints,
   type Hasher,
+  ingest,
   Lane,
   type LogSink,
   noFailpoints,
   type PeerLinks,
+  type SortedRecords,
   type StateStore,
 } from '@flotilla/ports';
 import {
@@ -34,12 +37,13 @@ import {
   writeSnapshotAck,
   writeSnapshotSummaryReply,
 } from '@flotilla/wire';
-import { decodeMeta, generationPrefix, metaKey, PREFIX_BYTES, SUFFIX_BYTES_MAX } from '../replica/layout.ts';
+import { decodeMeta, generationPrefix, metaKey } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import { plainMessage } from '../replication/heartbeats.ts';
 import type { HostTuning } from '../tuning.ts';
-import { addToDigest, itemDigest, readItems } from './chunks.ts';
+import { addToDigest } from './chunks.ts';
 import { findSegment } from './segments.ts';
+import { stagedChunk } from './staged-chunk.ts';
 
 interface Stream {
   readonly offer: SnapshotOffer;
@@ -48,10 +52,12 @@ interface Stream {
   readonly storeId: StoreId;
   readonly generation: number;
   nextChunk: number;
+  /** Nothing is staged from this key on. */
+  cursor: Uint8Array;
   /** Summaries that wait for their comparison. */
   readonly summaries: SnapshotSummary[];
-  /** What was staged from the local state, for each compared chunk from `nextChunk` on. */
-  readonly reused: { readonly bytes: number; readonly digest: number }[];
+  /** The items found in the local state, for each compared chunk from `nextChunk` on. */
+  readonly reused: Uint8Array[];
   reusedBytes: number;
   /** Bytes staged but not yet durable. */
   pendingBytes: number;
@@ -167,13 +173,15 @@ export class SnapshotReceiver {
       return;
     }
     this.#log.log('info', 'snapshot-receive', { group: replica.name, from: storeId, index: meta.index });
+    const generation = replica.staging.allocateGeneration();
     this.#streams.set(`${storeId} ${offer.stream}`, {
       offer: { ...offer, meta: offer.meta.slice() },
       meta: { ...meta, data: meta.data.slice() },
       replica,
       storeId,
-      generation: replica.staging.allocateGeneration(),
+      generation,
       nextChunk: 0,
+      cursor: generationPrefix(replica.group, generation),
       summaries: [],
       reused: [],
       reusedBytes: 0,
@@ -231,10 +239,12 @@ export class SnapshotReceiver {
       return;
     }
     const { number, last } = chunk;
-    const bytes = chunk.items.length + (stream.reused.shift()?.bytes ?? 0);
+    const bytes = chunk.items.length + (stream.reused.shift()?.length ?? 0);
     stream.nextChunk++;
     stream.pendingBytes += bytes;
     if (!last) stream.unacknowledged = number;
+    // Each flush writes a table, so it is expedited only while the sender waits for it.
+    const urgency = last || this.#isAhead(stream) ? 'soon' : 'relaxed';
     this.#stateStore.commit((failure) => {
       if (this.#stopped) return;
       if (failure !== undefined) {
@@ -245,7 +255,7 @@ export class SnapshotReceiver {
       stream.pendingBytes -= bytes;
       if (last) this.#guard(stream.replica, () => this.#finish(key, stream, number));
       else this.#acknowledgeChunks(stream);
-    }, 'soon');
+    }, urgency);
     this.#acknowledgeChunks(stream);
   }
 
@@ -262,19 +272,21 @@ export class SnapshotReceiver {
    * writes of all groups, and one window per checkpoint would limit a busy store to a few MB/s.
    */
   #acknowledgeChunks(stream: Stream): void {
-    if (stream.unacknowledged === undefined || stream.pendingBytes > this.#tuning.snapshotAheadBytesMax)
-      return;
+    if (stream.unacknowledged === undefined || this.#isAhead(stream)) return;
     this.#ack(stream.storeId, stream.offer.stream, stream.unacknowledged, SnapshotVerdict.next);
     stream.unacknowledged = undefined;
   }
 
-  /** Stages the segments that the replica already has, and tells the sender which they are. */
+  #isAhead({ pendingBytes }: Stream): boolean {
+    return pendingBytes > (this.#stateStore.isCongested === true ? 0 : this.#tuning.snapshotAheadBytesMax);
+  }
+
+  /** Collects the segments that the replica already has, and tells the sender which they are. */
   #compare(key: string, stream: Stream, { number, segments }: SnapshotSummary): void {
     const current = generationPrefix(stream.replica.group, stream.replica.generation);
     const found = segments.map((segment) => findSegment(this.#hasher, this.#stateStore, current, segment));
     const items = concatBytes(...found.filter((each) => each !== undefined));
-    this.#put(stream, items);
-    stream.reused.push({ bytes: items.length, digest: addToDigest(this.#hasher, 0, items) });
+    stream.reused.push(items);
     stream.reusedBytes += items.length;
     const out = new Writer();
     const reused = found.map((each) => each !== undefined);
@@ -285,33 +297,21 @@ export class SnapshotReceiver {
 
   /** Writes the chunk's items under the new generation. Returns the problem if they are invalid. */
   #stage(stream: Stream, chunk: SnapshotChunk): string | undefined {
-    let digest = (stream.digest + (stream.reused[0]?.digest ?? 0)) >>> 0;
+    const prefix = generationPrefix(stream.replica.group, stream.generation);
+    let staged: SortedRecords;
     try {
-      readItems(chunk.items, (suffix, value) => {
-        if (suffix.length === 0 || suffix.length > SUFFIX_BYTES_MAX) {
-          throw new DecodeError(`a key of ${suffix.length} bytes (limit ${SUFFIX_BYTES_MAX})`);
-        }
-        digest = (digest + itemDigest(this.#hasher, suffix, value)) >>> 0;
-      });
+      staged = stagedChunk(prefix, stream.cursor, chunk.items, stream.reused[0] ?? EMPTY_BYTES);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       return cause.message;
     }
+    const digest = addToDigest(this.#hasher, stream.digest, staged.records);
     const isRefused = this.#failpoints.take('snapshot-chunk-refused');
     if (digest !== chunk.digest || isRefused) return 'the digest does not match';
     stream.digest = digest;
-    this.#put(stream, chunk.items);
+    stream.cursor = staged.to;
+    ingest(this.#stateStore, staged);
     return undefined;
-  }
-
-  #put({ replica, generation }: Stream, items: Uint8Array): void {
-    const prefix = generationPrefix(replica.group, generation);
-    readItems(items, (suffix, value) => {
-      const stored = new Uint8Array(PREFIX_BYTES + suffix.length);
-      stored.set(prefix);
-      stored.set(suffix, PREFIX_BYTES);
-      this.#stateStore.put(stored, value);
-    });
   }
 
   #finish(key: string, stream: Stream, number: number): void {

@@ -1,8 +1,8 @@
 import { CorruptionError, concatBytes, prefixEnd } from '@flotilla/base';
-import type { Hasher, StateView } from '@flotilla/ports';
+import { type Hasher, RecordCursor, type StateView } from '@flotilla/ports';
 import type { SnapshotSegment } from '@flotilla/wire';
 import { SUFFIX_BYTES_MAX } from '../replica/layout.ts';
-import { itemBytes, readItems, scanItems } from './chunks.ts';
+import { scanItems } from './chunks.ts';
 
 /**
  * Segments are the units that an incremental snapshot compares (decision 86). They are compared by their stored
@@ -12,20 +12,22 @@ import { itemBytes, readItems, scanItems } from './chunks.ts';
 const SEGMENT_BYTES = 8_192;
 
 /** A segment also ends where the area or the shard changes, so that nothing of an unchanged shard is sent. */
-function isSameShard(left: Uint8Array, right: Uint8Array): boolean {
-  return left[0] === right[0] && left[1] === right[1] && left[2] === right[2];
+function isSameShard(key: Uint8Array, item: RecordCursor): boolean {
+  const { bytes, suffixAt, suffixLength } = item;
+  for (let at = 0; at < 3; at++)
+    if (key[at] !== (at < suffixLength ? bytes[suffixAt + at] : undefined)) return false;
+  return true;
 }
 
 export function splitIntoSegments(hasher: Hasher, items: Uint8Array): SnapshotSegment[] {
   const spans: { readonly firstKey: Uint8Array; readonly start: number; end: number }[] = [];
-  readItems(items, (suffix, value) => {
+  for (const item = new RecordCursor(items); item.next(); ) {
     const last = spans.at(-1);
-    const start = last?.end ?? 0;
-    const end = start + itemBytes(suffix, value);
-    if (last !== undefined && end - last.start <= SEGMENT_BYTES && isSameShard(last.firstKey, suffix))
+    const { start, end } = item;
+    if (last !== undefined && end - last.start <= SEGMENT_BYTES && isSameShard(last.firstKey, item))
       last.end = end;
-    else spans.push({ firstKey: suffix, start, end });
-  });
+    else spans.push({ firstKey: item.suffix(), start, end });
+  }
   return spans.map(({ firstKey, start, end }) => {
     hasher.hash(items.subarray(start, end));
     return { firstKey, bytes: end - start, hashLow: hasher.low, hashHigh: hasher.high };

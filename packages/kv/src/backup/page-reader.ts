@@ -142,17 +142,22 @@ class Merger {
       return true;
     };
     const end = unread === undefined ? liveEnd : keyUnder(liveHead, unread);
-    this.#store.scan(keyUnder(liveHead, from), end, (key, stored) => {
-      const name = key.subarray(liveHead.length);
-      if (!visitImagesBefore(name)) return false;
-      // An item and its image count as one, so that a page never ends between them.
-      const image = images[merged];
-      if (image === undefined || compareBytes(image.name, name) !== 0)
-        return visit(name, stored, section.isInCut(stored));
-      merged++;
-      this.#readBytes += stored.length;
-      return visit(name, image.stored, true);
-    });
+    this.#store.scan(
+      keyUnder(liveHead, from),
+      end,
+      (key, stored) => {
+        const name = key.subarray(liveHead.length);
+        if (!visitImagesBefore(name)) return false;
+        // An item and its image count as one, so that a page never ends between them.
+        const image = images[merged];
+        if (image === undefined || compareBytes(image.name, name) !== 0)
+          return visit(name, stored, section.isInCut(stored));
+        merged++;
+        this.#readBytes += stored.length;
+        return visit(name, image.stored, true);
+      },
+      { isBulk: true },
+    );
     if (next === undefined) visitImagesBefore(undefined);
     return next ?? unread;
   }

@@ -19,9 +19,9 @@ export function scanItems(
     if (kind < (cursor[0] ?? 0)) continue;
     const head = copy.headOf(kind);
     const from = kind === cursor[0] ? keyUnder(head, cursor.subarray(1)) : head;
-    const next = scanPage(view, from, kindPrefixEnd(head), (key, stored) =>
-      take(kind, key.subarray(head.length), stored),
-    );
+    const takeItem = (key: Uint8Array, stored: Uint8Array): boolean =>
+      take(kind, key.subarray(head.length), stored);
+    const next = scanPage(view, from, kindPrefixEnd(head), takeItem, { isBulk: true });
     if (next !== undefined) return cursorAt(kind, next.subarray(head.length));
   }
   return undefined;

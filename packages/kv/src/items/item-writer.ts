@@ -1,12 +1,13 @@
 import { EMPTY_BYTES } from '@flotilla/base';
-import type { Hasher, StateStore } from '@flotilla/ports';
+import { type Hasher, ingest, RecordCursor, type SortedRecords, type StateStore } from '@flotilla/ports';
 import { ItemKind, type LiveItemKind } from '@flotilla/wire';
 import type { ChangeIndex } from '../moves/change-index.ts';
 import { expiryKey } from '../records/keys.ts';
-import { encodeRecord, recordValue } from '../records/record-format.ts';
+import { encodeRecord, recordExpiresAt, recordValue, recordValueBytes } from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import type { Split } from '../split/split.ts';
+import { addStoredHash } from './item-codec.ts';
 import { ItemHandle } from './item-handle.ts';
 
 /**
@@ -101,7 +102,32 @@ export class ItemWriter {
     if (split !== undefined) this.#mirror(split, item, stored);
   }
 
-  /** Adds an item of the parent at the cursor of its split to the halves. */
+  /** Like `replace` for each record, where the shard has none in their range. */
+  insert(shard: Shard, sorted: SortedRecords): void {
+    if (shard.openExport === undefined && shard.mark === undefined && shard.split === undefined) {
+      shard.dirty = true;
+      this.insertUnobserved(shard, sorted);
+      return;
+    }
+    for (const record = new RecordCursor(sorted.records); record.next(); )
+      this.replace(shard, new ItemHandle().select(shard, ItemKind.record, record.suffix()), record.value());
+  }
+
+  /** Only step 3, for records in an empty range: of a half, or of a shard for which the other steps would do nothing. */
+  insertUnobserved(copy: ShardCopy, sorted: SortedRecords): void {
+    if (sorted.records.length === 0) return;
+    for (const record = new RecordCursor(sorted.records); record.next(); ) {
+      const stored = record.value();
+      addStoredHash(copy.records, stored);
+      copy.recordCount++;
+      copy.recordBytes += record.suffixLength + recordValueBytes(stored);
+      const expiresAt = recordExpiresAt(stored);
+      if (expiresAt !== 0) this.#indexExpiry(copy, record.suffix(), expiresAt);
+    }
+    ingest(this.#store, sorted);
+  }
+
+  /** Adds a session row or system item of the parent at the cursor of its split to the halves. */
   copyToHalves(split: Split, kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): void {
     for (const half of split.halvesOf(this.#hasher, kind, name, stored)) {
       this.#replaceInHalf(split, half, new ItemHandle().select(half, kind, name), stored);
@@ -143,7 +169,10 @@ export class ItemWriter {
     const { name, expiresAt } = item;
     if (expiresAt === formerExpiry) return;
     if (formerExpiry !== 0) this.#store.delete(expiryKey(copy.expiryHead, formerExpiry, name));
-    if (expiresAt === 0) return;
+    if (expiresAt !== 0) this.#indexExpiry(copy, name, expiresAt);
+  }
+
+  #indexExpiry(copy: ShardCopy, name: Uint8Array, expiresAt: number): void {
     this.#store.put(expiryKey(copy.expiryHead, expiresAt, name), EMPTY_BYTES);
     if (expiresAt < copy.nextDue) copy.nextDue = expiresAt;
   }

@@ -5,6 +5,7 @@ import { itemRevision } from '../items/item-codec.ts';
 import { deletedKindOf } from '../items/item-kinds.ts';
 import { scanItems } from '../items/item-scan.ts';
 import { keyUnder } from '../records/keys.ts';
+import { RECORD_OVERHEAD_BYTES_MAX } from '../records/record-format.ts';
 import type { OpenExport, Shard } from '../shards/shard.ts';
 import type { ChangeIndex, ListLimit } from './change-index.ts';
 
@@ -14,6 +15,8 @@ import type { ChangeIndex, ListLimit } from './change-index.ts';
  */
 
 const ITEM_HEAD_BYTES = 7;
+/** The target chooses the size of a page up to this, which takes a few milliseconds to read or apply. */
+const PAGE_BYTES_MAX = 1_048_576;
 
 /** All changes pending at the freeze go into one delta, because writers are blocked until it is applied. */
 const FINAL_DELTA_LIMIT: ListLimit = { bytesMax: limits.freezeBytes, excludesLargest: true };
@@ -28,10 +31,12 @@ export class CopyReader {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #index: ChangeIndex;
-  readonly #chunkBytes: number;
+  readonly #pageBytes: number;
+  readonly #deltaBytes: number;
 
-  constructor(store: StateStore, hasher: Hasher, index: ChangeIndex, pieceBytes: number) {
-    this.#chunkBytes = pieceBytes;
+  constructor(store: StateStore, hasher: Hasher, index: ChangeIndex, pieceBytes: number | undefined) {
+    this.#pageBytes = pieceBytes ?? PAGE_BYTES_MAX;
+    this.#deltaBytes = pieceBytes ?? limits.importPieceBytes;
     this.#store = store;
     this.#hasher = hasher;
     this.#index = index;
@@ -46,7 +51,7 @@ export class CopyReader {
     moveId: number,
     { cursor, bytesMax }: { readonly cursor: Uint8Array; readonly bytesMax: number },
   ): Uint8Array {
-    const pageBytesMax = Math.min(bytesMax, this.#chunkBytes);
+    const pageBytesMax = Math.min(bytesMax, this.#pageBytes);
     const head = { moveId, shard: shard.number, cursor, view: shard.revision };
     const write = (items: Writer): { readonly next: Uint8Array; readonly isLast: boolean } => {
       const begin = items.length;
@@ -58,12 +63,13 @@ export class CopyReader {
       });
       return { next: next ?? EMPTY_BYTES, isLast: next === undefined };
     };
-    return writePage(head, pageBytesMax, write, this.#hasher);
+    const shardBytes = shard.recordBytes + shard.recordCount * (ITEM_HEAD_BYTES + RECORD_OVERHEAD_BYTES_MAX);
+    return writePage(head, Math.min(pageBytesMax, shardBytes), write, this.#hasher);
   }
 
   /** Returns the next chunk of changes after revision `from`. */
   changes(shard: Shard, open: OpenExport, from: number, bytesMax: number): Changes {
-    const limit = { bytesMax: Math.min(bytesMax, this.#chunkBytes), excludesLargest: false };
+    const limit = { bytesMax: Math.min(bytesMax, this.#deltaBytes), excludesLargest: false };
     return this.#changes(shard, open, from, limit);
   }
 

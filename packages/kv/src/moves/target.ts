@@ -1,4 +1,4 @@
-import { compareBytes, equalBytes, Scratch } from '@flotilla/base';
+import { compareBytes, equalBytes } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
   type Abort,
@@ -20,9 +20,12 @@ import { compareToCursor, cursorEnd } from '../items/cursor.ts';
 import { ItemHandle } from '../items/item-handle.ts';
 import { isLiveKind, liveKindOf } from '../items/item-kinds.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
+import { RecordBatch } from '../items/record-batch.ts';
 import { type Shard, ShardState, type Staging } from '../shards/shard.ts';
 import { tryDecode } from '../try-decode.ts';
 import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
+
+const batch = new RecordBatch();
 
 /**
  * Move steps in the target group. The target stages the copy under a new generation, which clients cannot
@@ -83,11 +86,14 @@ export class MoveTarget {
     if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;
     const items = readItems(page.items, this.#hasher, this.#format());
     if (items === undefined || !isOrderedRange(items, page) || !isKnownCursor(page, this.#format())) return;
-    const item = new ItemHandle(new Scratch());
-    // Nothing is staged at or beyond the cursor, so no lookup is needed.
-    for (const { kind, name, stored } of items)
-      this.#writer.replace(shard, item.select(shard, kind, name), stored);
     const next = page.isLast ? cursorEnd(this.#format()) : page.next.slice();
+    // Nothing is staged at or beyond the cursor, so no lookup is needed.
+    batch.clear();
+    for (const { kind, name, stored } of items) {
+      if (kind === ItemKind.record) batch.add(name, stored);
+      else this.#writer.replace(shard, new ItemHandle().select(shard, kind, name), stored);
+    }
+    this.#writer.insert(shard, batch.between(shard, staging.cursor, next));
     shard.moveCursor(next, page.isLast);
   }
 

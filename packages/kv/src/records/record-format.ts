@@ -8,6 +8,7 @@ import { getU53, isU53, setU53 } from './fields.ts';
 const HAS_EXPIRY = 1;
 const EXPIRES_AT = 17;
 export const RECORD_BYTES_MIN: number = EXPIRES_AT + HASH_BYTES;
+export const RECORD_OVERHEAD_BYTES_MAX: number = RECORD_BYTES_MIN + 8;
 
 const itemScratch = new Scratch();
 

@@ -1,16 +1,10 @@
 import { assert, EMPTY_BYTES, Scratch } from '@flotilla/base';
-import type { Hasher, StateStore } from '@flotilla/ports';
-import { type BackupRecord, ItemKind } from '@flotilla/wire';
+import type { StateStore } from '@flotilla/ports';
+import { ItemKind } from '@flotilla/wire';
 import { ItemHandle } from '../items/item-handle.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import type { Shard } from '../shards/shard.ts';
-import {
-  encodeRecord,
-  isExpired,
-  RECORD_BYTES_MIN,
-  recordCreateVersion,
-  recordValue,
-} from './record-format.ts';
+import { isExpired, RECORD_BYTES_MIN, recordCreateVersion, recordValue } from './record-format.ts';
 
 /**
  * Reads and writes the records of a group's shards, one at a time. `find` selects a record and fills the
@@ -18,7 +12,6 @@ import {
  */
 export class RecordTable {
   readonly #store: StateStore;
-  readonly #hasher: Hasher;
   readonly #writer: ItemWriter;
   readonly #item = new ItemHandle(new Scratch());
   #shard: Shard | undefined;
@@ -34,9 +27,8 @@ export class RecordTable {
   /** Total size of the expired records found so far. */
   expiredBytes = 0;
 
-  constructor(store: StateStore, hasher: Hasher, writer: ItemWriter) {
+  constructor(store: StateStore, writer: ItemWriter) {
     this.#store = store;
-    this.#hasher = hasher;
     this.#writer = writer;
   }
 
@@ -109,12 +101,6 @@ export class RecordTable {
   remove(): void {
     this.#live = undefined;
     this.#writer.removeRecord(this.#shard as Shard, this.#item, this.#now);
-  }
-
-  /** Stores a record of a backup with its versions, and without an event. The key must not exist. */
-  insert(shard: Shard, { key, version, createVersion, expiresAt }: BackupRecord, value: Uint8Array): void {
-    const stored = encodeRecord(this.#hasher, key, version, createVersion, expiresAt, EMPTY_BYTES, value);
-    this.#writer.replace(shard, this.#item.select(shard, ItemKind.record, key), stored);
   }
 }
 

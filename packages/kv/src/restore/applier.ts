@@ -1,8 +1,9 @@
-import { compareBytes, DecodeError, EMPTY_BYTES, type Writer } from '@flotilla/base';
+import { compareBytes, DecodeError, EMPTY_BYTES, keyAfter, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   decodeRestoreCommand,
   encodeRestoreState,
+  ItemKind,
   limits,
   type RestoreCommand,
   RestorePhase,
@@ -15,6 +16,10 @@ import {
   writeRefused,
   writeWait,
 } from '@flotilla/wire';
+import { cursorAt } from '../items/cursor.ts';
+import type { ItemWriter } from '../items/item-writer.ts';
+import { RecordBatch } from '../items/record-batch.ts';
+import { encodeRecord } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { SystemItems } from '../system/system-items.ts';
@@ -36,10 +41,13 @@ const MARKED: Wait = { status: Status.throttled, retryAfterMs: 500 };
 /** The work of writing one item, apart from its bytes. */
 const ITEM_WORK = 1024;
 
+const batch = new RecordBatch();
+
 export interface RestoreApplierOptions {
   readonly hasher: Hasher;
   /** At depth 0. */
   readonly shardCount: number;
+  readonly writer: ItemWriter;
   readonly records: RecordTable;
   readonly items: SystemItems;
   readonly watches: WatchTable;
@@ -137,17 +145,19 @@ export class RestoreApplier {
     if (fresh.length === 0) return undefined;
     // A move finds changes by their revision, so it would miss records with old versions.
     if (shard.openExport !== undefined) return COPY_OPEN;
+    const { hasher, writer, items } = this.#options;
     let { lastKey } = marker;
-    for (const { key, version, createVersion, value } of fresh) {
+    batch.clear();
+    for (const { key, version, createVersion, expiresAt, value } of fresh) {
       if (compareBytes(key, lastKey) <= 0) throw new DecodeError('the records are not in key order');
       if (value === undefined) throw new DecodeError('a record has no value');
       if (createVersion === 0 || createVersion > version || version > shard.revision)
         throw new DecodeError(`a record has version ${version} and create version ${createVersion}`);
       this.#checkPlacement(shard, key);
+      batch.add(key, encodeRecord(hasher, key, version, createVersion, expiresAt, EMPTY_BYTES, value));
       lastKey = key;
     }
-    const { records, items } = this.#options;
-    for (const record of fresh) records.insert(shard, record, record.value as Uint8Array);
+    writer.insert(shard, batch.between(shard, cursorAfter(marker.lastKey), cursorAfter(lastKey)));
     this.#work += fresh.length * ITEM_WORK;
     writeMarker(items, shard, { ...marker, lastKey });
     return undefined;
@@ -172,6 +182,10 @@ export class RestoreApplier {
     if (shardOf(key, shardCount << shard.depth, hasher) !== shard.number)
       throw new DecodeError(`a key does not belong to shard ${shard.number}`);
   }
+}
+
+function cursorAfter(key: Uint8Array): Uint8Array {
+  return cursorAt(ItemKind.record, keyAfter(key));
 }
 
 function isEmpty({ recordCount, transactions }: Shard): boolean {

@@ -1,4 +1,4 @@
-import type { StateStore } from '@flotilla/ports';
+import type { Hasher, StateStore } from '@flotilla/ports';
 import { limits, type SplitEntry } from '@flotilla/wire';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
@@ -13,6 +13,7 @@ import { addSplitPoint } from './split-points.ts';
 
 export interface SplitApplierOptions {
   readonly store: StateStore;
+  readonly hasher: Hasher;
   readonly writer: ItemWriter;
   readonly shards: ShardTable;
   readonly sessions: SessionTable;
@@ -32,13 +33,15 @@ export class SplitApplier {
   }
 
   apply(index: number, entry: SplitEntry): void {
-    const { store, writer, shards, sessions, transactions } = this.#options;
+    const { store, hasher, writer, shards, sessions, transactions } = this.#options;
     const shard = shards.get(entry.shard);
     if (shard === undefined || !this.#matches(shard, entry)) return;
     sessions.flush();
     const split = shard.split ?? shard.openSplit(shard.number + shards.countAt(shard.depth), index);
-    for (const { kind, name, stored } of split.advance(store, shard, entry.bytesMax))
-      writer.copyToHalves(split, kind, name, stored);
+    const { lower, upper, others } = split.advance(store, hasher, shard, entry.bytesMax);
+    writer.insertUnobserved(split.lower, lower);
+    writer.insertUnobserved(split.upper, upper);
+    for (const { kind, name, stored } of others) writer.copyToHalves(split, kind, name, stored);
     shard.dirty = true;
     if (!shard.isAboutToSplit) return;
     // An intent is resolved in one shard, so it cannot be divided.

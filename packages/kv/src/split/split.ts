@@ -1,8 +1,9 @@
 import { EMPTY_BYTES } from '@flotilla/base';
-import type { Hasher, StateView } from '@flotilla/ports';
+import type { Hasher, SortedRecords, StateView } from '@flotilla/ports';
 import { DigestSum, ItemKind, type LiveItemKind, shardOf } from '@flotilla/wire';
 import { compareToCursor, cursorEnd } from '../items/cursor.ts';
 import { scanItems } from '../items/item-scan.ts';
+import { RecordBatch } from '../items/record-batch.ts';
 import { waiterKey } from '../locks/shard-queues.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import { payloadOf, SystemItemType } from '../system/system-format.ts';
@@ -12,10 +13,21 @@ const END = cursorEnd(2);
 /** The work of copying one item, apart from its bytes. */
 const ITEM_WEIGHT = 64;
 
-export interface CopiedItem {
+const lowerBatch = new RecordBatch();
+const upperBatch = new RecordBatch();
+
+interface CopiedItem {
   readonly kind: LiveItemKind;
   readonly name: Uint8Array;
   readonly stored: Uint8Array;
+}
+
+/** The items of one step. The records are valid until the next step of any split. */
+export interface CopiedItems {
+  readonly lower: SortedRecords;
+  readonly upper: SortedRecords;
+  /** Session rows and system items. */
+  readonly others: readonly CopiedItem[];
 }
 
 /**
@@ -42,18 +54,27 @@ export class Split {
   }
 
   /** Returns the next items, which the caller must add to the halves, and passes them. Session rows must be flushed first. */
-  advance(view: StateView, parent: ShardCopy, bytesMax: number): readonly CopiedItem[] {
-    const items: CopiedItem[] = [];
+  advance(view: StateView, hasher: Hasher, parent: ShardCopy, bytesMax: number): CopiedItems {
+    const { cursor, lower, upper } = this;
+    const others: CopiedItem[] = [];
     let weight = 0;
-    const next = scanItems(view, parent, this.cursor, (kind, name, stored) => {
-      if (items.length > 0 && weight >= bytesMax) return false;
-      items.push({ kind, name: new Uint8Array(name), stored: new Uint8Array(stored) });
+    lowerBatch.clear();
+    upperBatch.clear();
+    const next = scanItems(view, parent, cursor, (kind, name, stored) => {
+      if (weight > 0 && weight >= bytesMax) return false;
+      if (kind !== ItemKind.record)
+        others.push({ kind, name: new Uint8Array(name), stored: new Uint8Array(stored) });
+      else (this.#halfOf(hasher, name) === upper ? upperBatch : lowerBatch).add(name, stored);
       weight += weightOf(name, stored);
       return true;
     });
     this.cursor = next ?? END;
     this.progressBytes += weight;
-    return items;
+    return {
+      lower: lowerBatch.between(lower, cursor, this.cursor),
+      upper: upperBatch.between(upper, cursor, this.cursor),
+      others,
+    };
   }
 
   /** Notes a write to an item that has yet to be copied. */

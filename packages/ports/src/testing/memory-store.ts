@@ -1,5 +1,8 @@
 import { assert, compareBytes, startsWithBytes } from '@flotilla/base';
-import type { StateSnapshot, StateStore } from '../state-store.ts';
+import { assertSorted, putRecords } from '../sorted-records.ts';
+import type { SortedRecords, StateSnapshot, StateStore } from '../state-store.ts';
+
+const KEY_BYTES_MAX = 1_900;
 
 type Visitor = (key: Uint8Array, value: Uint8Array) => boolean;
 
@@ -87,7 +90,7 @@ export class MemoryStore implements StateStore {
 
   put(key: Uint8Array, value: Uint8Array): void {
     this.#enter();
-    assert(key.length <= 1900, () => `a key of ${key.length} bytes`);
+    assert(key.length <= KEY_BYTES_MAX, () => `a key of ${key.length} bytes`);
     const at = this.#lowerBound(key);
     if (this.#has(at, key)) {
       this.values[at] = value.slice();
@@ -95,6 +98,12 @@ export class MemoryStore implements StateStore {
       this.keys.splice(at, 0, key.slice());
       this.values.splice(at, 0, value.slice());
     }
+  }
+
+  ingest(sorted: SortedRecords): void {
+    assertSorted(sorted, KEY_BYTES_MAX);
+    assert(this.#lowerBound(sorted.from) >= this.#lowerBound(sorted.to), 'an ingested range must be empty');
+    putRecords(this, sorted);
   }
 
   delete(key: Uint8Array): void {

@@ -17,6 +17,9 @@ import { type LsmStats, statsOf } from './tree/version-stats.ts';
 /** Holds the indexes at which a scan stands in each run. */
 const SNAPSHOT_INDEX_BYTES = 1024 * 1024;
 
+/** An ingested range adds slices to the catalog, which is not worthwhile for fewer blocks. */
+const BATCH_BLOCKS_MIN = 4;
+
 export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly files: TableFiles;
   /** Without it, nothing is prefetched. */
@@ -91,9 +94,11 @@ class TreeFile implements StateFile {
   readonly tree: Tree;
   readonly prefetcher: Prefetcher | undefined;
   lookups = 0;
+  readonly batchBytesMin: number;
   readonly #options: LsmOptions;
   readonly #readers: TableReaders;
   readonly #reader: TreeReader;
+  readonly #bulkReader: TreeReader;
   readonly #snapshots = new Set<TreeSnapshot>();
 
   constructor(options: LsmOptions) {
@@ -109,6 +114,8 @@ class TreeFile implements StateFile {
     this.prefetcher =
       options.pageCache && new Prefetcher(this.tree, this.#readers, options.pageCache, options.timers);
     this.#reader = new TreeReader(this.#readers, (range) => this.tree.mergeRange(range));
+    this.#bulkReader = new TreeReader(this.#readers);
+    this.batchBytesMin = BATCH_BLOCKS_MIN * tuning.blockBytes;
   }
 
   get hasFailed(): boolean {
@@ -120,8 +127,9 @@ class TreeFile implements StateFile {
     return this.#reader.get(this.tree.version, key);
   }
 
-  walk(...[from, to, reverse, visit]: Parameters<StateFile['walk']>): void {
-    this.#reader.scan(this.tree.version, from, to, reverse, (key, value) => visit(key, () => value));
+  walk(...[from, to, reverse, visit, isBulk]: Parameters<StateFile['walk']>): void {
+    const reader = isBulk === true ? this.#bulkReader : this.#reader;
+    reader.scan(this.tree.version, from, to, reverse, (key, value) => visit(key, () => value));
   }
 
   write(flush: Flush): void {

@@ -25,6 +25,7 @@ test.each(seeds)('the store agrees with a map (seed %i)', (seed) => {
   let acknowledged = 0;
   let snapshots: { readonly view: StateSnapshot; readonly model: Model }[] = [];
   let sequence = 0;
+  const pages: number[] = [];
 
   const anyKey = () => {
     const owner = String.fromCharCode(97 + random.below(owners));
@@ -38,6 +39,13 @@ test.each(seeds)('the store agrees with a map (seed %i)', (seed) => {
   };
   const forget = (from: string, to: string) => {
     for (const key of [...model.keys()]) if (key >= from && key < to) model.delete(key);
+  };
+  /** Fills an empty range with some of these keys. */
+  const ingest = (from: string, to: string, keys: readonly string[]) => {
+    const inRange = [...new Set(keys)].filter((key) => key >= from && key < to).sort();
+    const records = inRange.map((key) => [key, `${random.u32()}`.repeat(random.below(12))] as const);
+    rig.ingest(from, to, records, from[0] === to[0] ? from.slice(0, random.below(2)) : '');
+    for (const [key, value] of records) model.set(key, value);
   };
   const commit = (urgency: 'soon' | 'relaxed') => {
     const number = commits.length;
@@ -71,7 +79,8 @@ test.each(seeds)('the store agrees with a map (seed %i)', (seed) => {
     const key = anyKey();
     const value = view.get(bytes(key));
     expect(value && textOf(value), key).toBe(expected.get(key));
-    const [from, to] = anyRange();
+    const copied = () => `y${random.below(3)}${10_000 + random.below(400)}`;
+    const [from, to] = random.chance(0.8) ? anyRange() : ([copied(), copied()].sort() as [string, string]);
     const options = { from, to, reverse: random.chance(0.5), limit: 1 + random.below(60) };
     const inRange = sorted(expected).filter(([each]) => each >= from && each < to);
     expect(recordsOf(view, options)).toEqual(
@@ -97,6 +106,29 @@ test.each(seeds)('the store agrees with a map (seed %i)', (seed) => {
         const [from, to] = anyRange();
         rig.store.deleteRange(bytes(from), bytes(to));
         forget(from, to);
+      },
+    ],
+    [
+      6,
+      () => {
+        // A gap between two keys, often with tombstones of any age.
+        const from = anyKey();
+        const to = sorted(model).find(([key]) => key >= from)?.[0] ?? 'y';
+        const below = Array.from({ length: 20 }, () => `${from}\0${random.below(50)}`);
+        ingest(from, to < 'y' ? to : 'y', [...below, ...Array.from({ length: 40 }, anyKey)]);
+      },
+    ],
+    [
+      6,
+      () => {
+        // The next page of one of several copies.
+        const copy = random.below(3);
+        const keys = Array.from(
+          { length: 21 },
+          (_, at) => `y${copy}${10_000 + 20 * (pages[copy] ?? 0) + at}`,
+        );
+        pages[copy] = (pages[copy] ?? 0) + 1;
+        ingest(keys[0] as string, keys[20] as string, keys);
       },
     ],
     [35, () => commit(random.chance(0.7) ? 'soon' : 'relaxed')],

@@ -1,5 +1,5 @@
-import { Prng, VirtualTime } from '@flotilla/base';
-import type { LogSink, StateView, Timers } from '@flotilla/ports';
+import { Prng, VirtualTime, Writer } from '@flotilla/base';
+import { type LogSink, type StateView, type Timers, writeRecord } from '@flotilla/ports';
 import type { StateSizes } from '../memory-budget.ts';
 import { LsmStateStore } from './lsm-state-store.ts';
 import { MemoryDisk } from './memory-disk.ts';
@@ -108,6 +108,13 @@ export class Rig {
       else this.store.put(bytes(key), bytes(value));
     }
     this.wait((done) => this.store.commit(done, 'soon'));
+  }
+
+  /** Adds records to the open transaction. Their keys begin with `prefix`. */
+  ingest(from: string, to: string, records: Iterable<readonly [string, string]>, prefix = ''): void {
+    const out = new Writer();
+    for (const [key, value] of records) writeRecord(out, bytes(key.slice(prefix.length)), bytes(value));
+    this.store.ingest({ prefix: bytes(prefix), from: bytes(from), to: bytes(to), records: out.finish() });
   }
 
   get(key: string): string | undefined {

@@ -1,5 +1,8 @@
 import { assert, CorruptionError, hexEncode } from '@flotilla/base';
 import {
+  assertSorted,
+  putRecords,
+  type SortedRecords,
   type StateSnapshot,
   type StateStore,
   type StateView,
@@ -7,7 +10,7 @@ import {
   type Timers,
   ViewUnavailableError,
 } from '@flotilla/ports';
-import { storageTuning } from '../limits.ts';
+import { keyBytesMax, storageTuning } from '../limits.ts';
 import { Arena } from '../lmdb/arena.ts';
 import { MemoryCommits, type MemoryWorld, takeFailpoint } from './commits.ts';
 import { keyText } from './key-text.ts';
@@ -100,6 +103,14 @@ export class MemoryStateStore implements StateStore {
     this.#applied.set(text, item);
     this.#open.push({ from: text, to: undefined, item });
     this.#openBytes += key.length + value.length;
+  }
+
+  ingest(sorted: SortedRecords): void {
+    assertSorted(sorted, keyBytesMax);
+    this.raw.scan(sorted.from, sorted.to, () => {
+      assert(false, 'an ingested range must be empty');
+    });
+    putRecords(this, sorted);
   }
 
   delete(key: Uint8Array): void {

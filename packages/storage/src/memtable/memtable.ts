@@ -1,3 +1,6 @@
+import { compareBytes } from '@flotilla/base';
+import type { KeyRange } from '../key-range.ts';
+import { IngestedBatches } from './ingested-batches.ts';
 import { KeyIndex, NO_ITEM } from './key-index.ts';
 import { KeyOrder } from './key-order.ts';
 import { PackedKey } from './packed-key.ts';
@@ -20,6 +23,8 @@ const packed = new PackedKey();
  * any time and must contain only whole transactions.
  */
 export class Memtable {
+  /** They are not items, and do not count in `bytes`. */
+  readonly batches: IngestedBatches = new IngestedBatches();
   readonly #keys = new KeyIndex(FIELD_COUNT);
   readonly #order = new KeyOrder(this.#keys);
   readonly #values = new ValueCells();
@@ -41,6 +46,12 @@ export class Memtable {
   find(key: PackedKey): number {
     const item = this.#keys.find(key);
     return item !== NO_ITEM && this.#isWritten(item) ? item : NO_ITEM;
+  }
+
+  /** Whether any write or batch lies in the range. */
+  touches({ from, to }: KeyRange): boolean {
+    const item = this.walk(packed.set(from), false)();
+    return (item !== NO_ITEM && compareBytes(this.key(item), to) < 0) || this.batches.overlaps(from, to);
   }
 
   /** Valid until the next call. */
@@ -81,6 +92,7 @@ export class Memtable {
     }
     this.#replacedEnd = 0;
     this.#transaction++;
+    this.batches.commit();
   }
 
   /** Moves the open transaction to `next`. The committed writes remain and are immutable from now on. */
@@ -94,6 +106,7 @@ export class Memtable {
       this.#keys.setField(item, Field.length, replaced[at + 2] as number);
     }
     this.#replacedEnd = 0;
+    this.batches.seal(next.batches);
   }
 
   /**

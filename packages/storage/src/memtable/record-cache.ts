@@ -6,7 +6,7 @@ import { ValueCells } from './value-cells.ts';
 
 const Field = { cell: 0, length: 1 } as const;
 const FIELD_COUNT = 2;
-/** Special length: the key has no value. */
+/** Special length: the key has no value. Its cell field holds the epoch in which that was so. */
 const ABSENT = -1;
 /** Special length: the value is not cached. */
 const UNKNOWN = -2;
@@ -26,6 +26,7 @@ export class RecordCache {
   readonly #values = new ValueCells();
   readonly #bytesMax: number;
   #missesWhileFull = 0;
+  #epoch = 0;
 
   constructor(bytesMax: number = recordCacheLimits.bytesMax) {
     this.#bytesMax = bytesMax;
@@ -41,7 +42,9 @@ export class RecordCache {
     const item = keys.find(key);
     const length = item === NO_ITEM ? UNKNOWN : keys.field(item, Field.length);
     if (length === UNKNOWN) return 'miss';
-    return length === ABSENT ? undefined : this.#values.view(keys.field(item, Field.cell), length);
+    const cell = keys.field(item, Field.cell);
+    if (length === ABSENT) return cell === this.#epoch ? undefined : 'miss';
+    return this.#values.view(cell, length);
   }
 
   /** Offers the latest value (undefined if absent) of a key that `get` has just missed. */
@@ -68,6 +71,11 @@ export class RecordCache {
     else keys.setField(item, Field.length, UNKNOWN);
   }
 
+  /** Records that absent keys may have got values, without naming them. */
+  forgetAbsent(): void {
+    this.#epoch = (this.#epoch + 1) | 0;
+  }
+
   clear(): void {
     this.#keys.clear();
     this.#values.clear();
@@ -76,7 +84,7 @@ export class RecordCache {
 
   #fill(item: number, value: Uint8Array | undefined): void {
     const isKept = value !== undefined && value.length <= recordCacheLimits.valueBytesMax;
-    if (isKept) this.#keys.setField(item, Field.cell, this.#values.add(value));
+    this.#keys.setField(item, Field.cell, isKept ? this.#values.add(value) : this.#epoch);
     const otherwise = value === undefined ? ABSENT : UNKNOWN;
     this.#keys.setField(item, Field.length, isKept ? value.length : otherwise);
   }

@@ -1,24 +1,84 @@
-import { compareBytes } from '@flotilla/base';
+import { compareBytes, Scratch } from '@flotilla/base';
+import type { IngestedBatches } from './ingested-batches.ts';
 import { NO_ITEM } from './key-index.ts';
 import type { Memtable } from './memtable.ts';
 import { PackedKey } from './packed-key.ts';
+import type { SortedBatch } from './sorted-batch.ts';
+
+/** The writes or the ingested records of one memtable, in the order of a scan. */
+interface Source {
+  /** Returns the next key, valid until the next call, or undefined at the end. */
+  next(): Uint8Array | undefined;
+  value(): Uint8Array | undefined;
+}
 
 interface Part {
-  readonly table: Memtable;
-  readonly next: () => number;
-  item: number;
-  /** Undefined once the table has nothing more in the range. */
+  readonly source: Source;
+  /** Undefined once the source has nothing more in the range. */
   key: Uint8Array | undefined;
 }
 
 const packedStart = new PackedKey();
+
+class WriteSource implements Source {
+  readonly #table: Memtable;
+  readonly #next: () => number;
+  #item = NO_ITEM;
+
+  constructor(table: Memtable, start: Uint8Array | undefined, reverse: boolean) {
+    this.#table = table;
+    this.#next = table.walk(start && packedStart.set(start), reverse);
+  }
+
+  next(): Uint8Array | undefined {
+    this.#item = this.#next();
+    return this.#item === NO_ITEM ? undefined : this.#table.key(this.#item);
+  }
+
+  value(): Uint8Array | undefined {
+    return this.#table.value(this.#item);
+  }
+}
+
+class BatchSource implements Source {
+  readonly #batches: readonly SortedBatch[];
+  readonly #step: number;
+  readonly #key = new Scratch();
+  #batchAt: number;
+  #at: number;
+
+  constructor(batches: IngestedBatches, start: Uint8Array | undefined, reverse: boolean) {
+    this.#batches = batches.all;
+    this.#step = reverse ? -1 : 1;
+    this.#batchAt = start === undefined ? batches.all.length : batches.firstEndingAbove(start);
+    const first = (start && this.#batches[this.#batchAt]?.firstFrom(start)) ?? 0;
+    this.#at = reverse ? first : first - 1;
+  }
+
+  next(): Uint8Array | undefined {
+    this.#at += this.#step;
+    let batch = this.#batches[this.#batchAt];
+    if (batch === undefined || this.#at < 0 || this.#at === batch.count) {
+      this.#batchAt += this.#step;
+      batch = this.#batches[this.#batchAt];
+      if (batch === undefined) return undefined;
+      this.#at = this.#step > 0 ? 0 : batch.count - 1;
+    }
+    return batch.key(this.#at, this.#key);
+  }
+
+  value(): Uint8Array {
+    return (this.#batches[this.#batchAt] as SortedBatch).value(this.#at);
+  }
+}
 
 /**
  * Merges the latest writes in [from, to) from several memtables, in either direction. They must not change
  * during the iteration.
  */
 export class TableCursor {
-  readonly #parts: readonly Part[];
+  /** The newest first. */
+  readonly #parts: Part[] = [];
   readonly #end: Uint8Array | undefined;
   readonly #reverse: boolean;
   #current: Part | undefined;
@@ -26,17 +86,12 @@ export class TableCursor {
   /** `tables`: the newest first. `to` undefined: to the end. */
   constructor(tables: readonly Memtable[], from: Uint8Array, to: Uint8Array | undefined, reverse: boolean) {
     const start = reverse ? to : from;
-    const filled = tables.filter(({ keyCount }) => keyCount > 0);
-    const packed = start === undefined || filled.length === 0 ? undefined : packedStart.set(start);
     this.#end = reverse ? from : to;
     this.#reverse = reverse;
-    this.#parts = filled.map((table) => ({
-      table,
-      next: table.walk(packed, reverse),
-      item: NO_ITEM,
-      key: undefined,
-    }));
-    for (const part of this.#parts) this.#step(part);
+    for (const table of tables) {
+      if (table.keyCount > 0) this.#add(new WriteSource(table, start, reverse));
+      if (table.batches.overlaps(from, to)) this.#add(new BatchSource(table.batches, start, reverse));
+    }
     this.#choose();
   }
 
@@ -47,7 +102,7 @@ export class TableCursor {
 
   /** Undefined if the key is deleted. */
   get value(): Uint8Array | undefined {
-    return this.#current?.table.value(this.#current.item);
+    return this.#current?.source.value();
   }
 
   /** Negative if the cursor is before `key` in scan order, 0 at it, and positive after it or at the end. */
@@ -62,6 +117,12 @@ export class TableCursor {
     this.#choose();
   }
 
+  #add(source: Source): void {
+    const part: Part = { source, key: undefined };
+    this.#step(part);
+    this.#parts.push(part);
+  }
+
   #choose(): void {
     this.#current = undefined;
     for (const part of this.#parts) {
@@ -74,8 +135,7 @@ export class TableCursor {
   }
 
   #step(part: Part): void {
-    part.item = part.next();
-    const key = part.item === NO_ITEM ? undefined : part.table.key(part.item);
+    const key = part.source.next();
     part.key = key !== undefined && this.#isInRange(key) ? key : undefined;
   }
 

@@ -1,10 +1,11 @@
 import { assert, compareBytes, must } from '@flotilla/base';
-import type { StateView } from '@flotilla/ports';
+import type { SortedRecords, StateView } from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 import { NO_ITEM } from './key-index.ts';
 import { Memtable } from './memtable.ts';
 import { PackedKey } from './packed-key.ts';
 import { RecordCache } from './record-cache.ts';
+import { SortedBatch } from './sorted-batch.ts';
 import { TableCursor } from './table-cursor.ts';
 import { TombstoneRanges } from './tombstone-ranges.ts';
 
@@ -18,6 +19,7 @@ export interface Stored extends Pick<StateView, 'get'> {
     to: Uint8Array | undefined,
     reverse: boolean,
     visit: (key: Uint8Array, read: () => Uint8Array) => boolean,
+    isBulk?: boolean,
   ): void;
 }
 
@@ -49,7 +51,7 @@ export class TableStack {
   /** Memory used by writes that are not durable. */
   get pendingBytes(): number {
     let bytes = 0;
-    for (const table of this.#pending) bytes += table.bytes;
+    for (const table of this.#pending) bytes += table.bytes + table.batches.bytes;
     return bytes;
   }
 
@@ -66,8 +68,9 @@ export class TableStack {
   /** Whether `get` would answer without the disk. */
   has(key: Uint8Array): boolean {
     const packed = this.#key.set(key);
-    return (
-      this.#cache.get(packed) !== 'miss' || this.#pending.some((table) => table.find(packed) !== NO_ITEM)
+    if (this.#cache.get(packed) !== 'miss') return true;
+    return this.#pending.some(
+      (table) => table.find(packed) !== NO_ITEM || table.batches.get(key) !== undefined,
     );
   }
 
@@ -82,7 +85,7 @@ export class TableStack {
     let [low, high] = [from, to];
     try {
       do {
-        const skipped = this.#walk(stored, low, high, reverse, visit);
+        const skipped = this.#walk(stored, low, high, reverse, visit, options?.isBulk === true);
         if (skipped === undefined) return;
         if (reverse) high = skipped.from;
         else low = skipped.to;
@@ -100,6 +103,18 @@ export class TableStack {
     if (value !== undefined) this.#tombstones.exclude(key);
   }
 
+  /**
+   * Adds records to an empty range. Returns false, without effect, if the active memtable has earlier deletions or batches
+   * there, because it could not tell that these are older.
+   */
+  ingest(sorted: SortedRecords): boolean {
+    if (this.#active.touches(sorted)) return false;
+    this.#active.batches.add(new SortedBatch(sorted));
+    this.#cache.forgetAbsent();
+    this.#tombstones.excludeRange(sorted);
+    return true;
+  }
+
   /** Returns a table with all that was committed since the last one. */
   seal(): Memtable {
     const sealed = this.#active;
@@ -114,6 +129,7 @@ export class TableStack {
   retire(): void {
     assert(this.sealedCount > 0, 'only a sealed table becomes durable');
     const retired = this.#pending.pop();
+    retired?.batches.clear();
     // The memory budget covers two memtables.
     this.#spare = this.sealedCount === 0 ? retired : undefined;
     this.#spare?.clear();
@@ -132,6 +148,7 @@ export class TableStack {
     to: Uint8Array | undefined,
     reverse: boolean,
     visit: Visit,
+    isBulk: boolean,
   ): KeyRange | undefined {
     const pending = new TableCursor(this.#pending, from, to, reverse);
     let skipped: KeyRange | undefined;
@@ -148,14 +165,20 @@ export class TableStack {
       shouldContinue &&= skipped === undefined;
       pending.advance();
     };
-    stored.walk(from, to, reverse, (key, read) => {
-      for (let order = -1; shouldContinue && order < 0; ) {
-        order = pending.compareTo(key);
-        if (order <= 0) visitPending();
-        else visitRecord(key, read());
-      }
-      return shouldContinue;
-    });
+    stored.walk(
+      from,
+      to,
+      reverse,
+      (key, read) => {
+        for (let order = -1; shouldContinue && order < 0; ) {
+          order = pending.compareTo(key);
+          if (order <= 0) visitPending();
+          else visitRecord(key, read());
+        }
+        return shouldContinue;
+      },
+      isBulk,
+    );
     while (shouldContinue && pending.key !== undefined) visitPending();
     return skipped;
   }
@@ -164,6 +187,8 @@ export class TableStack {
     for (const table of this.#pending) {
       const item = table.find(packed);
       if (item !== NO_ITEM) return table.value(item);
+      const ingested = table.batches.get(key);
+      if (ingested !== undefined) return ingested;
     }
     return stored.get(key);
   }

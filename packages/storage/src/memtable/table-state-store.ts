@@ -1,5 +1,14 @@
 import { assert, compareBytes } from '@flotilla/base';
-import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from '@flotilla/ports';
+import {
+  assertSorted,
+  type CommitUrgency,
+  putRecords,
+  type SortedRecords,
+  type StateSnapshot,
+  type StateStore,
+  type StateView,
+  type Timers,
+} from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 import { flushLimits, keyBytesMax } from '../limits.ts';
 import { BYTES_PER_KEY, fixedStateSizes, type StateSizes } from '../memory-budget.ts';
@@ -9,7 +18,7 @@ import { type Stored, TableStack } from './table-stack.ts';
 
 /** A sealed memtable on its way to the disk. */
 export interface Flush {
-  readonly table: Pick<Memtable, 'bytes' | 'key' | 'value' | 'walk'>;
+  readonly table: Pick<Memtable, 'batches' | 'bytes' | 'key' | 'value' | 'walk'>;
   readonly done: (failure: Error | undefined) => void;
 }
 
@@ -20,6 +29,8 @@ export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'releas
   /** Asserts that the caller may commit. */
   assertOpen(): void;
   readonly hasFailed: boolean;
+  /** Fewer ingested bytes are put one by one. Undefined if the file cannot write batches. */
+  readonly batchBytesMin?: number;
 }
 
 interface Release extends KeyRange {
@@ -90,6 +101,15 @@ export class TableStateStore implements StateStore {
       return true;
     });
     for (const key of keys) this.#add(key, undefined);
+  }
+
+  ingest(sorted: SortedRecords): void {
+    this.#assertNotVisiting();
+    assertSorted(sorted, keyBytesMax);
+    const bytes = sorted.records.length;
+    const isLarge = bytes >= (this.#file.batchBytesMin ?? Number.POSITIVE_INFINITY);
+    if (isLarge && this.#memtables.ingest(sorted)) this.#openBytes += bytes;
+    else putRecords(this, sorted);
   }
 
   /** @deprecated Has no effect. */
@@ -174,14 +194,15 @@ export class TableStateStore implements StateStore {
   }
 
   get #isFull(): boolean {
-    const { bytes, keyCount } = this.#memtables.active;
-    return Math.max(bytes, keyCount * BYTES_PER_KEY) >= this.#memtableBytes;
+    const { bytes, keyCount, batches } = this.#memtables.active;
+    return Math.max(bytes, keyCount * BYTES_PER_KEY) + batches.bytes >= this.#memtableBytes;
   }
 
   #flushIfDue(): void {
     if (this.#pendingCommits.length === 0) return;
+    const fillsTable = this.#memtables.active.batches.bytes >= flushLimits.ingestedBytesMax;
     // While a flush is in progress, the next memtable may as well keep filling.
-    const isDue = this.#memtables.sealedCount === 0 && this.#pace.isDue;
+    const isDue = this.#memtables.sealedCount === 0 && (this.#pace.isDue || fillsTable);
     // A failed file reports its failure immediately.
     if (this.#isFull || isDue || this.#file.hasFailed) this.#flush();
   }

@@ -41,6 +41,12 @@ export class TombstoneRanges {
     this.#add({ from: successor, to: range.to });
   }
 
+  /** Called when keys of the range get values. */
+  excludeRange({ from, to }: KeyRange): void {
+    const last = this.#lastFrom(to);
+    if (last !== undefined && compareBytes(last.to, from) > 0) this.clear();
+  }
+
   clear(): void {
     this.#ranges.clear();
   }

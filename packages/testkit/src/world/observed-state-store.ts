@@ -1,5 +1,13 @@
 import { CorruptionError } from '@flotilla/base';
-import type { CommitUrgency, StateSnapshot, StateStore } from '@flotilla/ports';
+import {
+  type CommitUrgency,
+  ingest,
+  putRecords,
+  type ScanOptions,
+  type SortedRecords,
+  type StateSnapshot,
+  type StateStore,
+} from '@flotilla/ports';
 import { CheckFailure } from '../checkers/failure.ts';
 import { type ProcessGate, ReadFailure } from './process-gate.ts';
 import type { RecordChanges } from './record-changes.ts';
@@ -57,6 +65,14 @@ export class ObservedStateStore implements StateStore {
   put(key: Uint8Array, value: Uint8Array): void {
     this.#observe(key, value);
     this.#inner.put(key, value);
+  }
+
+  ingest(sorted: SortedRecords): void {
+    this.#inner.raw.scan(sorted.from, sorted.to, () => {
+      throw new CheckFailure('durability', 'records were ingested into a range that is not empty');
+    });
+    putRecords({ put: (key, value) => this.#observe(key, value) }, sorted);
+    ingest(this.#inner, sorted);
   }
 
   delete(key: Uint8Array): void {
@@ -136,7 +152,7 @@ export class ObservedStateStore implements StateStore {
     from: Uint8Array,
     to: Uint8Array | undefined,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
-    options?: { readonly reverse?: boolean },
+    options?: ScanOptions,
   ): void {
     this.#checkReadable();
     this.#inner.scan(from, to, visit, options);

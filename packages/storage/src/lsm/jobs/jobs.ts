@@ -1,5 +1,6 @@
 /** The background work on table files. Jobs and their results are plain data, so they can pass between threads. */
 
+import { RecordCursor } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 import { isOutOfSpace } from '../../out-of-space.ts';
 import type { TableFiles } from '../ports.ts';
@@ -23,10 +24,19 @@ interface Output {
   readonly shape: TableShape;
 }
 
+export interface IngestedPart {
+  readonly prefix: Uint8Array;
+  readonly bytes: number;
+  /** No other key lies between this part and the one before, so they can share a slice. */
+  readonly isAdjacent: boolean;
+}
+
 /** Writes a table from entries in ascending order, encoded as one block without a checksum. */
 interface WriteJob extends Output {
   readonly kind: 'write';
   readonly entries: Uint8Array<ArrayBuffer>;
+  /** If set, `entries` instead holds the `SortedRecords.records` of these parts. */
+  readonly parts?: readonly IngestedPart[];
 }
 
 /** Merges the start of a range into at most one table. */
@@ -99,10 +109,27 @@ export function runJob(files: TableFiles, job: Job): JobResult {
   }
 }
 
-function copyEntries({ entries }: WriteJob, writer: TableWriter): void {
-  const cursor = new EntryCursor();
-  cursor.reset(entries, entries.length);
-  while (cursor.next()) writer.add(cursor);
+function copyEntries({ entries, parts }: WriteJob, writer: TableWriter): void {
+  const entry = new EntryCursor();
+  entry.reset(entries, entries.length);
+  if (parts === undefined) {
+    while (entry.next()) writer.add(entry);
+    return;
+  }
+  const { key } = entry;
+  const record = new RecordCursor(entries);
+  for (const { prefix, bytes, isAdjacent } of parts) {
+    if (!isAdjacent) writer.endExtent();
+    key.set(prefix);
+    for (const end = record.end + bytes; record.end < end && record.next(); ) {
+      const { suffixAt, suffixLength, valueAt } = record;
+      for (let at = 0; at < suffixLength; at++) key[prefix.length + at] = entries[suffixAt + at] as number;
+      entry.keyLength = prefix.length + suffixLength;
+      entry.valueAt = valueAt;
+      entry.valueLength = record.end - valueAt;
+      writer.add(entry);
+    }
+  }
 }
 
 /** Returns the first key that was not merged, if there is one. */

@@ -12,7 +12,7 @@ import { CHECKSUM_BYTES, sealBlock, type TableIdentity, type TableInfo } from '.
 /** Blocks per write to the file. */
 const BUFFER_BLOCKS = 64;
 
-/** The keys of one owner, and the part of the file that holds them. */
+/** Keys of one owner, and the part of the file that holds them. */
 export interface Extent extends KeyRange {
   readonly start: number;
   readonly end: number;
@@ -47,6 +47,7 @@ export class TableWriter {
     [];
   #entries = 0;
   #tombstones = 0;
+  #endsExtent = true;
 
   constructor(files: TableFiles, identity: TableIdentity, shape: TableShape) {
     this.#files = files;
@@ -72,7 +73,8 @@ export class TableWriter {
     const value = valueOfEntry(entry);
     const bytesMax = ENTRY_HEADER_BYTES_MAX + keyLength + (value?.length ?? 0) + CHECKSUM_BYTES;
     const { blockBytes, blockEntriesMax, ownerPrefixBytes } = this.#shape;
-    const isNewOwner = shared < ownerPrefixBytes || this.#entries === 0;
+    const isNewOwner = shared < ownerPrefixBytes || this.#endsExtent;
+    this.#endsExtent = false;
     const isFull =
       this.#blockEntries === blockEntriesMax || this.#at - this.#blockAt + bytesMax - shared > blockBytes;
     if (isNewOwner || isFull) this.#endBlock();
@@ -86,6 +88,11 @@ export class TableWriter {
     this.#blockEntries++;
     this.#entries++;
     if (value === undefined) this.#tombstones++;
+  }
+
+  /** Starts a new extent with the next entry, even if it has the same owner. */
+  endExtent(): void {
+    this.#endsExtent = true;
   }
 
   /** Returns once the file and its name are durable. */

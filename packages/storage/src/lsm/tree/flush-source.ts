@@ -3,7 +3,7 @@ import type { Flush } from '../../memtable/table-state-store.ts';
 import { ENTRY_HEADER_BYTES_MAX, putEntry } from '../table/entries.ts';
 
 /** With larger values, a turn copies fewer keys. */
-const BYTES_PER_KEY_MAX = 1_024;
+export const BYTES_PER_KEY_MAX = 1_024;
 
 /** Copies a sealed memtable into the input of write jobs, a bounded number of keys at a time. */
 export class FlushSource {

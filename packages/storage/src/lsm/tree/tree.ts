@@ -11,7 +11,8 @@ import type { TableReaders } from '../table/table-reader.ts';
 import type { LsmTuning } from '../tuning.ts';
 import type { Catalog } from './catalog.ts';
 import { replacementOf } from './corrupt-range.ts';
-import { FlushSource } from './flush-source.ts';
+import { BYTES_PER_KEY_MAX, FlushSource } from './flush-source.ts';
+import { IngestSource } from './ingest-source.ts';
 import { stepsBeforeFlush } from './merge-policy.ts';
 import { type FullMerge, MergeQueue, type PlannedStep } from './merge-queue.ts';
 import { Pins } from './pins.ts';
@@ -96,7 +97,10 @@ export class Tree {
     return this.#closed !== undefined;
   }
 
-  /** Adds a sealed memtable as the newest run. Flushes become durable atomically and in order. */
+  /**
+   * Adds the writes of a sealed memtable as the newest run, and its ingested records to the oldest. Flushes become durable
+   * atomically and in order.
+   */
   flush(flush: Flush): void {
     this.#flushes.push(flush);
     this.#wake();
@@ -230,8 +234,9 @@ export class Tree {
     if (step !== undefined) this.#merge(step);
     else if (flush !== undefined) {
       this.#stepsSinceFlush = 0;
-      if (this.#mayStart('write', flush.table.bytes))
-        this.#write(flush, new FlushSource(flush.table, this.#options.tuning.tableBytes), []);
+      const { bytes, batches } = flush.table;
+      if (this.#mayStart('write', bytes + batches.bytes))
+        this.#ingest(flush, new IngestSource(batches.all, this.#options.tuning.tableBytes), []);
     }
     return step !== undefined || flush !== undefined;
   }
@@ -254,24 +259,53 @@ export class Tree {
     return this.#failedJob === 'merge' && Number.isFinite(steps) ? 0 : steps;
   }
 
-  #write(flush: Flush, source: FlushSource, slices: readonly Slice[]): void {
+  /**
+   * The first part of a flush. An ingested range had no keys, so all runs can drop what they hold there: only tombstones and
+   * the values that these hide. Its table then overlaps nothing and can join the oldest run, where no merge is due for it.
+   */
+  #ingest(flush: Flush, source: IngestSource, edits: readonly Edit[]): void {
+    const { timers, tuning } = this.#options;
+    if (source.isDone) {
+      this.#write(flush, new FlushSource(flush.table, tuning.tableBytes), [], edits);
+      return;
+    }
+    const table = source.copy(tuning.flushKeysPerTurn * BYTES_PER_KEY_MAX);
+    if (table === undefined) {
+      timers.soon(() => this.#ingest(flush, source, edits));
+      return;
+    }
+    const { entries, parts, ranges } = table;
+    this.#run({ kind: 'write', entries, parts, identity: this.#newTable(), shape: tuning }, (result) => {
+      assert(result.kind === 'done', 'a flush reads no table');
+      const slices = slicesOf(result.written);
+      const added = ranges.map((range) => ({ runs: ALL_RUNS, range, slices: overlapping(slices, range) }));
+      this.#ingest(flush, source, [...edits, ...added]);
+    });
+  }
+
+  #write(flush: Flush, source: FlushSource, slices: readonly Slice[], ingested: readonly Edit[]): void {
     const { catalog, timers, tuning } = this.#options;
     if (source.isDone) {
       this.#options.space?.resumed(this);
       this.#restartIdleTimer();
+      const needsRun = this.version.length === 0 && ingested.length > 0;
+      const older = this.#edited(
+        needsRun ? [{ id: catalog.nextNumber(), slices: [] }] : this.version,
+        ingested,
+      );
       const added = slices.length === 0 ? undefined : { id: catalog.nextNumber(), slices };
-      this.#commit(added === undefined ? this.version : [added, ...this.version], () => {
+      this.#commit(added === undefined ? older : [added, ...older], () => {
         this.#flushes.shift();
         flush.done(undefined);
       });
       return;
     }
     const entries = source.copy(tuning.flushKeysPerTurn);
-    if (entries === undefined) timers.soon(() => this.#write(flush, source, slices));
+    if (entries === undefined) timers.soon(() => this.#write(flush, source, slices, ingested));
     else {
       this.#run({ kind: 'write', entries, identity: this.#newTable(), shape: tuning }, (result) => {
         assert(result.kind === 'done', 'a flush reads no table');
-        this.#write(flush, source, [...slices, ...slicesOf(result.written)]);
+        this.#write(flush, source, [...slices, ...slicesOf(result.written)], ingested);
       });
     }
   }
@@ -348,6 +382,10 @@ export class Tree {
   }
 
   #apply(edits: readonly Edit[], committed?: () => void): void {
+    this.#commit(this.#edited(this.version, edits), committed);
+  }
+
+  #edited(start: Version, edits: readonly Edit[]): Version {
     const locate: Locate = (table, key) => {
       try {
         return this.#options.readers.of(table).offsetOf(key);
@@ -356,10 +394,7 @@ export class Tree {
         return undefined;
       }
     };
-    this.#commit(
-      edits.reduce((version, edit) => edited(version, edit, locate), this.version),
-      committed,
-    );
+    return edits.reduce((version, edit) => edited(version, edit, locate), start);
   }
 
   #commit(next: Version, committed?: () => void): void {
