@@ -43,6 +43,19 @@ test('txn commits, reports a failed check, and rejects a field that it does not 
   expect(Math.round(Number(lasting?.ttl) / 86_400_000)).toBe(7);
 });
 
+test('txn and incr keep a counter within its bounds', async () => {
+  await cluster.run(['incr', 't:stock', '3', '--initial-ttl', '1h']);
+  const writes = [
+    { type: 'increment', key: 't:stock', by: '-2', min: 0 },
+    { type: 'append', key: 't:sold', value: 'x', initialTtl: '1h' },
+  ];
+  const refused = { code: 1, err: expect.stringContaining('outside its bounds (min 0)') };
+  expect(await txn({ writes })).toMatchObject({ code: 0 });
+  expect(await txn({ writes })).toMatchObject(refused);
+  expect(await cluster.spawn(['incr', 't:stock', '-2', '--min', '0'])).toMatchObject(refused);
+  expect((await cluster.run(['get', 't:sold'])).out).toBe('x');
+});
+
 test('expire, count and del --prefix', async () => {
   for (const key of ['p:1', 'p:2', 'q']) await cluster.run(['put', key, 'v', '--ttl', '1h']);
   await cluster.run(['expire', 'p:1', 'never']);

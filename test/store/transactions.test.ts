@@ -164,8 +164,8 @@ test('a transaction over a limit fails clearly and applies nothing', () =>
   withGroups(async (db) => {
     const puts = (count: number, value: Uint8Array) =>
       Array.from({ length: count }, (_, at) => ({ type: 'put', key: `{big}${at}`, value }) as const);
-    await expect(db.atomic({ writes: puts(1_001, new Uint8Array(1)) })).rejects.toThrow(
-      '1001 writes (limit 1000)',
+    await expect(db.atomic({ writes: puts(10_001, new Uint8Array(1)) })).rejects.toThrow(
+      '10001 writes (limit 10000)',
     );
     await expect(db.atomic({ writes: puts(3, new Uint8Array(1_000_000)) })).rejects.toThrow('limit 2');
     expect(await db.count()).toBe(0);
@@ -178,9 +178,9 @@ test('a transaction over a limit fails clearly and applies nothing', () =>
     });
     expect(await db.count()).toBe(17);
     await db.atomic({
-      writes: puts(1_000, new Uint8Array(1)).map((write) => ({ ...write, key: `s${write.key}` })),
+      writes: puts(10_000, new Uint8Array(1)).map((write) => ({ ...write, key: `s${write.key}` })),
     });
-    expect(await db.count()).toBe(1_017);
+    expect(await db.count()).toBe(10_017);
   }));
 
 test.each([
@@ -189,6 +189,14 @@ test.each([
   { checks: [{ key: 'k', version: undefined }], writes: [] },
   { writes: [{ type: 'put', key: 'k', value: 'v', ifAbsent: true }] },
   { writes: [{ type: 'set', key: 'k', value: 'v' }] },
+  { writes: [{ type: 'increment', key: 'k', value: 5 }] },
+  { writes: [{ type: 'increment', key: 'k', by: '5' }] },
+  { writes: [{ type: 'increment', key: 'k', by: 0.5 }] },
+  { writes: [{ type: 'increment', key: 'k', minimum: 0 }] },
+  { writes: [{ type: 'increment', key: 'k', min: null }] },
+  { writes: [{ type: 'increment', key: 'k', min: 2, max: 1 }] },
+  { writes: [{ type: 'increment', key: 'k', ttl: 1, initialTtl: 1 }] },
+  { writes: [{ type: 'append', key: 'k' }] },
 ])('atomic(%j) is rejected', (request) =>
   withGroups(async (db) => {
     await expect(db.atomic(request as never)).rejects.toMatchObject({ code: 'FLOTILLA_INVALID_ARGUMENT' });

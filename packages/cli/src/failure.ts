@@ -125,7 +125,8 @@ export function failureOf(error: unknown): Failure {
   }
   if (isCoded(error)) {
     const { code, message, retry, outcome, details } = error;
-    const { key, expected, actual } = code === CONFLICT ? (details ?? {}) : {};
+    const { key, expected, actual } =
+      code === CONFLICT || code === 'FLOTILLA_OUT_OF_RANGE' ? (details ?? {}) : {};
     // JSON.stringify omits undefined fields.
     const report = { code, message, retry, outcome, key, expected, actual };
     return { exitCode: exitCodeOf(error), report };

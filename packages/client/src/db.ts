@@ -12,6 +12,7 @@ import { Election } from './leases/election.ts';
 import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
 import { NamedLock } from './leases/lock.ts';
 import { Registration } from './leases/registration.ts';
+import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { traced } from './telemetry.ts';
@@ -76,7 +77,7 @@ export class Db implements AsyncDisposable {
   }
 
   /** Atomically appends to the value of a key. An absent key is treated as empty. */
-  append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
+  append(key: Bytes, value: Bytes, options?: WriteOptions & UpdateOptions): Promise<WriteResult> {
     return traced('append', write(this.#scope, Op.append, key, value, options));
   }
 
@@ -94,7 +95,11 @@ export class Db implements AsyncDisposable {
   }
 
   /** Atomically adds `by` (default: 1) to a value that is a decimal 64-bit integer. An absent key counts as 0. */
-  increment(key: Bytes, by: number | bigint = 1, options?: WriteOptions): Promise<IncrementResult> {
+  increment(
+    key: Bytes,
+    by: number | bigint = 1,
+    options?: WriteOptions & UpdateOptions & IncrementBounds,
+  ): Promise<IncrementResult> {
     return traced('increment', write<IncrementResult>(this.#scope, Op.increment, key, by, options));
   }
 

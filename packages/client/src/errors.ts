@@ -111,6 +111,21 @@ export class OverflowError extends ClientError {
   override readonly retry = 'never';
 }
 
+/**
+ * The result of an increment would be below its `min` or above its `max`. Nothing was changed, including the other writes
+ * of its transaction.
+ */
+export class OutOfRangeError extends ClientError {
+  override readonly code = 'FLOTILLA_OUT_OF_RANGE';
+  override readonly retry = 'never';
+  /** The key of the increment. */
+  readonly key: string;
+  constructor(key: string, message: string) {
+    super(message, { details: { key } });
+    this.key = key;
+  }
+}
+
 /** `append` would make the value larger than 1 MiB. Continue in another key. */
 export class ValueTooLargeError extends ClientError {
   override readonly code = 'FLOTILLA_VALUE_TOO_LARGE';

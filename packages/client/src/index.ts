@@ -75,6 +75,7 @@ export {
   MirrorFullError,
   NotANumberError,
   NotJsonError,
+  OutOfRangeError,
   OverflowError,
   OverloadedError,
   PermissionDeniedError,
@@ -88,6 +89,7 @@ export {
 export type { Election, Leader } from './leases/election.ts';
 export type { Lease, LeaseOptions } from './leases/lease.ts';
 export type { Registration, RegistrationEvents } from './leases/registration.ts';
+export type { IncrementBounds, UpdateOptions } from './options/update.ts';
 export type { WriteOptions } from './options/write.ts';
 export type {
   CallOptions,

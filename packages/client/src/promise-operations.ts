@@ -1,5 +1,5 @@
 import { copyOutOfFrame } from '@flotilla/transport';
-import { Op, ReadLevel, type Result, Status } from '@flotilla/wire';
+import { Op, ReadLevel, type Result, Status, TransactionFailure } from '@flotilla/wire';
 import {
   type ClientCore,
   type ClientFailure,
@@ -7,17 +7,9 @@ import {
   ReadOperation,
   WriteOperation,
 } from './core/index.ts';
-import {
-  ConflictError,
-  type Expectation,
-  errorOf,
-  InvalidArgumentError,
-  NotANumberError,
-  OverflowError,
-  ProtocolError,
-  ValueTooLargeError,
-} from './errors.ts';
+import { ConflictError, type Expectation, errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
 import type { KeySpace } from './key-space.ts';
+import { updateError } from './update-errors.ts';
 import { type Bytes, KeyRecord, textOf, wholeNumber } from './values.ts';
 
 /**
@@ -179,15 +171,13 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
       case Status.conflict:
         return new ConflictError(key, this.expectation, result.version);
       case Status.notANumber:
-        return new NotANumberError(
-          `the value of "${key}" is not a decimal 64-bit integer: nothing was changed`,
-        );
+        return updateError(TransactionFailure.notANumber, key, this.value);
       case Status.overflow:
-        return new OverflowError(`incrementing "${key}" would overflow 64 bits: nothing was changed`);
+        return updateError(TransactionFailure.overflow, key, this.value);
+      case Status.outOfRange:
+        return updateError(TransactionFailure.outOfRange, key, this.value);
       case Status.tooLarge:
-        return new ValueTooLargeError(
-          `the value of "${key}" would exceed the value size limit: nothing was changed`,
-        );
+        return updateError(TransactionFailure.valueTooLarge, key, this.value);
       default:
         return unexpectedStatus(result);
     }

@@ -134,7 +134,7 @@ export class DataGroup {
       new Executor(store, records, locks),
       new TransactionApplier({ store, shards, records, sessions, table: transactions, counts, format }),
       watches,
-      new RestoreApplier({ hasher, shardCount, writer, records, items, watches }),
+      new RestoreApplier({ hasher, shardCount, writer, records, items, watches, format }),
       hasher,
     );
     const copyReader = new CopyReader(store, hasher, changes, pieceBytes);

@@ -73,6 +73,7 @@ export * from './connection/relay.ts';
 export * as controlFields from './control-fields.ts';
 export * from './data/commands.ts';
 export * from './data/locks.ts';
+export * from './data/decimal.ts';
 export * from './data/placement.ts';
 export * from './data/reads.ts';
 export * from './data/requests.ts';
@@ -92,6 +93,7 @@ export * from './replication/snapshot-frames.ts';
 export * from './replication/snapshot-summaries.ts';
 export * from './transactions/recovery-messages.ts';
 export * from './transactions/transactions.ts';
+export * from './transactions/updates.ts';
 export {
   entryFormats,
   features,

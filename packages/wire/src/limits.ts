@@ -68,9 +68,10 @@ export const sessionLimits = {
   window: 4096,
 } as const;
 
-/** Transactions: constants of entry format 2. Times in ms. */
+/** Transactions: constants of the entry format. Times in ms. */
 export const transactionLimits = {
-  writes: 1000,
+  writes: 10_000,
+  writesInFormat2: 1000,
   checks: 10_000,
   /** Encoded checks and writes. */
   bytes: 2_097_152,

@@ -42,6 +42,10 @@ export const features = {
   throttlingOnExpiredRecords: 3,
   /** The commands `acquire` and `leaveQueue`, and the waiters that they store. */
   lockQueues: 3,
+  /** Increments and appends in transactions, the bounds of an increment, and initial TTLs. */
+  updates: 3,
+  /** Transactions of more than 1,000 writes. */
+  largeTransactions: 3,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -427,7 +427,10 @@ const limits: readonly Row[] = [
     'a prepare counts the records that its resolve will read',
     ['its writes will replace'],
     stateMachine,
-    validator('for (const { key } of part.writes) {', 'for (const { key } of part.writes.slice(0, 0)) {'),
+    validator(
+      'for (const { key, update } of part.writes) {',
+      'for (const { key, update } of part.writes.slice(0, 0)) {',
+    ),
   ],
   [
     'transaction-limit-ignores-checked-records',

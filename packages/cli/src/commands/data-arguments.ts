@@ -24,3 +24,11 @@ export function wholeNumberOf(text: string, what: string): number {
   if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number;
   throw new CommandFailure(`${what} "${text}" is not a whole number`);
 }
+
+const INT64_MAX = 2n ** 63n - 1n;
+
+export function int64(text: string): bigint {
+  const number = /^[+-]?\d{1,20}$/.test(text) ? BigInt(text.replace(/^\+/, '')) : undefined;
+  if (number !== undefined && number <= INT64_MAX && number >= -INT64_MAX - 1n) return number;
+  throw new CommandFailure(`"${text}" is not a 64-bit integer`);
+}

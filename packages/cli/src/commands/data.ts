@@ -5,7 +5,7 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { readAll } from '../stdin.ts';
 import { hexOf, jsonField, jsonRecord } from '../text/bytes.ts';
-import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
+import { bytesOf, hexOption, int64, keyOf, wholeNumberOf } from './data-arguments.ts';
 import { expire, ttl } from './expiry.ts';
 import { count, deletePrefix, scan } from './ranges.ts';
 
@@ -148,25 +148,29 @@ const append: CommandSpec = {
   },
 };
 
-const INT64_MAX = 2n ** 63n - 1n;
-
-function int64(text: string): bigint {
-  const number = /^[+-]?\d{1,20}$/.test(text) ? BigInt(text.replace(/^\+/, '')) : undefined;
-  if (number !== undefined && number <= INT64_MAX && number >= -INT64_MAX - 1n) return number;
-  throw new CommandFailure(`"${text}" is not a 64-bit integer`);
-}
-
 const incr: CommandSpec = {
   usage: 'incr <key> [n]',
   summary: 'increment an integer value by n (default 1) and print the result',
-  examples: ['incr visits', 'incr stock -3'],
-  options: hexOption,
+  examples: ['incr visits', 'incr stock -3 --min 0'],
+  options: (command) => {
+    hexOption(command);
+    command
+      .option('--min <n>', 'exit 1 and change nothing if the result would be lower')
+      .option('--max <n>', 'exit 1 and change nothing if the result would be higher')
+      .option('--initial-ttl <time>', 'if this creates the key, expire it after this duration');
+  },
   async run(context, args, options) {
     const { output } = context;
     const key = keyOf(args, options);
     const amount = int64(args[1] ?? '1');
+    const { min, max, initialTtl } = options;
+    const limits = {
+      ...(typeof min === 'string' ? { min: int64(min) } : {}),
+      ...(typeof max === 'string' ? { max: int64(max) } : {}),
+      ...(typeof initialTtl === 'string' ? { initialTtl: parseDuration(initialTtl) } : {}),
+    };
     const database = await context.database();
-    const { text: sum, version } = await database.increment(key, amount);
+    const { text: sum, version } = await database.increment(key, amount, limits);
     if (!output.json) return output.line(sum);
     // The sum is a string because most JSON parsers lose precision above 2^53.
     await output.value({ ...jsonField('key', key, options.hex === true), value: sum, version });

@@ -8,6 +8,7 @@ import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
 import { bytesOfHex, bytesOfText } from '../text/bytes.ts';
 import { decodeInput } from '../transfer/decode.ts';
 import { readLines } from '../transfer/line-reader.ts';
+import { int64 } from './data-arguments.ts';
 
 /** The `txn` command: one atomic request, as JSON. */
 
@@ -42,18 +43,35 @@ function checkOf(given: unknown): Check {
   return { ...condition, ...value, key: bytesIn(fields, 'key') } as Check;
 }
 
+const writeFields = {
+  put: ['value', 'valueHex', 'ttl'],
+  delete: [],
+  append: ['value', 'valueHex', 'ttl', 'initialTtl'],
+  increment: ['by', 'min', 'max', 'ttl', 'initialTtl'],
+} as const;
+
+/** Returns the fields that are present. A string is parsed, and the client checks any other value. */
+function numbersIn(fields: Fields, names: readonly string[], parse: (text: string) => unknown): Fields {
+  return Object.fromEntries(
+    Object.entries(fields)
+      .filter(([name]) => names.includes(name))
+      .map(([name, value]) => [name, typeof value === 'string' ? parse(value) : value]),
+  );
+}
+
 function writeOf(given: unknown): Write {
-  const fields = fieldsOf(given, ['type', 'key', 'keyHex', 'value', 'valueHex', 'ttl']);
-  if (fields.type === 'delete')
-    return { type: 'delete', key: bytesIn(fieldsOf(given, ['type', 'key', 'keyHex']), 'key') };
-  if (fields.type !== 'put') throw new CommandFailure('"type" must be "put" or "delete"');
-  const ttl = typeof fields.ttl === 'string' ? parseDuration(fields.ttl) : (fields.ttl as number | undefined);
+  const common = ['type', 'key', 'keyHex'];
+  const { type } = fieldsOf(given, [...new Set([...common, ...Object.values(writeFields).flat()])]);
+  if (typeof type !== 'string' || !Object.hasOwn(writeFields, type))
+    throw new CommandFailure('"type" must be "put", "delete", "append" or "increment"');
+  const fields = fieldsOf(given, [...common, ...writeFields[type as Write['type']]]);
   return {
-    type: 'put',
+    type,
     key: bytesIn(fields, 'key'),
-    value: bytesIn(fields, 'value'),
-    ...(ttl === undefined ? {} : { ttl }),
-  };
+    ...(type === 'put' || type === 'append' ? { value: bytesIn(fields, 'value') } : {}),
+    ...numbersIn(fields, ['ttl', 'initialTtl'], parseDuration),
+    ...numbersIn(fields, ['by', 'min', 'max'], int64),
+  } as Write;
 }
 
 function listOf<T>(fields: Fields, name: string, read: (item: unknown) => T): T[] {
@@ -73,7 +91,8 @@ function parseTransaction(text: string): Required<AtomicRequest> {
 
 export const txnCommand: CommandSpec = {
   usage: 'txn [file]',
-  summary: 'apply JSON checks and writes atomically (default: standard input); exits 1 if a check fails',
+  summary:
+    'apply JSON checks and writes atomically (default: standard input); exits 1 if a check or a bound fails',
   examples: ['txn transfer.json', 'txn --json < transfer.json'],
   async run(context, [file = STANDARD_INPUT]) {
     const { output, io } = context;

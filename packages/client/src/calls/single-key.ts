@@ -2,7 +2,13 @@ import { Op } from '@flotilla/wire';
 import { ConflictError, type Expectation } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { readRules } from '../options/rules.ts';
-import { applyWriteOptions, checkWriteOptions, type WriteOptions } from '../options/write.ts';
+import { boundedIncrementOf } from '../options/update.ts';
+import {
+  type AnyWriteOptions,
+  applyWriteOptions,
+  checkWriteOptions,
+  type WriteOptions,
+} from '../options/write.ts';
 import {
   checkSignal,
   levelOf,
@@ -13,15 +19,7 @@ import {
   type WriteResult,
   watchSignal,
 } from '../promise-operations.ts';
-import {
-  type Bytes,
-  bytesOf,
-  incrementOf,
-  type KeyRecord,
-  textOf,
-  valueBytes,
-  wholeNumber,
-} from '../values.ts';
+import { type Bytes, bytesOf, type KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
 import type { Scope } from './scope.ts';
 import { TimeLimit } from './time-limit.ts';
 
@@ -59,7 +57,7 @@ export function write<R extends WriteResult>(
   op: Op,
   key: Bytes,
   value: Operand,
-  options: WriteOptions | undefined,
+  options: AnyWriteOptions | undefined,
 ): Promise<R> {
   return options?.previous === true
     ? exchange(scope, op, key, value, options)
@@ -71,14 +69,16 @@ function submit<R>(
   op: Op,
   key: Bytes,
   value: Operand,
-  options: WriteOptions | undefined,
+  options: AnyWriteOptions | undefined,
 ): Promise<R> {
   return new Promise((resolve, reject) => {
     const operation = new PromisedWrite(core, keys, op, key);
     operation.resolve = resolve as (result: never) => void;
     operation.reject = reject;
     operation.value =
-      op === Op.increment ? incrementOf(value as number | bigint) : valueBytes(value as Bytes);
+      op === Op.increment
+        ? boundedIncrementOf(value as number | bigint, options ?? {})
+        : valueBytes(value as Bytes);
     const timeoutMs = options === undefined ? undefined : applyWriteOptions(operation, options);
     if (options?.signal !== undefined) operation.unwatch = watchSignal(options.signal, operation);
     operation.deadlineMs = core.deadlineMs(timeoutMs);
@@ -95,9 +95,9 @@ async function exchange<R extends WriteResult>(
   op: Op,
   key: Bytes,
   value: Operand,
-  options: WriteOptions,
+  options: AnyWriteOptions,
 ): Promise<R> {
-  checkWriteOptions(options);
+  checkWriteOptions(options, op);
   const limit = new TimeLimit(
     scope.core,
     options,

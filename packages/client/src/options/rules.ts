@@ -99,6 +99,25 @@ export const txPutRules: OptionRules = {
   suggest: suggestWrite,
 };
 
+export const txAppendRules: OptionRules = {
+  ...txPutRules,
+  names: ['ttl', 'initialTtl'],
+  essential: ['ttl', 'initialTtl'],
+};
+
+export const txIncrementRules: OptionRules = {
+  names: [...txAppendRules.names, 'min', 'max'],
+  essential: [...txAppendRules.names, 'min', 'max'],
+  harmful: new Map([
+    ...(txPutRules.harmful ?? []),
+    ...adviceByName({
+      'use "min" and "max"': 'minimum maximum limit floor ceiling atLeast atMost gt gte lt lte',
+      'use increment(key, by, options)': 'by amount delta value',
+    }),
+  ]),
+  suggest: () => 'use, for example, { min: 0 }',
+};
+
 export const leaseRules: OptionRules = {
   names: ['ttl', ...call],
   essential: ['ttl'],

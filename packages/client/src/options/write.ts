@@ -4,6 +4,7 @@ import { type CallOptions, checkSignal, type PromisedWrite, timeoutOf } from '..
 import { type Bytes, valueBytes, wholeNumber } from '../values.ts';
 import { checkOptions, type OptionRules } from './check.ts';
 import { suggestWrite } from './rules.ts';
+import { hasBounds, type IncrementBounds, initialTtlOf, type UpdateOptions } from './update.ts';
 
 /** The options of a write. If a condition (`if…`) does not hold, the write throws `ConflictError`. */
 export interface WriteOptions extends CallOptions {
@@ -29,26 +30,35 @@ const rules: OptionRules = {
   suggest: suggestWrite,
 };
 
+const rulesByOp: Partial<Record<Op, OptionRules>> = {
+  [Op.append]: { ...rules, names: [...rules.names, 'initialTtl'] },
+  [Op.increment]: { ...rules, names: [...rules.names, 'initialTtl', 'min', 'max'] },
+};
+
+/** The options of any write. */
+export type AnyWriteOptions = WriteOptions & UpdateOptions & IncrementBounds;
+
 /** A misspelled or undefined condition must not turn into an unconditional write. */
-export function checkWriteOptions(options: WriteOptions): void {
+export function checkWriteOptions(options: WriteOptions, op: Op = Op.put): void {
+  const known = rulesByOp[op] ?? rules;
   for (const name in typeof options === 'object' && !Array.isArray(options) ? options : {}) {
-    if (!rules.names.includes(name)) {
-      throw new InvalidArgumentError(`"${name}" is not a write option: use ${rules.names.join(', ')}`);
+    if (!known.names.includes(name)) {
+      throw new InvalidArgumentError(`"${name}" is not a write option: use ${known.names.join(', ')}`);
     }
     if (name.startsWith('if') && options[name as keyof WriteOptions] === undefined) {
       const advice = name === 'ifVersion' ? '; use 0 for a key that must be absent' : '';
       throw new InvalidArgumentError(`${name} is undefined: omit it for an unconditional write${advice}`);
     }
   }
-  checkOptions('a write', options, rules);
+  checkOptions('a write', options, known);
   if (options.keepTtl === true && options.ttl !== undefined) {
     throw new InvalidArgumentError('give either ttl or keepTtl, not both');
   }
 }
 
 /** Sets flags and their fields; returns the timeout. */
-export function applyWriteOptions(write: PromisedWrite, options: WriteOptions): number | undefined {
-  checkWriteOptions(options);
+export function applyWriteOptions(write: PromisedWrite, options: AnyWriteOptions): number | undefined {
+  checkWriteOptions(options, write.op);
   checkSignal(options.signal);
   if (options.ifPresent === true) {
     write.flags |= Flag.ifPresent;
@@ -72,6 +82,11 @@ export function applyWriteOptions(write: PromisedWrite, options: WriteOptions): 
     write.flags |= Flag.ttl;
     write.ttl = wholeNumber(options.ttl, 'ttl', 1);
   }
+  if (options.initialTtl !== undefined) {
+    write.flags |= Flag.ttl | Flag.initialTtl;
+    write.ttl = initialTtlOf(options);
+  }
+  if (hasBounds(options)) write.flags |= Flag.bounds;
   if (options.keepTtl === true && write.op === Op.put) write.flags |= Flag.keepTtl;
   return timeoutOf(options);
 }

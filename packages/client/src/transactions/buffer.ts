@@ -1,5 +1,5 @@
 import { binaryText, compareBytes, keyAfter } from '@flotilla/base';
-import { CheckKind, ReadLevel, type TransactionWrite } from '@flotilla/wire';
+import { CheckKind, foldWrites, hasUpdates, ReadLevel, type TransactionWrite } from '@flotilla/wire';
 import { getMany, listOf } from '../calls/many-keys.ts';
 import { iterate } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
@@ -7,9 +7,16 @@ import { get } from '../calls/single-key.ts';
 import { type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
-import { txPutRules, txScanRules } from '../options/rules.ts';
+import { txAppendRules, txIncrementRules, txPutRules, txScanRules } from '../options/rules.ts';
+import {
+  boundedIncrementOf,
+  type IncrementBounds,
+  initialTtlOf,
+  type UpdateOptions,
+} from '../options/update.ts';
 import type { WriteOptions } from '../options/write.ts';
 import { type CallOptions, recordOf } from '../promise-operations.ts';
+import { updateError } from '../update-errors.ts';
 import { type Bytes, KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
 import type { Check, Tx, TxRange } from './types.ts';
@@ -26,8 +33,9 @@ export class TransactionBuffer implements Tx {
   readonly reads: ReadSet = new ReadSet();
   /** The caller's own checks. */
   readonly explicit: PlacedCheck[] = [];
-  readonly writes: Map<string, TransactionWrite> = new Map();
   isOpen = true;
+  /** By key, in order. A key has several only if one is an increment or an append. */
+  readonly #writes = new Map<string, TransactionWrite[]>();
   readonly #scope: Scope;
   /** Returns the signal and the timeout for the next read. */
   readonly #callOptions: () => CallOptions;
@@ -37,24 +45,29 @@ export class TransactionBuffer implements Tx {
     this.#callOptions = callOptions;
   }
 
+  get writes(): TransactionWrite[] {
+    return [...this.#writes.values()].flat();
+  }
+
   async get(key: Bytes): Promise<KeyRecord | undefined> {
     const stored = this.#stored(key);
     const known = this.#find(stored);
-    return known === undefined
-      ? this.reads.addGet(stored, await get(this.#scope, key, this.#callOptions()))
-      : known.record;
+    if (known !== undefined) return known.record;
+    const writes = this.#writesOf(stored);
+    const record = this.reads.addGet(stored, await get(this.#scope, key, this.#callOptions()));
+    return this.#view(stored, record, writes);
   }
 
   async getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]> {
     const wanted = listOf('getMany', keys).map((name) => {
       const key = this.#stored(name);
-      return { name, key, known: this.#find(key) };
+      return { name, key, known: this.#find(key), writes: this.#writesOf(key) };
     });
     const names = wanted.filter(({ known }) => known === undefined).map(({ name }) => name);
     const records = await getMany(this.#scope, names, this.#callOptions());
     let next = 0;
-    return wanted.map(({ key, known }) =>
-      known === undefined ? this.reads.addGet(key, records[next++]) : known.record,
+    return wanted.map(({ key, known, writes }) =>
+      known === undefined ? this.#view(key, this.reads.addGet(key, records[next++]), writes) : known.record,
     );
   }
 
@@ -69,7 +82,7 @@ export class TransactionBuffer implements Tx {
     const log = this.reads.beginScan();
     for await (const { key, record } of this.#merge(range, reverse, left, log)) {
       log.consumed = reverse ? { from: key, to: range.to } : { from: range.from, to: keyAfter(key) };
-      const visible = (this.#written(key) ?? { record }).record;
+      const visible = this.#view(key, record, this.#writesOf(key));
       if (visible === undefined) continue;
       yield visible;
       this.#checkOpen();
@@ -85,12 +98,27 @@ export class TransactionBuffer implements Tx {
     if (options.keepTtl === true && given > 0)
       throw new InvalidArgumentError('give either ttl or keepTtl, not both');
     const ttl = options.keepTtl === true ? this.#keptTtl(stored) : given;
-    this.writes.set(binaryText(stored), { key: stored, value: copyOf(valueBytes(value), value), ttl });
+    this.#write({ key: stored, value: copyOf(valueBytes(value), value), ttl });
   }
 
   delete(key: Bytes): void {
+    this.#write({ key: this.#stored(key), value: undefined, ttl: 0 });
+  }
+
+  increment(key: Bytes, by: number | bigint = 1, options: UpdateOptions & IncrementBounds = {}): void {
     const stored = this.#stored(key);
-    this.writes.set(binaryText(stored), { key: stored, value: undefined, ttl: 0 });
+    checkOptions('an increment in a transaction', options, txIncrementRules);
+    if (typeof by !== 'number' && typeof by !== 'bigint')
+      throw new InvalidArgumentError(
+        `an increment must be a number, not ${typeName(by)}: use increment(key, 1, options)`,
+      );
+    this.#update('increment', stored, boundedIncrementOf(by, options), options);
+  }
+
+  append(key: Bytes, value: Bytes, options: UpdateOptions = {}): void {
+    const stored = this.#stored(key);
+    checkOptions('an append in a transaction', options, txAppendRules);
+    this.#update('append', stored, copyOf(valueBytes(value), value), options);
   }
 
   check(check: Check): void {
@@ -122,7 +150,7 @@ export class TransactionBuffer implements Tx {
     const { core, keys } = this.#scope;
     const order = (left: Uint8Array, right: Uint8Array): number =>
       reverse ? compareBytes(right, left) : compareBytes(left, right);
-    const own = [...this.writes.values()]
+    const own = this.writes
       .filter(({ key }) => contains(range, key))
       .map(({ key }) => ({ key, record: undefined }));
     const byName = new Map(
@@ -161,21 +189,53 @@ export class TransactionBuffer implements Tx {
 
   /** The check of the read proves that the stored record had not expired when the transaction was validated. */
   #keptTtl(key: Uint8Array): TransactionWrite['ttl'] {
+    const writes = this.#writesOf(key);
+    if (hasUpdates(writes)) return 'keep';
     const known = this.#find(key);
     if (known === undefined)
       throw new InvalidArgumentError('keepTtl needs a key that the transaction has read: call get() first');
-    return this.writes.get(binaryText(key))?.ttl ?? (known.record === undefined ? 0 : 'keep');
+    return writes[0]?.ttl ?? (known.record === undefined ? 0 : 'keep');
   }
 
+  #update(update: 'append' | 'increment', key: Uint8Array, value: Uint8Array, options: UpdateOptions): void {
+    const initialTtl = initialTtlOf(options);
+    const ttl = options.ttl === undefined ? initialTtl || 'keep' : wholeNumber(options.ttl, 'ttl', 1);
+    this.#write({ key, value, ttl, update, isTtlInitial: initialTtl > 0 });
+  }
+
+  /** An update is never replaced, because it can fail the transaction. */
+  #write(write: TransactionWrite): void {
+    const name = binaryText(write.key);
+    const earlier = this.#writes.get(name);
+    if (earlier !== undefined && (write.update !== undefined || hasUpdates(earlier))) earlier.push(write);
+    else this.#writes.set(name, [write]);
+  }
+
+  /** Returns a copy, which later writes do not change. */
+  #writesOf(key: Uint8Array): readonly TransactionWrite[] {
+    return this.#writes.size === 0 ? [] : [...(this.#writes.get(binaryText(key)) ?? [])];
+  }
+
+  /** Returns undefined if the key must be read first. */
   #find(key: Uint8Array): Known | undefined {
-    return this.#written(key) ?? this.reads.find(key);
+    const writes = this.#writesOf(key);
+    const isReplaced = writes.some(({ update }) => update === undefined);
+    const known = isReplaced ? { record: undefined } : this.reads.find(key);
+    return known && { key, record: this.#view(key, known.record, writes) };
   }
 
-  #written(key: Uint8Array): Known | undefined {
-    const write = this.writes.size === 0 ? undefined : this.writes.get(binaryText(key));
-    if (write?.value === undefined) return write && { key, record: undefined };
+  /** Returns the record as the transaction's own writes leave it. */
+  #view(
+    key: Uint8Array,
+    record: KeyRecord | undefined,
+    writes: readonly TransactionWrite[],
+  ): KeyRecord | undefined {
+    if (writes.length === 0) return record;
+    const replacedAt = writes.findLastIndex(({ update }) => update === undefined);
+    const result = foldWrites(key, record?.value, writes.slice(Math.max(0, replacedAt)));
     const name = this.#scope.keys.visible(key).slice();
-    return { key, record: new KeyRecord(textOf(name), name, write.value.slice(), 0, 0) };
+    if ('reason' in result) throw updateError(result.reason, textOf(name), result.write.value as Uint8Array);
+    return result.value && new KeyRecord(textOf(name), name, result.value, 0, 0);
   }
 
   #stored(key: Bytes): Uint8Array {

@@ -10,6 +10,7 @@ import {
 } from '../core/index.ts';
 import { ConflictError, InvalidArgumentError } from '../errors.ts';
 import { type CallOptions, runToEnd } from '../promise-operations.ts';
+import { updateError } from '../update-errors.ts';
 import { textOf } from '../values.ts';
 
 function checkLimits({ checks, writes }: TransactionRequest): void {
@@ -29,14 +30,24 @@ function checkLimits({ checks, writes }: TransactionRequest): void {
 
 /** Commits a transaction, or returns the check that did not hold. */
 export async function commit(
-  { core }: Scope,
+  scope: Scope,
   request: TransactionRequest,
   options: CallOptions,
 ): Promise<Conflict | undefined> {
+  const { core } = scope;
   checkLimits(request);
   const deadlineMs = core.deadlineMs(options.timeout);
-  return (await runToEnd(options.signal, (done) => new TransactionCommit(core, request, deadlineMs, done)))
-    .conflict;
+  const { conflict, failedUpdate } = await runToEnd(
+    options.signal,
+    (done) => new TransactionCommit(core, request, deadlineMs, done),
+  );
+  if (failedUpdate === undefined) return conflict;
+  // A check in another group may have failed too. It takes precedence: the update may stem from a stale read.
+  const timeout = Math.max(1, Math.ceil(deadlineMs - core.ports.clock.monoMs()));
+  const stale = await commit(scope, { ...request, writes: [] }, { ...options, timeout });
+  if (stale !== undefined) return stale;
+  const { reason, write } = failedUpdate;
+  throw updateError(reason, textOf(scope.keys.visible(write.key)), write.value as Uint8Array);
 }
 
 /** Validates the reads of a transaction that has no writes. */

@@ -24,10 +24,10 @@ function finish(
 ): Promise<Conflict | undefined> {
   const request = {
     checks: [...tx.explicit, ...tx.reads.checks()],
-    writes: [...tx.writes.values()],
+    writes: tx.writes,
     priority,
   };
-  const isReadOnly = tx.explicit.length === 0 && tx.writes.size === 0;
+  const isReadOnly = tx.explicit.length === 0 && request.writes.length === 0;
   return (isReadOnly ? validate : commit)(scope, request, options);
 }
 
@@ -146,11 +146,18 @@ function addWrite(tx: Tx, write: Write): void {
   if (type === 'put' && 'value' in rest) {
     const { value, ...options } = rest;
     tx.put(key, value, options);
+  } else if (type === 'append' && 'value' in rest) {
+    const { value, ...options } = rest;
+    tx.append(key, value, options);
+  } else if (type === 'increment') {
+    const { by, ...options } = rest as Omit<Extract<Write, { type: 'increment' }>, 'type' | 'key'>;
+    tx.increment(key, by, options);
   } else if (type === 'delete' && Object.keys(rest).length === 0) {
     tx.delete(key);
   } else {
     throw new InvalidArgumentError(
-      "a write must be { type: 'put', key, value, ttl } or { type: 'delete', key }; conditions go in checks",
+      "a write must be { type: 'put', key, value, ttl }, { type: 'delete', key }, { type: 'append', key, value } " +
+        "or { type: 'increment', key, by, min, max }; conditions go in checks",
     );
   }
 }

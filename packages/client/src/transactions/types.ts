@@ -1,3 +1,4 @@
+import type { IncrementBounds, UpdateOptions } from '../options/update.ts';
 import type { WriteOptions } from '../options/write.ts';
 import type { Bytes, KeyRecord, RangeOptions } from '../values.ts';
 
@@ -8,10 +9,13 @@ export type Check = { readonly key: Bytes } & (
   | { readonly value: Bytes }
 );
 
-/** A write of `atomic`. `ttl` is in ms. */
+/** A write of `atomic`. `ttl` is in ms, and `by` is 1 by default. */
 export type Write =
   | { readonly type: 'put'; readonly key: Bytes; readonly value: Bytes; readonly ttl?: number }
-  | { readonly type: 'delete'; readonly key: Bytes };
+  | { readonly type: 'delete'; readonly key: Bytes }
+  | ({ readonly type: 'append'; readonly key: Bytes; readonly value: Bytes } & UpdateOptions)
+  | ({ readonly type: 'increment'; readonly key: Bytes; readonly by?: number | bigint } & UpdateOptions &
+      IncrementBounds);
 
 /** The argument of `atomic`. */
 export interface AtomicRequest {
@@ -39,6 +43,13 @@ export interface Tx {
   put(key: Bytes, value: Bytes, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void;
   /** Deletes a key. */
   delete(key: Bytes): void;
+  /**
+   * Adds `by` (default: 1) to a decimal 64-bit integer at the commit. It does not read the key, so it causes no conflict.
+   * A result outside `min` and `max` fails the whole transaction with `OutOfRangeError`.
+   */
+  increment(key: Bytes, by?: number | bigint, options?: UpdateOptions & IncrementBounds): void;
+  /** Appends to the value of a key at the commit. It does not read the key, so it causes no conflict. */
+  append(key: Bytes, value: Bytes, options?: UpdateOptions): void;
   /** Adds a condition. The commit fails with `ConflictError` unless it holds for the stored record. */
   check(check: Check): void;
 }

@@ -107,7 +107,7 @@ export class BatchApplier {
     if (shard === undefined) return;
     const fault = commandFault(command, format);
     if (fault !== undefined || refused) {
-      if (out !== undefined) this.#writeRefusal(fault, out);
+      if (out !== undefined) this.#writeRefusal(fault, format, out);
       return;
     }
     // Small commands can be expensive (appends to large values), and an entry blocks the event loop until it
@@ -128,7 +128,7 @@ export class BatchApplier {
     const now = Math.max(stamp, shard.timeFloor);
     const { work } = this.#executor;
     if (!hasSession(command.op)) {
-      this.#applyWithoutSession(shard, stamp, out);
+      this.#applyWithoutSession(shard, format, stamp, out);
       return;
     }
     this.#applyInSession(shard, now, out);
@@ -152,12 +152,12 @@ export class BatchApplier {
    * The leader rejects a command by setting one bit, so the reason is derived from the command. A valid
    * command on the correct shard was rejected by write throttling or range delete throttling.
    */
-  #writeRefusal(fault: string | undefined, out: Writer): void {
+  #writeRefusal(fault: string | undefined, format: number, out: Writer): void {
     const { shard, op } = this.#command;
     if (fault !== undefined) {
       writeRefused(out, fault);
     } else if (isTransactionOp(op)) {
-      this.#writeTransactionRefusal(out);
+      this.#writeTransactionRefusal(format, out);
     } else if (isInShard(this.#command, { shardCount: this.#shardCount, hasher: this.#hasher })) {
       writeWait(out, Status.throttled, THROTTLED_RETRY_MS);
     } else {
@@ -165,9 +165,9 @@ export class BatchApplier {
     }
   }
 
-  #writeTransactionRefusal(out: Writer): void {
+  #writeTransactionRefusal(format: number, out: Writer): void {
     const shardCount = this.#shardCount;
-    const body = readTransactionCommand(this.#command, shardCount);
+    const body = readTransactionCommand(this.#command, shardCount, format);
     if (typeof body === 'string') writeRefused(out, body);
     else if (isRecoveryOp(body.op)) writeRefused(out, 'only stores may send it');
     else if (isPlaced(body, shardCount, this.#hasher)) writeLocked(out);
@@ -175,13 +175,13 @@ export class BatchApplier {
   }
 
   /** `stamp` is the group's log time; the shard's own may be ahead of it. */
-  #applyWithoutSession(shard: Shard, stamp: number, out: Writer | undefined): void {
+  #applyWithoutSession(shard: Shard, format: number, stamp: number, out: Writer | undefined): void {
     const command = this.#command;
     if (!isTransactionOp(command.op)) {
       this.#watches.apply(shard, command, Math.max(stamp, shard.timeFloor), out);
       return;
     }
-    const body = readTransactionCommand(command, this.#shardCount);
+    const body = readTransactionCommand(command, this.#shardCount, format);
     if (typeof body !== 'string')
       this.#executor.work += this.#transactions.apply(shard, body, command.value, stamp, out);
     else if (out !== undefined) writeRefused(out, body);

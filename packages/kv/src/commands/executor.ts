@@ -1,6 +1,8 @@
 import { compareBytes, EMPTY_BYTES, equalBytes, unreachable } from '@flotilla/base';
 import { type StateStore, scanPage } from '@flotilla/ports';
 import {
+  addDecimals,
+  addWithin,
   type Command,
   Flag,
   limits,
@@ -15,7 +17,6 @@ import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, recordExpiresAt } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
-import { addDecimals } from './decimal.ts';
 import { emptyOutcome, type Outcome } from './outcome.ts';
 
 /** A command that goes through the session row of its batch. */
@@ -126,9 +127,10 @@ export class Executor {
     extra: Uint8Array = EMPTY_BYTES,
   ): void {
     const records = this.#records;
+    const isKept =
+      (command.flags & Flag.ttl) === 0 || ((command.flags & Flag.initialTtl) !== 0 && records.version !== 0);
     // Clamp an overflowing expiry time, because apply must not fail.
-    const expiresAt =
-      (command.flags & Flag.ttl) === 0 ? kept : Math.min(now + command.ttl, Number.MAX_SAFE_INTEGER);
+    const expiresAt = isKept ? kept : Math.min(now + command.ttl, Number.MAX_SAFE_INTEGER);
     records.write(expiresAt, head, tail);
     this.#setOutcome(Status.ok, shard.revision, extra);
   }
@@ -165,7 +167,8 @@ export class Executor {
 
   #increment(shard: Shard, command: Command, now: number): void {
     const records = this.#records;
-    const sum = addDecimals(records.version === 0 ? ZERO_TEXT : records.value(), command.value);
+    const add = (command.flags & Flag.bounds) === 0 ? addDecimals : addWithin;
+    const sum = add(records.version === 0 ? ZERO_TEXT : records.value(), command.value);
     if (typeof sum === 'number') {
       this.#setOutcome(sum, 0);
       return;

@@ -13,6 +13,7 @@ export type StoredStatus =
   | typeof Status.conflict
   | typeof Status.notANumber
   | typeof Status.overflow
+  | typeof Status.outOfRange
   | typeof Status.tooLarge
   | typeof Status.rangeDeleted
   | typeof Status.transactionFailed;
@@ -56,6 +57,7 @@ export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
       return;
     case Status.notANumber:
     case Status.overflow:
+    case Status.outOfRange:
     case Status.tooLarge:
       writeStatus(out, outcome.status);
       return;
@@ -69,6 +71,7 @@ export function isStoredStatus(status: number): status is StoredStatus {
     status === Status.ok ||
     status === Status.conflict ||
     (status >= Status.notANumber && status <= Status.tooLarge) ||
+    status === Status.outOfRange ||
     status === Status.rangeDeleted ||
     status === Status.transactionFailed
   );

@@ -140,7 +140,7 @@ function admitsTransaction(
   { admits, reservations }: Gates,
 ): boolean {
   if (commandFault(command, format) !== undefined) return false;
-  const body = readTransactionCommand(command, placement?.shardCount ?? limits.shardCountMax);
+  const body = readTransactionCommand(command, placement?.shardCount ?? limits.shardCountMax, format);
   if (typeof body === 'string') return false;
   // A client may only release the locks of an attempt that it has given up.
   if (isRecoveryOp(body.op)) return body.op === Op.resolve && !body.commits;

@@ -3,6 +3,7 @@ import type { Hasher } from '@flotilla/ports';
 import {
   decodeRestoreCommand,
   encodeRestoreState,
+  hasUpdates,
   ItemKind,
   limits,
   type RestoreCommand,
@@ -51,6 +52,8 @@ export interface RestoreApplierOptions {
   readonly records: RecordTable;
   readonly items: SystemItems;
   readonly watches: WatchTable;
+  /** The group's current format. */
+  readonly format: () => number;
 }
 
 /**
@@ -166,7 +169,8 @@ export class RestoreApplier {
   /** No two intents of a shard write the same key, so their order does not matter. */
   #install(shard: Shard, { intent, time }: Step<typeof RestoreStep.install>): void {
     const { records } = this.#options;
-    const { writes } = prepareIn(intent).part;
+    const { writes } = prepareIn(intent, this.#options.format()).part;
+    if (hasUpdates(writes)) throw new DecodeError('an intent may only put and delete');
     for (const { key } of writes) this.#checkPlacement(shard, key);
     for (const { key, value, ttl } of writes) {
       shard.advanceRevision();

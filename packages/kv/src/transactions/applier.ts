@@ -3,6 +3,7 @@ import type { StateStore } from '@flotilla/ports';
 import {
   type Attempt,
   type Commit,
+  encodeTransactionCommand,
   Op,
   type Part,
   type Prepare,
@@ -26,6 +27,7 @@ import type { ShardTable } from '../shards/shard-table.ts';
 import type { Intent } from './shard-transactions.ts';
 import { checkSpans, writeSpans } from './spans.ts';
 import type { TransactionTable } from './transaction-table.ts';
+import { evaluateUpdates } from './updates.ts';
 import { Validator } from './validator.ts';
 
 /** An answer that changes nothing and applies to this copy of the command only. */
@@ -172,7 +174,11 @@ export class TransactionApplier {
     if (intentBytes + body.length > transactionLimits.intentBytesPerShard) return FULL;
     const problem = this.#validate([command.part], command.priority);
     if (problem !== undefined) return problem;
-    this.#table.addIntent(shard, command, body, this.#now(shard));
+    const part = this.#evaluate(command.part);
+    if ('status' in part) return part;
+    const stored = part === command.part ? body : encodeTransactionCommand({ ...command, part });
+    if (intentBytes + stored.length > transactionLimits.intentBytesPerShard) return FULL;
+    this.#table.addIntent(shard, command, stored, this.#now(shard));
     return OK;
   }
 
@@ -187,10 +193,21 @@ export class TransactionApplier {
       return FULL;
     const problem = this.#validate(parts, priority);
     if (problem !== undefined) return problem;
-    for (const part of parts) this.#install(this.#shards.get(part.shard) as Shard, part);
+    const evaluated: Part[] = [];
+    for (const part of parts) {
+      const result = this.#evaluate(part);
+      if ('status' in result) return result;
+      evaluated.push(result);
+    }
+    for (const part of evaluated) this.#install(this.#shards.get(part.shard) as Shard, part);
     if (isDistributed) this.#table.addDecision(home, command);
     if (this.#counts !== undefined) this.#counts.committed++;
     return OK;
+  }
+
+  #evaluate(part: Part): Part | Outcome {
+    const shard = this.#shards.get(part.shard) as Shard;
+    return evaluateUpdates(this.#records, shard, part, this.#now(shard));
   }
 
   /** Returns undefined if this group serves all parts at their depths. */

@@ -43,8 +43,8 @@ function copyOf(attempt: Attempt): Attempt {
 }
 
 /** Decodes the payload of an intent. */
-export function prepareIn(payload: Uint8Array): Prepare {
-  return decodeTransactionCommand(Op.prepare, payload.subarray(BODY_AT)) as Prepare;
+export function prepareIn(payload: Uint8Array, format?: number): Prepare {
+  return decodeTransactionCommand(Op.prepare, payload.subarray(BODY_AT), format) as Prepare;
 }
 
 /** What a leader has to finish. */

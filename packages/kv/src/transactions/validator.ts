@@ -67,7 +67,10 @@ export class Validator {
       if (!holds) return failedTransaction(TransactionFailure.check, shard.number, index, version);
     }
     // Installing a write reads the record that it replaces, and cannot be refused.
-    for (const { key } of part.writes) {
+    let previous: Uint8Array | undefined;
+    for (const { key, update } of part.writes) {
+      if (update !== undefined && previous !== undefined && equalBytes(key, previous)) continue;
+      previous = key;
       this.#records.find(shard, key, now);
       this.#countFound();
       if (this.#isOverLimit) return this.#overLimit(shard);

@@ -67,6 +67,8 @@ const transacts: Rule<Command> = (rights, { op, value }) => {
   const body = decodeTransactionCommand(op as TransactionCommand['op'], value);
   for (const { checks, writes } of partsOf(body)) {
     if (!writes.every(({ key }) => write.has(key))) return 'write';
+    // The failure of an increment or an append reveals the record.
+    if (writes.some(({ key, update }) => update !== undefined && !read.has(key))) return 'read';
     const mayCheck = checks.every((check) =>
       check.kind === CheckKind.range ? hasRange(read, check.key, check.to) : read.has(check.key),
     );

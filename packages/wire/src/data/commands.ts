@@ -135,6 +135,10 @@ export const Flag = {
   ttl: 16,
   /** A put keeps the expiry time of the record that it replaces. Since format 2. */
   keepTtl: 32,
+  /** With `ttl`: an increment or an append sets the TTL only if it creates the key. Since format 3. */
+  initialTtl: 64,
+  /** The value of an increment is `amount,min,max`. Since format 3. */
+  bounds: 128,
 } as const;
 
 export interface Command {
@@ -143,6 +147,8 @@ export interface Command {
   shard: number;
   /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
   depth?: number;
+  /** Only for encoding: the entry format that the body in `value` needs. */
+  format?: number;
   epoch: number;
   /** Sequence number minus the batch's floor. */
   seqOffset: number;
@@ -158,6 +164,9 @@ export interface Command {
 
 const FORMAT_1_FLAGS = 31;
 const FORMAT_2_FLAGS = 63;
+const UPDATE_FLAGS = Flag.initialTtl | Flag.bounds;
+/** Three numbers and two commas. */
+const BOUNDED_BYTES_MAX = 62;
 const COMMAND_BYTES_MIN = 16;
 
 export function emptyCommand(): Command {
@@ -217,22 +226,30 @@ export function hasSession(op: Op): boolean {
 }
 
 /** The oldest entry format that can express the command. */
-export function commandFormat({ op, flags, depth = 0 }: Command): number {
+export function commandFormat({ op, flags, depth = 0, format = ENTRY_FORMAT }: Command): number {
   const operation: OperationSpec | undefined = operations[op];
   return Math.max(
     operation?.since ?? ENTRY_FORMAT,
     (flags & Flag.keepTtl) === 0 ? ENTRY_FORMAT : features.ttlUpdates,
+    (flags & UPDATE_FLAGS) === 0 ? ENTRY_FORMAT : features.updates,
     depth === 0 ? ENTRY_FORMAT : features.doubling,
+    format,
   );
+}
+
+function knownFlags(op: Op, format: number): number {
+  if (op === Op.increment && supports(format, 'updates')) return FORMAT_2_FLAGS | UPDATE_FLAGS;
+  if (op === Op.append && supports(format, 'updates')) return FORMAT_2_FLAGS | Flag.initialTtl;
+  return supports(format, 'ttlUpdates') ? FORMAT_2_FLAGS : FORMAT_1_FLAGS;
 }
 
 /** Returns why a decoded command is invalid in an entry of this format, or undefined if it is valid. */
 export function commandFault(command: Command, format: number = ENTRY_FORMAT): string | undefined {
   const operation: OperationSpec | undefined = operations[command.op];
   if (operation === undefined || operation.since > format) return `unknown operation ${command.op}`;
-  const flags = supports(format, 'ttlUpdates') ? FORMAT_2_FLAGS : FORMAT_1_FLAGS;
-  if ((command.flags & ~flags) !== 0) return `unknown flags ${command.flags}`;
-  const { isRange, valueBytesMax: valueMax } = operation;
+  if ((command.flags & ~knownFlags(command.op, format)) !== 0) return `unknown flags ${command.flags}`;
+  const { isRange } = operation;
+  const valueMax = (command.flags & Flag.bounds) === 0 ? operation.valueBytesMax : BOUNDED_BYTES_MAX;
   if (!operation.hasSession && command.flags !== 0) return `unknown flags ${command.flags}`;
   if (operation.hasSession && !isRange && command.key.length === 0) return 'an empty key';
   if (command.key.length > limits.keyBytes)

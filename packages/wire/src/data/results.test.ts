@@ -36,6 +36,7 @@ const bare = [
   Status.badSession,
   Status.notANumber,
   Status.overflow,
+  Status.outOfRange,
   Status.tooLarge,
   Status.absent,
 ] as const;

@@ -52,6 +52,8 @@ export const Status = {
   denied: 28,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
   transactionFailed: 64,
+  /** The result of an increment would be outside its bounds: nothing changed. Since format 3. */
+  outOfRange: 65,
   /** The shard has no such feed, or not all events after the position. Since format 2. */
   cursorExpired: 72,
   /** The shard has reached its limit of feeds. Since format 2. */
@@ -75,6 +77,11 @@ export const TransactionFailure = {
   sessionExpired: 5,
   /** Not recorded: the session is ahead of log time, so a later copy of the command may execute. */
   sessionAhead: 6,
+  /** From here on: write `index` of `shard` is an increment or an append that cannot be applied. Since format 3. */
+  notANumber: 7,
+  overflow: 8,
+  valueTooLarge: 9,
+  outOfRange: 10,
 } as const;
 export type TransactionFailure = (typeof TransactionFailure)[keyof typeof TransactionFailure];
 
@@ -127,6 +134,7 @@ export type Result =
         | typeof Status.badSession
         | typeof Status.notANumber
         | typeof Status.overflow
+        | typeof Status.outOfRange
         | typeof Status.tooLarge
         | typeof Status.cursorExpired
         | typeof Status.tooManyFeeds
@@ -204,6 +212,7 @@ export function writeStatus(
     | typeof Status.badSession
     | typeof Status.notANumber
     | typeof Status.overflow
+    | typeof Status.outOfRange
     | typeof Status.tooLarge
     | typeof Status.cursorExpired
     | typeof Status.tooManyFeeds
@@ -258,7 +267,7 @@ export function endPage(out: Writer, countAt: number, count: number, more: boole
 
 function readFailure(from: Reader): TransactionFailure {
   const reason = from.u8();
-  if (reason >= TransactionFailure.check && reason <= TransactionFailure.sessionAhead)
+  if (reason >= TransactionFailure.check && reason <= TransactionFailure.outOfRange)
     return reason as TransactionFailure;
   throw new DecodeError(`transaction failure ${reason} is not known here`, { reason });
 }
@@ -324,6 +333,7 @@ export function readResult(from: Reader): Result {
     case Status.badSession:
     case Status.notANumber:
     case Status.overflow:
+    case Status.outOfRange:
     case Status.tooLarge:
     case Status.cursorExpired:
     case Status.tooManyFeeds:

@@ -15,6 +15,8 @@ const part: Part = {
     { key, value: key, ttl: 1_000 },
     { key, value: key, ttl: 'keep' },
     { key, value: undefined, ttl: 0 },
+    { key, value: key, ttl: 'keep', update: 'append', isTtlInitial: false },
+    { key, value: key, ttl: 1_000, update: 'increment', isTtlInitial: true },
   ],
 };
 

@@ -3,12 +3,14 @@ import { type Command, Op } from '../data/commands.ts';
 import { depthOfField, shardField, shardOfField } from '../data/placement.ts';
 import { SESSION_BYTES } from '../entries/entry.ts';
 import { limits, sessionLimits, transactionLimits } from '../limits.ts';
+import { entryFormats, features, supports } from '../versions.ts';
 
 /**
  * Bodies of the transaction commands.
  *
  *   attempt:       session 16 bytes · floor u53 · seq - floor u16
  *   part:          shard u16 · count u16 · checks · count u16 · writes
+ *   write:         key bytes16 · kind u8, and unless it is a delete: expiry kind u8 · [ttl u53] · value bytes32
  *   prepare:       attempt · priority u53 · home u16 · patience ms u16 · part
  *   commit:        attempt · priority u53 · count u16 · participant shards u16 · count u16 · parts, the home's first
  *   resolve:       attempt · commits u8
@@ -50,7 +52,14 @@ export interface TransactionWrite {
   readonly value: Uint8Array | undefined;
   /** Counted from the installation of the write; 0 for none. `keep` leaves the stored expiry, even if it has passed. */
   readonly ttl: number | 'keep';
+  /** `value` is the operand of this change to the current value, as in the plain command. Since format 3. */
+  readonly update?: 'append' | 'increment';
+  /** An update sets `ttl` only if it creates the key. */
+  readonly isTtlInitial?: boolean;
 }
+
+const WriteKind = { delete: 0, put: 1, append: 2, increment: 3 } as const;
+const ExpiryKind = { set: 0, keep: 1, initial: 2 } as const;
 
 /** The checks and writes of a transaction in one shard. */
 export interface Part {
@@ -112,6 +121,20 @@ export function partsOf(command: TransactionCommand): readonly Part[] {
   return 'parts' in command ? command.parts : 'part' in command ? [command.part] : [];
 }
 
+/** The oldest entry format that can express a transaction with these writes. */
+export function formatOfWrites(writes: readonly TransactionWrite[]): number {
+  if (writes.length > transactionLimits.writesInFormat2) return features.largeTransactions;
+  return hasUpdates(writes) ? features.updates : features.transactions;
+}
+
+export function hasUpdates(writes: readonly TransactionWrite[]): boolean {
+  return writes.some(({ update }) => update !== undefined);
+}
+
+function writesMax(format: number): number {
+  return supports(format, 'largeTransactions') ? transactionLimits.writes : transactionLimits.writesInFormat2;
+}
+
 /** Upper bound of the encoded size. */
 export function partBytes({ checks, writes }: Part): number {
   let bytes = 6;
@@ -153,11 +176,11 @@ function writePart(out: Writer, part: Part): void {
     out.u16(check.count);
   }
   out.u16(writes.length);
-  for (const { key, value, ttl } of writes) {
+  for (const { key, value, ttl, update, isTtlInitial } of writes) {
     out.bytes16(key);
-    out.bool(value !== undefined);
+    out.u8(value === undefined ? WriteKind.delete : WriteKind[update ?? 'put']);
     if (value === undefined) continue;
-    out.bool(ttl === 'keep');
+    out.u8(ttl === 'keep' ? ExpiryKind.keep : isTtlInitial === true ? ExpiryKind.initial : ExpiryKind.set);
     if (ttl !== 'keep') out.u53(ttl);
     out.bytes32(value);
   }
@@ -195,21 +218,31 @@ function readCheck(from: Reader): TransactionCheck {
   }
 }
 
-function readWrite(from: Reader): TransactionWrite {
+function readWrite(from: Reader, format: number): TransactionWrite {
   const key = readKey(from);
-  if (!from.bool()) return { key, value: undefined, ttl: 0 };
-  const ttl = from.bool() ? 'keep' : from.u53();
-  return { key, value: from.bytes32(limits.valueBytes), ttl };
+  const kind = from.u8();
+  if (kind === WriteKind.delete) return { key, value: undefined, ttl: 0 };
+  const isUpdate = kind !== WriteKind.put;
+  if (isUpdate && (kind > WriteKind.increment || !supports(format, 'updates')))
+    throw new DecodeError(`unknown write kind ${kind}`, { kind });
+  const expiry = from.u8();
+  if (expiry > (isUpdate ? ExpiryKind.initial : ExpiryKind.keep))
+    throw new DecodeError(`unknown expiry kind ${expiry}`, { expiry });
+  const ttl = expiry === ExpiryKind.keep ? 'keep' : from.u53();
+  const value = from.bytes32(limits.valueBytes);
+  if (!isUpdate) return { key, value, ttl };
+  const update = kind === WriteKind.append ? 'append' : 'increment';
+  return { key, value, ttl, update, isTtlInitial: expiry === ExpiryKind.initial };
 }
 
-function readPart(from: Reader): Part {
+function readPart(from: Reader, format: number): Part {
   const field = from.u16();
   const depth = depthOfField(field);
   const checks = readList(from, transactionLimits.checks, readCheck);
   const part = {
     shard: shardOfField(field),
     checks,
-    writes: readList(from, transactionLimits.writes, readWrite),
+    writes: readList(from, writesMax(format), () => readWrite(from, format)),
   };
   return depth === 0 ? part : { ...part, depth };
 }
@@ -232,8 +265,8 @@ export function encodeTransactionCommand(command: TransactionCommand): Uint8Arra
   return out.take();
 }
 
-function readBody(op: TransactionCommand['op'], from: Reader): TransactionCommand {
-  if (op === Op.reserve) return { op, priority: from.u53(), part: readPart(from) };
+function readBody(op: TransactionCommand['op'], from: Reader, format: number): TransactionCommand {
+  if (op === Op.reserve) return { op, priority: from.u53(), part: readPart(from, format) };
   const attempt = readAttempt(from);
   switch (op) {
     case Op.prepare:
@@ -243,12 +276,18 @@ function readBody(op: TransactionCommand['op'], from: Reader): TransactionComman
         priority: from.u53(),
         home: from.u16(),
         patienceMs: from.u16(),
-        part: readPart(from),
+        part: readPart(from, format),
       };
     case Op.commit: {
       const priority = from.u53();
       const participants = readList(from, limits.shardCountMax, (list) => list.u16());
-      return { op, attempt, priority, participants, parts: readList(from, limits.shardCountMax, readPart) };
+      return {
+        op,
+        attempt,
+        priority,
+        participants,
+        parts: readList(from, limits.shardCountMax, () => readPart(from, format)),
+      };
     }
     case Op.resolve:
       return { op, attempt, commits: from.bool() };
@@ -259,9 +298,13 @@ function readBody(op: TransactionCommand['op'], from: Reader): TransactionComman
 }
 
 /** Byte fields are views of `body`. Throws `DecodeError` if it is malformed. */
-export function decodeTransactionCommand(op: TransactionCommand['op'], body: Uint8Array): TransactionCommand {
+export function decodeTransactionCommand(
+  op: TransactionCommand['op'],
+  body: Uint8Array,
+  format: number = entryFormats.max,
+): TransactionCommand {
   const from = new Reader(body);
-  const command = readBody(op, from);
+  const command = readBody(op, from, format);
   from.expectEnd();
   return command;
 }
@@ -276,10 +319,11 @@ export function highestPeerShard(command: TransactionCommand): number {
 export function readTransactionCommand(
   { op, shard, value }: Command,
   shardCount: number,
+  format: number = entryFormats.max,
 ): TransactionCommand | string {
   let command: TransactionCommand;
   try {
-    command = decodeTransactionCommand(op as TransactionCommand['op'], value);
+    command = decodeTransactionCommand(op as TransactionCommand['op'], value, format);
   } catch (error) {
     if (error instanceof DecodeError) return error.message;
     throw error;
@@ -295,7 +339,7 @@ export function readTransactionCommand(
     const count = shardCount << (part.depth ?? 0);
     if (part.shard >= count) return `shard ${part.shard} of a cluster that has ${count}`;
   }
-  const isLarge = checks > transactionLimits.checks || writes > transactionLimits.writes;
+  const isLarge = checks > transactionLimits.checks || writes > writesMax(format);
   return isLarge ? `a transaction of ${checks} checks and ${writes} writes` : command;
 }
 
@@ -303,6 +347,7 @@ export function readTransactionCommand(
 export function transactionFields(
   shard: number,
   command: TransactionCommand,
-): Pick<Command, 'op' | 'shard' | 'key' | 'value'> {
-  return { op: command.op, shard, key: EMPTY_BYTES, value: encodeTransactionCommand(command) };
+): Pick<Command, 'op' | 'shard' | 'key' | 'value' | 'format'> {
+  const format = formatOfWrites(partsOf(command).flatMap(({ writes }) => writes));
+  return { op: command.op, shard, key: EMPTY_BYTES, value: encodeTransactionCommand(command), format };
 }

@@ -15,7 +15,7 @@ const RECORD_BYTES_TYPICAL = 1024;
 /** Frame, request and entry headers. */
 const HEAD_BYTES = 96;
 
-const NEEDS_FORMAT_2 =
+export const NEEDS_NEWER_FORMAT =
   'this call needs a newer format than the cluster has: upgrade all stores, then run `flotilla upgrade finalize`';
 
 /** Returns the next operation that still belongs to the lane, rerouting those that do not. */
@@ -49,7 +49,7 @@ export function collectWrites(
     const operation = nextOf(dispatcher, lane) as WriteOperation | undefined;
     if (operation === undefined) break;
     if (commandFormat(operation) > format) {
-      dispatcher.fail(operation, 'unsupported', NEEDS_FORMAT_2);
+      dispatcher.fail(operation, 'unsupported', NEEDS_NEWER_FORMAT);
       continue;
     }
     if (operation.session?.canRetry(nowMs) === false) {

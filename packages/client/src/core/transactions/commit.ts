@@ -2,7 +2,10 @@ import { unreachable } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import {
   type Attempt,
+  ENTRY_FORMAT,
   type FailedTransaction,
+  type FailedUpdate,
+  formatOfWrites,
   Op,
   type Part,
   Status,
@@ -11,6 +14,7 @@ import {
   TransactionFailure,
   transactionLimits,
 } from '@flotilla/wire';
+import { NEEDS_NEWER_FORMAT } from '../batching/collect.ts';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
@@ -18,12 +22,12 @@ import { tuning } from '../options.ts';
 import { conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
-import { partsByShard, type TransactionRequest } from './parts.ts';
+import { homeOf, partsByShard, type TransactionRequest } from './parts.ts';
 import { Step } from './step.ts';
 
 const TOO_LARGE =
-  `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group: ` +
-  'nothing was applied; read and write less in one transaction';
+  `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group, ` +
+  'or its appends result in more than 2 MiB in one shard: nothing was applied; read and write less in one transaction';
 
 /** A check that did not hold, and the version that its key has. */
 export interface Conflict {
@@ -45,12 +49,13 @@ interface OpenAttempt {
 
 /**
  * Commits a transaction: with one command if its shards are in one group, and otherwise after preparing the shards of the
- * other groups. An attempt that fails without a conflict is followed by a new one. On success, neither `failure` nor
- * `conflict` is set.
+ * other groups. An attempt that fails without a conflict is followed by a new one. On success, none of `failure`,
+ * `conflict` and `failedUpdate` is set.
  */
 export class TransactionCommit {
   failure: ClientFailure | undefined;
   conflict: Conflict | undefined;
+  failedUpdate: FailedUpdate | undefined;
   readonly #core: ClientCore;
   readonly #request: TransactionRequest;
   readonly #deadlineMs: number;
@@ -106,9 +111,13 @@ export class TransactionCommit {
       return;
     }
     this.#parts = partsByShard(core, this.#request);
-    const home = this.#parts.find(({ writes }) => writes.length > 0) ?? this.#parts[0];
+    const home = homeOf(this.#parts);
     if (home === undefined) {
       this.#finish();
+      return;
+    }
+    if (formatOfWrites(this.#request.writes) > (core.routes.config?.format ?? ENTRY_FORMAT)) {
+      this.#fail(failure('unsupported', NEEDS_NEWER_FORMAT));
       return;
     }
     if (nowMs >= this.#deadlineMs) {
@@ -214,12 +223,22 @@ export class TransactionCommit {
     }
     attempt.mayCommit = false;
     const { routes } = this.#core;
-    const { checks = [], depth = 0 } = this.#parts.find((part) => part.shard === shard) ?? {};
+    const { checks = [], writes = [], depth = 0 } = this.#parts.find((part) => part.shard === shard) ?? {};
     switch (reason) {
       case TransactionFailure.check: {
         const check = checks[index];
         if (check === undefined) this.failure = unexpectedStatus('transaction', Status.transactionFailed);
         else this.conflict = { check, version: number };
+        this.#finish();
+        return;
+      }
+      case TransactionFailure.notANumber:
+      case TransactionFailure.overflow:
+      case TransactionFailure.valueTooLarge:
+      case TransactionFailure.outOfRange: {
+        const write = writes[index];
+        if (write === undefined) this.failure = unexpectedStatus('transaction', Status.transactionFailed);
+        else this.failedUpdate = { reason, write };
         this.#finish();
         return;
       }

@@ -1,5 +1,11 @@
 import { compareBytes, EMPTY_BYTES } from '@flotilla/base';
-import { CheckKind, type Part, type TransactionCheck, type TransactionWrite } from '@flotilla/wire';
+import {
+  CheckKind,
+  hasUpdates,
+  type Part,
+  type TransactionCheck,
+  type TransactionWrite,
+} from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { ScannedPage } from '../operations/scan.ts';
 import type { ShardId } from '../routing/routes.ts';
@@ -9,7 +15,7 @@ export type PlacedCheck = TransactionCheck & { readonly place?: ShardId };
 
 export interface TransactionRequest {
   readonly checks: readonly PlacedCheck[];
-  /** At most one per key. */
+  /** The writes of one key are adjacent and in order. */
   readonly writes: readonly TransactionWrite[];
   /** From {@link newPriority}. It stays the same across retries, so that a transaction ages. */
   readonly priority: number;
@@ -46,6 +52,20 @@ export function partsByShard({ routes, ports }: ClientCore, { checks, writes }: 
   for (const check of checks) partOf(check).checks.push(check);
   for (const write of writes) partOf(write).writes.push(write);
   return [...parts.values()].sort((left, right) => left.shard - right.shard);
+}
+
+/**
+ * Chooses the part that decides the transaction. Its group takes no locks, so it should have the keys that other
+ * transactions are most likely to want: counters, and then keys that are read and written.
+ */
+export function homeOf(parts: readonly Part[]): Part | undefined {
+  const written = parts.filter(({ writes }) => writes.length > 0);
+  return (
+    written.find(({ writes }) => hasUpdates(writes)) ??
+    written.find(({ checks }) => checks.length > 0) ??
+    written[0] ??
+    parts[0]
+  );
 }
 
 /**

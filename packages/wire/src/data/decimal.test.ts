@@ -1,8 +1,7 @@
-import { Prng, utf8Decode } from '@flotilla/base';
-import { Status } from '@flotilla/wire';
+import { utf8Encode as bytes, Prng, utf8Decode } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
-import { bytes } from '../testing/rig.ts';
-import { addDecimals } from './decimal.ts';
+import { addDecimals, addWithin } from './decimal.ts';
+import { Status } from './results.ts';
 
 function add(left: string, right: string): string | number {
   const sum = addDecimals(bytes(left), bytes(right));
@@ -67,4 +66,19 @@ describe('decimal addition', () => {
       );
     }
   });
+});
+
+test.each([
+  ['5', '-5,0,', '0'],
+  ['5', '-6,0,', Status.outOfRange],
+  ['5', '2,,7', '7'],
+  ['5', '3,,7', Status.outOfRange],
+  ['-5', '1,0,9', Status.outOfRange],
+  ['9223372036854775805', '2,,9223372036854775806', Status.outOfRange],
+  ['9223372036854775807', '1,0,', Status.overflow],
+  ['5', '1,', Status.notANumber],
+  ['5', '1,2,3,4', Status.notANumber],
+])('%s plus the bounded operand %s is %s', (left, operand, expected) => {
+  const sum = addWithin(bytes(left), bytes(operand));
+  expect(typeof sum === 'number' ? sum : utf8Decode(sum)).toBe(expected);
 });

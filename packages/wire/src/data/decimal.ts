@@ -1,4 +1,4 @@
-import { Status } from '@flotilla/wire';
+import { Status } from './results.ts';
 
 /**
  * Addition of int64 values stored as decimal text. Only the canonical form is accepted and stored: `0`, or
@@ -7,6 +7,7 @@ import { Status } from '@flotilla/wire';
 
 const ZERO = 0x30;
 const MINUS = 0x2d;
+const COMMA = 0x2c;
 /** Two numbers with this many digits, and their sum, are safe integers. */
 const SAFE_DIGITS = 15;
 const TEXT_BYTES_MAX = 20;
@@ -58,4 +59,21 @@ export function addDecimals(
   if (typeof augend === 'number' && typeof addend === 'number') return format(augend + addend);
   const sum = BigInt(augend) + BigInt(addend);
   return sum < INT64_MIN || sum > INT64_MAX ? Status.overflow : format(sum);
+}
+
+/** Like {@link addDecimals}, for an operand that is `amount` or `amount,min,max`. An empty bound is no limit. */
+export function addWithin(
+  left: Uint8Array,
+  operand: Uint8Array,
+): ReturnType<typeof addDecimals> | typeof Status.outOfRange {
+  const first = operand.indexOf(COMMA);
+  if (first < 0) return addDecimals(left, operand);
+  const last = operand.lastIndexOf(COMMA);
+  const min = last === first + 1 ? INT64_MIN : parse(operand.subarray(first + 1, last));
+  const max = last === operand.length - 1 ? INT64_MAX : parse(operand.subarray(last + 1));
+  if (min === undefined || max === undefined) return Status.notANumber;
+  const sum = addDecimals(left, operand.subarray(0, first));
+  if (typeof sum === 'number') return sum;
+  const value = parse(sum) as Decimal;
+  return value < min || value > max ? Status.outOfRange : sum;
 }

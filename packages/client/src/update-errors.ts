@@ -1,0 +1,27 @@
+import { TransactionFailure } from '@flotilla/wire';
+import { NotANumberError, OutOfRangeError, OverflowError, ValueTooLargeError } from './errors.ts';
+import { textOf } from './values.ts';
+
+/** Returns the error of an increment or an append, in a transaction or by itself. */
+export function updateError(reason: TransactionFailure, key: string, operand: Uint8Array): Error {
+  switch (reason) {
+    case TransactionFailure.notANumber:
+      return new NotANumberError(
+        `the value of "${key}" is not a decimal 64-bit integer: nothing was changed`,
+      );
+    case TransactionFailure.overflow:
+      return new OverflowError(`incrementing "${key}" would overflow 64 bits: nothing was changed`);
+    case TransactionFailure.outOfRange: {
+      const [by, min, max] = textOf(operand).split(',');
+      const bounds = [min && `min ${min}`, max && `max ${max}`].filter(Boolean).join(', ');
+      return new OutOfRangeError(
+        key,
+        `adding ${by} to "${key}" would give a value outside its bounds (${bounds}): nothing was changed`,
+      );
+    }
+    default:
+      return new ValueTooLargeError(
+        `the value of "${key}" would exceed the value size limit: nothing was changed`,
+      );
+  }
+}

@@ -1,0 +1,34 @@
+import { binaryText, groupBy } from '@flotilla/base';
+import {
+  foldWrites,
+  hasUpdates,
+  type Part,
+  partBytes,
+  TransactionFailure,
+  type TransactionWrite,
+  transactionLimits,
+} from '@flotilla/wire';
+import { failedTransaction, type Outcome } from '../commands/outcome.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import type { Shard } from '../shards/shard.ts';
+
+/**
+ * Replaces the increments and appends of a validated part by puts of their results, or returns why one fails. An intent
+ * stores these puts, so that installing it cannot fail. It changes nothing.
+ */
+export function evaluateUpdates(records: RecordTable, shard: Shard, part: Part, now: number): Part | Outcome {
+  if (!hasUpdates(part.writes)) return part;
+  const writes: TransactionWrite[] = [];
+  for (const ofKey of groupBy(part.writes, ({ key }) => binaryText(key)).values()) {
+    const { key } = ofKey[0] as TransactionWrite;
+    records.find(shard, key, now);
+    const result = foldWrites(key, records.version === 0 ? undefined : records.value(), ofKey);
+    if ('reason' in result)
+      return failedTransaction(result.reason, shard.number, part.writes.indexOf(result.write));
+    writes.push(result);
+  }
+  const evaluated = { ...part, writes };
+  return partBytes(evaluated) > transactionLimits.bytes
+    ? failedTransaction(TransactionFailure.tooLarge, shard.number)
+    : evaluated;
+}
