@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
+import { contentionActivities } from './contention.ts';
 import { type Activity, type Context, RECORDS, together } from './context.ts';
 
 /** What applications do. Each uses a bounded set of keys, so the data does not grow. */
@@ -140,6 +141,7 @@ export const applicationActivities: Readonly<Record<string, Activity>> = {
   writes: writeRecords,
   'hot key': hotKey,
   transactions,
+  ...contentionActivities,
   expiry,
   locks,
   watches,

@@ -8,6 +8,7 @@ import {
   type ClusterPolicy,
   CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
+  type ContendedKey,
   decodeLoadHistory,
   type KeySample,
   type LoadHistory,
@@ -154,6 +155,11 @@ export class Admin {
   /** Samples the keys of a shard's requests at its leader for a second. Needs the admin role, because it returns keys. */
   sampleKeys(shard: number, options: CallOptions = {}): Promise<KeySample> {
     return this.#call('sampleKeys', { shard }, options);
+  }
+
+  /** Returns the keys for which transactions waited most in about the last minute, among those that the user may read. */
+  async contendedKeys(options: CallOptions = {}): Promise<readonly ContendedKey[]> {
+    return (await this.#call('contention', {}, options)).keys;
   }
 
   /** Pauses moves until `resume`; the source keeps serving. A move whose shard is frozen continues. */

@@ -6,6 +6,7 @@ export type {
   ClusterHealth,
   ClusterPolicy,
   ConfigSummary,
+  ContendedKey,
   GroupStatus,
   HotShard,
   Identity,

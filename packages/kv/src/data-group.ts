@@ -235,6 +235,7 @@ export class DataGroup {
    * `MoveOutcome` of a move step. Throws `NewerFormatError` before changing any state.
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
+    if (this.transactions.committed.length > 0) this.transactions.committed = [];
     this.#entries.apply(index, entry, out);
   }
 

@@ -14,6 +14,7 @@ import { isDataReplica } from './node/data-replicas.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
 import type { OpenTransactionStats } from './transactions/recovery.ts';
+import type { TurnStats } from './transactions/turn-service.ts';
 import type { WatchStats } from './watch/poll-service.ts';
 
 /** Number of busiest groups that are reported individually. */
@@ -49,6 +50,7 @@ export interface StoreStats {
   /** Client connections that this store relays to another. */
   readonly relayedConnections?: number;
   readonly transactions?: TransactionCounts & OpenTransactionStats;
+  readonly turns?: TurnStats;
   readonly inFlight: number;
   readonly replicas: number;
   readonly leaders: number;

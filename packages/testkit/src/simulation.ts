@@ -205,6 +205,7 @@ class Simulation {
       random: this.#random.fork('coordination'),
       upgrades: shape.finalizeAtMs !== undefined && (shape.upgradeFrom ?? 1) === 1,
       clockSpreadMs: this.#clockSpreadMs(),
+      lacksUpdates: shape.finalizeAtMs !== undefined,
       skipsBackup: (random) => this.#doubler?.holdsOff(world.configs.newest, random) === true,
       shardCountMax: shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     });

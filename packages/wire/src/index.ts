@@ -1,5 +1,6 @@
 export * from './admin/cluster-view.ts';
 export * from './admin/compaction.ts';
+export * from './admin/contention.ts';
 export * from './admin/envelope.ts';
 export type { KeySample } from './admin/key-sample.ts';
 export * from './admin/load-history.ts';
@@ -72,8 +73,8 @@ export * from './connection/lineage.ts';
 export * from './connection/relay.ts';
 export * as controlFields from './control-fields.ts';
 export * from './data/commands.ts';
-export * from './data/locks.ts';
 export * from './data/decimal.ts';
+export * from './data/locks.ts';
 export * from './data/placement.ts';
 export * from './data/reads.ts';
 export * from './data/requests.ts';
@@ -93,6 +94,7 @@ export * from './replication/snapshot-frames.ts';
 export * from './replication/snapshot-summaries.ts';
 export * from './transactions/recovery-messages.ts';
 export * from './transactions/transactions.ts';
+export * from './transactions/turns.ts';
 export * from './transactions/updates.ts';
 export {
   entryFormats,

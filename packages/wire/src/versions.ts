@@ -46,6 +46,8 @@ export const features = {
   updates: 3,
   /** Transactions of more than 1,000 writes. */
   largeTransactions: 3,
+  /** Every store answers `keyTurn` frames. Apply does not depend on it. */
+  turns: 3,
 } as const;
 export type Feature = keyof typeof features;
 

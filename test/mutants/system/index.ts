@@ -1,6 +1,7 @@
 import { backups } from './backups.ts';
 import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
+import { contention } from './contention.ts';
 import { doublings } from './doublings.ts';
 import { durability } from './durability.ts';
 import { expiry } from './expiry.ts';
@@ -36,6 +37,7 @@ export const sabotages: readonly Sabotage[] = [
   ...lineage,
   ...budgets,
   ...transactions,
+  ...contention,
   ...expiry,
   ...watches,
   ...backups,

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
+import { contentionAdvice } from '../shards/contended-keys.ts';
 import { hotShardAdvice } from '../shards/hot-shard.ts';
 import { doctorLines } from '../text/doctor.ts';
 import { exitCodes, type StatusInput, statusLines } from '../text/status.ts';
@@ -38,9 +39,14 @@ const doctor: CommandSpec = {
     const database = await context.database();
     const cluster = await database.admin.status();
     const advice = await hotShardAdvice(cluster, (shard) => database.admin.sampleKeys(shard));
+    // Stores of 0.2.0 have no such method, and the other findings do not depend on it.
+    const contended = await database.admin.contendedKeys().catch(() => []);
     const { ownExpiryProblems } = await import('../cert/own-expiry.ts');
     const own = ownExpiryProblems(context.globals.access);
-    const found = { ...cluster, problems: [...cluster.problems, ...own, ...advice] };
+    const found = {
+      ...cluster,
+      problems: [...cluster.problems, ...own, ...advice, ...contentionAdvice(contended)],
+    };
     if (output.json) for (const problem of found.problems) await output.value(problem);
     else for (const line of doctorLines(found)) await output.line(line);
     exitAs(found);

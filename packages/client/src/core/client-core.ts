@@ -15,6 +15,7 @@ import type { Session } from './retry/session.ts';
 import { Routes } from './routing/routes.ts';
 import { ShardSets } from './routing/shard-sets.ts';
 import { SilentLeaders } from './routing/silent-leaders.ts';
+import { HotKeys } from './transactions/hot-keys.ts';
 
 interface RouteWait {
   readonly done: (failure: ClientFailure | undefined) => void;
@@ -33,6 +34,9 @@ export class ClientCore implements LinkOwner {
   readonly routes: Routes = new Routes();
   readonly shardSets: ShardSets = new ShardSets(this.routes);
   readonly links: Links;
+  readonly hotKeys: HotKeys;
+  /** Distinguishes the priorities of transactions that start in the same millisecond. */
+  transactionNumber: number | undefined;
   /** The running watches, which end with the client. */
   readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
   readonly #dispatcher: Dispatcher;
@@ -57,6 +61,7 @@ export class ClientCore implements LinkOwner {
     this.settings = settingsOf(options);
     this.#clusterId = this.settings.clusterId;
     this.links = new Links(this, this.settings.endpoints);
+    this.hotKeys = new HotKeys(ports.clock);
     this.#silentLeaders = new SilentLeaders(ports, this.links);
     this.#dispatcher = new Dispatcher({
       ports,

@@ -16,6 +16,7 @@ export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from 
 export { conflictDelayMs } from './retry/backoff.ts';
 export { Routes } from './routing/routes.ts';
 export { type Conflict, TransactionCommit } from './transactions/commit.ts';
+export { Contender, type Footprint } from './transactions/contender.ts';
 export {
   checksToReread,
   newPriority,

@@ -4,7 +4,7 @@ import { getMany, listOf } from '../calls/many-keys.ts';
 import { iterate } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
-import { type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
+import { type Contender, type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { txAppendRules, txIncrementRules, txPutRules, txScanRules } from '../options/rules.ts';
@@ -18,6 +18,7 @@ import type { WriteOptions } from '../options/write.ts';
 import { type CallOptions, recordOf } from '../promise-operations.ts';
 import { updateError } from '../update-errors.ts';
 import { type Bytes, KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
+import { waitOf } from './contention.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
 import type { Check, Tx, TxRange } from './types.ts';
 
@@ -39,8 +40,11 @@ export class TransactionBuffer implements Tx {
   readonly #scope: Scope;
   /** Returns the signal and the timeout for the next read. */
   readonly #callOptions: () => CallOptions;
+  /** Only a transaction that can run again queues before its reads. */
+  readonly #contender: Contender | undefined;
 
-  constructor(scope: Scope, callOptions: () => CallOptions) {
+  constructor(scope: Scope, callOptions: () => CallOptions, contender?: Contender) {
+    this.#contender = contender;
     this.#scope = scope;
     this.#callOptions = callOptions;
   }
@@ -54,6 +58,7 @@ export class TransactionBuffer implements Tx {
     const known = this.#find(stored);
     if (known !== undefined) return known.record;
     const writes = this.#writesOf(stored);
+    if (this.#contender?.turns.wantHot([stored])) await this.#turns(this.#contender);
     const record = this.reads.addGet(stored, await get(this.#scope, key, this.#callOptions()));
     return this.#view(stored, record, writes);
   }
@@ -63,7 +68,9 @@ export class TransactionBuffer implements Tx {
       const key = this.#stored(name);
       return { name, key, known: this.#find(key), writes: this.#writesOf(key) };
     });
-    const names = wanted.filter(({ known }) => known === undefined).map(({ name }) => name);
+    const missing = wanted.filter(({ known }) => known === undefined);
+    if (this.#contender?.turns.wantHot(missing.map(({ key }) => key))) await this.#turns(this.#contender);
+    const names = missing.map(({ name }) => name);
     const records = await getMany(this.#scope, names, this.#callOptions());
     let next = 0;
     return wanted.map(({ key, known, writes }) =>
@@ -79,7 +86,9 @@ export class TransactionBuffer implements Tx {
     let left =
       options.limit === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.limit, 'limit', 0);
     if (left === 0) return;
-    const log = this.reads.beginScan();
+    const start = range.from.slice();
+    if (this.#contender?.turns.wantHot([start])) await this.#turns(this.#contender);
+    const log = this.reads.beginScan(start);
     for await (const { key, record } of this.#merge(range, reverse, left, log)) {
       log.consumed = reverse ? { from: key, to: range.to } : { from: range.from, to: keyAfter(key) };
       const visible = this.#view(key, record, this.#writesOf(key));
@@ -143,6 +152,10 @@ export class TransactionBuffer implements Tx {
         key,
         version: wholeNumber(check.createVersion, 'createVersion', 0),
       });
+  }
+
+  #turns(contender: Contender): Promise<void> {
+    return waitOf(contender, this.#callOptions().signal, (done) => contender.turns.acquire(done));
   }
 
   /** Yields the stored records of a range merged with the keys that are already known, whose first result stands. */

@@ -17,6 +17,7 @@ export interface Known {
 
 /** The pages of one scan, and the part of its range that the caller has seen. */
 export interface ScanLog {
+  readonly start: Uint8Array;
   readonly pages: ScannedPage[];
   consumed: Bounds | undefined;
 }
@@ -57,15 +58,17 @@ export class ReadSet {
     return record;
   }
 
-  beginScan(): ScanLog {
-    const log: ScanLog = { pages: [], consumed: undefined };
+  beginScan(start: Uint8Array): ScanLog {
+    const log: ScanLog = { start, pages: [], consumed: undefined };
     this.#scans.push(log);
     return log;
   }
 
   checks(): PlacedCheck[] {
-    const ranges = this.#scans.flatMap(({ pages, consumed }) =>
-      consumed === undefined ? [] : pages.flatMap((page) => pageCheck(page, consumed) ?? []),
+    const ranges = this.#scans.flatMap(({ start, pages, consumed }) =>
+      pages
+        .flatMap((page) => (consumed && pageCheck(page, consumed)) ?? [])
+        .map((check) => ({ ...check, scanStart: start })),
     );
     return [...this.#keyChecks, ...ranges];
   }

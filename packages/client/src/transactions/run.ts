@@ -1,48 +1,44 @@
-import { FlotillaError, plural } from '@flotilla/base';
+import { FlotillaError } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
-import { type Conflict, conflictDelayMs, newPriority, Reservation } from '../core/index.ts';
+import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { transactionRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
 import { TransactionBuffer } from './buffer.ts';
 import { commit, conflictError, validate } from './commit.ts';
+import { waitOf, withContendedKey } from './contention.ts';
 import type { AtomicRequest, OpenTx, Tx, Write } from './types.ts';
 
 /** The three ways to run a transaction. */
 
-/** After this many conflicts a transaction counts as starved, and reserves its keys. */
-const RESERVE_AFTER = 3;
-
 /** Explicit checks come first, so that a part reports them before a stale read. */
+function footprintOf(tx: TransactionBuffer): Footprint {
+  return { checks: [...tx.explicit, ...tx.reads.checks()], writes: tx.writes };
+}
+
 function finish(
   scope: Scope,
   tx: TransactionBuffer,
-  priority: number,
+  { checks, writes }: Footprint,
+  { priority, turns }: Contender,
   options: CallOptions,
 ): Promise<Conflict | undefined> {
-  const request = {
-    checks: [...tx.explicit, ...tx.reads.checks()],
-    writes: tx.writes,
-    priority,
-  };
-  const isReadOnly = tx.explicit.length === 0 && request.writes.length === 0;
-  return (isReadOnly ? validate : commit)(scope, request, options);
+  const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
+  return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, turns }, options);
 }
 
-/** Whether the body saw consistent data. If that stays unknown, the error that says why is thrown. */
-async function readsHold(
+/** Returns a conflict unless the body saw consistent data. If that stays unknown, the error that says why is thrown. */
+async function staleRead(
   scope: Scope,
   tx: TransactionBuffer,
   priority: number,
   limit: TimeLimit,
   thrown: unknown,
-): Promise<boolean> {
+): Promise<Conflict | undefined> {
   try {
-    return (
-      (await validate(scope, { checks: tx.reads.checks(), writes: [], priority }, limit.next())) === undefined
-    );
+    return await validate(scope, { checks: tx.reads.checks(), writes: [], priority }, limit.next());
   } catch (error) {
     throw thrown instanceof FlotillaError ? thrown : error;
   }
@@ -58,12 +54,14 @@ export async function runTransaction<T>(
       `a transaction needs a function, not ${typeName(body)}: use transaction(async (tx) => ...), or atomic()`,
     );
   checkOptions('transaction', options, transactionRules);
-  const priority = newPriority(scope.core);
-  const reservation = new Reservation(scope.core, priority);
+  const contender = new Contender(scope.core, timeoutOf(options) ?? scope.core.settings.timeoutMs);
   try {
-    return await runUntilValid(scope, body, options, priority, reservation);
-  } finally {
-    reservation.release();
+    const { value, run } = await runUntilValid(scope, body, options, contender);
+    contender.end(run);
+    return value;
+  } catch (error) {
+    contender.end(undefined);
+    throw withContendedKey(scope, contender, error);
   }
 }
 
@@ -71,20 +69,16 @@ async function runUntilValid<T>(
   scope: Scope,
   body: (tx: Tx) => Promise<T>,
   options: CallOptions,
-  priority: number,
-  reservation: Reservation,
-): Promise<T> {
-  const { core } = scope;
-  let conflicts = 0;
+  contender: Contender,
+): Promise<{ readonly value: T; readonly run: Footprint }> {
   const limit = new TimeLimit(
-    core,
+    scope.core,
     options,
-    () =>
-      `the deadline of the transaction passed after ${plural(conflicts, 'conflict')}: nothing was applied; increase the timeout`,
+    () => 'the deadline of the transaction passed: nothing was applied',
   );
   for (;;) {
     checkSignal(options.signal);
-    const tx = new TransactionBuffer(scope, () => limit.next());
+    const tx = new TransactionBuffer(scope, () => limit.next(), contender);
     let end: { readonly value: T } | { readonly thrown: unknown };
     try {
       end = { value: await body(tx) };
@@ -92,25 +86,25 @@ async function runUntilValid<T>(
       end = { thrown };
     }
     tx.isOpen = false;
+    const run = footprintOf(tx);
+    let conflict: Conflict | undefined;
     if ('value' in end) {
-      const conflict = await finish(scope, tx, priority, limit.next());
-      if (conflict === undefined) return end.value;
+      conflict = await finish(scope, tx, run, contender, limit.next());
+      if (conflict === undefined) return { value: end.value, run };
       if (tx.explicit.includes(conflict.check)) throw conflictError(scope, conflict);
-    } else if (await readsHold(scope, tx, priority, limit, end.thrown)) {
-      throw end.thrown;
+    } else {
+      conflict = await staleRead(scope, tx, contender.priority, limit, end.thrown);
+      if (conflict === undefined) throw end.thrown;
     }
-    const delayMs = conflictDelayMs(core.ports.random, conflicts++);
-    await new Promise<void>((resolve) => {
-      if (conflicts < RESERVE_AFTER) core.ports.timers.set(delayMs, resolve);
-      else reservation.reserve(tx.reads.checks(), resolve);
-    });
+    const { check } = conflict;
+    await waitOf(contender, options.signal, (done) => contender.afterConflict(run, check, done));
   }
 }
 
 /** The timeout applies to each read and to the commit. */
 export class OpenTransaction extends TransactionBuffer implements OpenTx {
   readonly #scope: Scope;
-  readonly #options: CallOptions;
+  readonly #options: CallOptions & { readonly timeout: number };
   readonly #priority: number;
 
   constructor(scope: Scope, options: CallOptions) {
@@ -126,8 +120,17 @@ export class OpenTransaction extends TransactionBuffer implements OpenTx {
   async commit(): Promise<void> {
     if (!this.isOpen) throw new InvalidArgumentError('the transaction has already ended: begin a new one');
     this.isOpen = false;
-    const conflict = await finish(this.#scope, this, this.#priority, this.#options);
-    if (conflict !== undefined) throw conflictError(this.#scope, conflict);
+    const scope = this.#scope;
+    const run = footprintOf(this);
+    const contender = new Contender(scope.core, this.#options.timeout, this.#priority);
+    try {
+      const conflict = await finish(scope, this, run, contender, this.#options);
+      if (conflict !== undefined) throw conflictError(scope, conflict);
+      contender.end(run);
+    } catch (error) {
+      contender.end(undefined);
+      throw withContendedKey(scope, contender, error);
+    }
   }
 
   /** Nothing is sent before the commit, so there is nothing to undo. */

@@ -201,6 +201,7 @@ export class TransactionApplier {
     }
     for (const part of evaluated) this.#install(this.#shards.get(part.shard) as Shard, part);
     if (isDistributed) this.#table.addDecision(home, command);
+    this.#table.committed.push(priority);
     if (this.#counts !== undefined) this.#counts.committed++;
     return OK;
   }
@@ -282,6 +283,7 @@ export class TransactionApplier {
   #resolve(shard: Shard, { attempt, commits }: Resolve): Outcome {
     const prepared = this.#table.takeIntent(shard, attempt);
     if (prepared !== undefined && commits) this.#install(shard, prepared.part);
+    if (prepared !== undefined && commits) this.#table.committed.push(prepared.priority);
     return OK;
   }
 

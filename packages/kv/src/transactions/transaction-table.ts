@@ -57,6 +57,8 @@ export interface OpenTransactions {
 export class TransactionTable {
   /** Set when a decision appears or an intent is wounded. The leader resets it and acts without delay. */
   hasUrgentWork = false;
+  /** The priorities of the transactions whose writes the last entry installed. */
+  committed: number[] = [];
   readonly #items: SystemItems;
   /** The shards that may have intents or decisions. */
   readonly #active = new Set<Shard>();

@@ -199,6 +199,21 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.transactions?.aborted ?? 0,
     ],
     [
+      'transaction_waits_total',
+      'Times that a transaction had to wait for its turn on a key.',
+      ({ stats }) => stats.turns?.waits ?? 0,
+    ],
+    [
+      'transactions_waiting',
+      'Transactions that wait for their turn on a key.',
+      ({ stats }) => stats.turns?.waiting ?? 0,
+    ],
+    [
+      'transaction_turns_expired_total',
+      'Turns that a slow or missing client did not end within 1 s.',
+      ({ stats }) => stats.turns?.expired ?? 0,
+    ],
+    [
       'transaction_intents',
       'Prepared transaction parts that hold locks in led groups.',
       ({ stats }) => stats.transactions?.intents ?? 0,

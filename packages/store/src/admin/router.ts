@@ -21,6 +21,7 @@ import {
   type MoveProgress,
   parseAdminRequest,
   parseAdminResult,
+  readContention,
   readDigestRequest,
   UnknownMethodError,
 } from '@flotilla/wire';
@@ -33,6 +34,7 @@ import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { KeySampler } from '../doubling/key-sampler.ts';
 import type { Health } from '../health.ts';
 import type { Integrity } from '../integrity/integrity.ts';
+import { type ContentionLog, mostContended } from '../transactions/contention-log.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeAdmin } from '../upgrade/upgrade-admin.ts';
 import { Changes, type InternalCommand, isInternalCommand } from './changes.ts';
@@ -88,6 +90,7 @@ export interface AdminRouterOptions {
   readonly watch: MoveStallDetector;
   readonly health: Health;
   readonly keys: KeySampler;
+  readonly contention: ContentionLog;
   readonly integrity: Integrity;
   readonly compaction: CompactionDriver;
   readonly authorizer: Authorizer;
@@ -147,7 +150,8 @@ export class AdminRouter {
         request,
         request.method === 'config' ? configResponder(reply, protocol) : reply,
       );
-      if (respond !== undefined && !this.auth.serve(request, access, respond))
+      if (respond !== undefined && request.method === 'contention') this.#contention(access, respond);
+      else if (respond !== undefined && !this.auth.serve(request, access, respond))
         this.#handle(request, access.author, 0, respond);
     } catch (cause) {
       reply(refusalFor(cause));
@@ -171,6 +175,7 @@ export class AdminRouter {
         value.internal === 'moves' ||
         value.internal === 'formats' ||
         value.internal === 'auth' ||
+        value.internal === 'contention' ||
         value.internal === 'compaction';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
         const { about } = value;
@@ -188,6 +193,8 @@ export class AdminRouter {
         reply(this.#compactions.report());
       } else if (value.internal === 'auth') {
         reply(this.auth.report());
+      } else if (value.internal === 'contention') {
+        reply(success({ report: codec.encode({ keys: this.#options.contention.keys() }) }));
       } else if (value.internal === 'digests') {
         reply(this.#options.integrity.digests(readDigestRequest(value)));
       } else if (value.internal === 'command') {
@@ -317,6 +324,7 @@ export class AdminRouter {
       }
       case 'whoami':
       case 'authPolicy':
+      case 'contention':
         throw new DecodeError(`${method} is never forwarded`);
       default:
         // A method without a case here must have a controller command of its name.
@@ -375,6 +383,15 @@ export class AdminRouter {
     this.reports((reports) => {
       this.#lastStatus = { clusterId: clusterId(), config: config(), reports, atMs: now() };
       reply(success(makeStatus({ ...this.#lastStatus, after })));
+    });
+  }
+
+  #contention(access: Access, reply: Respond): void {
+    const { codec, contention } = this.#options;
+    const decode = (report: Uint8Array) => readContention(codec.decode(report)).keys;
+    this.#survey.ask({ internal: 'contention' }, contention.keys(), decode, (reports) => {
+      const readable = [...reports.values()].flat().filter(({ key }) => access.rights.read.has(key));
+      reply(success({ keys: mostContended(readable) }));
     });
   }
 

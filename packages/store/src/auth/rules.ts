@@ -34,6 +34,7 @@ export const frameRules: Readonly<Record<number, 'open' | 'by-method' | 'by-key'
   [FrameKind.read]: 'by-key',
   [FrameKind.poll]: 'by-key',
   [FrameKind.turn]: 'by-key',
+  [FrameKind.keyTurn]: 'by-key',
   [FrameKind.backup]: 'admin',
 };
 
@@ -76,6 +77,11 @@ const transacts: Rule<Command> = (rights, { op, value }) => {
   }
   return 'attempt' in body && !ownsSession(rights, body.attempt.session) ? 'session' : undefined;
 };
+
+/** A turn delays other transactions on the key no more than a reservation or an intent does. */
+export function mayTakeTurn({ read, write }: Rights, key: Uint8Array): boolean {
+  return read.has(key) || write.has(key);
+}
 
 export function mayWatch({ read }: Rights, { kind, key }: WatchFilter): boolean {
   return kind === FilterKind.key ? read.has(key) : read.hasRange(key, prefixEnd(key));

@@ -190,6 +190,7 @@ export class StoreComponents {
     this.transactions = register(new TransactionRecovery(context, () => this.logClock.nowMs()));
     register(this.service.polls);
     register(this.service.turns);
+    register(this.service.keyTurns);
     register(this.service.backups);
     register(new ImageLimiter(context));
 
@@ -240,6 +241,7 @@ export class StoreComponents {
       hasSpike: () => spikes.hasSpike,
       oldClients: () => this.service.oldClients(),
       keys: this.service.keys,
+      contention: this.service.keyTurns.contention,
       watch: this.moveStalls,
       moves: () => this.moves.progress(),
       vitals: () => vitals.collect(),

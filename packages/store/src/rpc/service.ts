@@ -30,6 +30,7 @@ import { TurnService } from '../locks/turn-service.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
+import { KeyTurnService } from '../transactions/turn-service.ts';
 import { PollService } from '../watch/poll-service.ts';
 import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
@@ -62,6 +63,7 @@ export class RpcService implements BatchOwner {
   readonly logTime = (): number => this.#options.stamps.nowMs();
   readonly polls: PollService;
   readonly turns: TurnService;
+  readonly keyTurns: KeyTurnService;
   readonly backups: BackupService;
   readonly keys: KeySampler;
   readonly #options: ServiceOptions;
@@ -81,6 +83,7 @@ export class RpcService implements BatchOwner {
       owner: this,
       admit: (connection, request, gid) => this.#admit(connection, request, gid, Number.POSITIVE_INFINITY),
     });
+    this.keyTurns = new KeyTurnService({ host: options.host, now: options.now, flush: () => this.flush() });
     this.polls = new PollService({
       host: options.host,
       now: options.now,
@@ -112,6 +115,7 @@ export class RpcService implements BatchOwner {
         onClosed: (closed) => {
           this.#connections.delete(closed);
           this.#withReplies.delete(closed);
+          this.keyTurns.closed(closed);
         },
         onReplies: (ready) => this.#withReplies.add(ready),
       },
@@ -201,6 +205,9 @@ export class RpcService implements BatchOwner {
         break;
       case FrameKind.turn:
         this.turns.onRequest(connection, body);
+        break;
+      case FrameKind.keyTurn:
+        this.keyTurns.onRequest(connection, body);
         break;
       case FrameKind.backup:
         if (protocolSupports(connection.protocol, 'backups')) this.backups.onRequest(connection, body);

@@ -6,6 +6,7 @@ import { addUsers, checkSecret, guestCalls } from './access.ts';
 import { type ActionName, actionNames, ballast } from './actions.ts';
 import { type ApiClient, ApiCluster, pick } from './api-cluster.ts';
 import { expiringRecord } from './expiry.ts';
+import { hotKey } from './hot-key.ts';
 import { type Pair, Pairs } from './pairs.ts';
 import { Traffic } from './traffic.ts';
 import { checkAccounts, overlappingTransactions } from './transactions.ts';
@@ -121,6 +122,7 @@ async function program(
   const apps = ['c1', 'c2', 'c3'].map((name) => cluster.client(name, 'app').db);
   traffic.start('guest', await guestCalls(cluster, root));
   traffic.start('transactions', overlappingTransactions(cluster, apps));
+  traffic.start('hot key', hotKey(cluster, apps));
   traffic.start('expiry', expiringRecord(cluster, cluster.client('c4', 'app').db));
   for (const pair of remaining) await pairs.run(pair, operators);
 

@@ -28,6 +28,7 @@ import {
 } from '../control-fields.ts';
 import { limits } from '../limits.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
+import { type Contention, readContention } from './contention.ts';
 import { type KeySample, readKeySample } from './key-sample.ts';
 import {
   type ChangeResult,
@@ -108,6 +109,7 @@ export interface AdminParams {
   readonly loadHistory: { readonly store: StoreId };
   readonly verify: VerifyParams;
   readonly sampleKeys: { readonly shard: number };
+  readonly contention: Record<never, never>;
   /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
   readonly compact: { readonly store: StoreId };
   readonly compaction: CompactionParams;
@@ -147,6 +149,7 @@ export interface AdminResults {
   readonly loadHistory: { readonly history: Uint8Array };
   readonly verify: VerifyStatus;
   readonly sampleKeys: KeySample;
+  readonly contention: Contention;
   readonly compact: ChangeResult;
   readonly compaction: CompactionStatus;
   readonly whoami: Identity;
@@ -213,6 +216,8 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   moves: { access: 'monitor', params: { all: flag, after: text }, result: movesPage },
   // The reply contains keys.
   sampleKeys: { access: 'admin', params: { shard }, result: readKeySample },
+  // The reply contains only keys that the caller may read.
+  contention: { access: 'monitor', params: {}, result: readContention },
 
   // Replicas and stores
   replace: {

@@ -64,6 +64,8 @@ export const FrameKind = {
   adminReply: 52,
   /** Asks for the events of a watch, and is answered by a `reply`. Since protocol 2. */
   poll: 58,
+  /** A transaction asks for its turn on a key, and is answered by a `reply`. Since format 3. */
+  keyTurn: 59,
   /** One step of a backup in one group, answered by a `reply`. Since protocol 2. */
   backup: 60,
   /** Waits for a waiter's turn at a lock, and is answered by a `reply`. Since format 3. */

@@ -107,6 +107,7 @@ import {
   encodeRecoveryRequest,
 } from '../transactions/recovery-messages.ts';
 import { decodeTransactionCommand, encodeTransactionCommand } from '../transactions/transactions.ts';
+import { readKeyTurnRequest, TurnMode, writeKeyTurnRequest } from '../transactions/turns.ts';
 import { outcomes, replies, requests, stepReplies, steps } from './move-samples.ts';
 import { transactionSamples } from './transaction-samples.ts';
 
@@ -405,6 +406,14 @@ export const decoders: readonly Decoder[] = [
       encodeMoveStepResult(1, reply),
     ],
   ),
+  [
+    'key turn',
+    (bytes) => readKeyTurnRequest(new Reader(bytes)),
+    written((out) => {
+      const turn = { request: 1, gid: 2, shard: 3, priority: 4, mode: TurnMode.shared, ageMs: 5 };
+      writeKeyTurnRequest(out, { ...turn, key: utf8Encode('k') });
+    }),
+  ],
   [
     'poll',
     (bytes) => readPoll(new Reader(bytes)),

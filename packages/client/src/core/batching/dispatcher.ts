@@ -1,4 +1,4 @@
-import type { Outcome } from '@flotilla/base';
+import { type Outcome, utf8Decode } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
 import { FrameKind, hasSession } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
@@ -24,7 +24,7 @@ import type { DispatchContext } from './dispatch-context.ts';
 import { OperationQueue } from './operation-queue.ts';
 import { ReplyHandler } from './reply-handler.ts';
 
-function outcomeOf(operation: Operation): Outcome {
+export function outcomeOf(operation: Operation): Outcome {
   const isDoubtful =
     operation instanceof WriteOperation &&
     operation.changesData &&
@@ -533,7 +533,9 @@ export class Dispatcher implements DispatchContext {
       );
       return;
     }
-    const why = retryReason?.text ?? 'the store did not respond in time';
+    const key =
+      retryReason === retryReasons.locked && operation.isKeyed ? ` "${utf8Decode(operation.key)}"` : '';
+    const why = `${retryReason?.text ?? 'the store did not respond in time'}${key}`;
     const outcomeText =
       outcome === 'unknown'
         ? 'it may or may not have been applied: read before you retry'

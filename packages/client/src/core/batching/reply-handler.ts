@@ -218,6 +218,11 @@ export class ReplyHandler implements BatchOwner {
       return;
     }
     if (retryAfterMs === transactionLimits.lockedRetry) {
+      if (operation instanceof WriteOperation && operation.yieldsToLocks()) {
+        operation.result = { status: Status.notReady, retryAfterMs };
+        dispatcher.settle(operation);
+        return;
+      }
       // The backoff stays short: the operation that has waited longest is next, and the others wait for it.
       const delayMs = retryAfterMs + conflictDelayMs(dispatcher.ports.random, operation.lockWaits++);
       dispatcher.pause(operation, delayMs, retryReasons.locked);

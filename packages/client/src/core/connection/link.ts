@@ -166,6 +166,11 @@ export class Link implements ChannelEvents, StandbyOwner {
     if (pending.operations > 0) this.#owner.onRequest();
   }
 
+  /** Seals and sends a frame that gets no reply. */
+  notify(out: Writer, kind: number): void {
+    this.#channel?.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
+  }
+
   /** Sends buffered requests without waiting for the end of the turn. */
   flush(): void {
     this.#channel?.flush();

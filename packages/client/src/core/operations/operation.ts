@@ -75,6 +75,11 @@ export abstract class WriteOperation extends Operation implements Command {
   /** False for a command that only takes or releases locks. Its outcome does not matter to the caller. */
   changesData = true;
 
+  /** Whether a lock settles the command, with the status `notReady`, instead of delaying it. */
+  yieldsToLocks(): boolean {
+    return false;
+  }
+
   measure(): void {
     this.bytes = commandBytes(this);
   }

@@ -15,15 +15,17 @@ import {
   transactionLimits,
 } from '@flotilla/wire';
 import { NEEDS_NEWER_FORMAT } from '../batching/collect.ts';
+import { outcomeOf } from '../batching/dispatcher.ts';
 import type { ClientCore } from '../client-core.ts';
-import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { type ClientFailure, type FailureCode, failure, retryReasons } from '../failure.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
 import { tuning } from '../options.ts';
 import { conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
-import { homeOf, partsByShard, type TransactionRequest } from './parts.ts';
+import { busiestKey, homeOf, partsByShard, type TransactionRequest } from './parts.ts';
 import { Step } from './step.ts';
+import type { Turns } from './turns.ts';
 
 const TOO_LARGE =
   `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group, ` +
@@ -92,10 +94,10 @@ export class TransactionCommit {
   }
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
-    if (!this.#isDone)
-      this.#fail(
-        failure(code, message, this.#attempt?.mayCommit === true ? 'unknown' : 'not-applied', {}, cause),
-      );
+    if (this.#isDone) return;
+    const isInDoubt =
+      this.#attempt?.mayCommit === true && [...this.#steps].every((step) => outcomeOf(step) === 'unknown');
+    this.#fail(failure(code, message, isInDoubt ? 'unknown' : 'not-applied', {}, cause));
   }
 
   #begin(): void {
@@ -138,6 +140,11 @@ export class TransactionCommit {
     const isLocal = ({ shard }: Part): boolean => !this.#preparesAll && owner[shard] === owner[home.shard];
     const others = this.#parts.filter((part) => part !== home);
     const remote = others.filter((part) => !isLocal(part));
+    const { priority, turns } = this.#request;
+    if (remote.length > 0 && turns?.wantHot(remote.flatMap(({ writes }) => writes.map(({ key }) => key)))) {
+      this.#startInTurn(turns);
+      return;
+    }
     const attempt: OpenAttempt = {
       id: { session: session.id, floor: session.floor, seq: session.take() },
       session,
@@ -148,7 +155,6 @@ export class TransactionCommit {
       mayCommit: false,
     };
     this.#attempt = attempt;
-    const { priority } = this.#request;
     for (const part of remote) {
       // A step can fail at once, which ends the attempt.
       if (this.#attempt !== attempt) return;
@@ -178,6 +184,8 @@ export class TransactionCommit {
     const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step));
     step.doubtful = isDoubtful;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
+    const key = command.op === Op.prepare ? busiestKey(command.part) : undefined;
+    if (key !== undefined && this.#request.turns?.canAdd(key) === true) step.turnKey = key;
     this.#steps.add(step);
     this.#core.submit(step);
   }
@@ -185,10 +193,17 @@ export class TransactionCommit {
   #settled(step: Step): void {
     const attempt = this.#attempt;
     if (!this.#steps.delete(step) || attempt === undefined) return;
-    const { result } = step;
+    const { result, turnKey } = step;
+    const { turns } = this.#request;
     if (step.failure !== undefined) {
+      if (turns !== undefined && step.trouble === retryReasons.locked) this.#noteLocked(turns, step);
       if (step.failure.code === 'denied' && !step.doubtful) attempt.mayCommit = false;
       this.#fail(step.failure);
+    } else if (result?.status === Status.notReady && turns !== undefined && turnKey !== undefined) {
+      // Polling the lock would put every contender's prepare into the log, again and again.
+      this.#endAttempt();
+      turns.want(turnKey, true);
+      this.#startInTurn(turns);
     } else if (result?.status === Status.transactionFailed) {
       this.#refused(attempt, step, result);
     } else if (result?.status !== Status.ok) {
@@ -201,6 +216,19 @@ export class TransactionCommit {
     } else if (this.#steps.size === 0) {
       this.#commit(attempt, false);
     }
+  }
+
+  #startInTurn(turns: Turns): void {
+    turns.acquire((reason) => {
+      if (this.#isDone) return;
+      if (reason === undefined) this.start();
+      else this.#fail(reason);
+    });
+  }
+
+  #noteLocked(turns: Turns, { shard }: Step): void {
+    const part = this.#parts.find((each) => each.shard === shard);
+    turns.contendedKey ??= part && (busiestKey(part) ?? part.checks[0]?.key);
   }
 
   #refused(attempt: OpenAttempt, step: Step, { reason, shard, index, number }: FailedTransaction): void {

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, equalBytes } from '@flotilla/base';
 import {
   CheckKind,
   hasUpdates,
@@ -9,9 +9,14 @@ import {
 import type { ClientCore } from '../client-core.ts';
 import type { ScannedPage } from '../operations/scan.ts';
 import type { ShardId } from '../routing/routes.ts';
+import type { Turns } from './turns.ts';
 
 /** A check of a range names its shard; the shard of any other follows from its key. */
-export type PlacedCheck = TransactionCheck & { readonly place?: ShardId };
+export type PlacedCheck = TransactionCheck & {
+  readonly place?: ShardId;
+  /** The start of the whole range. Transactions that conflict over any page of it queue for this key. */
+  readonly scanStart?: Uint8Array;
+};
 
 export interface TransactionRequest {
   readonly checks: readonly PlacedCheck[];
@@ -19,10 +24,14 @@ export interface TransactionRequest {
   readonly writes: readonly TransactionWrite[];
   /** From {@link newPriority}. It stays the same across retries, so that a transaction ages. */
   readonly priority: number;
+  /** Lets the transaction queue for keys that others lock. */
+  readonly turns?: Turns;
 }
 
-export function newPriority({ ports }: ClientCore): number {
-  return Math.max(0, Math.floor(ports.clock.wallMs())) * 1024 + ports.random.below(1024);
+export function newPriority(core: ClientCore): number {
+  const { clock, random } = core.ports;
+  core.transactionNumber = ((core.transactionNumber ?? random.below(1024)) + 1) % 1024;
+  return Math.max(0, Math.floor(clock.wallMs())) * 1024 + core.transactionNumber;
 }
 
 /**
@@ -66,6 +75,16 @@ export function homeOf(parts: readonly Part[]): Part | undefined {
     written[0] ??
     parts[0]
   );
+}
+
+/** A shard does not say which key is locked. This is the likeliest, and the same for transactions of the same kind. */
+export function busiestKey({ checks, writes }: Part): Uint8Array | undefined {
+  const [first] = checks;
+  const write =
+    writes.find(({ update }) => update !== undefined) ??
+    writes.find(({ key }) => first !== undefined && equalBytes(key, first.key)) ??
+    writes[0];
+  return write?.key;
 }
 
 /**

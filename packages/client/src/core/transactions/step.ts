@@ -3,6 +3,8 @@ import { WriteOperation } from '../operations/operation.ts';
 
 /** One command of a transaction. The dispatcher routes and repeats it like a write. */
 export class Step extends WriteOperation {
+  /** Set for a prepare whose transaction would rather queue for this key than poll a lock. */
+  turnKey: Uint8Array | undefined;
   readonly #done: (step: Step) => void;
 
   constructor(shard: number, command: TransactionCommand, deadlineMs: number, done: (step: Step) => void) {
@@ -12,6 +14,10 @@ export class Step extends WriteOperation {
     this.changesData = false;
     this.deadlineMs = deadlineMs;
     this.#done = done;
+  }
+
+  override yieldsToLocks(): boolean {
+    return this.turnKey !== undefined;
   }
 
   settled(): void {

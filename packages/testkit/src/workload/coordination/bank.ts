@@ -3,7 +3,7 @@ import { CheckFailure } from '../../checkers/failure.ts';
 import type { Activity } from './activity.ts';
 import { type Caller, type Found, formatFound } from './caller.ts';
 import type { Task } from './task.ts';
-import { type SimTransaction, transact } from './transaction.ts';
+import { atomic, type SimTransaction, transact } from './transaction.ts';
 
 const ACCOUNTS = 5;
 /** The lowest balance that a transfer may leave. An absent account has a balance of 0. */
@@ -25,12 +25,13 @@ const BRANCHES: readonly Branch[] = ['{bank}', '', '', ''].map((tag, number) => 
 
 type Accounts = readonly (Found | undefined)[];
 
-/** Transfers between the accounts of a branch. Every consistent view of a branch has a total of 0. */
+/** Transfers between the accounts of a branch. Every consistent view of a branch has a total of 0 and no overdraft. */
 export class Bank implements Activity {
   *step(caller: Caller): Task {
     const branch = caller.pick(BRANCHES);
     const dice = caller.random.below(100);
-    if (dice < 70) yield* transact(caller, (tx) => transfer(caller, tx, branch));
+    if (dice < 15) yield* atomic(caller, (tx) => transferUnread(caller, tx, branch));
+    else if (dice < 70) yield* transact(caller, (tx) => transfer(caller, tx, branch));
     else if (dice < 88) yield* audit(caller, branch);
     else yield* readTwice(caller, branch);
   }
@@ -74,6 +75,13 @@ function* transfer(caller: Caller, tx: SimTransaction, branch: Branch): Task {
   set(to, balance(to) + amount);
 }
 
+function transferUnread(caller: Caller, tx: SimTransaction, { accounts }: Branch): void {
+  const from = caller.pick(accounts);
+  const amount = 1 + caller.random.below(2);
+  tx.update('increment', from, `${-amount},${BALANCE_MIN},`);
+  tx.update('increment', caller.pick(accounts.filter((key) => key !== from)), `${amount}`);
+}
+
 /** Returns whether the audit committed. */
 function* audit(caller: Caller, branch: Branch): Task<boolean> {
   const records = yield* transact(caller, (tx) =>
@@ -93,7 +101,8 @@ function* readTwice(caller: Caller, branch: Branch): Task {
 
 function checkTotal(reader: string, { prefix, accounts }: Branch, records: Accounts): void {
   const total = records.reduce((sum, record) => sum + balanceOf(record), 0);
-  if (total === 0) return;
+  if (total === 0 && records.every((record) => balanceOf(record) >= BALANCE_MIN)) return;
   const story = accounts.map((key, at) => formatFound(key, records[at]));
-  throw new CheckFailure('bank', `${reader} found a total of ${total} instead of 0 in ${prefix}`, story);
+  const fault = total === 0 ? `a balance below ${BALANCE_MIN}` : `a total of ${total} instead of 0`;
+  throw new CheckFailure('bank', `${reader} found ${fault} in ${prefix}`, story);
 }

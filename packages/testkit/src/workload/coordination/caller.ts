@@ -39,6 +39,8 @@ export interface CallerContext {
   readonly upgrades: boolean;
   /** The current bound on the skew between stores' clocks; undefined if the run has clock faults. */
   readonly clockSpreadMs: (() => number) | undefined;
+  /** Whether the run starts before format 3, so that a transaction cannot yet increment or append. */
+  readonly lacksUpdates: boolean;
 }
 
 /** One sequential thread of an application. */
@@ -97,8 +99,9 @@ export class Caller {
   }
 
   /** Returns whether a failed call may have been applied. Fails the run if no fault explains the failure. */
-  outcomeOf(failure: ClientFailure): 'not-applied' | 'unknown' {
-    if (failure.code === 'unsupported' && this.context.upgrades) this.context.counts.unsupported++;
+  outcomeOf(failure: ClientFailure, hasUpdates = false): 'not-applied' | 'unknown' {
+    const mayBeEarly = hasUpdates ? this.context.lacksUpdates : this.context.upgrades;
+    if (failure.code === 'unsupported' && mayBeEarly) this.context.counts.unsupported++;
     else failureOutcome(failure);
     return failure.outcome;
   }

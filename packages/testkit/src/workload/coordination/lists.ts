@@ -59,12 +59,18 @@ export class Lists implements Activity {
     const { random } = caller;
     const length = 2 + random.below(KEYS_PER_TRANSACTION_MAX - 1);
     const keys = [...new Set(Array.from({ length }, () => this.#pickKey(caller)))];
-    const records = yield* tx.getMany(keys);
+    const unread = keys.splice(random.chance(0.3) ? random.below(keys.length) : keys.length);
+    const records = keys.length === 0 ? [] : yield* tx.getMany(keys);
     const steps = keys.map((key, at) => readStep(key, records[at]));
     for (const [at, key] of keys.entries()) {
       if (random.chance(0.45)) continue;
       const element = caller.uniqueId();
       tx.write(key, `${records[at]?.value ?? ''}${element};`);
+      steps.push({ kind: 'append', key, element });
+    }
+    for (const key of unread) {
+      const element = caller.uniqueId();
+      tx.update('append', key, `${element};`);
       steps.push({ kind: 'append', key, element });
     }
     this.#history.push({ timing: tx, steps });

@@ -44,6 +44,7 @@ export interface CoordinationLoadOptions {
   readonly random: Prng;
   readonly upgrades: boolean;
   readonly clockSpreadMs: CallerContext['clockSpreadMs'];
+  readonly lacksUpdates: boolean;
   /** The shard count after the last doubling that the run may have. */
   readonly shardCountMax: number;
   readonly skipsBackup: (random: Prng) => boolean;
@@ -59,9 +60,16 @@ export class CoordinationLoad {
   readonly #backups: readonly Activity[];
 
   constructor(options: CoordinationLoadOptions) {
-    const { workload, cluster, recorder, upgrades, clockSpreadMs } = options;
+    const { workload, cluster, recorder, upgrades, lacksUpdates, clockSpreadMs } = options;
     this.#options = options;
-    this.#context = { recorder, events: cluster.world.events, counts: this.counts, upgrades, clockSpreadMs };
+    this.#context = {
+      recorder,
+      events: cluster.world.events,
+      counts: this.counts,
+      upgrades,
+      lacksUpdates,
+      clockSpreadMs,
+    };
     this.#activities = makersOf(workload).map((make) => make(cluster.world, options.shardCountMax));
     this.#backups =
       workload === 'coordination' || workload === 'backup'

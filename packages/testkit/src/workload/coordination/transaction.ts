@@ -1,22 +1,19 @@
 import { keyAfter, utf8Decode, utf8Encode } from '@flotilla/base';
 import {
+  type ClientFailure,
+  Contender,
   checksToReread,
-  conflictDelayMs,
-  newPriority,
+  type Footprint,
   type PlacedCheck,
   pageCheck,
   prefixRange,
-  Reservation,
   ScanCursor,
   type ScannedPage,
   TransactionCommit,
 } from '@flotilla/client/core';
-import { CheckKind, ReadLevel, shardOf, type TransactionWrite } from '@flotilla/wire';
+import { CheckKind, hasUpdates, ReadLevel, shardOf, type TransactionWrite } from '@flotilla/wire';
 import { type Caller, type Found, formatFound } from './caller.ts';
 import { type Task, wait } from './task.ts';
-
-/** As in the client, a transaction reserves its keys after this many conflicts. */
-const RESERVE_AFTER = 3;
 
 /** One run of a transaction's body, on the client core. A body reads each key once, and before it writes it. */
 export class SimTransaction {
@@ -27,14 +24,20 @@ export class SimTransaction {
   /** Always what the application may assume, so it is also right if the client crashes. */
   outcome: 'committed' | 'not-applied' | 'unknown' = 'not-applied';
   readonly #caller: Caller;
+  readonly #contender: Contender;
   readonly #reads: PlacedCheck[] = [];
   readonly #conditions: PlacedCheck[] = [];
   readonly #writes = new Map<string, TransactionWrite>();
 
-  constructor(caller: Caller) {
+  constructor(caller: Caller, contender: Contender) {
+    this.#contender = contender;
     this.#caller = caller;
     this.client = caller.name;
     this.invokedAt = caller.mark();
+  }
+
+  get footprint(): Footprint {
+    return { checks: [...this.#conditions, ...this.#reads], writes: [...this.#writes.values()] };
   }
 
   /** Reads the keys together, or one by one with pauses in which other transactions commit. */
@@ -43,6 +46,7 @@ export class SimTransaction {
     const records: (Found | undefined)[] = [];
     for (const some of caller.random.chance(0.7) ? [keys] : keys.map((key) => [key])) {
       if (records.length > 0) yield* caller.sleep(20 * caller.random.unit());
+      yield* this.#awaitTurns(some);
       records.push(...(yield* caller.getMany(some)));
     }
     for (const [at, key] of keys.entries())
@@ -55,6 +59,7 @@ export class SimTransaction {
     const caller = this.#caller;
     const range = prefixRange(utf8Encode(prefix));
     const reverse = caller.random.chance(0.5);
+    yield* this.#awaitTurns([prefix]);
     const pages: ScannedPage[] = [];
     const records: Found[] = [];
     const cursor = new ScanCursor(caller.core, range, {
@@ -78,7 +83,8 @@ export class SimTransaction {
     }
     cursor.close();
     if (cursor.failure !== undefined) caller.failRead(cursor.failure);
-    this.#reads.push(...pages.flatMap((page) => pageCheck(page, consumed) ?? []));
+    const checks = pages.flatMap((page) => pageCheck(page, consumed) ?? []);
+    this.#reads.push(...checks.map((check) => ({ ...check, scanStart: range.from })));
     caller.completed(
       () => `scanned ${prefix}: ${records.map((each) => formatFound(each.key, each)).join(', ')}`,
     );
@@ -99,28 +105,37 @@ export class SimTransaction {
     });
   }
 
-  /** Returns true if a read was stale, so that another run may succeed. */
-  *commit(priority: number, deadlineMs: number): Task<boolean> {
+  /** `operand` is as in the plain command. */
+  update(update: 'append' | 'increment', key: string, operand: string): void {
+    this.#writes.set(key, { key: utf8Encode(key), value: utf8Encode(operand), ttl: 'keep', update });
+  }
+
+  /** Returns a read that was stale, if another run may succeed. */
+  *commit(deadlineMs: number): Task<PlacedCheck | undefined> {
     const caller = this.#caller;
     const { counts } = caller.context;
     const isReadOnly = this.#writes.size + this.#conditions.length === 0;
     const reread = isReadOnly ? checksToReread(this.#reads) : undefined;
-    const conflict = yield* reread === undefined ? this.#send(priority, deadlineMs) : this.#reread(reread);
+    const conflict = yield* reread === undefined ? this.#send(deadlineMs) : this.#reread(reread);
     if (this.outcome === 'committed') counts.commits++;
     if (this.outcome === 'unknown') counts.unknownCommits++;
     else this.respondedAt = caller.mark();
     if (conflict !== undefined) counts.conflicts++;
     caller.completed(() => {
       const writes = [...this.#writes].map(
-        ([key, { value }]) => `${key}=${value ? utf8Decode(value) : 'deleted'}`,
+        ([key, { value, update }]) =>
+          `${key}${update ? ` ${update} ` : '='}${value ? utf8Decode(value) : 'deleted'}`,
       );
       return `transaction [${writes.join(', ')}]: ${conflict === undefined ? this.outcome : 'conflict'}`;
     });
-    return conflict !== undefined && !this.#conditions.includes(conflict);
+    return conflict === undefined || this.#conditions.includes(conflict) ? undefined : conflict;
   }
 
-  reserve(priority: number): Task {
-    return wait((done) => new Reservation(this.#caller.core, priority).reserve(this.#reads, done));
+  *#awaitTurns(keys: readonly string[]): Task {
+    const { turns } = this.#contender;
+    if (!turns.wantHot(keys.map(utf8Encode))) return;
+    const failure = yield* wait<ClientFailure | undefined>((done) => turns.acquire(done));
+    if (failure !== undefined) this.#caller.failRead(failure);
   }
 
   *#reread(checks: NonNullable<ReturnType<typeof checksToReread>>): Task<PlacedCheck | undefined> {
@@ -131,21 +146,18 @@ export class SimTransaction {
     return conflict;
   }
 
-  *#send(priority: number, deadlineMs: number): Task<PlacedCheck | undefined> {
+  *#send(deadlineMs: number): Task<PlacedCheck | undefined> {
     const caller = this.#caller;
     const { core } = caller;
-    const request = {
-      checks: [...this.#conditions, ...this.#reads],
-      writes: [...this.#writes.values()],
-      priority,
-    };
+    const { priority, turns } = this.#contender;
+    const request = { ...this.footprint, priority, turns };
     this.outcome = 'unknown';
     caller.onCommit();
-    const { failure, conflict } = yield* wait<TransactionCommit>((done) =>
+    const { failure, conflict, failedUpdate } = yield* wait<TransactionCommit>((done) =>
       new TransactionCommit(core, request, deadlineMs, done).start(),
     );
-    if (failure !== undefined) this.outcome = caller.outcomeOf(failure);
-    else this.outcome = conflict === undefined ? 'committed' : 'not-applied';
+    if (failure !== undefined) this.outcome = caller.outcomeOf(failure, hasUpdates(request.writes));
+    else this.outcome = (conflict ?? failedUpdate) === undefined ? 'committed' : 'not-applied';
     const { owner, shardCount } = core.routes;
     const groupOf = ({ key, shard }: { key: Uint8Array; shard?: number }): number | undefined =>
       owner[shard ?? shardOf(key, shardCount, core.ports.hasher)];
@@ -158,23 +170,36 @@ export class SimTransaction {
 /** Runs the body until it commits, and returns its result. Returns undefined unless it is known to have committed. */
 export function* transact<T>(caller: Caller, body: (tx: SimTransaction) => Task<T>): Task<T | undefined> {
   const { core } = caller;
-  const priority = newPriority(core);
-  const deadlineMs = core.deadlineMs(caller.timeoutMs());
-  for (let conflicts = 0; core.ports.clock.monoMs() < deadlineMs; conflicts++) {
-    const tx = new SimTransaction(caller);
-    const result = yield* body(tx);
-    if (!(yield* tx.commit(priority, deadlineMs))) return tx.outcome === 'committed' ? result : undefined;
-    if (conflicts + 1 >= RESERVE_AFTER) yield* tx.reserve(priority);
-    else yield* caller.sleep(conflictDelayMs(core.ports.random, conflicts));
+  const timeoutMs = caller.timeoutMs();
+  const contender = new Contender(core, timeoutMs);
+  const deadlineMs = core.deadlineMs(timeoutMs);
+  let committed: Footprint | undefined;
+  try {
+    while (core.ports.clock.monoMs() < deadlineMs) {
+      const tx = new SimTransaction(caller, contender);
+      const result = yield* body(tx);
+      const stale = yield* tx.commit(deadlineMs);
+      if (tx.outcome === 'committed') committed = tx.footprint;
+      if (stale === undefined) return committed && result;
+      const failure = yield* wait<ClientFailure | undefined>((done) =>
+        contender.afterConflict(tx.footprint, stale, done),
+      );
+      if (failure !== undefined) caller.failRead(failure);
+    }
+    return undefined;
+  } finally {
+    contender.end(committed);
   }
-  return undefined;
 }
 
 /** Runs a transaction without reads, once. Returns whether it is known to have committed. */
 export function* atomic(caller: Caller, fill: (tx: SimTransaction) => void): Task<boolean> {
   const { core } = caller;
-  const tx = new SimTransaction(caller);
+  const timeoutMs = caller.timeoutMs();
+  const contender = new Contender(core, timeoutMs);
+  const tx = new SimTransaction(caller, contender);
   fill(tx);
-  yield* tx.commit(newPriority(core), core.deadlineMs(caller.timeoutMs()));
+  yield* tx.commit(core.deadlineMs(timeoutMs));
+  contender.end(tx.outcome === 'committed' ? tx.footprint : undefined);
   return tx.outcome === 'committed';
 }

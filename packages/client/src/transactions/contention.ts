@@ -1,0 +1,37 @@
+import { plural } from '@flotilla/base';
+import type { Scope } from '../calls/scope.ts';
+import type { ClientFailure, Contender } from '../core/index.ts';
+import { DeadlineError, errorOf } from '../errors.ts';
+import { checkSignal, watchSignal } from '../promise-operations.ts';
+import { textOf } from '../values.ts';
+
+/** Resolves when a wait of the contender ends. */
+export function waitOf(
+  contender: Contender,
+  signal: AbortSignal | undefined,
+  start: (done: (failure: ClientFailure | undefined) => void) => void,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    checkSignal(signal);
+    const unwatch = watchSignal(signal, contender);
+    start((failure) => {
+      unwatch();
+      if (failure === undefined) resolve();
+      else reject(errorOf(failure));
+    });
+  });
+}
+
+/** Adds the contended key to the timeout of a transaction. An earlier timeout is that of another call in its body. */
+export function withContendedKey({ core, keys }: Scope, contender: Contender, error: unknown): unknown {
+  const { contendedKey } = contender.turns;
+  // A timer can fire a moment early.
+  const isOver = core.ports.clock.monoMs() >= contender.waitsUntilMs - 2;
+  if (!(error instanceof DeadlineError) || contendedKey === undefined || !isOver) return error;
+  const key = textOf(keys.visible(contendedKey));
+  return new DeadlineError(
+    `the transaction timed out under contention for "${key}", after ${plural(contender.conflicts, 'conflict')}: ` +
+      `${error.message}; use increment(), spread the load over more keys, or increase the timeout`,
+    { outcome: error.outcome, details: { ...error.details, key } },
+  );
+}

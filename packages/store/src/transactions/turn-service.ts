@@ -1,0 +1,247 @@
+import { binaryText, groupBy, Reader } from '@flotilla/base';
+import type { Host, Replica } from '@flotilla/host';
+import { ShardState } from '@flotilla/kv';
+import {
+  BatchStatus,
+  depthOfField,
+  type KeyTurnRequest,
+  readKeyTurnRequest,
+  shardOfField,
+  TurnAnswer,
+  TurnMode,
+  writeBatchDenied,
+  writeBatchWait,
+  writeTurnAnswer,
+} from '@flotilla/wire';
+import { mayTakeTurn } from '../auth/rules.ts';
+import { isDataReplica, isLedGroup } from '../node/data-replicas.ts';
+import type { ClientConnection } from '../rpc/client-connection.ts';
+import { ContentionLog } from './contention-log.ts';
+import { type Contestant, TurnQueue } from './turn-queue.ts';
+
+/** The longest that one transaction can delay the others. */
+const TURN_MS = 1_000;
+const TICKETS_MAX = 65_536;
+const TICKETS_PER_CONNECTION_MAX = 16_384;
+const OVERLOADED_RETRY_MS = 500;
+
+export interface KeyTurnServiceOptions {
+  readonly host: Host;
+  readonly now: () => number;
+  /** Sends the replies that were written outside a turn of the host. */
+  readonly flush: () => void;
+}
+
+export interface TurnStats {
+  readonly waiting: number;
+  readonly waits: number;
+  readonly expired: number;
+}
+
+interface Line extends Pick<KeyTurnRequest, 'gid' | 'shard' | 'key'> {
+  readonly name: string;
+  readonly queue: TurnQueue<Ticket>;
+}
+
+/** One transaction in one queue. */
+interface Ticket extends Contestant {
+  readonly line: Line;
+  readonly connection: ClientConnection;
+  readonly priority: number;
+  readonly request: number;
+  readonly askedAtMs: number;
+  /** Undefined while it waits. */
+  grantedAtMs: number | undefined;
+}
+
+/**
+ * Lets the transactions that contend for a key run one after another. The queues are not replicated, and a commit needs
+ * no turn: losing a queue causes conflicts, but cannot change a result.
+ */
+export class KeyTurnService {
+  readonly contention: ContentionLog;
+  readonly #options: KeyTurnServiceOptions;
+  readonly #lines = new Map<string, Line>();
+  readonly #byPriority = new Map<number, Set<Ticket>>();
+  readonly #byConnection = new Map<ClientConnection, Set<Ticket>>();
+  #tickets = 0;
+  #waits = 0;
+  #expired = 0;
+
+  constructor(options: KeyTurnServiceOptions) {
+    this.#options = options;
+    this.contention = new ContentionLog(options.now);
+  }
+
+  storeStats(): { readonly turns: TurnStats } {
+    const waiting = [...this.#lines.values()].reduce((sum, { queue }) => sum + queue.waiters.length, 0);
+    return { turns: { waiting, waits: this.#waits, expired: this.#expired } };
+  }
+
+  budgetsTaken(): Readonly<Record<string, number>> {
+    return { turns: this.#tickets };
+  }
+
+  /** Handles a turn frame. Throws `DecodeError` if it is malformed. */
+  onRequest(connection: ClientConnection, body: Uint8Array): void {
+    const turn = readKeyTurnRequest(new Reader(body));
+    const { request, gid, shard, priority, mode } = turn;
+    const name = `${gid} ${shard} ${binaryText(turn.key)}`;
+    const earlier = [...(this.#byPriority.get(priority) ?? [])].filter(
+      (ticket) => ticket.connection === connection && ticket.line.name === name,
+    );
+    const isExclusive = mode === TurnMode.exclusive;
+    if (mode === TurnMode.none) {
+      this.#remove(earlier);
+      return;
+    }
+    // A holder that asks again keeps its turn, without an extension.
+    if (earlier[0]?.grantedAtMs !== undefined && earlier[0].isExclusive === isExclusive) {
+      answer(connection, request, TurnAnswer.granted);
+      return;
+    }
+    this.#remove(earlier);
+    if (!this.#admit(connection, turn)) return;
+    const line = this.#lines.get(name) ?? {
+      name,
+      gid,
+      shard,
+      key: Uint8Array.from(turn.key),
+      queue: new TurnQueue(),
+    };
+    const askedAtMs = this.#options.now();
+    const startedAtMs = askedAtMs - turn.ageMs;
+    const ticket: Ticket = {
+      line,
+      connection,
+      priority,
+      request,
+      isExclusive,
+      startedAtMs,
+      askedAtMs,
+      grantedAtMs: undefined,
+    };
+    this.#lines.set(name, line);
+    addTo(this.#byPriority, priority, ticket);
+    addTo(this.#byConnection, connection, ticket);
+    this.#tickets++;
+    line.queue.add(ticket);
+    this.#advance(line, ticket);
+    if (ticket.grantedAtMs !== undefined) return;
+    this.#waits++;
+    this.contention.waitBegan(line.key);
+  }
+
+  /** A turn ends when the writes of its transaction are installed, which saves the next one a round trip. */
+  applied(replica: Replica): void {
+    if (this.#tickets === 0 || !isDataReplica(replica)) return;
+    for (const priority of replica.machine.transactions.committed) {
+      const tickets = this.#byPriority.get(priority);
+      if (tickets === undefined) continue;
+      this.#remove(
+        [...tickets].filter(
+          ({ line, grantedAtMs }) => grantedAtMs !== undefined && line.gid === replica.group.gid,
+        ),
+      );
+    }
+  }
+
+  closed(connection: ClientConnection): void {
+    const tickets = this.#byConnection.get(connection);
+    if (tickets !== undefined) this.#remove([...tickets]);
+  }
+
+  tick(): void {
+    if (this.#tickets === 0) return;
+    const overdueAtMs = this.#options.now() - TURN_MS;
+    for (const line of [...this.#lines.values()]) {
+      const { holders, waiters } = line.queue;
+      if (!this.#serves(line)) {
+        this.#remove([...holders, ...waiters], TurnAnswer.elsewhere);
+        continue;
+      }
+      const overdue = [...holders].filter(({ grantedAtMs = 0 }) => grantedAtMs <= overdueAtMs);
+      if (overdue.length === 0) continue;
+      this.#expired += overdue.length;
+      // The client may be frozen, and each of its waiters would use up a whole turn. If it is not, they ask again.
+      const suspects = new Set(overdue.map(({ connection }) => connection));
+      this.#remove([...overdue, ...waiters.filter(({ connection }) => suspects.has(connection))]);
+    }
+    this.#options.flush();
+  }
+
+  #serves({ gid, shard: field }: Pick<KeyTurnRequest, 'gid' | 'shard'>): boolean {
+    const replica = this.#options.host.replica(gid);
+    const shard = isLedGroup(replica) ? replica.machine.shard(shardOfField(field)) : undefined;
+    return shard?.state === ShardState.serving && (shard.depth ?? 0) === depthOfField(field);
+  }
+
+  /** Answers the request unless it may join a queue. */
+  #admit(connection: ClientConnection, turn: KeyTurnRequest): boolean {
+    const { access, replies } = connection;
+    const own = this.#byConnection.get(connection)?.size ?? 0;
+    if (!mayTakeTurn(access.rights, turn.key)) {
+      writeBatchDenied(replies, turn.request, access.deny('transaction', 'read'));
+    } else if (!this.#serves(turn)) {
+      writeTurnAnswer(replies, turn.request, TurnAnswer.elsewhere);
+    } else if (this.#tickets >= TICKETS_MAX || own >= TICKETS_PER_CONNECTION_MAX) {
+      const why = 'too many transactions wait for their turns';
+      writeBatchWait(replies, turn.request, BatchStatus.overloaded, OVERLOADED_RETRY_MS, why);
+    } else {
+      connection.vouch();
+      return true;
+    }
+    replied(connection);
+    return false;
+  }
+
+  /** Sending an answer can close its connection, which removes tickets too, so the state is updated first. */
+  #remove(tickets: readonly Ticket[], why: TurnAnswer = TurnAnswer.dropped): void {
+    const byLine = groupBy(tickets, ({ line }) => line);
+    for (const [line, leaving] of byLine) {
+      line.queue.remove(new Set(leaving));
+      if (line.queue.isEmpty) this.#lines.delete(line.name);
+    }
+    for (const ticket of tickets) {
+      removeFrom(this.#byPriority, ticket.priority, ticket);
+      removeFrom(this.#byConnection, ticket.connection, ticket);
+    }
+    this.#tickets -= tickets.length;
+    for (const ticket of tickets) if (ticket.grantedAtMs === undefined) this.#endWait(ticket, why);
+    for (const line of byLine.keys()) this.#advance(line);
+  }
+
+  #advance({ queue }: Line, newcomer?: Ticket): void {
+    const granted = queue.advance();
+    for (const ticket of granted) ticket.grantedAtMs = this.#options.now();
+    for (const ticket of granted) {
+      if (ticket === newcomer) answer(ticket.connection, ticket.request, TurnAnswer.granted);
+      else this.#endWait(ticket, TurnAnswer.grantedAfterWait);
+    }
+  }
+
+  #endWait({ line, connection, request, askedAtMs }: Ticket, why: TurnAnswer): void {
+    this.contention.waitEnded(line.key, this.#options.now() - askedAtMs);
+    answer(connection, request, why);
+  }
+}
+
+function answer(connection: ClientConnection, request: number, what: TurnAnswer): void {
+  writeTurnAnswer(connection.replies, request, what);
+  replied(connection);
+}
+
+/** A wait does not count as a request in flight, so that it delays neither the client's other calls nor a shutdown. */
+function replied(connection: ClientConnection): void {
+  connection.inFlight++;
+  connection.replied();
+}
+
+function addTo<Key>(index: Map<Key, Set<Ticket>>, key: Key, ticket: Ticket): void {
+  index.set(key, (index.get(key) ?? new Set<Ticket>()).add(ticket));
+}
+
+function removeFrom<Key>(index: Map<Key, Set<Ticket>>, key: Key, ticket: Ticket): void {
+  const tickets = index.get(key);
+  if (tickets?.delete(ticket) === true && tickets.size === 0) index.delete(key);
+}

@@ -1,0 +1,86 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Progress, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
+
+const applier = changeOf('kv/transactions/applier.ts');
+const contender = changeOf('client/core/transactions/contender.ts');
+const queue = changeOf('store/transactions/turn-queue.ts');
+const service = changeOf('store/transactions/turn-service.ts');
+
+const bank: World = { seconds: 4, thinkMs: 15, faults: [], workload: 'bank' };
+const append: World = { ...bank, workload: 'append' };
+const moving: Progress = { pairs: [['move', 'double']] };
+const turns: Script = { test: 'test/store/transaction-turns.test.ts' };
+
+/** Increments and appends in transactions, and the queues of contended keys. */
+export const contention: readonly Sabotage[] = sabotagesOf([
+  [
+    'increment-ignores-its-minimum',
+    'an increment below its minimum fails the transaction',
+    ['bank'],
+    bank,
+    changeOf('wire/data/decimal.ts')('value < min || value > max', 'value > max'),
+  ],
+  [
+    'failed-update-commits-other-parts',
+    'an update that fails in one shard fails the whole commit',
+    ['bank'],
+    bank,
+    applier("if ('status' in result) return result;", "if ('status' in result) continue;"),
+  ],
+  [
+    'intent-stores-the-operand',
+    'an intent holds the result of an append, not its operand',
+    ['serializability'],
+    append,
+    applier('command, stored, this.#now(shard)', 'command, body, this.#now(shard)'),
+  ],
+  [
+    'turn-granted-to-all',
+    'one writer at a time has the turn on a key',
+    ['progress'],
+    moving,
+    queue('if (holder !== undefined && (', 'if (false && holder !== undefined && ('),
+  ],
+  [
+    'turn-outlasts-its-commit',
+    'a commit passes the turn on',
+    ['progress'],
+    moving,
+    applier('this.#table.committed.push(priority);', ''),
+  ],
+  [
+    'turn-outlasts-its-connection',
+    'a closed connection passes the turn on',
+    ['progress', 'a client that closes'],
+    turns,
+    service('if (tickets !== undefined) this.#remove([...tickets]);', ''),
+  ],
+  [
+    'turns-in-order-of-arrival',
+    'the oldest waiter is next',
+    ['in order of age'],
+    turns,
+    queue('startedAtMs <= waiter.startedAtMs', 'startedAtMs <= Number.POSITIVE_INFINITY'),
+  ],
+  [
+    'silent-client-keeps-its-waiters',
+    'a silent client delays a queue by one turn, however many waiters it has',
+    ['a client that is cut off'],
+    turns,
+    service('suspects.has(connection)', 'false'),
+  ],
+  [
+    'turn-awaited-with-a-greater-key',
+    'a transaction releases the turns on greater keys before it waits',
+    ['opposite orders'],
+    turns,
+    changeOf('client/core/transactions/turns.ts')('this.#turns.slice(at + 1)', 'this.#turns.slice(0, 0)'),
+  ],
+  [
+    'turn-awaited-until-the-deadline',
+    'a transaction leaves the queue while a commit would still be answered in time',
+    ['a queue that is too long'],
+    turns,
+    contender('const COMMIT_SHARE = 0.1;', 'const COMMIT_SHARE = 0;'),
+  ],
+]);
