@@ -153,6 +153,19 @@ test('a turn ends at once if its transaction throws, is aborted or only reads', 
     expect(cluster.now() - startedAt).toBeLessThan(300);
   }));
 
+test('a holder that conflicts too late to run again passes its turn on', () =>
+  withClients(async ({ cluster, db, a }) => {
+    const startedAt = cluster.now();
+    const late = queued(db(0), a, { timeout: 500 }, async () => {
+      await cluster.advance(startedAt + 460 - cluster.now());
+      await db(0).increment(a, 0);
+    }).catch((error) => error);
+    await cluster.advance(100);
+    await queued(db(1), a);
+    expect(await late).toMatchObject({ code: 'FLOTILLA_DEADLINE', outcome: 'not-applied' });
+    expect(cluster.now() - startedAt).toBeLessThan(600);
+  }));
+
 test('readers of a key share their turn', () =>
   withClients(async ({ cluster, db, a }) => {
     const startedAt = cluster.now();

@@ -56,6 +56,11 @@ export class KeyTurnCall extends UnbatchedCall {
     this.#done = done;
   }
 
+  /** Takes over from an earlier call for the same key, whose turn must be released even if this one sends nothing. */
+  replace(earlier: KeyTurnCall): void {
+    this.#asked = earlier.#asked;
+  }
+
   start(): void {
     if (this.timeLeftMs <= 0) {
       this.onDeadline();

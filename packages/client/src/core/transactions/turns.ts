@@ -102,11 +102,13 @@ export class Turns {
     }
     this.#beforeWait();
     this.contendedKey = turn.key;
+    const earlier = turn.call;
     turn.call = new KeyTurnCall(this.#core, this.#owner, turn.key, turn.isExclusive, (reason) => {
       turn.isHeld = true;
       if (reason === undefined) this.#next();
       else this.release(reason);
     });
+    if (earlier !== undefined) turn.call.replace(earlier);
     turn.call.start();
   }
 
