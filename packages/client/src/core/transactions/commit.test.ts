@@ -14,7 +14,7 @@ function startCommit() {
   let seq = 0;
   const core = {
     ports: { clock: time, timers: time, random: new Prng(1), hasher: new Xxh64() },
-    routes: { config: { format: 2 }, shardCount: 1, owner: [1], shards: () => [{ shard: 0, depth: 0 }] },
+    routes: { shardCount: 1, owner: [1], shards: () => [{ shard: 0, depth: 0 }] },
     whenRouted: (_: number, done: (failure: undefined) => void) => done(undefined),
     openSession: () => ({ id: new Uint8Array(16), floor: 0, take: () => seq++ }),
     releaseSequence: () => {},

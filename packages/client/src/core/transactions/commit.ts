@@ -2,9 +2,9 @@ import { unreachable } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import {
   type Attempt,
-  ENTRY_FORMAT,
   type FailedTransaction,
   type FailedUpdate,
+  features,
   formatOfWrites,
   Op,
   type Part,
@@ -118,8 +118,11 @@ export class TransactionCommit {
       this.#finish();
       return;
     }
-    if (formatOfWrites(this.#request.writes) > (core.routes.config?.format ?? ENTRY_FORMAT)) {
-      this.#fail(failure('unsupported', NEEDS_NEWER_FORMAT));
+    // The dispatcher would refuse only the steps that need the format, after others have taken locks.
+    const format = formatOfWrites(this.#request.writes);
+    if (format > Math.max(features.transactions, core.routes.config?.format ?? 0)) {
+      const { code = 'unsupported', message = NEEDS_NEWER_FORMAT } = core.links.permanentFailure() ?? {};
+      this.#fail(failure(code, message));
       return;
     }
     if (nowMs >= this.#deadlineMs) {
