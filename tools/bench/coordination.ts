@@ -1,64 +1,85 @@
-// Measures transactions and watches against their targets. docs/reference/performance.md describes the method.
+// Measures transactions, locks and watches against their targets. docs/reference/performance.md describes the method.
 //
-//   npm run bench:coordination -- [--seconds 3] [--warmup 8] [--rounds 3] [--no-guard]
+//   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup 4] [--rounds 3]
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { connect } from '../../packages/client/src/index.ts';
-import { Cluster } from '../../test/process/harness/cluster.ts';
-import { removeDirectories } from '../../test/process/harness/resources.ts';
+import { type Checkout, workingTree } from '../../test/compat/checkout.ts';
+import { installRelease } from '../../test/compat/releases.ts';
+import { removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
-import { measureLoad } from './coordination/flotilla.ts';
+import { withCluster } from './compare/flotilla.ts';
+import { type Found, measureLoad } from './coordination/flotilla.ts';
 import { printMeasurements, type Round, ratioRow } from './coordination/report.ts';
-import { coordination as suite } from './coordination/suites.ts';
+import { type Case, RELEASE, type Suite, suitesOf } from './coordination/suites.ts';
 import { startEtcd } from './etcd/cluster.ts';
 import { EtcdDriver } from './etcd/driver.ts';
 import { loadOf, type Timing } from './load.ts';
-import { positiveOption, printLine, progress, readOptions } from './program.ts';
+import { positiveOption, printLine, progress, readOptions, refuse } from './program.ts';
 import { printRatios, type RatioRow } from './ratios.ts';
 
-const options = readOptions('Measures transactions and watches, relative to plain puts and to etcd.', {
-  seconds: { fallback: '3', help: 'duration of each measurement, after a third as much warm-up' },
-  warmup: { fallback: '8', help: 'seconds of load after Flotilla has started' },
-  rounds: { fallback: '3', help: 'runs of each system' },
-  'no-guard': { fallback: false, help: 'skip the counts of bench:guard' },
-});
+const ROWS = [...Object.keys(suitesOf(1)), 'guard'];
 
+const options = readOptions(
+  `Measures transactions, locks and watches, relative to plain puts, etcd and ${RELEASE}.`,
+  {
+    rows: { fallback: ROWS.join(), help: 'the groups of rows to measure' },
+    seconds: { fallback: '2', help: 'duration of each measurement, after a third as much warm-up' },
+    warmup: { fallback: '4', help: 'seconds of load after Flotilla has started' },
+    rounds: { fallback: '3', help: 'runs of each system' },
+    watches: { fallback: '10000', help: 'prefix watches beside the puts; a tenth as many keys are watched' },
+  },
+);
+
+const rows = options.rows.split(',');
+const unknownRow = rows.find((row) => !ROWS.includes(row));
+if (unknownRow !== undefined) refuse(`--rows: "${unknownRow}" is unknown: use ${ROWS.join(', ')}`);
 const seconds = positiveOption(options, 'seconds');
 const warmupSeconds = positiveOption(options, 'warmup');
 const roundCount = Math.ceil(positiveOption(options, 'rounds'));
+const suites = Object.entries(suitesOf(Math.ceil(positiveOption(options, 'watches'))))
+  .filter(([name]) => rows.includes(name))
+  .map(([, suite]) => suite);
 /** Few callers produce many small commits, so the per-commit code is JIT-compiled too. */
 const WARMUP_LOADS = [loadOf('put', 16), loadOf('txn', 16, 10_000)];
+/** As `flotilla dev` starts it. */
+const LAYOUT = { stores: 3, shards: 64 };
+
+function casesOf(chosen: readonly Suite[]): Case[] {
+  return chosen.flatMap(({ cases }) => cases);
+}
 
 function timingOf(stretch = 1): Timing {
   return { seconds: seconds * stretch, warmupSeconds: seconds / 3 };
 }
 
-async function measureFlotilla(): Promise<Round['flotilla']> {
-  const cluster = await Cluster.start();
-  const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
-  const found: Round['flotilla'] = {};
-  try {
+async function measureFlotilla(
+  checkout: Checkout | undefined,
+  cases: readonly Case[],
+): Promise<Record<string, Found>> {
+  const found: Record<string, Found> = {};
+  if (checkout === undefined || cases.length === 0) return found;
+  await withCluster(checkout, temporaryDirectory(), LAYOUT, async (subject) => {
     for (const load of WARMUP_LOADS)
-      await measureLoad(db, load, { warmupSeconds: 0, seconds: warmupSeconds / WARMUP_LOADS.length });
-    for (const { name, run, stretch } of suite.cases) {
-      const timing = timingOf(stretch);
-      progress(`  flotilla: ${name}`);
-      found[name] = await (typeof run === 'function' ? run(db, timing) : measureLoad(db, run, timing));
+      await measureLoad(subject.db, load, { warmupSeconds: 0, seconds: warmupSeconds / WARMUP_LOADS.length });
+    for (const { name, run, stretch } of cases) {
+      progress(`  ${checkout.name}: ${name}`);
+      found[name] = await run(subject, timingOf(stretch));
     }
-  } finally {
-    await db.close();
-  }
-  await cluster.stop();
+  });
   return found;
 }
 
-async function measureEtcd(driver: EtcdDriver): Promise<Round['etcd']> {
+async function measureEtcd(
+  driver: EtcdDriver | undefined,
+  cases: readonly Case[],
+): Promise<Record<string, Found>> {
+  const found: Record<string, Found> = {};
+  if (driver === undefined) return found;
   const cluster = await startEtcd();
-  const found: Round['etcd'] = {};
-  for (const { name, run, stretch } of suite.cases) {
-    if (typeof run === 'function') continue;
+  for (const { name, etcd, stretch } of cases) {
+    if (etcd === undefined) continue;
     progress(`  etcd: ${name}`);
-    found[name] = await driver.measure(cluster, run, timingOf(stretch));
+    found[name] = await driver.measure(cluster, etcd, timingOf(stretch));
   }
   await cluster.stop();
   return found;
@@ -81,15 +102,25 @@ function guardRow(): RatioRow {
 }
 
 try {
-  const driver = await EtcdDriver.build();
+  const cases = casesOf(suites);
+  const releaseCases = cases.filter(({ onRelease }) => onRelease);
+  const driver = cases.some(({ etcd }) => etcd !== undefined) ? await EtcdDriver.build() : undefined;
+  const release = releaseCases.length > 0 ? installRelease(RELEASE) : undefined;
   const rounds: Round[] = [];
   while (rounds.length < roundCount) {
     progress(`round ${rounds.length + 1} of ${roundCount}`);
-    rounds.push({ flotilla: await measureFlotilla(), etcd: await measureEtcd(driver) });
+    rounds.push({
+      [RELEASE]: await measureFlotilla(release, releaseCases),
+      flotilla: {
+        ...(await measureFlotilla(workingTree, casesOf(suites.filter(({ isAlone }) => !isAlone)))),
+        ...(await measureFlotilla(workingTree, casesOf(suites.filter(({ isAlone }) => isAlone)))),
+      },
+      etcd: await measureEtcd(driver, cases),
+    });
   }
-  printMeasurements(suite, rounds);
-  const ratios = suite.ratios.map((ratio) => ratioRow(ratio, rounds));
-  if (!options['no-guard']) ratios.push(guardRow());
+  printMeasurements(cases, rounds);
+  const ratios = suites.flatMap((suite) => suite.ratios.map((ratio) => ratioRow(ratio, rounds)));
+  if (rows.includes('guard')) ratios.push(guardRow());
   printRatios(ratios);
   printLine(JSON.stringify({ bench: 'coordination', seconds, ratios, rounds }));
 } finally {

@@ -1,6 +1,7 @@
 import { median, printTable } from './program.ts';
 
-export type Target = { readonly least: number } | { readonly most: number };
+/** `none` is for a count, which must be 0 in every round. */
+export type Target = { readonly least: number } | { readonly most: number } | 'none';
 
 export interface RatioRow {
   readonly name: string;
@@ -11,8 +12,10 @@ export interface RatioRow {
 
 export const ratioTitles: readonly string[] = ['Median', 'Rounds', 'Target', 'Result'];
 
-function verdict(value: number, target: Target | undefined): string[] {
+function verdict(values: readonly number[], target: Target | undefined): string[] {
   if (target === undefined) return ['', ''];
+  if (target === 'none') return ['None', values.every((count) => count === 0) ? 'Met' : 'Not met'];
+  const value = median(values);
   // A ratio of 0 or infinity means that one side completed no operation.
   const isValid = value > 0 && Number.isFinite(value);
   const [text, isMet] =
@@ -25,7 +28,7 @@ function verdict(value: number, target: Target | undefined): string[] {
 /** Returns one cell for each of `ratioTitles`. */
 export function ratioCells({ values, target }: RatioRow): string[] {
   const rounds = values.map((value) => value.toFixed(2)).join(', ');
-  return [median(values).toFixed(2), rounds, ...verdict(median(values), target)];
+  return [median(values).toFixed(2), rounds, ...verdict(values, target)];
 }
 
 export function printRatios(ratios: readonly RatioRow[]): void {

@@ -1,13 +1,34 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { Operations } from '../../../packages/cli/src/bench/operations.ts';
 import { type RandomInt, seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import { needsPreload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
-import type { Db } from '../../../packages/client/src/index.ts';
+import type { Db, Watch } from '../../../packages/client/src/index.ts';
+import type { DevStore } from '../../../test/process/harness/cluster.ts';
 import { shardOfKey } from '../../../test/process/harness/shards.ts';
 import { closedLoop } from '../closed-loop.ts';
 import { targetOf } from '../db-target.ts';
 import type { Load, Measurement, Timing } from '../load.ts';
+import { memoryMiB } from '../vitals.ts';
 
 const COMMIT_KEYS = 1_000;
+const WATCH_OPENERS = 64;
+
+export interface Subject {
+  readonly db: Db;
+  readonly stores: readonly DevStore[];
+}
+
+/** A measurement, and the figures that only some cases have. */
+export interface Found extends Measurement {
+  /** Calls that ended with an unknown outcome. */
+  readonly unknown?: number;
+  readonly overtaken?: number;
+  /** Per watch: the time to open all of them, and the growth of a store's resident memory and of the client's objects. */
+  readonly openMs?: number;
+  readonly storeKiB?: number;
+  readonly clientKiB?: number;
+}
 
 export async function measureLoad(db: Db, load: Load, timing: Timing): Promise<Measurement> {
   const workload = workloads[load.workload];
@@ -43,18 +64,49 @@ export async function measureCommits(db: Db, groups: 1 | 2, timing: Timing): Pro
   });
 }
 
-/** Measures a load while other keys are watched. The feeds of those keys remain afterwards. */
+/** Measures a load while other keys or prefixes are watched, and what each watch costs. Their feeds remain afterwards. */
 export async function measureBesideWatches(
-  db: Db,
-  watches: number,
+  { db, stores }: Subject,
+  kind: 'key' | 'prefix',
+  count: number,
   load: Load,
   timing: Timing,
-): Promise<Measurement> {
-  const started = Array.from({ length: watches }, (_, at) => db.watch({ key: `idle-${at}` }));
+): Promise<Found> {
+  const storesMiB = (): number => stores.reduce((sum, store) => sum + memoryMiB(store), 0) / stores.length;
+  const before = { ms: performance.now(), storesMiB: storesMiB(), clientBytes: retainedBytes() };
+  const watches: Watch[] = [];
+  const failures: unknown[] = [];
+  const opener = async (): Promise<void> => {
+    while (watches.length < count) {
+      const name = `idle-${kind}-${watches.length}/`;
+      const watch = db.watch(kind === 'key' ? { key: name } : { prefix: name });
+      watches.push(watch);
+      await watch.ready;
+      // A watch polls only while it is read.
+      watch[Symbol.asyncIterator]()
+        .next()
+        .catch((error) => failures.push(error));
+    }
+  };
   try {
-    await Promise.all(started.map(({ ready }) => ready));
-    return await measureLoad(db, load, timing);
+    await Promise.all(Array.from({ length: WATCH_OPENERS }, opener));
+    const cost = {
+      openMs: (performance.now() - before.ms) / count,
+      storeKiB: (1024 * (storesMiB() - before.storesMiB)) / count,
+      clientKiB: (retainedBytes() - before.clientBytes) / 1024 / count,
+    };
+    const found = await measureLoad(db, load, timing);
+    if (failures.length > 0) throw failures[0];
+    return { ...found, ...cost };
   } finally {
-    await Promise.all(started.map(async (watch) => watch[Symbol.asyncIterator]().return?.()));
+    await Promise.all(watches.map(async (watch) => watch[Symbol.asyncIterator]().return?.()));
   }
+}
+
+/** The JavaScript objects and buffers of this process that are in use. */
+function retainedBytes(): number {
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
 }

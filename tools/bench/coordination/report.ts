@@ -2,24 +2,26 @@ import { formatCount } from '../../../packages/base/src/index.ts';
 import type { Measurement } from '../load.ts';
 import { median, printTable } from '../program.ts';
 import type { RatioRow } from '../ratios.ts';
-import type { Ratio, Suite } from './suites.ts';
+import type { Found } from './flotilla.ts';
+import { type Case, type Ratio, RELEASE, type System } from './suites.ts';
 
 /** The measurements of each system, by case name. */
-export type Round = Readonly<Record<'flotilla' | 'etcd', Record<string, Measurement>>>;
+export type Round = Readonly<Record<System, Record<string, Found>>>;
 
 /** Divides within each round, because machine speed varies between rounds. */
 export function ratioRow({ field, of, to, ...labels }: Ratio, rounds: readonly Round[]): RatioRow {
-  const values = rounds.map(({ flotilla, etcd }) => {
-    const value = (flotilla[of.name] as Measurement)[field];
+  const values = rounds.map((round) => {
+    const figure = (system: System, name: string): number => round[system][name]?.[field] ?? Number.NaN;
+    const value = figure('flotilla', of.name);
     if (to === undefined) return value;
-    return value / ((to === 'etcd' ? etcd[of.name] : flotilla[to.name]) as Measurement)[field];
+    return value / (typeof to === 'string' ? figure(to, of.name) : figure('flotilla', to.name));
   });
   return { ...labels, values };
 }
 
-export function printMeasurements({ cases }: Suite, rounds: readonly Round[]): void {
+export function printMeasurements(cases: readonly Case[], rounds: readonly Round[]): void {
   const rows = cases.flatMap(({ name }) =>
-    (['flotilla', 'etcd'] as const).flatMap((system) => {
+    (['flotilla', 'etcd', RELEASE] as const).flatMap((system) => {
       const found = rounds.flatMap((round) => round[system][name] ?? []);
       if (found.length === 0) return [];
       const of = (field: keyof Measurement): number => median(found.map((each) => each[field]));

@@ -20,6 +20,8 @@ async function outputOf(file: string, args: readonly string[], env = {}): Promis
   return running.out.join('\n');
 }
 
+export type EtcdLoad = Omit<Load, 'workload'> & { readonly workload: Load['workload'] | 'lock' };
+
 /** Runs main.go, which loads etcd through its Go client. */
 export class EtcdDriver {
   readonly #program: string;
@@ -44,7 +46,7 @@ export class EtcdDriver {
     await this.#run(cluster, load, { workload: 'fill' });
   }
 
-  async measure(cluster: EtcdCluster, load: Load, timing: Timing): Promise<Measurement> {
+  async measure(cluster: EtcdCluster, load: EtcdLoad, timing: Timing): Promise<Measurement> {
     const flags = {
       workload: load.workload,
       callers: load.callers,
@@ -54,7 +56,7 @@ export class EtcdDriver {
     return JSON.parse(await this.#run(cluster, load, flags));
   }
 
-  #run({ endpoints }: EtcdCluster, load: Load, more: Record<string, string | number>): Promise<string> {
+  #run({ endpoints }: EtcdCluster, load: EtcdLoad, more: Record<string, string | number>): Promise<string> {
     const flags = { endpoints: endpoints.join(), keys: load.keys, 'value-size': load.valueBytes, ...more };
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
     return outputOf(this.#program, args);

@@ -18,11 +18,12 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
 )
 
 var (
 	endpoints = flag.String("endpoints", "", "comma-separated client URLs of all members")
-	workload  = flag.String("workload", "put", "put, get, scan or txn; fill only writes the keys that get and scan read")
+	workload  = flag.String("workload", "put", "put, get, scan, txn or lock; fill only writes the keys that get and scan read")
 	callers   = flag.Int("callers", 128, "concurrent operations")
 	keys      = flag.Int("keys", 100000, "number of 16-byte keys")
 	valueSize = flag.Int("value-size", 128, "bytes per value")
@@ -156,8 +157,24 @@ func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
 			to := (from + 1 + random.Intn(*keys-1)) % *keys
 			return transfer(ctx, client, accountKey(from), accountKey(to))
 		}, nil
+	case "lock":
+		// Mutexes of one session do not exclude each other, so each caller takes its own. Sessions are not timed.
+		mutexes := make(chan *concurrency.Mutex, *callers)
+		for len(mutexes) < *callers {
+			session, err := concurrency.NewSession(client)
+			must(err)
+			mutexes <- concurrency.NewMutex(session, "bench-lock")
+		}
+		return func(ctx context.Context, _ *rand.Rand) error {
+			mutex := <-mutexes
+			defer func() { mutexes <- mutex }()
+			if err := mutex.Lock(ctx); err != nil {
+				return err
+			}
+			return mutex.Unlock(ctx)
+		}, nil
 	}
-	return nil, fmt.Errorf("-workload: %q is unknown: use fill, put, get, scan or txn", *workload)
+	return nil, fmt.Errorf("-workload: %q is unknown: use fill, put, get, scan, txn or lock", *workload)
 }
 
 // Counts the operations that complete during the measurement. Any error ends the program.
