@@ -5,6 +5,7 @@ import {
   consumeOrders,
   eachPage,
   logChanges,
+  logTransitions,
   move,
   openConfig,
   placeOrder,
@@ -141,5 +142,21 @@ test('a watch and a mirror both print a changed setting', async () => {
       ['put', 'config/mode', version],
       ['slow'],
     ]);
+  });
+});
+
+test('a watch with previous values prints both states of a job', async () => {
+  using cluster = testCluster({ seed: 6 });
+  using log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  const db = cluster.client();
+  const stop = new AbortController();
+  await cluster.run(async () => {
+    await db.put('jobs/1', 'queued');
+    const logging = logTransitions(db, stop.signal).catch((error) => error.code);
+    await cluster.advance(500);
+    await db.put('jobs/1', 'running');
+    await cluster.advance(100);
+    stop.abort();
+    expect([await logging, log.mock.calls]).toEqual(['FLOTILLA_ABORTED', [['jobs/1', 'queued', 'running']]]);
   });
 });

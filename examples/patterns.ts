@@ -88,6 +88,14 @@ export async function logChanges(db: Db, signal: AbortSignal): Promise<void> {
   }
 }
 
+/** Prints each change of a job with the state that it replaced, until `signal` aborts. */
+export async function logTransitions(db: Db, signal: AbortSignal): Promise<void> {
+  const text = new TextDecoder();
+  for await (const { key, previous, value } of db.watch({ prefix: 'jobs/', previous: true, signal })) {
+    console.log(key, text.decode(previous), text.decode(value));
+  }
+}
+
 /** Handles each change of an order at least once, across restarts of the program. */
 export async function consumeOrders(db: Db, handle: (event: WatchEvent) => Promise<void>): Promise<void> {
   const saved = await db.get('cursors/orders');

@@ -199,6 +199,7 @@ describe('mirror', () => {
 
   test('ages while it is disconnected, and reloads if it has missed too much', () =>
     withClient(async (db, cluster) => {
+      await db.admin.policy({ watchRetentionBytes: 8_192 });
       await db.putMany({ '{c}gone': '1', '{c}same': '2', '{c}changed': '3' });
       const reader = cluster.client();
       const cursor = await reader.watch({ prefix: '{c}' }).ready;
@@ -208,7 +209,7 @@ describe('mirror', () => {
       expect(mirror.age).toBeLessThan(10_200);
       cluster.partition(['c2']);
       await db.delete('{c}gone');
-      for (let at = 0; at < 8; at++) await db.put('{c}changed', new Uint8Array(1_048_576));
+      for (let at = 0; at < 8; at++) await db.put('{c}changed', new Uint8Array(2_000));
       await db.put('{c}changed', '4');
       await cluster.advance(20_000);
       expect(mirror.age).toBeGreaterThan(20_000);

@@ -1,7 +1,7 @@
 import { must, utf8Decode, utf8Encode } from '@flotilla/base';
 import { type StreamEvent, WatchStream } from '@flotilla/client/core';
 import { DataGroup } from '@flotilla/kv';
-import { FilterKind, limits, MoveStep, Op, Status } from '@flotilla/wire';
+import { entryFormats, FilterKind, limits, MoveStep, Op, Status } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { ClusterFixture } from './fixture/cluster.ts';
 import { afterStep } from './fixture/moves.ts';
@@ -11,8 +11,10 @@ vi.setConfig({ testTimeout: 60_000 });
 
 const ALL = ['s1', 's2', 's3'] as const;
 
-function twoGroups(): ClusterFixture {
-  const cluster = ClusterFixture.start({ count: 3, shardCount: 4 });
+function twoGroups(format: number = entryFormats.max): ClusterFixture {
+  const cluster = new ClusterFixture({ count: 3, shardCount: 4 });
+  for (const store of cluster.stores) store.formatMax = format;
+  cluster.bootstrap().until(() => cluster.config.stores.length === ALL.length);
   cluster.join([1, ...ALL], [2, ...ALL]);
   cluster.settled();
   return cluster;
@@ -166,16 +168,18 @@ test('an idle watch follows a move without waiting for its poll to time out', ()
   moveShard(cluster, 0);
   cluster.put(must(cluster.keys(0, 1)[0], 'a key'), 'v');
   expect(cluster.until(() => consumer.events.length === 1)).toBeLessThan(100);
-  expect(total(cluster, 'polls')).toBeLessThanOrEqual(2);
+  // A poll and a heartbeat in each group.
+  expect(total(cluster, 'polls')).toBeLessThanOrEqual(4);
 });
 
-test('a slow consumer holds no poll at the store, and later receives everything', () => {
+test('a slow consumer is sent no more than its buffer, and later receives everything', () => {
   const cluster = twoGroups();
   const consumer = new Consumer(cluster, '{a}');
   consumer.isPaused = true;
   for (let at = 0; at < 40; at++) cluster.put(`{a}${at}`, 'x'.repeat(100_000));
   cluster.run(20_000);
-  expect([total(cluster, 'polls'), total(cluster, 'eventsSent')]).toEqual([0, 11]);
+  // A poll that only keeps the feed in use, and its heartbeat.
+  expect([total(cluster, 'polls'), total(cluster, 'eventsSent')]).toEqual([2, 11]);
   consumer.isPaused = false;
   consumer.drain();
   cluster.run(100);
@@ -187,9 +191,10 @@ test('a slow consumer holds no poll at the store, and later receives everything'
 test('a consumer that falls behind the history takes its buffered events and then fails', () => {
   const cluster = twoGroups();
   const consumer = new Consumer(cluster, '{a}');
-  cluster.run(100);
+  cluster.policy({ watchRetentionBytes: 2.5 * limits.valueBytes });
+  cluster.run(1_100);
   consumer.isPaused = true;
-  for (let at = 0; at < 10; at++) cluster.put('{a}', 'x'.repeat(limits.valueBytes));
+  for (let at = 0; at < 4; at++) cluster.put('{a}', 'x'.repeat(limits.valueBytes));
   consumer.isPaused = false;
   consumer.drain();
   cluster.run(100);
@@ -212,7 +217,7 @@ test('groups quiesce between polls, however many watches started at different ti
       expect(cluster.time.monoMs() - stream.confirmedAtMs).toBeLessThan(10_200);
   }
   expect(quiesced).toBeGreaterThan(100);
-  expect(total(cluster, 'polls')).toBe(20);
+  expect(total(cluster, 'polls')).toBe(20 + 2);
   cluster.dismissClient();
   expect(consumers.map(({ stream }) => stream.failure?.code)).toEqual(Array(10).fill('closed'));
   cluster.run(10_100);
@@ -220,7 +225,8 @@ test('groups quiesce between polls, however many watches started at different ti
 });
 
 test('a running watch renews its feed, and the cursor of an ended one expires', () => {
-  const cluster = twoGroups();
+  // Format 2 has the shorter interval, which takes less time to simulate.
+  const cluster = twoGroups(2);
   const [running, ended] = [new Consumer(cluster, '{a}1'), new Consumer(cluster, '{a}2')];
   ended.stream.giveUp('aborted', 'stopped');
   // Log time advances by an hour, in two steps with a renewal between them.

@@ -181,10 +181,12 @@ export class Admin {
   async policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
     checkOptions('admin.policy', change, policyRules);
     const { auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance } = change;
+    const { watchRetentionMs, watchRetentionBytes, watchFeeds } = change;
+    const settings = { auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance };
     const requestId = this.#core.requestId();
     return this.#call(
       'policy',
-      { requestId, auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance },
+      { requestId, ...settings, watchRetentionMs, watchRetentionBytes, watchFeeds },
       options,
     );
   }

@@ -27,6 +27,7 @@ export type {
   StoreUpgradeStatus,
   UpgradeStatus,
 } from '@flotilla/wire';
+export { type WatchPolicy, watchPolicyOf } from '@flotilla/wire';
 export {
   Admin,
   type ClusterStatus,

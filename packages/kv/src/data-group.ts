@@ -115,7 +115,7 @@ export class DataGroup {
     const records = new RecordTable(store, writer);
     const sessions = new SessionTable(store, hasher, writer, options.rowCacheBytes ?? ROW_CACHE_BYTES);
     const items = new SystemItems(store, hasher, writer);
-    const watches = new WatchTable(items);
+    const watches = new WatchTable(items, group, shards);
     const locks = new LockTable(shards, items);
     const transactions = new TransactionTable(items);
     const backups = new BackupTable(
@@ -155,7 +155,7 @@ export class DataGroup {
 
     this.transactions = transactions;
     this.reservations = new ReservationGate(shards, transactions);
-    this.polls = new PollReader(lookup, shards);
+    this.polls = new PollReader(lookup, shards, watches);
     this.locks = locks;
     this.backups = backups;
     this.prefetcher = new Prefetcher(store, lookup);
@@ -189,6 +189,7 @@ export class DataGroup {
   load(): void {
     this.#sessions.clear();
     this.transactions.clear();
+    this.#watches.clear();
     this.#group.load();
     this.#shards.load(this.#store, this.#group.format);
     for (const shard of this.#shards.known) {

@@ -4,6 +4,7 @@ import {
   beginEntry,
   EntryBody,
   emptyCommand,
+  features,
   type MoveEntry,
   MoveStep,
   NO_SESSION,
@@ -13,12 +14,14 @@ import {
   type SplitEntry,
   stampEntry,
   type TimeShare,
+  type WatchPolicy,
   writeBackupRequest,
   writeBatchHead,
   writeCommand,
   writeMoveEntry,
   writeSplitEntry,
   writeTimeBody,
+  writeWatchPolicy,
 } from '@flotilla/wire';
 
 /** Encoders of the entries that stores propose themselves. */
@@ -65,6 +68,14 @@ export function splitEntry(step: SplitEntry): Uint8Array {
   const out = new Writer(32);
   beginEntry(out, EntryBody.split, 0, 2);
   writeSplitEntry(out, step);
+  return out.finish();
+}
+
+/** Encodes a log entry that sets a group's limits on watches. */
+export function watchPolicyEntry(policy: WatchPolicy): Uint8Array {
+  const out = new Writer(48);
+  beginEntry(out, EntryBody.watchPolicy, 0, features.watchPolicy);
+  writeWatchPolicy(out, policy);
   return out.finish();
 }
 

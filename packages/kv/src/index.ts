@@ -4,7 +4,15 @@ export { prepareBatch } from './commands/prepare.ts';
 export type { ReadContext } from './commands/shard-reads.ts';
 export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
-export { backupEntry, moveEntry, recoveryEntry, splitEntry, timeEntry, upgradeEntry } from './entries.ts';
+export {
+  backupEntry,
+  moveEntry,
+  recoveryEntry,
+  splitEntry,
+  timeEntry,
+  upgradeEntry,
+  watchPolicyEntry,
+} from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
 export { waiterName } from './locks/shard-queues.ts';
 export type { StoredRecord } from './offline/offline-shards.ts';
@@ -24,4 +32,5 @@ export type { StoredShard } from './shards/stored-shards.ts';
 export { storedShards } from './shards/stored-shards.ts';
 export type { TransactionCounts } from './transactions/applier.ts';
 export type { Decision, Intent } from './transactions/shard-transactions.ts';
-export { feedName } from './watch/feed.ts';
+export { feedName } from './watch/filter-pool.ts';
+export type { FullFeeds } from './watch/shard-feeds.ts';

@@ -80,6 +80,7 @@ export * from './data/reads.ts';
 export * from './data/requests.ts';
 export * from './data/results.ts';
 export * from './data/watch.ts';
+export * from './data/watch-policy.ts';
 export * from './deprecated.ts';
 export * from './entries/entry.ts';
 export * from './entries/entry-parts.ts';

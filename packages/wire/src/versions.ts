@@ -48,6 +48,8 @@ export const features = {
   largeTransactions: 3,
   /** Every store answers `keyTurn` frames. Apply does not depend on it. */
   turns: 3,
+  /** Feeds and histories per user, the watch policy, previous values and standing polls. */
+  watchPolicy: 3,
 } as const;
 export type Feature = keyof typeof features;
 

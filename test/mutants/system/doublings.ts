@@ -3,7 +3,7 @@ import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts'
 
 const controller = changeOf('controller/commands/doubling.ts');
 const split = changeOf('kv/split/split.ts');
-const stream = changeOf('client/core/watch/watch-stream.ts');
+const sharedPoller = changeOf('client/core/watch/shared-poller.ts');
 
 /** Three stores and two groups, without faults. */
 const doubling: World = {
@@ -36,10 +36,7 @@ const rows: readonly Row[] = [
     'a watch continues in both halves from its position in the parent',
     ['watch'],
     { ...doubling, workload: 'watch' },
-    stream(
-      'onSplit({ shard, depth, revision }: WatchPosition): readonly WatchPosition[] {',
-      'onSplit({ shard, depth, revision }: WatchPosition): readonly WatchPosition[] { revision++;',
-    ),
+    sharedPoller('revision: position.revision }', 'revision: position.revision + 1 }'),
   ],
 ];
 

@@ -3,6 +3,9 @@ import { type Row, type Sabotage, type Script, sabotagesOf, type World } from '.
 
 const dataGroup = changeOf('kv/data-group.ts');
 const feeds = changeOf('kv/watch/shard-feeds.ts');
+const shared = changeOf('client/core/watch/shared-poller.ts');
+const eviction = changeOf('store/watch/feed-eviction.ts');
+const retention = changeOf('kv/watch/retention.ts');
 const poller = changeOf('client/core/watch/poller.ts');
 const pollReader = changeOf('kv/watch/poll-reader.ts');
 const stream = changeOf('client/core/watch/watch-stream.ts');
@@ -15,6 +18,8 @@ const moving: World = { ...watch, stores: 3, groups: 3, movesMs: 100 };
 
 const stateMachine: Script = { test: 'packages/kv/src/watch/watch.test.ts' };
 const cluster: Script = { test: 'test/store/watch-confirmation.test.ts' };
+const policy: Script = { test: 'packages/kv/src/watch/policy.test.ts' };
+const scale: Script = { test: 'test/store/watch-scale.test.ts' };
 const cursors: Script = { test: 'packages/client/src/core/watch/cursor.test.ts' };
 
 const rows: readonly Row[] = [
@@ -30,21 +35,21 @@ const rows: readonly Row[] = [
     'every removal of a watched record emits an event',
     ['watch'],
     watch,
-    writer('if (matching !== undefined) shard.feeds?.emit(matching, now, 0, item.name, EMPTY_BYTES);', ''),
+    writer('if (matching !== undefined) this.#emitDeletion(shard, matching, item, now);', ''),
   ],
   [
     'watch-misses-an-overwritten-expiry',
     'overwriting an expired record emits its deletion first',
     ['watch'],
     watch,
-    writer('if (isExpired) feeds?.emit(matching, now, 0, name, EMPTY_BYTES);', ''),
+    writer('if (isExpired) this.#emitDeletion(shard, matching, item, now);', ''),
   ],
   [
     'watch-events-share-a-revision',
     'each event takes its own revision, also within a range delete',
     ['watch'],
     watch,
-    feeds('if (this.#shard.revision() === this.history.lastRevision) this.#shard.advanceRevision();', ''),
+    feeds('if (this.#shard.revision() === this.#lastRevision) this.#shard.advanceRevision();', ''),
   ],
   [
     'watch-feeds-lost-in-a-move',
@@ -62,7 +67,7 @@ const rows: readonly Row[] = [
     ['an isolated leader'],
     cluster,
     changeOf('store/watch/poll-service.ts')(
-      'this.#options.host.read(open.replica, new PollRead(this, open, this.#options.now()));',
+      'this.#options.host.read(group.replica, new PollRead(this, open, this.#options.now()));',
       'const read = new PollRead(this, open, this.#options.now());\n    read.evaluate();\n    read.deliver();\n    this.#options.flush();',
     ),
   ],
@@ -134,10 +139,94 @@ const rows: readonly Row[] = [
     'a renewal extends the life of a feed',
     ['after its renewal'],
     stateMachine,
-    table(
-      '    feeds.renew(feed, now);\n    if (out !== undefined) writeOk(out, feed.floor);',
-      '    if (out !== undefined) writeOk(out, feed.floor);',
+    table('feeds.renew(feeds.get(filter, owner) ?? oldest, now);', ''),
+  ],
+  [
+    'watch-previous-is-the-new-value',
+    'the previous value is read before the record is replaced',
+    ['watch'],
+    watch,
+    writer(
+      'recordValue(stored), previous);',
+      'recordValue(stored), previous && this.#previous(matching, item));',
     ),
+  ],
+  [
+    'watch-previous-of-an-expired-record',
+    'a put that overwrites an expired record has no previous value',
+    ['watch'],
+    watch,
+    writer('matching !== undefined && createVersion !== 0', 'matching !== undefined'),
+  ],
+  [
+    'watch-shared-poll-repeats-events',
+    'a watch that joins a shared poller skips the events that it already has',
+    ['watch'],
+    watch,
+    shared('start?.get(position.shard) ?? 0;\n      consumer', '0;\n      consumer'),
+  ],
+  [
+    'watch-shared-poll-skips-events',
+    'a shared poller starts at the lowest position of its watches',
+    ['watch'],
+    watch,
+    shared('position.revision <= (lowest', 'position.revision >= (lowest'),
+  ],
+  [
+    'watch-retention-hides-a-gap',
+    'trimming a history to the policy expires the cursors that lose an event',
+    ['watch', 'liveness'],
+    moving,
+    feeds('feed.floor = event.revision;', ''),
+  ],
+  [
+    'watch-retention-expires-other-keys',
+    'removing an event expires no cursor of other keys',
+    ['watch'],
+    watch,
+    feeds('this.matching(event.key) ?? []', 'this.#feeds()'),
+  ],
+  [
+    'watch-policy-not-replicated',
+    'a leader proposes the watch policy of the config',
+    ['liveness'],
+    watch,
+    changeOf('store/watch/policy-driver.ts')('policy === undefined ||', 'true ||'),
+  ],
+  [
+    'watch-evicts-a-live-feed',
+    'a feed with a poll is never evicted',
+    ['watch'],
+    watch,
+    eviction('group.isUnused(feed.filter.name, nowMs)', 'true'),
+  ],
+  [
+    'watch-keeps-unused-feeds',
+    'an unused feed gives way to a new watch',
+    ['liveness'],
+    watch,
+    feeds('return feeds.get(victim);', 'return undefined;'),
+  ],
+  [
+    'watch-quiet-feed-skips-events-after-a-move',
+    'a feed stores a bound on the revisions of its events',
+    ['watch'],
+    moving,
+    feeds('context.unsaved.set(feed, this);', ''),
+  ],
+  [
+    'watch-trims-the-smallest-user',
+    'the user with the most history loses events first',
+    ['only the user with the most'],
+    policy,
+    retention('other.bytes - one.bytes', 'one.bytes - other.bytes'),
+  ],
+  [
+    'watch-heartbeat-failure-ignored',
+    'standing polls fail with their heartbeat',
+    ['if the store stops answering'],
+    scale,
+    changeOf('client/core/watch/heartbeats.ts')('for (const poll of [...polls.keys()]) poll.fail();', ''),
   ],
 ];
 

@@ -6,6 +6,7 @@ import { CommandFailure } from '../failure.ts';
 import { followMoves, printMoves } from '../moves/follow.ts';
 import { gidOf, moveOf, numberOf, switchOf } from './arguments.ts';
 import { planOption, printChange } from './change.ts';
+import { addWatchOptions, watchPolicyLines, watchSettingsOf } from './watch-policy.ts';
 
 /** Commands for moving shards between groups. */
 
@@ -107,8 +108,10 @@ function policyOf({
   movesPerStore,
   autoCompact,
   replaceAfter,
+  ...others
 }: Options): Partial<ClusterPolicy> {
   return {
+    ...watchSettingsOf(others),
     ...(auto === undefined ? {} : { auto: switchOf('--auto', String(auto)) }),
     ...(moveRate === undefined ? {} : { moveBytesPerSecond: rateOf(String(moveRate)) }),
     ...(movesPerStore === undefined ? {} : { movesPerStore: movesPerStoreOf(String(movesPerStore)) }),
@@ -119,7 +122,7 @@ function policyOf({
 
 const policy: CommandSpec = {
   usage: 'policy',
-  summary: 'show or set the policy for rebalancing, shard moves, compaction and self-repair',
+  summary: 'show or set the policy for rebalancing, shard moves, compaction, self-repair and watches',
   examples: ['policy', 'policy --auto on --move-rate 16MB --moves-per-store 2'],
   options: (command: Command) => {
     command
@@ -128,6 +131,7 @@ const policy: CommandSpec = {
       .option('--moves-per-store <n>', 'maximum concurrent moves to each store')
       .option('--auto-compact <switch>', 'automatic compaction of idle stores: on or off')
       .option('--replace-after <time>', 'rebuild the replicas of a store that is down for this long, or off');
+    addWatchOptions(command);
   },
   async run(context, _args, options) {
     const { output } = context;
@@ -137,7 +141,8 @@ const policy: CommandSpec = {
       await printChange(context, await database.admin.policy(change), false);
       return;
     }
-    const { policy: now } = await database.admin.config();
+    const config = await database.admin.config();
+    const now = config.policy;
     if (output.json) {
       await output.value(now);
       return;
@@ -148,6 +153,7 @@ const policy: CommandSpec = {
     await output.line(`moves-per-store ${now.movesPerStore}`);
     await output.line(`auto-compact ${now.autoCompact === true ? 'on' : 'off'}`);
     await output.line(`replace-after ${now.replaceAfterMs ? durationText(now.replaceAfterMs) : 'off'}`);
+    for (const line of watchPolicyLines(config)) await output.line(line);
   },
 };
 

@@ -6,12 +6,13 @@ import { jsonField, printable } from '../text/bytes.ts';
 import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
 
 function printEvent(output: Output, event: WatchEvent, hex: boolean): Promise<void> {
-  const { type, keyBytes, value, version } = event;
+  const { type, keyBytes, value, previous, version } = event;
   if (output.json) {
     const fields = { ...jsonField('key', keyBytes, hex), ...(value && jsonField('value', value, hex)) };
-    return output.value({ type, ...fields, version, cursor: event.cursor });
+    const former = previous && jsonField('previous', previous, hex);
+    return output.value({ type, ...fields, ...former, version, cursor: event.cursor });
   }
-  const fields = value === undefined ? [keyBytes] : [keyBytes, value];
+  const fields = [keyBytes, value, previous].filter((bytes) => bytes !== undefined);
   return output.line([type, ...fields.map((bytes) => printable(bytes, hex))].join('\t'));
 }
 
@@ -23,6 +24,7 @@ export const watchCommand: CommandSpec = {
     hexOption(command);
     command
       .option('--key', 'watch exactly this key')
+      .option('--previous', 'also print the value that each change replaced or deleted')
       .option('--cursor <cursor>', 'resume after a cursor; --json prints one with each line')
       .option('--limit <n>', 'exit after this many changes');
   },
@@ -38,7 +40,7 @@ export const watchCommand: CommandSpec = {
     const database = await context.database();
     await untilSignal(async (signal) => {
       try {
-        const watch = database.watch({ ...filter, cursor, signal });
+        const watch = database.watch({ ...filter, cursor, previous: options.previous === true, signal });
         const start = await watch.ready;
         if (output.json) await output.value({ type: 'ready', cursor: start });
         else output.note('watching for changes');

@@ -57,7 +57,7 @@ export function bytesOfArgument(text: string, what: string, hex: boolean): Uint8
 
 /** `{"key": …}` or `{"keyHex": …}`. */
 export function jsonField(
-  name: 'key' | 'value',
+  name: 'key' | 'value' | 'previous',
   bytes: Uint8Array,
   forceHex = false,
 ): Record<string, string> {

@@ -4,7 +4,7 @@ import { watch } from '../watch/watch.ts';
 /** The time between polls doubles from the first to the last. Each is shortened at random by up to half. */
 const POLL_FIRST_MS = 16;
 const POLL_LAST_MS = 1_024;
-/** A watch occupies one of its shard's feeds for minutes, so short waits do without one. */
+/** A watch costs a write and leaves a feed in its shard, so short waits do without one. */
 const WATCH_FROM_MS = 512;
 
 type Interest = 'delete' | 'any';

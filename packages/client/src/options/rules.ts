@@ -127,7 +127,8 @@ export const leaseRules: OptionRules = {
 const prefixAdvice = { 'select keys with "prefix"': 'from to start end range keys match pattern filter' };
 
 export const watchRules: OptionRules = {
-  names: ['prefix', 'key', 'cursor', 'signal'],
+  names: ['prefix', 'key', 'cursor', 'previous', 'signal'],
+  booleans: ['previous'],
   essential: ['prefix', 'key', 'cursor'],
   harmful: adviceByName({
     ...prefixAdvice,
@@ -204,6 +205,9 @@ const policy = [
   'autoCompact',
   'replaceAfterMs',
   'maintenance',
+  'watchRetentionMs',
+  'watchRetentionBytes',
+  'watchFeeds',
 ];
 
 export const policyRules: OptionRules = {

@@ -13,6 +13,8 @@ import { type Bytes, textOf } from '../values.ts';
 export type WatchOptions = ({ readonly prefix: Bytes } | { readonly key: Bytes }) & {
   /** Resumes after this cursor, which must come from a watch of the same key or prefix. */
   readonly cursor?: string | undefined;
+  /** Each event also has the value that it replaced or deleted. A cursor resumes only a watch with the same setting. */
+  readonly previous?: boolean | undefined;
   /** Ends the watch with an `AbortedError`. */
   readonly signal?: AbortSignal;
 };
@@ -25,6 +27,8 @@ export type WatchEvent = {
   readonly keyBytes: Uint8Array;
   /** For a put, the version of the record. Increases with each change of the key. */
   readonly version: number;
+  /** With the option `previous`, the value before the change. Absent if the change created the key. */
+  readonly previous?: Uint8Array;
   /** Resumes the watch after this event. It is computed when it is read. */
   readonly cursor: string;
 } & (
@@ -58,17 +62,21 @@ export function takeVisible(stream: WatchStream, keys: KeySpace): StreamEvent | 
   for (let event = stream.take(); event !== undefined; event = stream.take()) {
     const key = keys.visible(event.key);
     // A key that equals the namespace is not part of it.
-    if (key.length > 0) return { ...event, key: key.slice(), value: copyOutOfFrame(event.value) };
+    if (key.length === 0) continue;
+    const { revision, createVersion, shard, cursor } = event;
+    const [value, previous] = [copyOutOfFrame(event.value), event.previous && copyOutOfFrame(event.previous)];
+    return { revision, createVersion, key: key.slice(), value, previous, shard, cursor };
   }
   return undefined;
 }
 
-function eventOf({ key, value, revision, createVersion, cursor }: StreamEvent): WatchEvent {
+function eventOf({ key, value, previous, revision, createVersion, cursor }: StreamEvent): WatchEvent {
   return {
     ...(createVersion === 0 ? { type: 'delete', value: undefined } : { type: 'put', value }),
     key: textOf(key),
     keyBytes: key,
     version: revision,
+    ...(previous === undefined ? {} : { previous }),
     get cursor() {
       return cursor();
     },
@@ -134,5 +142,6 @@ export function watch(scope: Scope, options: WatchOptions): Watch {
   if (options.cursor !== undefined && typeof options.cursor !== 'string') {
     throw new InvalidArgumentError(`a cursor must be a string from a watch, not ${typeName(options.cursor)}`);
   }
-  return new Watcher(scope, filterOf(scope.keys, options), options);
+  const filter = { ...filterOf(scope.keys, options), previous: options.previous === true };
+  return new Watcher(scope, filter, options);
 }

@@ -31,22 +31,45 @@ const readSettings = field.all({
   movesPerStore: field.optional(field.range(1, limits.movesPerStoreMax)),
 });
 
+const watchSettings = ['watchRetentionMs', 'watchRetentionBytes', 'watchFeeds'] as const;
+
+const watchRanges = {
+  watchRetentionMs: { what: 'the retention time of watches, in ms,', min: 1_000, max: 30 * 86_400_000 },
+  watchRetentionBytes: { what: 'the history of watches, in bytes per group,', min: 4_096, max: 2 ** 40 },
+  watchFeeds: { what: 'the limit on the feeds of watches', min: 1, max: 262_144 },
+} as const;
+
+const readWatchSettings = field.all({
+  watchRetentionMs: field.optional(field.count),
+  watchRetentionBytes: field.optional(field.count),
+  watchFeeds: field.optional(field.count),
+});
+
 /** Omits the settings that the command does not set, so that they do not replace the current ones. */
-function readExtensions(value: ControlValue): PolicyExtensions {
+function readExtensions(value: ControlValue, format: number): PolicyExtensions {
+  const from = field.object(value, 'extensions');
   const settings = field.all({
     autoCompact: field.optional(field.flag),
     replaceAfterMs: field.optional(field.count),
     maintenance: field.optional(field.flag),
-  })(field.object(value, 'extensions'));
-  return Object.fromEntries(Object.entries(settings).filter(([, setting]) => setting !== undefined));
+  })(from);
+  const all = { ...settings, ...(supports(format, 'watchPolicy') ? readWatchSettings(from) : {}) };
+  return Object.fromEntries(Object.entries(all).filter(([, setting]) => setting !== undefined));
+}
+
+function formatOf(extensions: PolicyExtensions): number {
+  const setsWatches = watchSettings.some((name) => extensions[name] !== undefined);
+  return setsWatches ? features.watchPolicy : features.policyExtensions;
 }
 
 export const policyCommands: CommandSpecs<PolicyCommand> = {
   policy: {
-    entryFormat: ({ extensions }) => (extensions === undefined ? undefined : features.policyExtensions),
+    entryFormat: ({ extensions }) => (extensions === undefined ? undefined : formatOf(extensions)),
     read: (from, format) => ({
       ...readSettings(from),
-      ...(supports(format, 'policyExtensions') ? { extensions: readExtensions(from.extensions) } : {}),
+      ...(supports(format, 'policyExtensions')
+        ? { extensions: readExtensions(from.extensions, format) }
+        : {}),
     }),
     decide: ({ config }, command) => setPolicy(config, command),
   },
@@ -61,6 +84,12 @@ function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
       'bad-request',
       `self-repair cannot start after ${replaceAfterMs} ms: allow at least ${least}`,
     );
+  }
+  for (const name of watchSettings) {
+    const { what, min, max } = watchRanges[name];
+    const value = command.extensions?.[name] ?? min;
+    if (value < min || value > max)
+      return refused('bad-request', `${what} cannot be ${value}: use ${min} to ${max}`);
   }
   const now = config.policy;
   const policy: ClusterPolicy = {
@@ -83,12 +112,18 @@ function policyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy):
 
 /** Names only the settings that the command sets. */
 function extensionsText({ extensions = {} }: PolicyCommand): string {
-  const { autoCompact, replaceAfterMs, maintenance } = extensions;
+  const { autoCompact, replaceAfterMs, maintenance, watchRetentionMs, watchRetentionBytes, watchFeeds } =
+    extensions;
   let text = '';
   if (autoCompact !== undefined) text += `; automatic compaction ${autoCompact ? 'on' : 'off'}`;
   if (replaceAfterMs !== undefined)
     text += `; self-repair ${replaceAfterMs === 0 ? 'off' : `after ${formatMs(replaceAfterMs)}`}`;
   if (maintenance !== undefined) text += `; maintenance mode ${maintenance ? 'on' : 'off'}`;
+  if (watchRetentionMs !== undefined) text += `; watch events kept for ${formatMs(watchRetentionMs)}`;
+  if (watchRetentionBytes !== undefined)
+    text += `; up to ${watchRetentionBytes} bytes of watch events per group`;
+  if (watchFeeds !== undefined)
+    text += `; up to ${watchFeeds} watched keys and as many prefixes per user and shard`;
   return text;
 }
 

@@ -112,7 +112,7 @@ export class BatchApplier {
     }
     // Small commands can be expensive (appends to large values), and an entry blocks the event loop until it
     // is applied.
-    if (this.#executor.work >= limits.entryWorkBytes) {
+    if (this.#executor.work + this.#watches.extraWork >= limits.entryWorkBytes) {
       if (out !== undefined) writeWait(out, Status.notReady, 0);
       return;
     }

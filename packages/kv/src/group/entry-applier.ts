@@ -11,6 +11,7 @@ import {
   readMoveEntry,
   readSplitEntry,
   readTimeBody,
+  readWatchPolicy,
   writeMoveOutcome,
   writeRefused,
 } from '@flotilla/wire';
@@ -85,13 +86,17 @@ export class EntryApplier {
       case EntryBody.split:
         this.#applySplit(index, entry, head);
         break;
+      case EntryBody.watchPolicy:
+        group.watchPolicy =
+          tryDecode(() => readWatchPolicy(new Reader(entry, head.bodyAt))) ?? group.watchPolicy;
+        break;
       case EntryBody.upgrade:
         group.format = Math.max(group.format, format);
         break;
       default:
         unreachable(kind);
     }
-    watches.endEntry();
+    watches.endEntry(kind === EntryBody.time);
     sessions.endEntry();
   }
 

@@ -1,23 +1,32 @@
-import { NewerFormatError } from '@flotilla/base';
+import { NewerFormatError, Reader, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { ENTRY_FORMAT, isSupportedFormat } from '@flotilla/wire';
-import { getU53, setU53 } from '../records/fields.ts';
+import {
+  ENTRY_FORMAT,
+  isSupportedFormat,
+  readWatchPolicy,
+  type WatchPolicy,
+  writeWatchPolicy,
+} from '@flotilla/wire';
+import { getU53 } from '../records/fields.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 
 const RECORD_BYTES = 9;
 
-/** The state of a group that belongs to no shard. Stored: format u8 · log time u53. */
+/** The state of a group that belongs to no shard. Stored: format u8 · log time u53 · [watch policy]. */
 export class GroupRecord {
   /** The format whose rules apply follows. Never decreases. */
   format: number = ENTRY_FORMAT;
   /** The highest timestamp of an applied entry. */
   time = 0;
+  /** Undefined until an entry sets it. */
+  watchPolicy: WatchPolicy | undefined;
   readonly #gid: number;
   readonly #store: StateStore;
   readonly #key: Uint8Array;
   #storedFormat: number = ENTRY_FORMAT;
   #storedTime = 0;
+  #storedPolicy: WatchPolicy | undefined;
 
   constructor(gid: number, store: StateStore, keys: KeySpace) {
     this.#gid = gid;
@@ -45,16 +54,23 @@ export class GroupRecord {
     }
     this.format = format;
     this.time = stored === undefined ? 0 : getU53(stored, 1);
+    const hasPolicy = stored !== undefined && stored.length > RECORD_BYTES;
+    this.watchPolicy = hasPolicy ? readWatchPolicy(new Reader(stored, RECORD_BYTES)) : undefined;
+    this.#storedPolicy = this.watchPolicy;
     this.#storedFormat = this.format;
     this.#storedTime = this.time;
   }
 
   flush(): void {
-    if (this.#storedTime === this.time && this.#storedFormat === this.format) return;
-    const stored = new Uint8Array(RECORD_BYTES);
-    stored[0] = this.format;
-    setU53(stored, 1, this.time);
-    this.#store.put(this.#key, stored);
+    const { format, time, watchPolicy } = this;
+    if (this.#storedTime === time && this.#storedFormat === format && this.#storedPolicy === watchPolicy)
+      return;
+    const out = new Writer(48);
+    out.u8(format);
+    out.u53(time);
+    if (watchPolicy !== undefined) writeWatchPolicy(out, watchPolicy);
+    this.#store.put(this.#key, out.finish());
+    this.#storedPolicy = watchPolicy;
     this.#storedFormat = this.format;
     this.#storedTime = this.time;
   }

@@ -7,6 +7,7 @@ import { encodeRecord, recordExpiresAt, recordValue, recordValueBytes } from '..
 import type { Shard } from '../shards/shard.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import type { Split } from '../split/split.ts';
+import type { Feed } from '../watch/feed.ts';
 import { addStoredHash } from './item-codec.ts';
 import { ItemHandle } from './item-handle.ts';
 
@@ -70,22 +71,36 @@ export class ItemWriter {
     const matching = feeds?.matching(name);
     if (matching !== undefined) {
       const isExpired = item.exists && createVersion === 0;
-      if (isExpired) feeds?.emit(matching, now, 0, name, EMPTY_BYTES);
-      feeds?.takeRevision();
+      if (isExpired) this.#emitDeletion(shard, matching, item, now);
+      feeds?.takeRevision(matching);
     }
     const created = createVersion === 0 ? shard.revision : createVersion;
     const stored = encodeRecord(this.#hasher, name, shard.revision, created, expiresAt, head, tail);
+    // `head` may be borrowed from the store, so this read must follow the encoding.
+    const previous =
+      matching !== undefined && createVersion !== 0 ? this.#previous(matching, item) : undefined;
     this.replace(shard, item, stored);
-    if (matching !== undefined) feeds?.emit(matching, now, created, name, recordValue(stored));
+    if (matching !== undefined) feeds?.emit(matching, now, created, name, recordValue(stored), previous);
   }
 
   /** Removes a record, if it is stored. If it is a lock, this wakes its first waiter. */
   removeRecord(shard: Shard, item: ItemHandle, now: number): void {
     if (!item.exists) return;
     const matching = shard.feeds?.matching(item.name);
-    if (matching !== undefined) shard.feeds?.emit(matching, now, 0, item.name, EMPTY_BYTES);
+    if (matching !== undefined) this.#emitDeletion(shard, matching, item, now);
     shard.queues?.noteRemoved(item.name);
     this.replace(shard, item, undefined);
+  }
+
+  #emitDeletion({ feeds }: Shard, matching: readonly Feed[], item: ItemHandle, now: number): void {
+    feeds?.takeRevision(matching);
+    feeds?.emit(matching, now, 0, item.name, EMPTY_BYTES, this.#previous(matching, item));
+  }
+
+  /** Returns a copy of the stored value, if a feed asks for it. */
+  #previous(matching: readonly Feed[], item: ItemHandle): Uint8Array | undefined {
+    const stored = matching.some(({ filter }) => filter.previous) ? this.#store.get(item.key) : undefined;
+    return stored && new Uint8Array(recordValue(stored));
   }
 
   /**

@@ -1,14 +1,18 @@
-import { assert, EMPTY_BYTES, Scratch } from '@flotilla/base';
+import { assert, EMPTY_BYTES, must, prefixEnd, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { ItemKind, limits } from '@flotilla/wire';
 import { ItemHandle } from '../items/item-handle.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
-import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import { keyUnder } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 import { encodeSystemItem, payloadOf, type SystemItemType, systemItemName } from './system-format.ts';
 
 export function systemItemKey({ systemHead }: Shard, type: SystemItemType, id: Uint8Array): Uint8Array {
   return keyUnder(systemHead, systemItemName(type, id));
+}
+
+function endOf(prefix: Uint8Array): Uint8Array {
+  return must(prefixEnd(prefix), 'a key after the items of a type');
 }
 
 /** Reads and writes system items. Changes happen at the shard's current revision, so the caller takes a new one first. */
@@ -30,33 +34,47 @@ export class SystemItems {
     return stored && payloadOf(stored);
   }
 
-  /** Visits the items of a type in ID order, until `visit` returns false. It must not call the store. */
+  /** Visits the items of a type whose IDs start with `idPrefix`, in order, until `visit` returns false. It must not call the store. */
   scan(
     shard: Shard,
     type: SystemItemType,
     fromId: Uint8Array,
     visit: (id: Uint8Array, payload: Uint8Array) => boolean,
+    idPrefix: Uint8Array = EMPTY_BYTES,
   ): void {
     const head = systemItemKey(shard, type, EMPTY_BYTES);
-    this.#store.scan(keyUnder(head, fromId), kindPrefixEnd(head), (key, stored) =>
+    this.#store.scan(keyUnder(head, fromId), endOf(keyUnder(head, idPrefix)), (key, stored) =>
       visit(key.subarray(head.length), payloadOf(stored)),
     );
   }
 
-  /** Visits the item of a type with the highest ID, if there is one. `visit` must not call the store. */
-  last(shard: Shard, type: SystemItemType, visit: (id: Uint8Array, payload: Uint8Array) => void): void {
+  /** Visits the last item of a type whose ID starts with `idPrefix`, if there is one. `visit` must not call the store. */
+  last(
+    shard: Shard,
+    type: SystemItemType,
+    idPrefix: Uint8Array,
+    visit: (id: Uint8Array, payload: Uint8Array) => void,
+  ): void {
     const head = systemItemKey(shard, type, EMPTY_BYTES);
     const visitOne = (key: Uint8Array, stored: Uint8Array): boolean => {
       visit(key.subarray(head.length), payloadOf(stored));
       return false;
     };
-    this.#store.scan(head, kindPrefixEnd(head), visitOne, { reverse: true });
+    const from = keyUnder(head, idPrefix);
+    this.#store.scan(from, endOf(from), visitOne, { reverse: true });
   }
 
-  put(shard: Shard, type: SystemItemType, id: Uint8Array, payload: Uint8Array): void {
+  /** `revision` may be any that the caller has taken. */
+  put(
+    shard: Shard,
+    type: SystemItemType,
+    id: Uint8Array,
+    payload: Uint8Array,
+    revision: number = shard.revision,
+  ): void {
     const name = systemItemName(type, id);
     assert(name.length <= limits.systemNameBytes, () => `a system item has a name of ${name.length} bytes`);
-    this.#replace(shard, name, encodeSystemItem(this.#hasher, name, shard.revision, payload));
+    this.#replace(shard, name, encodeSystemItem(this.#hasher, name, revision, payload));
   }
 
   delete(shard: Shard, type: SystemItemType, id: Uint8Array): void {

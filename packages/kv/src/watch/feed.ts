@@ -1,37 +1,70 @@
-import { binaryText, equalBytes, Reader, startsWithBytes, Writer } from '@flotilla/base';
-import { encodeFilter, FilterKind, type WatchFilter } from '@flotilla/wire';
+import {
+  concatBytes,
+  equalBytes,
+  must,
+  putU32,
+  Reader,
+  startsWithBytes,
+  u32At,
+  Writer,
+} from '@flotilla/base';
+import { decodeFilter, encodeFilter, FilterKind, type WatchFilter } from '@flotilla/wire';
+import type { PooledFilter } from './filter-pool.ts';
+import type { History } from './history.ts';
 
 /** How many event revisions a feed remembers. A reader that is further behind scans the history. */
 const RECENT_MAX = 16;
+/** No filter starts with this byte. */
+const OWNED = 0;
+const OWNED_HEAD_BYTES = 5;
 
-/** Identifies a filter in all shards. */
-export function feedName(filter: WatchFilter): string {
-  return binaryText(encodeFilter(filter));
-}
+/** The `eventsUntil` of a feed that was last stored at format 2. */
+export const UNKNOWN = -1;
 
 /**
- * A filter whose matching changes a shard records. All watches with that filter share it.
+ * A filter whose matching changes a shard records in the history of one user. All that user's watches of the filter share it.
+ * A store can hold millions of feeds, so each field counts.
  *
- *   id: the encoded filter      payload: floor u53 · revision of the last renewal u53 · its time u53
+ *   id:      [0 u8 · owner u32] · filter
+ *   payload: floor u53 · revision of the last renewal u53 · its time u53 · [eventsUntil u53]
  */
 export class Feed implements WatchFilter {
-  readonly kind: FilterKind;
-  readonly key: Uint8Array;
-  readonly name: string;
+  readonly filter: PooledFilter;
+  readonly history: History;
+  /** The next feed of the shard with the same kind and key. */
+  sibling: Feed | undefined = undefined;
   /** The history has every matching change after this revision. */
   floor = 0;
   renewedRevision = 0;
   renewedAt = 0;
+  /** No matching event is newer than this. After a restart or a move, it spares the readers of a quiet feed the history. */
+  eventsUntil: number = UNKNOWN;
   /** The revisions of all matching events after `#recentAfter`, in ascending order. Not replicated. */
-  readonly #recent: number[] = [];
-  #recentAfter: number;
+  #recent: number[] | undefined = undefined;
+  #recentAfter = 0;
 
-  /** No event so far is newer than `lastRevision`. */
-  constructor(filter: WatchFilter, lastRevision: number) {
-    this.kind = filter.kind;
-    this.key = filter.key;
-    this.name = feedName(filter);
-    this.#recentAfter = lastRevision;
+  constructor(filter: PooledFilter, history: History) {
+    this.filter = filter;
+    this.history = history;
+  }
+
+  get kind(): FilterKind {
+    return this.filter.kind;
+  }
+
+  get key(): Uint8Array {
+    return this.filter.key;
+  }
+
+  get owner(): number {
+    return this.history.owner;
+  }
+
+  get id(): Uint8Array {
+    if (this.owner === 0) return encodeFilter(this.filter);
+    const head = new Uint8Array(OWNED_HEAD_BYTES);
+    putU32(head, 1, this.owner);
+    return concatBytes(head, encodeFilter(this.filter));
   }
 
   matches(key: Uint8Array): boolean {
@@ -39,20 +72,24 @@ export class Feed implements WatchFilter {
   }
 
   noteEvent(revision: number): void {
+    this.#recent ??= [];
     if (this.#recent.push(revision) > RECENT_MAX) this.#recentAfter = this.#recent.shift() as number;
   }
 
   /** A lower bound on the revision of the first matching event after `position`; undefined if there is none. */
   nextAfter(position: number): number | undefined {
-    return position < this.#recentAfter ? position + 1 : this.#recent.find((revision) => revision > position);
+    return position < this.#recentAfter
+      ? position + 1
+      : this.#recent?.find((revision) => revision > position);
   }
 
   encode(): Uint8Array {
-    const out = new Writer(24);
+    const out = new Writer(32);
     out.u53(this.floor);
     out.u53(this.renewedRevision);
     out.u53(this.renewedAt);
-    return out.take();
+    if (this.eventsUntil !== UNKNOWN) out.u53(this.eventsUntil);
+    return out.finish();
   }
 
   decode(payload: Uint8Array): void {
@@ -60,5 +97,15 @@ export class Feed implements WatchFilter {
     this.floor = from.u53();
     this.renewedRevision = from.u53();
     this.renewedAt = from.u53();
+    this.#recentAfter = this.history.lastRevision;
+    if (from.remaining === 0) return;
+    this.eventsUntil = from.u53();
+    this.#recentAfter = Math.min(this.#recentAfter, this.eventsUntil);
   }
+}
+
+export function decodeFeedId(id: Uint8Array): { readonly owner: number; readonly filter: WatchFilter } {
+  const isOwned = id[0] === OWNED;
+  const filter = decodeFilter(isOwned ? id.subarray(OWNED_HEAD_BYTES) : id);
+  return { owner: isOwned ? u32At(id, 1) : 0, filter: must(filter, 'the filter of a stored feed') };
 }

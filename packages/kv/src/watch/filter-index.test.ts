@@ -1,8 +1,8 @@
 import { equalBytes, Prng, startsWithBytes } from '@flotilla/base';
 import { FilterKind, type WatchFilter } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { feedName } from './feed.ts';
 import { FilterIndex } from './filter-index.ts';
+import { feedName } from './filter-pool.ts';
 
 test('finds exactly the matching filters while filters come and go', () => {
   const random = new Prng(5);

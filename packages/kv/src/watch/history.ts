@@ -1,10 +1,15 @@
 import { Reader, Scratch } from '@flotilla/base';
-import { eventWeight, limits, type ShardEvent } from '@flotilla/wire';
-import { getOrdered, getU16, setOrdered, setU16, setU53 } from '../records/fields.ts';
+import { eventWeight, type ShardEvent } from '@flotilla/wire';
+import { getOrdered, getU16, setOrdered, setU16, setU32, setU53 } from '../records/fields.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import type { WatchedShard } from './watched-shard.ts';
 
 const KEY_AT = 26;
+/** A bit of the key's length. */
+const HAS_PREVIOUS = 0x8000;
+/** No revision starts with this byte. */
+const OWNED = 1;
+const OWNER_MAX = 0xffff_ffff;
 const payloadScratch = new Scratch();
 
 export interface StoredEvent extends ShardEvent {
@@ -15,20 +20,27 @@ export interface StoredEvent extends ShardEvent {
 }
 
 /**
- * The events of one shard, in revision order. The offsets give the size of the history from its first and last event,
+ * The events of one user in one shard, in revision order. The offsets give the size of the history from its first and last event,
  * so that loading a shard does not read the others.
  *
- *   id: revision u64, big-endian      payload: time u53 · offset u53 · createVersion u53 · key bytes16 · value
+ *   id:      [1 u8 · owner u32] · revision u64, both big-endian
+ *   payload: time u53 · offset u53 · createVersion u53 · key bytes16 · [previous bytes32] · value
  */
 export class History {
+  /** The ID of the user. 0 stands for clients without one, and for all feeds of format 2. */
+  readonly owner: number;
   readonly #shard: WatchedShard;
+  /** All IDs start with it. */
+  readonly #head: Uint8Array;
   #oldest: Pick<StoredEvent, 'revision' | 'time' | 'offset'> | undefined;
   #endOffset = 0;
   #lastRevision = 0;
 
-  constructor(shard: WatchedShard) {
+  constructor(shard: WatchedShard, owner: number) {
+    this.owner = owner;
     this.#shard = shard;
-    shard.last(SystemItemType.event, (id, payload) => {
+    this.#head = owner === 0 ? Uint8Array.of(0) : ownedHead(owner);
+    shard.last(SystemItemType.event, this.#head, (id, payload) => {
       const last = decode(id, payload);
       this.#lastRevision = last.revision;
       this.#endOffset = last.offset + eventWeight(last);
@@ -51,26 +63,37 @@ export class History {
     return this.#endOffset - (this.#oldest?.offset ?? 0);
   }
 
-  /** Stores an event at the shard's current revision. */
-  append(time: number, createVersion: number, key: Uint8Array, value: Uint8Array): void {
-    const revision = this.#shard.revision();
+  /** Stores an event. Its item has a revision of its own, because a move cannot split a revision between deltas. */
+  append(time: number, event: ShardEvent, itemRevision: number): void {
+    const { revision, createVersion, key, value, previous } = event;
     const offset = this.#endOffset;
-    const payload = payloadScratch.take(KEY_AT + key.length + value.length);
+    const keyEnd = KEY_AT + key.length;
+    const valueAt = previous === undefined ? keyEnd : keyEnd + 4 + previous.length;
+    const payload = payloadScratch.take(valueAt + value.length);
     setU53(payload, 0, time);
     setU53(payload, 8, offset);
     setU53(payload, 16, createVersion);
-    setU16(payload, 24, key.length);
+    setU16(payload, 24, previous === undefined ? key.length : key.length | HAS_PREVIOUS);
     payload.set(key, KEY_AT);
-    payload.set(value, KEY_AT + key.length);
-    this.#shard.put(SystemItemType.event, idOf(revision), payload);
+    if (previous !== undefined) {
+      setU32(payload, keyEnd, previous.length);
+      payload.set(previous, keyEnd + 4);
+    }
+    payload.set(value, valueAt);
+    this.#shard.put(SystemItemType.event, this.#idOf(revision), payload, itemRevision);
     this.#oldest ??= { revision, time, offset };
-    this.#endOffset += eventWeight({ revision, createVersion, key, value });
+    this.#endOffset += eventWeight(event);
     this.#lastRevision = revision;
   }
 
   /** Visits the events from a revision on, until `visit` returns false. Their bytes are valid only during the call. */
   scan(revision: number, visit: (event: StoredEvent) => boolean): void {
-    this.#shard.scan(SystemItemType.event, idOf(revision), (id, payload) => visit(decode(id, payload)));
+    this.#shard.scan(
+      SystemItemType.event,
+      this.#idOf(revision),
+      (id, payload) => visit(decode(id, payload)),
+      this.#head,
+    );
   }
 
   /** Removes the oldest events for as long as `shouldRemove` returns true. It receives the weight that remains. */
@@ -85,10 +108,17 @@ export class History {
     for (const revision of revisions) {
       // A move cannot split a revision between deltas, so each removal takes its own.
       this.#shard.advanceRevision();
-      this.#shard.delete(SystemItemType.event, idOf(revision));
+      this.#shard.delete(SystemItemType.event, this.#idOf(revision));
     }
     const last = revisions.at(-1);
     if (last !== undefined) this.#findOldest(last + 1);
+  }
+
+  #idOf(revision: number): Uint8Array {
+    const id = new Uint8Array(this.owner === 0 ? 8 : this.#head.length + 8);
+    id.set(this.#head);
+    setOrdered(id, id.length - 8, revision);
+    return id;
   }
 
   #findOldest(from: number): void {
@@ -104,23 +134,34 @@ export class History {
 
 /** Returns the key in the payload of an event. */
 export function eventKey(payload: Uint8Array): Uint8Array {
-  return payload.subarray(KEY_AT, KEY_AT + getU16(payload, KEY_AT - 2));
+  return payload.subarray(KEY_AT, KEY_AT + (getU16(payload, KEY_AT - 2) & ~HAS_PREVIOUS));
 }
 
-function idOf(revision: number): Uint8Array {
-  const id = new Uint8Array(8);
-  setOrdered(id, 0, revision);
-  return id;
+/** Returns the users that have events in the shard, with one seek for each. */
+export function historyOwners(shard: WatchedShard): readonly number[] {
+  const owners: number[] = [];
+  for (let count = -1; count < owners.length && owners.at(-1) !== OWNER_MAX; ) {
+    count = owners.length;
+    shard.scan(SystemItemType.event, ownedHead((owners.at(-1) ?? 0) + 1), (id) => {
+      owners.push(id.subarray(1, 5).reduce((owner, byte) => owner * 256 + byte, 0));
+      return false;
+    });
+  }
+  return owners;
+}
+
+function ownedHead(owner: number): Uint8Array {
+  return Uint8Array.of(OWNED, owner >>> 24, owner >>> 16, owner >>> 8, owner);
 }
 
 function decode(id: Uint8Array, payload: Uint8Array): StoredEvent {
   const from = new Reader(payload);
-  return {
-    revision: getOrdered(id, 0),
-    time: from.u53(),
-    offset: from.u53(),
-    createVersion: from.u53(),
-    key: from.bytes16(limits.keyBytes),
-    value: from.raw(from.remaining),
-  };
+  const time = from.u53();
+  const offset = from.u53();
+  const createVersion = from.u53();
+  const keyField = from.u16();
+  const key = from.raw(keyField & ~HAS_PREVIOUS);
+  const previous = keyField >= HAS_PREVIOUS ? from.bytes32(from.remaining) : undefined;
+  const value = from.raw(from.remaining);
+  return { revision: getOrdered(id, id.length - 8), time, offset, createVersion, key, value, previous };
 }

@@ -6,6 +6,9 @@ import {
   type Poll,
   type PollPosition,
   Status,
+  shardOfField,
+  type WatchFilter,
+  type WatchPolicy,
   writeEvent,
   writeStatus,
 } from '@flotilla/wire';
@@ -13,6 +16,8 @@ import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { Feed } from './feed.ts';
+import type { FullFeeds } from './shard-feeds.ts';
+import type { WatchTable } from './watch-table.ts';
 
 /** Weight of the events that one poll may examine, including those of other feeds: a few milliseconds of work. */
 const EXAMINED_BYTES_MAX = 2_097_152;
@@ -35,48 +40,74 @@ export interface WatchUsage {
 export class PollReader {
   readonly #lookup: ShardLookup;
   readonly #shards: ShardTable;
+  readonly #watches: WatchTable;
 
-  constructor(lookup: ShardLookup, shards: ShardTable) {
+  constructor(lookup: ShardLookup, shards: ShardTable, watches: WatchTable) {
+    this.#watches = watches;
     this.#lookup = lookup;
     this.#shards = shards;
   }
 
   get usage(): WatchUsage {
-    const usage = { feeds: 0, historyBytes: 0 };
-    for (const { feeds } of this.#shards.known) {
-      usage.feeds += feeds?.count ?? 0;
-      usage.historyBytes += feeds?.history.bytes ?? 0;
-    }
-    return usage;
+    let feeds = 0;
+    for (const shard of this.#shards.known) feeds += shard.feeds?.count ?? 0;
+    return { feeds, historyBytes: this.#watches.context.historyBytes };
   }
 
-  /** Whether all positions are valid and have no events to read. Uses only memory. */
-  isIdle({ filter, positions }: Poll): boolean {
+  get hasFeeds(): boolean {
+    return this.#watches.context.filters.size > 0;
+  }
+
+  /** The limits in force. Undefined at format 2. */
+  get policy(): WatchPolicy | undefined {
+    return this.#watches.context.policy;
+  }
+
+  /** Returns the feeds of which one must give way if the user opens this filter. Undefined if it exists or there is room. */
+  full(shardField: number, filter: WatchFilter, owner: number): FullFeeds | undefined {
+    const feeds = this.#shards.get(shardOfField(shardField))?.feeds;
+    const full = feeds?.full(filter.kind, owner);
+    return full === undefined || feeds?.get(filter, owner) !== undefined ? undefined : full;
+  }
+
+  /** Whether all positions are valid and have no events that the poll asks for. Uses only memory. */
+  isIdle({ filter, positions, isStanding, bytesMax }: Poll, owner = 0): boolean {
+    const ignoresEvents = isStanding === true && bytesMax === 0;
     return positions.every((position) => {
       const shard = this.#lookup.find(position.shard, position.depth, position.epoch, undefined);
-      const feed = shard?.feeds?.get(filter);
-      if (shard === undefined || feed === undefined || !isCovered(shard, feed, position)) return false;
-      return feed.nextAfter(position.revision) === undefined;
+      const feed = shard && coveringFeed(shard, filter, owner, position);
+      return feed !== undefined && (ignoresEvents || feed.nextAfter(position.revision) === undefined);
     });
   }
 
   /** Writes one result per position, and takes no further event after `bytesMax`. Returns the number of events. */
-  read({ filter, positions }: Poll, bytesMax: number, out: Writer): number {
+  read({ filter, positions }: Poll, bytesMax: number, out: Writer, owner = 0): number {
     const progress = { bytesLeft: bytesMax, examinedBytes: 0, events: 0 };
     for (const position of positions) {
       const shard = this.#lookup.find(position.shard, position.depth, position.epoch, out);
       if (shard === undefined) continue;
-      const feed = shard.feeds?.get(filter);
-      if (feed === undefined || !isCovered(shard, feed, position)) writeStatus(out, Status.cursorExpired);
+      const feed = coveringFeed(shard, filter, owner, position);
+      if (feed === undefined) writeStatus(out, Status.cursorExpired);
       else writeEvents(shard, feed, position, progress, out);
     }
     return progress.events;
   }
 }
 
-/** A position beyond the shard's revision comes from a history that this cluster does not have. */
-function isCovered(shard: Shard, feed: Feed, { revision }: PollPosition): boolean {
-  return feed.floor <= revision && revision <= shard.revision;
+/**
+ * Returns a feed that has all events after the position, preferably the user's own. A position beyond the shard's revision
+ * comes from a history that this cluster does not have.
+ */
+function coveringFeed(
+  shard: Shard,
+  filter: WatchFilter,
+  owner: number,
+  { revision }: PollPosition,
+): Feed | undefined {
+  const feeds = shard.feeds
+    ?.all(filter)
+    .filter((feed) => feed.floor <= revision && revision <= shard.revision);
+  return feeds?.find((feed) => feed.owner === owner) ?? feeds?.[0];
 }
 
 function writeEvents(
@@ -93,10 +124,10 @@ function writeEvents(
   while (next !== undefined && !isFull()) {
     const from = next;
     next = undefined;
-    shard.feeds?.history.scan(from, (event) => {
+    feed.history.scan(from, (event) => {
       progress.examinedBytes += eventWeight(event);
       if (feed.matches(event.key)) {
-        writeEvent(out, event);
+        writeEvent(out, event, feed.filter.previous);
         progress.bytesLeft -= eventWeight(event);
         count++;
       }

@@ -1,176 +1,307 @@
 import { EMPTY_BYTES, must } from '@flotilla/base';
-import { decodeFilter, encodeFilter, FilterKind, type WatchFilter, watchLimits } from '@flotilla/wire';
+import { eventWeight, type FeedStamp, FilterKind, type WatchFilter, watchLimits } from '@flotilla/wire';
 import { SystemItemType } from '../system/system-format.ts';
-import { Feed } from './feed.ts';
-import { FilterIndex } from './filter-index.ts';
-import { History } from './history.ts';
+import { decodeFeedId, Feed, UNKNOWN } from './feed.ts';
+import { FeedIndex } from './feed-index.ts';
+import { History, historyOwners, type StoredEvent } from './history.ts';
+import { UserFeeds } from './user-feeds.ts';
+import type { WatchContext } from './watch-context.ts';
 import type { WatchedShard } from './watched-shard.ts';
 
-/** A full history is trimmed this far below its limit, so that one update of the floors covers many events. */
+/** At format 2, a full history is trimmed this far below its limit, so that one update of the floors covers many events. */
 const TRIM_SLACK_BYTES = 16_384;
-/** Expiry times are rounded up to this, so that steady writes do not cause a time entry every second. */
+/** Expiry times are rounded up to at most this, so that steady writes do not cause a time entry every second. */
 const EXPIRY_STEP_MS = 60_000;
+/** `Feed.eventsUntil` is raised this far beyond an event, so that a busy feed is not stored again for each. */
+const EVENTS_AHEAD = 64;
+/** Once a shard has this many times the feeds that one user may have, each user keeps only a part of the limit. */
+const CROWDED_FACTOR = 2;
+const CROWDED_SHARE = 1 / 16;
 
-/** What the current log entry did to the feeds of a group. */
-export interface FeedActivity {
-  /** The names of the feeds whose readers have something to learn. */
-  readonly changed: Set<string>;
-  /** The shards whose history exceeds its limit. */
-  readonly oversized: Set<ShardFeeds>;
-  events: number;
+/** The feeds of which one must give way to a new one. */
+export interface FullFeeds {
+  /** By the revision of their last renewal, in ascending order. */
+  readonly feeds: ReadonlyMap<number, Pick<Feed, 'filter' | 'renewedAt'>>;
+  /** The log time at which the shard's feeds were loaded. Its polls arrive only after that. */
+  readonly loadedAt: number;
 }
 
 /** The feeds and events of one serving shard. */
 export class ShardFeeds {
-  readonly history: History;
   readonly #shard: WatchedShard;
-  readonly #activity: FeedActivity;
-  readonly #index = new FilterIndex<Feed>();
-  /** The feeds of each kind, least recently renewed first. */
-  readonly #byKind = { [FilterKind.key]: new Set<Feed>(), [FilterKind.prefix]: new Set<Feed>() };
+  readonly #context: WatchContext;
+  readonly #loadedAt: number;
+  readonly #index = new FeedIndex();
+  /** In ascending order of their owners. */
+  #users = new Map<number, UserFeeds>();
+  /** No event is newer than this. */
+  #lastRevision = 0;
 
-  /** Loads the stored feeds. */
-  constructor(shard: WatchedShard, activity: FeedActivity) {
+  /** Loads the stored feeds, and adds them to the context until {@link unload} is called. */
+  constructor(shard: WatchedShard, context: WatchContext, now: number) {
     this.#shard = shard;
-    this.history = new History(shard);
-    this.#activity = activity;
-    const feeds: Feed[] = [];
-    shard.scan(SystemItemType.feed, EMPTY_BYTES, (id, payload) => {
-      const feed = new Feed(must(decodeFilter(id), 'the filter of a stored feed'), this.history.lastRevision);
+    this.#context = context;
+    this.#loadedAt = now;
+    const stored: (readonly [id: Uint8Array, payload: Uint8Array])[] = [];
+    shard.scan(
+      SystemItemType.feed,
+      EMPTY_BYTES,
+      (id, payload) => stored.push([new Uint8Array(id), new Uint8Array(payload)]) > 0,
+    );
+    for (const owner of [0, ...historyOwners(shard)]) this.#user(owner);
+    const feeds = stored.map(([id, payload]) => {
+      const { owner, filter } = decodeFeedId(id);
+      const feed = this.#create(owner, filter);
       feed.decode(payload);
-      this.#index.add(feed);
-      feeds.push(feed);
-      return true;
+      return feed;
     });
     feeds.sort((left, right) => left.renewedRevision - right.renewedRevision);
-    for (const feed of feeds) this.#byKind[feed.kind].add(feed);
+    for (const feed of feeds) this.#user(feed.owner).add(feed);
+    for (const [owner, user] of this.#users) if (user.isEmpty) this.#users.delete(owner);
   }
 
   get count(): number {
-    return this.#byKind[FilterKind.key].size + this.#byKind[FilterKind.prefix].size;
+    let count = 0;
+    for (const user of this.#users.values()) count += user.count;
+    return count;
   }
 
   get isEmpty(): boolean {
-    return this.count === 0 && this.history.bytes === 0;
+    return this.#users.size === 0;
   }
 
-  /** The log time from which `expire` has work. */
+  /** In ascending order of their owners. */
+  get histories(): readonly History[] {
+    return Array.from(this.#users.values(), ({ history }) => history);
+  }
+
+  /** The log time from which a time entry has work. */
   get dueAt(): number {
-    if (this.count === 0 || this.history.bytes > watchLimits.historyBytes) return 0;
-    let dueAt = (this.history.oldestTime ?? Number.POSITIVE_INFINITY) + watchLimits.eventLife;
-    for (const [oldest] of Object.values(this.#byKind)) {
-      if (oldest !== undefined) dueAt = Math.min(dueAt, oldest.renewedAt + watchLimits.feedLife);
+    const { policy, eventLife, feedLife, isOverBudget } = this.#context;
+    let dueAt = Number.POSITIVE_INFINITY;
+    for (const { count, history, oldestRenewal } of this.#users.values()) {
+      const isFull = policy === undefined ? history.bytes > watchLimits.historyBytes : isOverBudget;
+      if (count === 0 || isFull) return 0;
+      dueAt = Math.min(dueAt, oldestRenewal + feedLife, (history.oldestTime ?? dueAt) + eventLife);
     }
-    return Math.ceil(dueAt / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
+    const step = Math.min(EXPIRY_STEP_MS, Math.ceil((eventLife + 1) / 8));
+    return Math.ceil(dueAt / step) * step;
   }
 
-  get(filter: WatchFilter): Feed | undefined {
-    return this.#index.get(filter);
+  unload(): void {
+    for (const feed of this.#feeds()) this.#context.filters.release(feed.filter);
+    for (const { bytes } of this.histories) this.#context.historyBytes -= bytes;
+  }
+
+  /** Returns the feeds of all users for a filter. */
+  all(filter: WatchFilter): readonly Feed[] {
+    return this.#index.all(filter);
+  }
+
+  /** A user without a feed of its own shares one that has no owner, so that cursors from before its first watch stay valid. */
+  get(filter: WatchFilter, owner: number): Feed | undefined {
+    return this.all(filter).findLast((feed) => feed.owner === owner || feed.owner === 0);
   }
 
   matching(key: Uint8Array): readonly Feed[] | undefined {
-    return this.#index.matching(key);
+    return this.#context.filters.mayMatch(key) ? this.#index.matching(key) : undefined;
   }
 
-  /** Adds a feed, which the caller must then renew. Returns undefined if the shard has too many that are in use. */
-  add(filter: WatchFilter, now: number): Feed | undefined {
-    const feeds = this.#byKind[filter.kind];
-    if (feeds.size >= (filter.kind === FilterKind.key ? watchLimits.keyFeeds : watchLimits.prefixFeeds)) {
-      const [oldest] = feeds;
-      if (oldest === undefined || now < oldest.renewedAt + watchLimits.feedIdle) return undefined;
-      this.#remove(oldest);
+  /** Returns the user's feeds of a kind if there is no room for another. */
+  full(kind: FilterKind, owner: number): FullFeeds | undefined {
+    const feeds = this.#users.get(owner)?.ofKind(kind);
+    if (feeds === undefined || feeds.size === 0) return undefined;
+    const limits = this.#context.policy ?? watchLimits;
+    const limit = kind === FilterKind.key ? limits.keyFeeds : limits.prefixFeeds;
+    let total = 0;
+    for (const user of this.#users.values()) total += user.ofKind(kind).size;
+    const share = total >= CROWDED_FACTOR * limit ? CROWDED_SHARE : 1;
+    return feeds.size >= share * limit ? { feeds, loadedAt: this.#loadedAt } : undefined;
+  }
+
+  /** Adds a feed, which the caller must then renew. Returns undefined if the user has too many that are in use. */
+  add(filter: WatchFilter, { owner, victim }: FeedStamp, now: number): Feed | undefined {
+    if (this.full(filter.kind, owner) !== undefined) {
+      const unused = this.#unused(this.#user(owner).ofKind(filter.kind), victim, now);
+      if (unused === undefined) return undefined;
+      this.#remove(unused);
     }
-    const feed = new Feed(filter, 0);
+    const feed = this.#create(owner, filter);
     feed.floor = this.#shard.revision();
-    this.#index.add(feed);
     return feed;
   }
 
+  #unused(feeds: ReadonlyMap<number, Feed>, victim: number, now: number): Feed | undefined {
+    // A renewal since the leader chose the victim has changed its revision.
+    if (this.#context.policy !== undefined) return feeds.get(victim);
+    const [oldest] = feeds.values();
+    return oldest !== undefined && now >= oldest.renewedAt + watchLimits.feedIdle ? oldest : undefined;
+  }
+
   renew(feed: Feed, now: number): void {
+    const user = this.#user(feed.owner);
+    user.delete(feed);
     feed.renewedAt = now;
     feed.renewedRevision = this.#shard.revision() + 1;
-    const feeds = this.#byKind[feed.kind];
-    feeds.delete(feed);
-    feeds.add(feed);
-    this.#save(feed);
+    if (feed.eventsUntil === UNKNOWN && this.#context.policy !== undefined)
+      feed.eventsUntil = this.#shard.revision();
+    user.add(feed);
+    this.save(feed);
   }
 
   /**
-   * Returns the revision for the next event: the current one, unless an event has it. A position could not tell two
-   * events of one revision apart.
+   * Takes the revision for an event of these feeds: the current one, unless an event has it. A position could not tell two
+   * events of one revision apart. The copies for further users take the revisions before it.
    */
-  takeRevision(): number {
-    if (this.#shard.revision() === this.history.lastRevision) this.#shard.advanceRevision();
-    return this.#shard.revision();
+  takeRevision(feeds: readonly Feed[]): void {
+    if (this.#shard.revision() === this.#lastRevision) this.#shard.advanceRevision();
+    for (let copies = historiesOf(feeds).length; copies > 1; copies--) this.#shard.advanceRevision();
   }
 
-  /** Records a change of a key that matches `feeds`. A `createVersion` of 0 means that it was deleted. */
-  emit(feeds: readonly Feed[], now: number, createVersion: number, key: Uint8Array, value: Uint8Array): void {
-    const revision = this.takeRevision();
-    this.history.append(now, createVersion, key, value);
-    const activity = this.#activity;
-    activity.events++;
-    if (this.history.bytes > watchLimits.historyBytes) activity.oversized.add(this);
+  /** Records a change of a key that matches `feeds`, after {@link takeRevision}. A `createVersion` of 0 means a deletion. */
+  emit(
+    feeds: readonly Feed[],
+    now: number,
+    createVersion: number,
+    key: Uint8Array,
+    value: Uint8Array,
+    previous: Uint8Array | undefined,
+  ): void {
+    const context = this.#context;
+    const hasPolicy = context.policy !== undefined;
+    const revision = this.#shard.revision();
+    let copies = 0;
+    for (const history of historiesOf(feeds)) {
+      const wantsPrevious =
+        previous !== undefined && feeds.some((feed) => feed.history === history && feed.filter.previous);
+      const event = { revision, createVersion, key, value, previous: wantsPrevious ? previous : undefined };
+      const weight = eventWeight(event);
+      history.append(now, event, revision - copies);
+      context.historyBytes += weight;
+      context.addedCost += context.removalCost(weight);
+      context.extraWork += copies++ > 0 ? weight : (event.previous?.length ?? 0);
+      if (!hasPolicy && history.bytes > watchLimits.historyBytes) context.oversized.add(this);
+    }
+    this.#lastRevision = revision;
     for (const feed of feeds) {
       feed.noteEvent(revision);
-      activity.changed.add(feed.name);
+      context.changed.add(feed.filter.name);
+      if (!hasPolicy || revision <= feed.eventsUntil) continue;
+      feed.eventsUntil = revision + EVENTS_AHEAD;
+      context.unsaved.set(feed, this);
     }
   }
 
   /** Tells the readers of all feeds to look again. */
   markAllChanged(): void {
-    for (const feeds of Object.values(this.#byKind)) {
-      for (const feed of feeds) this.#activity.changed.add(feed.name);
-    }
+    for (const feed of this.#feeds()) this.#context.changed.add(feed.filter.name);
   }
 
-  /** Removes up to `itemsMax` feeds and events that are too old or too many. Returns their number. */
+  /** Removes feeds and events that are too old, for a cost of about `itemsMax`. Returns the cost. */
   expire(now: number, itemsMax: number): number {
+    const { feedLife, eventLife } = this.#context;
     let count = 0;
-    for (const feeds of Object.values(this.#byKind)) {
-      for (const feed of feeds) {
-        if (count === itemsMax || now < feed.renewedAt + watchLimits.feedLife) break;
+    for (const feeds of [...this.#users.values()].flatMap((user) => user.byKind())) {
+      for (const feed of feeds.values()) {
+        if (count >= itemsMax || now < feed.renewedAt + feedLife) break;
         this.#remove(feed);
         count++;
       }
     }
-    return count + this.trim(now - watchLimits.eventLife, itemsMax - count);
+    return count + this.trim(now - eventLife, itemsMax - count);
+  }
+
+  /** Removes the events that are not newer than `time` or that no feed needs, and at format 2 those beyond the size limit. */
+  trim(time: number, itemsMax: number): number {
+    let cost = 0;
+    for (const { history, count } of this.#users.values()) {
+      const bytesMax = count === 0 ? 0 : this.#bytesMax(history);
+      cost += this.trimWhile(
+        history,
+        itemsMax - cost,
+        (event, bytes) => event.time <= time || bytes > bytesMax,
+      );
+    }
+    return cost;
+  }
+
+  #bytesMax({ bytes }: History): number {
+    const isOversized = this.#context.policy === undefined && bytes > watchLimits.historyBytes;
+    return isOversized ? watchLimits.historyBytes - TRIM_SLACK_BYTES : Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Removes up to `itemsMax` events that exceed the size limit or are not newer than `time`, and returns their number.
-   * Only the feeds that match a removed event lose history.
+   * Removes the oldest events of a history, for a cost of about `itemsMax`, and returns the cost. `shouldRemove` also receives
+   * the weight that remains. Only the feeds that match a removed event lose history.
    */
-  trim(time: number, itemsMax: number): number {
-    const isOversized = this.history.bytes > watchLimits.historyBytes;
-    const limit = isOversized ? watchLimits.historyBytes - TRIM_SLACK_BYTES : watchLimits.historyBytes;
-    const bytesMax = this.count === 0 ? 0 : limit;
+  trimWhile(
+    history: History,
+    itemsMax: number,
+    shouldRemove: (event: StoredEvent, bytes: number) => boolean,
+  ): number {
+    const context = this.#context;
     const raised = new Set<Feed>();
-    let count = 0;
-    this.history.trim((event, bytes) => {
-      if (count === itemsMax || (event.time > time && bytes <= bytesMax)) return false;
-      count++;
+    let cost = 0;
+    context.historyBytes -= history.bytes;
+    history.trim((event, bytes) => {
+      if (cost >= itemsMax || !shouldRemove(event, bytes)) return false;
+      cost += context.removalCost(eventWeight(event));
       for (const feed of this.matching(event.key) ?? []) {
-        if (feed.floor >= event.revision) continue;
+        if (feed.history !== history || feed.floor >= event.revision) continue;
         feed.floor = event.revision;
         raised.add(feed);
       }
       return true;
     });
-    for (const feed of raised) this.#save(feed);
-    return count;
+    context.historyBytes += history.bytes;
+    for (const feed of raised) this.save(feed);
+    // A replica that restarts now would not know this user, and `dueAt` must be the same on all.
+    if (this.#users.get(history.owner)?.isEmpty === true) this.#users.delete(history.owner);
+    return cost;
   }
 
-  #save(feed: Feed): void {
+  save(feed: Feed): void {
     this.#shard.advanceRevision();
-    this.#shard.put(SystemItemType.feed, encodeFilter(feed), feed.encode());
+    this.#shard.put(SystemItemType.feed, feed.id, feed.encode());
+    this.#context.unsaved.delete(feed);
+  }
+
+  #create(owner: number, filter: WatchFilter): Feed {
+    const feed = new Feed(this.#context.filters.acquire(filter), this.#user(owner).history);
+    this.#index.add(feed);
+    return feed;
   }
 
   #remove(feed: Feed): void {
+    const context = this.#context;
     this.#shard.advanceRevision();
-    this.#shard.delete(SystemItemType.feed, encodeFilter(feed));
+    this.#shard.delete(SystemItemType.feed, feed.id);
     this.#index.delete(feed);
-    this.#byKind[feed.kind].delete(feed);
-    this.#activity.changed.add(feed.name);
+    this.#user(feed.owner).delete(feed);
+    context.changed.add(feed.filter.name);
+    context.unsaved.delete(feed);
+    context.filters.release(feed.filter);
   }
+
+  /** Returns a user's feeds, and loads its history if it has none. */
+  #user(owner: number): UserFeeds {
+    if (!this.#users.has(owner)) {
+      const history = new History(this.#shard, owner);
+      this.#context.historyBytes += history.bytes;
+      this.#lastRevision = Math.max(this.#lastRevision, history.lastRevision);
+      this.#users.set(owner, new UserFeeds(history));
+      this.#users = new Map([...this.#users].sort(([left], [right]) => left - right));
+    }
+    return must(this.#users.get(owner), 'the feeds of a user');
+  }
+
+  *#feeds(): Generator<Feed> {
+    for (const user of this.#users.values()) for (const feeds of user.byKind()) yield* feeds.values();
+  }
+}
+
+/** Each user that watches a key has its own copy of the key's events. */
+function historiesOf(feeds: readonly Feed[]): readonly History[] {
+  const histories = feeds.map(({ history }) => history);
+  return histories.length === 1 ? histories : [...new Set(histories)];
 }

@@ -19,7 +19,7 @@ import { describe, expect, test } from 'vitest';
 import { upgradeEntry } from '../entries.ts';
 import { Move } from '../testing/move.ts';
 import { bytes, command, Rig } from '../testing/rig.ts';
-import { feedName } from './feed.ts';
+import { feedName } from './filter-pool.ts';
 
 const prefix = (text: string): WatchFilter => ({ kind: FilterKind.prefix, key: bytes(text) });
 const key = (text: string): WatchFilter => ({ kind: FilterKind.key, key: bytes(text) });

@@ -6,8 +6,8 @@ type Visit<T> = (id: Uint8Array, payload: Uint8Array) => T;
 export interface WatchedShard {
   revision(): number;
   advanceRevision(): void;
-  scan(type: SystemItemType, fromId: Uint8Array, visit: Visit<boolean>): void;
-  last(type: SystemItemType, visit: Visit<void>): void;
-  put(type: SystemItemType, id: Uint8Array, payload: Uint8Array): void;
+  scan(type: SystemItemType, fromId: Uint8Array, visit: Visit<boolean>, idPrefix?: Uint8Array): void;
+  last(type: SystemItemType, idPrefix: Uint8Array, visit: Visit<void>): void;
+  put(type: SystemItemType, id: Uint8Array, payload: Uint8Array, revision?: number): void;
   delete(type: SystemItemType, id: Uint8Array): void;
 }

@@ -48,6 +48,11 @@ export class Access {
     return this.#rights;
   }
 
+  /** The ID under which the client's feeds and polls are counted; 0 if it has no user. */
+  get userId(): number {
+    return this.rights.user?.id ?? 0;
+  }
+
   /** Names the client without revealing a secret. */
   get identity(): string {
     const name = this.rights.user?.name ?? this.#userName;

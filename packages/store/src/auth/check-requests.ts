@@ -41,11 +41,11 @@ export function checkRead({ access, protocol }: Caller, read: Read, out: Writer)
   return false;
 }
 
-/** A poll can wait, so it is checked again when it is answered. */
-export function checkPoll(access: Access, { request, filter }: Poll, out: Writer): boolean {
+/** A poll can wait, so it is checked again when it is answered. One without positions reveals nothing. */
+export function checkPoll(access: Access, { request, filter, positions }: Poll, out: Writer): boolean {
   const staleness = access.staleness();
   if (staleness !== undefined) writeBatchWait(out, request, BatchStatus.notNow, STALE_RETRY_MS, staleness);
-  else if (mayWatch(access.rights, filter)) return true;
+  else if (positions.length === 0 ? access.has('user') : mayWatch(access.rights, filter)) return true;
   else writeBatchDenied(out, request, access.deny('watch', 'read'));
   return false;
 }

@@ -9,6 +9,7 @@ import {
   emptyCommand,
   endResults,
   hasSession,
+  isFeedOp,
   Op,
   RestoreStep,
   readBatchHead,
@@ -36,6 +37,7 @@ export interface CheckedWrites {
   /** The batch without its denied commands, which never reach the log. */
   readonly entry: Uint8Array;
   readonly denials: Denials | undefined;
+  readonly hasFeedCommands: boolean;
 }
 
 const opNames = new Map(Object.entries(Op).map(([name, op]) => [op, name]));
@@ -50,17 +52,19 @@ export function checkWrites(
   out: Writer,
 ): CheckedWrites | undefined {
   // Later formats can hold the steps of a restore, which are audited.
-  if (entry[0] === ENTRY_FORMAT && caller.access.has('admin')) return { entry, denials: undefined };
-  let denials: Denials | undefined;
+  if (entry[0] === ENTRY_FORMAT && caller.access.has('admin'))
+    return { entry, denials: undefined, hasFeedCommands: false };
+  let checked: CheckedWrites;
   try {
-    denials = findDenials(caller, entry);
+    checked = findDenials(caller, entry);
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause;
     writeMalformed(out, request, cause.message);
     return undefined;
   }
-  if (denials === undefined) return { entry, denials };
-  if (denials.size < readEntryHead(entry).count) return { entry: withoutDenied(entry, denials), denials };
+  const { denials } = checked;
+  if (denials === undefined) return checked;
+  if (denials.size < readEntryHead(entry).count) return { ...checked, entry: withoutDenied(entry, denials) };
   const lengthAt = beginResults(out, request);
   insertDenials(out, out.length, denials);
   endResults(out, lengthAt);
@@ -80,7 +84,7 @@ export function insertDenials(out: Writer, resultsAt: number, denials: Denials):
   }
 }
 
-function findDenials(caller: Caller, entry: Uint8Array): Denials | undefined {
+function findDenials(caller: Caller, entry: Uint8Array): CheckedWrites {
   const { access } = caller;
   const { rights } = access;
   const { count, bodyAt } = readEntryHead(entry);
@@ -88,8 +92,10 @@ function findDenials(caller: Caller, entry: Uint8Array): Denials | undefined {
   const isOwnSession = ownsSession(rights, readBatchHead(from).session);
   checkCommandCount(count, from);
   let denials: Map<number, Uint8Array> | undefined;
+  let hasFeedCommands = false;
   for (let position = 0; position < count; position++) {
     readCommand(from, scratch);
+    hasFeedCommands ||= isFeedOp(scratch.op);
     const need = needOf(rights, scratch, isOwnSession);
     if (need !== undefined) {
       denials ??= new Map();
@@ -97,7 +103,7 @@ function findDenials(caller: Caller, entry: Uint8Array): Denials | undefined {
     } else if (scratch.op === Op.restore) auditRestore(access, scratch);
   }
   from.expectEnd();
-  return denials;
+  return { entry, denials, hasFeedCommands };
 }
 
 function needOf(rights: Rights, command: Command, isOwnSession: boolean): Need | undefined {

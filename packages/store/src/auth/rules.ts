@@ -35,6 +35,7 @@ export const frameRules: Readonly<Record<number, 'open' | 'by-method' | 'by-key'
   [FrameKind.poll]: 'by-key',
   [FrameKind.turn]: 'by-key',
   [FrameKind.keyTurn]: 'by-key',
+  [FrameKind.pollCancel]: 'open',
   [FrameKind.backup]: 'admin',
 };
 

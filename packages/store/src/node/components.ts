@@ -43,6 +43,7 @@ import { sessionIssuer } from '../rpc/session-issuer.ts';
 import { TransactionRecovery } from '../transactions/recovery.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
+import { WatchPolicyDriver } from '../watch/policy-driver.ts';
 import type { StoreContext } from './context.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { LogTimeMonitor } from './log-time-monitor.ts';
@@ -191,6 +192,7 @@ export class StoreComponents {
     register(this.service.polls);
     register(this.service.turns);
     register(this.service.keyTurns);
+    register(new WatchPolicyDriver(context));
     register(this.service.backups);
     register(new ImageLimiter(context));
 

@@ -87,6 +87,7 @@ export class RpcService implements BatchOwner {
     this.polls = new PollService({
       host: options.host,
       now: options.now,
+      logTime: this.logTime,
       writeNotLeader: (out, request, replica) => this.writeNotLeader(out, request, replica),
       flush: () => this.flush(),
     });
@@ -116,6 +117,7 @@ export class RpcService implements BatchOwner {
           this.#connections.delete(closed);
           this.#withReplies.delete(closed);
           this.keyTurns.closed(closed);
+          this.polls.onClosed(closed);
         },
         onReplies: (ready) => this.#withReplies.add(ready),
       },
@@ -203,6 +205,9 @@ export class RpcService implements BatchOwner {
       case FrameKind.poll:
         if (protocolSupports(connection.protocol, 'watches')) this.polls.onPoll(connection, body);
         break;
+      case FrameKind.pollCancel:
+        this.polls.onCancel(connection, body);
+        break;
       case FrameKind.turn:
         this.turns.onRequest(connection, body);
         break;
@@ -248,7 +253,10 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
-    const { entry, denials } = checked;
+    const { denials } = checked;
+    const entry = checked.hasFeedCommands
+      ? this.polls.stamp(connection, replica, checked.entry)
+      : checked.entry;
     const group = replica.machine;
     if (isSupportedFormat(entry[0]) && entry[0] > group.format) {
       // The config is ahead of a group until its leader has proposed the upgrade entry.
@@ -279,7 +287,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     this.stats.writes += entryCount(entry);
-    this.keys.onWrites(entry);
+    this.keys.onWrites(checked.entry);
     const rangeKeys = ranges.keys - keysBefore;
     this.#options.host.propose(
       replica,

@@ -3,28 +3,24 @@ import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
 import {
   BatchStatus,
   beginResults,
+  type Confirmation,
   endResults,
   POLL_BYTES_MAX,
-  type Poll,
   writeBatchWait,
+  writeConfirmation,
 } from '@flotilla/wire';
 import { checkPoll } from '../auth/check-requests.ts';
-import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
+import { isHeartbeat, type OpenPoll } from './open-poll.ts';
 
 /** How long a poll waits for the leader to confirm its leadership. */
 const CONFIRM_MS = 3_000;
-
-/** A poll that a store has accepted. */
-export interface OpenPoll {
-  readonly poll: Poll;
-  readonly connection: ClientConnection;
-  readonly replica: DataReplica;
-  readonly arrivedAt: number;
-}
+const WAITED_MS_MAX = 0xffff_ffff;
 
 export interface PollOwner {
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
+  /** Which standing polls of the connection have nothing to report in the applied state. */
+  confirmation(connection: ClientConnection): Confirmation;
   /** The poll has been answered, with this many events. */
   ended(open: OpenPoll, events: number): void;
 }
@@ -53,15 +49,17 @@ export class PollRead implements ReadBatch {
   }
 
   evaluate(): void {
-    const { poll, connection, replica, arrivedAt } = this.#open;
+    const { connection, group, arrivedAt, userId } = this.#open;
+    const poll = this.#open.decode();
     const out = this.#out;
     out.reset();
     this.#events = 0;
     if (!checkPoll(connection.access, poll, out)) return;
     const lengthAt = beginResults(out, poll.request);
-    out.u32(Math.floor(this.#startedAt - arrivedAt));
+    out.u32(Math.min(WAITED_MS_MAX, Math.floor(this.#startedAt - arrivedAt)));
+    if (isHeartbeat(poll)) writeConfirmation(out, this.#owner.confirmation(connection));
     const bytesMax = connection.isCrowded() ? 0 : Math.min(poll.bytesMax, POLL_BYTES_MAX);
-    this.#events = replica.machine.polls.read(poll, bytesMax, out);
+    this.#events = group.replica.machine.polls.read(poll, bytesMax, out, userId);
     endResults(out, lengthAt);
   }
 
@@ -74,10 +72,10 @@ export class PollRead implements ReadBatch {
   }
 
   refused(refusal: Refusal): void {
-    const { poll, connection, replica } = this.#open;
+    const { request, connection, group } = this.#open;
     const { replies } = connection;
-    if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, poll.request, replica);
-    else writeBatchWait(replies, poll.request, BatchStatus.overloaded, refusal.retryAfterMs, refusal.what);
+    if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, request, group.replica);
+    else writeBatchWait(replies, request, BatchStatus.overloaded, refusal.retryAfterMs, refusal.what);
     this.#end(0);
   }
 

@@ -1,8 +1,10 @@
-import { Reader, type Writer } from '@flotilla/base';
+import { DecodeError, Reader, type Writer } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
-import { feedName } from '@flotilla/kv';
 import {
   BatchStatus,
+  type Confirmation,
+  decodeFilter,
+  Op,
   POLL_WAIT_MS,
   type Poll,
   readPoll,
@@ -10,18 +12,26 @@ import {
   writeBatchWait,
 } from '@flotilla/wire';
 import { checkPoll } from '../auth/check-requests.ts';
+import { mayWatch } from '../auth/rules.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
-import { type OpenPoll, type PollOwner, PollRead, pollReplied } from './poll-read.ts';
+import { FeedEviction } from './feed-eviction.ts';
+import { GroupPolls } from './group-polls.ts';
+import { isHeartbeat, OpenPoll, pollBytes } from './open-poll.ts';
+import { type PollOwner, PollRead, pollReplied } from './poll-read.ts';
+import { stampFeedCommands } from './stamp-feeds.ts';
 
 /** Limit on the memory of all open polls, by {@link pollBytes}. */
 const OPEN_BYTES_MAX = 134_217_728;
+/** The last part of it is for heartbeats, without which the polls that were admitted would end too. */
+const HEARTBEAT_BYTES = 8_388_608;
 const OVERLOADED_RETRY_MS = 1_000;
 
 export interface PollServiceOptions {
   readonly host: Host;
   readonly now: () => number;
+  readonly logTime: () => number;
   readonly writeNotLeader: PollOwner['writeNotLeader'];
   /** Sends the replies that were written outside a turn. */
   readonly flush: () => void;
@@ -38,16 +48,12 @@ export interface WatchStats {
   readonly historyBytes: number;
 }
 
-/** The waiting polls of one group, by feed name. */
-interface Waiting {
-  /** The term in which the replica accepted them as the leader. */
-  readonly term: number;
-  readonly byFeed: Map<string, OpenPoll[]>;
-}
-
-/** Estimates the memory of an open poll. */
-function pollBytes({ filter, positions }: Poll): number {
-  return 512 + 3 * filter.key.length + 64 * positions.length;
+/** The standing polls of one connection. */
+interface StandingPolls {
+  readonly byRequest: Map<number, OpenPoll>;
+  /** The requests that no longer wait, and have yet to be answered. */
+  readonly answering: Set<number>;
+  lastRequest: number;
 }
 
 /**
@@ -56,8 +62,12 @@ function pollBytes({ filter, positions }: Poll): number {
  */
 export class PollService implements PollOwner {
   readonly #options: PollServiceOptions;
-  readonly #waiting = new Map<Replica, Waiting>();
+  readonly #groups = new Map<Replica, GroupPolls>();
+  readonly #standing = new Map<ClientConnection, StandingPolls>();
+  readonly #bytesByUser = new Map<number, number>();
   readonly #release: PeriodicTask;
+  readonly #eviction: FeedEviction;
+  #mustRecheck = false;
   #openPolls = 0;
   #openBytes = 0;
   #eventsSent = 0;
@@ -66,6 +76,7 @@ export class PollService implements PollOwner {
   constructor(options: PollServiceOptions) {
     this.#options = options;
     this.#release = new PeriodicTask(options.now, POLL_WAIT_MS);
+    this.#eviction = new FeedEviction(options.now, options.logTime);
   }
 
   storeStats(): { readonly watches: WatchStats } {
@@ -80,62 +91,110 @@ export class PollService implements PollOwner {
     return { watches: { ...counts, feeds, historyBytes } };
   }
 
+  /** Adds the client's user to the feed commands of a batch, and an unused feed wherever a new one needs a place. */
+  stamp({ access }: ClientConnection, replica: DataReplica, entry: Uint8Array): Uint8Array {
+    const { polls } = replica.machine;
+    const owner = access.userId;
+    return stampFeedCommands(entry, ({ op, shard, value }) => {
+      const filter = op === Op.openFeed && polls.policy !== undefined ? decodeFilter(value) : undefined;
+      const full = filter && polls.full(shard, filter, owner);
+      return { owner, victim: full === undefined ? 0 : this.#eviction.choose(this.#groupOf(replica), full) };
+    });
+  }
+
   /** Handles a poll frame. Throws `DecodeError` if it is malformed. */
   onPoll(connection: ClientConnection, body: Uint8Array): void {
     const poll = readPoll(new Reader(body));
-    const replica = this.#admit(connection, poll);
+    if (this.#standing.get(connection)?.byRequest.has(poll.request) === true)
+      throw new DecodeError(`request ${poll.request} is already open`, { request: poll.request });
+    const replica = this.#admit(connection, poll, pollBytes(body, poll));
     if (replica === undefined) return;
-    this.#openPolls++;
-    this.#openBytes += pollBytes(poll);
-    const open = { poll, connection, replica, arrivedAt: this.#options.now() };
-    if (!poll.mayWait || !replica.machine.polls.isIdle(poll)) {
+    const open = new OpenPoll(connection, this.#groupOf(replica), body, poll, this.#options.now());
+    this.#count(open, 1);
+    open.group.opened(open);
+    if (open.isStanding) {
+      const standing = this.#standing.get(connection) ?? {
+        byRequest: new Map(),
+        answering: new Set(),
+        lastRequest: 0,
+      };
+      standing.byRequest.set(open.request, open);
+      standing.lastRequest = open.request;
+      this.#standing.set(connection, standing);
+    }
+    if (!poll.mayWait || !replica.machine.polls.isIdle(poll, open.userId)) {
       this.#answer(open);
       return;
     }
     connection.vouch();
-    const waiting: Waiting = this.#waiting.get(replica) ?? { term: replica.raft.term, byFeed: new Map() };
-    this.#waiting.set(replica, waiting);
-    const name = feedName(poll.filter);
-    const polls = waiting.byFeed.get(name) ?? [];
-    polls.push(open);
-    waiting.byFeed.set(name, polls);
+    open.group.startWaiting(open);
+  }
+
+  /** Handles a frame that cancels a standing poll. A poll that no longer waits is answered as usual. */
+  onCancel(connection: ClientConnection, body: Uint8Array): void {
+    const open = this.#standing.get(connection)?.byRequest.get(new Reader(body).u32());
+    if (open === undefined || !open.group.stopWaiting(open)) return;
+    writeBatchStatus(connection.replies, open.request, BatchStatus.expired);
+    pollReplied(connection);
+    this.ended(open, 0);
+  }
+
+  onClosed(connection: ClientConnection): void {
+    for (const open of this.#standing.get(connection)?.byRequest.values() ?? []) {
+      if (open.group.stopWaiting(open)) this.ended(open, 0);
+    }
+    this.#standing.delete(connection);
   }
 
   /** Called after each entry. The polls that it concerns are answered in the same turn. */
   applied(replica: Replica): void {
-    const byFeed = this.#waiting.get(replica)?.byFeed;
-    if (byFeed === undefined || !isDataReplica(replica)) return;
-    for (const name of replica.machine.changedFeeds) {
-      const polls = byFeed.get(name);
-      if (polls === undefined) continue;
-      byFeed.delete(name);
-      for (const open of polls) this.#answer(open);
+    if (!isDataReplica(replica)) return;
+    const { polls, changedFeeds } = replica.machine;
+    const group = replica.isLeader && polls.hasFeeds ? this.#groupOf(replica) : this.#groups.get(replica);
+    if (group === undefined) return;
+    for (const name of changedFeeds) {
+      for (const open of group.waitingFor(name)) {
+        if (!open.ignoresEvents || !polls.isIdle(open.decode(), open.userId)) this.#answer(open);
+      }
     }
   }
 
   /**
-   * Ends the waits of replicas that no longer lead, and periodically all waits. Ending them together takes one
-   * confirmation of leadership per group, however many watches there are, and lets the group quiesce in between.
+   * Ends the waits of replicas that no longer lead, and periodically all but the standing ones. Ending them together takes
+   * one confirmation of leadership per group, however many watches there are, and lets the group quiesce in between.
    */
   tick(): void {
     const { host, now, flush } = this.#options;
     const isDue = this.#release.takeIfDue();
-    for (const [replica, { term, byFeed }] of this.#waiting) {
+    for (const [replica, group] of this.#groups) {
       const isRunning = replica.broken === undefined && host.replica(replica.group.gid) === replica;
-      const isLeader = isRunning && replica.isLeader && replica.raft.term === term;
-      if (isLeader && !isDue) continue;
-      this.#waiting.delete(replica);
-      for (const open of [...byFeed.values()].flat()) {
-        if (!open.connection.isOpen) this.ended(open, 0);
-        else if (isLeader) this.#answer(open);
-        else new PollRead(this, open, now()).refused({ kind: 'not-leader' });
-      }
+      if (!isRunning || !replica.isLeader || replica.raft.term !== group.term) {
+        this.#groups.delete(replica);
+        for (const open of group.allWaiting()) {
+          if (group.stopWaiting(open)) new PollRead(this, open, now()).refused({ kind: 'not-leader' });
+        }
+      } else if (isDue) {
+        for (const open of [...group.timed, ...this.#denied(group)]) {
+          if (group.stopWaiting(open)) this.#answer(open);
+        }
+        group.forgetUnused(now());
+        if (group.isEmpty && !group.replica.machine.polls.hasFeeds) this.#groups.delete(replica);
+      } else continue;
       flush();
     }
+    this.#mustRecheck = false;
   }
 
-  /** Ends all waits at the next tick, so that a watch learns at once that its permission was revoked. */
+  #denied(group: GroupPolls): readonly OpenPoll[] {
+    if (!this.#mustRecheck) return [];
+    return group
+      .allWaiting()
+      .filter((open) => !mayWatch(open.connection.access.rights, open.decode().filter));
+  }
+
+  /** Checks the waiting polls at the next tick, so that a watch learns at once that its permission was revoked. */
   recheck(): void {
+    this.#mustRecheck = true;
     this.#release.makeDue();
   }
 
@@ -143,25 +202,66 @@ export class PollService implements PollOwner {
     this.#options.writeNotLeader(out, request, replica);
   }
 
-  ended({ poll }: OpenPoll, events: number): void {
-    this.#openPolls--;
-    this.#openBytes -= pollBytes(poll);
+  confirmation(connection: ClientConnection): Confirmation {
+    const standing = this.#standing.get(connection);
+    return { lastRequest: standing?.lastRequest ?? 0, excepted: [...(standing?.answering ?? [])] };
+  }
+
+  ended(open: OpenPoll, events: number): void {
+    this.#count(open, -1);
     this.#eventsSent += events;
+    open.group.ended(open, this.#options.now());
+    const standing = this.#standing.get(open.connection);
+    if (!open.isStanding || standing === undefined) return;
+    standing.byRequest.delete(open.request);
+    standing.answering.delete(open.request);
+  }
+
+  #count({ userId, bytes }: OpenPoll, sign: 1 | -1): void {
+    this.#openPolls += sign;
+    this.#openBytes += sign * bytes;
+    const userBytes = (this.#bytesByUser.get(userId) ?? 0) + sign * bytes;
+    if (userBytes === 0) this.#bytesByUser.delete(userId);
+    else this.#bytesByUser.set(userId, userBytes);
+  }
+
+  #groupOf(replica: DataReplica): GroupPolls {
+    let group = this.#groups.get(replica);
+    if (group === undefined) {
+      group = new GroupPolls(replica, this.#options.now());
+      this.#groups.set(replica, group);
+    }
+    return group;
   }
 
   #answer(open: OpenPoll): void {
-    this.#options.host.read(open.replica, new PollRead(this, open, this.#options.now()));
+    const { group, connection } = open;
+    group.stopWaiting(open);
+    if (!connection.isOpen) {
+      this.ended(open, 0);
+      return;
+    }
+    if (open.isStanding) this.#standing.get(connection)?.answering.add(open.request);
+    this.#options.host.read(group.replica, new PollRead(this, open, this.#options.now()));
+  }
+
+  /** A user may hold no more than remains free, so that there is room for the next. */
+  #hasRoom({ access }: ClientConnection, poll: Poll, bytes: number): boolean {
+    const free = OPEN_BYTES_MAX - this.#openBytes - bytes;
+    if (isHeartbeat(poll)) return free >= 0;
+    const held = access.userId === 0 ? 0 : (this.#bytesByUser.get(access.userId) ?? 0);
+    return held <= free - HEARTBEAT_BYTES;
   }
 
   /** Returns the poll's replica, or rejects the poll. */
-  #admit(connection: ClientConnection, poll: Poll): DataReplica | undefined {
+  #admit(connection: ClientConnection, poll: Poll, bytes: number): DataReplica | undefined {
     const { replies } = connection;
     const replica = this.#options.host.replica(poll.gid);
     if (!isDataReplica(replica) || replica.broken !== undefined) {
       writeBatchStatus(replies, poll.request, BatchStatus.noGroup);
     } else if (!replica.isLeader) {
       this.writeNotLeader(replies, poll.request, replica);
-    } else if (this.#openBytes + pollBytes(poll) > OPEN_BYTES_MAX) {
+    } else if (!this.#hasRoom(connection, poll, bytes)) {
       this.#pollsRefused++;
       const why = 'this store has too many open watches';
       writeBatchWait(replies, poll.request, BatchStatus.overloaded, OVERLOADED_RETRY_MS, why);

@@ -151,7 +151,7 @@ const groupFields: FieldTable<{ readonly learners?: readonly Learners[] }> = {
   },
 };
 
-/** An absent setting is off. */
+/** An absent setting is off, unless it names a default. */
 export interface PolicyExtensions {
   /** Idle stores compact their state. */
   readonly autoCompact?: boolean;
@@ -159,6 +159,12 @@ export interface PolicyExtensions {
   readonly replaceAfterMs?: number;
   /** Maintenance mode, which suspends self-repair and automatic compaction. */
   readonly maintenance?: boolean;
+  /** How long the events of watches are kept. Default: one hour. */
+  readonly watchRetentionMs?: number;
+  /** The size of the events that a group keeps. Default: 1 GiB. Small disks keep less. */
+  readonly watchRetentionBytes?: number;
+  /** The keys, and likewise the prefixes, that one user may watch in a shard. The default depends on the shard count. */
+  readonly watchFeeds?: number;
 }
 
 /** Tags 128 to 255. */
@@ -166,6 +172,9 @@ const policyFields: FieldTable<PolicyExtensions> = {
   autoCompact: { tag: 128, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
   replaceAfterMs: { tag: 129, write: (out, ms) => out.u53(ms), read: (from) => from.u53() },
   maintenance: { tag: 130, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
+  watchRetentionMs: { tag: 140, write: (out, ms) => out.u53(ms), read: (from) => from.u53() },
+  watchRetentionBytes: { tag: 141, write: (out, bytes) => out.u53(bytes), read: (from) => from.u53() },
+  watchFeeds: { tag: 142, write: (out, count) => out.u53(count), read: (from) => from.u53() },
 };
 
 interface Field<V> {

@@ -66,6 +66,8 @@ export const FrameKind = {
   poll: 58,
   /** A transaction asks for its turn on a key, and is answered by a `reply`. Since format 3. */
   keyTurn: 59,
+  /** Ends a standing poll: its request u32. Sent only in a cluster of format 3. */
+  pollCancel: 61,
   /** One step of a backup in one group, answered by a `reply`. Since protocol 2. */
   backup: 60,
   /** Waits for a waiter's turn at a lock, and is answered by a `reply`. Since format 3. */

@@ -225,6 +225,10 @@ export function hasSession(op: Op): boolean {
   return operation?.hasSession !== false;
 }
 
+export function isFeedOp(op: Op): boolean {
+  return op === Op.openFeed || op === Op.renewFeed;
+}
+
 /** The oldest entry format that can express the command. */
 export function commandFormat({ op, flags, depth = 0, format = ENTRY_FORMAT }: Command): number {
   const operation: OperationSpec | undefined = operations[op];

@@ -1,4 +1,4 @@
-import { concatBytes, DecodeError, type Reader, type Writer } from '@flotilla/base';
+import { concatBytes, DecodeError, putU32, putU53, type Reader, u32At, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { type Result, readResult, Status } from './results.ts';
 
@@ -6,15 +6,21 @@ import { type Result, readResult, Status } from './results.ts';
  * Messages of watches, since protocol 2. A feed makes a shard record the changes that match a filter, as events. A
  * client reads them with one poll per group.
  *
- *   filter:   kind u8 · key or prefix
- *   poll:     request u32 · gid u32 · may wait u8 · bytes u32 · filter bytes16 · count u32 · positions
+ *   filter:   kind u8, plus 128 for previous values · key or prefix
+ *   poll:     request u32 · gid u32 · wait u8 · bytes u32 · filter bytes16 · count u32 · positions
  *   position: shard u16 · epoch u32 · depth u8 · revision u53
  *   results:  waited ms u32 · one result per position
  *   events:   status u8 · revision u53 · more u8 · count u32 · events
  *   event:    revision u53 · createVersion u53 (0: deleted) · key bytes16 · value bytes32
+ *             [has previous u8 · [previous bytes32]]
+ *
+ * `wait` is 0, 1 for `mayWait`, or 2 for `isStanding`. A standing poll without positions is a heartbeat. It waits like an
+ * ordinary poll, and its results confirm that the connection's standing polls in that group have nothing to report:
+ *
+ *   results:  waited ms u32 · last request u32 · count u32 · excepted request u32…
  */
 
-/** Constants of the entry format, not settings. All apply per shard. Times in ms. */
+/** The limits of format 2, which apply per shard. From format 3 on, a group has a `WatchPolicy`. Times in ms. */
 export const watchLimits = {
   prefixFeeds: 256,
   keyFeeds: 4096,
@@ -28,7 +34,11 @@ export const watchLimits = {
   eventOverheadBytes: 128,
 } as const;
 
-/** The longest time for which a store holds a poll that has nothing to report. */
+/** At format 3, a watch renews its feeds within this time. They outlive a renewal by this plus the retention time. */
+export const FEED_RENEWAL_MS = 1_800_000;
+/** A feed without a poll counts as unused after this time. */
+export const FEED_GRACE_MS = 3_000;
+/** The longest time for which a store holds a poll that has nothing to report, unless it is a standing one. */
 export const POLL_WAIT_MS = 10_000;
 /** Event bytes after which a store ends its response to a poll. */
 export const POLL_BYTES_MAX = 1_048_576;
@@ -42,21 +52,52 @@ export type FilterKind = (typeof FilterKind)[keyof typeof FilterKind];
 export interface WatchFilter {
   readonly kind: FilterKind;
   readonly key: Uint8Array;
+  /** The events carry previous values. Since format 3. */
+  readonly previous?: boolean;
 }
 
+const PREVIOUS_BIT = 128;
+const STANDING = 2;
 const FILTER_BYTES_MAX = 1 + limits.keyBytes;
 
-export function encodeFilter({ kind, key }: WatchFilter): Uint8Array {
-  return concatBytes(Uint8Array.of(kind), key);
+export function encodeFilter({ kind, key, previous }: WatchFilter): Uint8Array {
+  return concatBytes(Uint8Array.of(previous === true ? kind | PREVIOUS_BIT : kind), key);
 }
 
 /** Returns undefined if the bytes are not a filter. The key is a copy. */
 export function decodeFilter(bytes: Uint8Array): WatchFilter | undefined {
-  const kind = bytes[0];
+  const kind = (bytes[0] ?? 0) & ~PREVIOUS_BIT;
   const isValid = kind === FilterKind.prefix || (kind === FilterKind.key && bytes.length > 1);
-  return isValid && bytes.length <= FILTER_BYTES_MAX
-    ? { kind, key: Uint8Array.from(bytes.subarray(1)) }
-    : undefined;
+  if (!isValid || bytes.length > FILTER_BYTES_MAX) return undefined;
+  const key = new Uint8Array(bytes.subarray(1));
+  return bytes[0] === kind ? { kind, key } : { kind, key, previous: true };
+}
+
+/**
+ * What the leader adds to `openFeed` and `renewFeed`, in place of the command's key. Apply reads it from format 3 on.
+ *
+ *   owner u32 · victim u53
+ */
+export interface FeedStamp {
+  /** The ID of the client's user, or 0 if it has none. */
+  readonly owner: number;
+  /** The revision of the last renewal of an unused feed that may give way to this one, or 0. */
+  readonly victim: number;
+}
+
+const FEED_STAMP_BYTES = 12;
+
+export function encodeFeedStamp({ owner, victim }: FeedStamp): Uint8Array {
+  const bytes = new Uint8Array(FEED_STAMP_BYTES);
+  putU32(bytes, 0, owner);
+  putU53(bytes, 4, victim);
+  return bytes;
+}
+
+/** Accepts any bytes, because apply must not fail. */
+export function decodeFeedStamp(bytes: Uint8Array): FeedStamp {
+  if (bytes.length !== FEED_STAMP_BYTES) return { owner: 0, victim: 0 };
+  return { owner: u32At(bytes, 0), victim: u32At(bytes, 4) + u32At(bytes, 8) * 2 ** 32 };
 }
 
 /** The reader has every matching event of the shard up to `revision`. */
@@ -76,6 +117,11 @@ export interface Poll {
   readonly gid: number;
   /** Whether the store may hold the poll until there is something to report. */
   readonly mayWait: boolean;
+  /**
+   * The store holds the poll until it has something to report or is cancelled. With a `bytesMax` of 0, events do not end
+   * the wait either, and the poll only shows that its feeds are in use. Sent only in a cluster of format 3.
+   */
+  readonly isStanding?: boolean;
   /** The last event of the response may exceed it. */
   readonly bytesMax: number;
   readonly filter: WatchFilter;
@@ -85,7 +131,7 @@ export interface Poll {
 export function writePoll(out: Writer, poll: Poll): void {
   out.u32(poll.request);
   out.u32(poll.gid);
-  out.bool(poll.mayWait);
+  out.u8(poll.isStanding === true ? STANDING : Number(poll.mayWait));
   out.u32(poll.bytesMax);
   out.bytes16(encodeFilter(poll.filter));
   out.u32(poll.positions.length);
@@ -99,7 +145,8 @@ export function writePoll(out: Writer, poll: Poll): void {
 
 /** Throws `DecodeError` if the poll is malformed. The result does not refer to the reader's bytes. */
 export function readPoll(from: Reader): Poll {
-  const head = { request: from.u32(), gid: from.u32(), mayWait: from.bool(), bytesMax: from.u32() };
+  const [request, gid, wait, bytesMax] = [from.u32(), from.u32(), from.u8(), from.u32()];
+  if (wait > STANDING) throw new DecodeError(`a poll with wait mode ${wait}`, { wait });
   const filter = decodeFilter(from.bytes16(FILTER_BYTES_MAX));
   if (filter === undefined) throw new DecodeError('a poll with an invalid filter');
   const positions: PollPosition[] = [];
@@ -107,7 +154,26 @@ export function readPoll(from: Reader): Poll {
     positions.push({ shard: from.u16(), epoch: from.u32(), depth: from.u8(), revision: from.u53() });
   }
   from.expectEnd();
-  return { ...head, filter, positions };
+  return { request, gid, mayWait: wait > 0, isStanding: wait === STANDING, bytesMax, filter, positions };
+}
+
+/** The results of a heartbeat. */
+export interface Confirmation {
+  /** The last standing poll that the store has received on the connection. */
+  readonly lastRequest: number;
+  /** The standing polls that it is about to answer. */
+  readonly excepted: readonly number[];
+}
+
+export function writeConfirmation(out: Writer, { lastRequest, excepted }: Confirmation): void {
+  out.u32(lastRequest);
+  out.u32(excepted.length);
+  for (const request of excepted) out.u32(request);
+}
+
+export function readConfirmation(from: Reader): Confirmation {
+  const lastRequest = from.u32();
+  return { lastRequest, excepted: Array.from({ length: from.count(from.remaining, 4) }, () => from.u32()) };
 }
 
 /** One change of one key. */
@@ -118,6 +184,8 @@ export interface ShardEvent {
   readonly createVersion: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** The value that was replaced or deleted, if there was one and the filter asks for it. */
+  readonly previous?: Uint8Array | undefined;
 }
 
 export interface EventsResult {
@@ -135,11 +203,14 @@ export function beginEvents(out: Writer): number {
   return out.reserve(13);
 }
 
-export function writeEvent(out: Writer, event: ShardEvent): void {
+export function writeEvent(out: Writer, event: ShardEvent, withPrevious = false): void {
   out.u53(event.revision);
   out.u53(event.createVersion);
   out.bytes16(event.key);
   out.bytes32(event.value);
+  if (!withPrevious) return;
+  out.bool(event.previous !== undefined);
+  if (event.previous !== undefined) out.bytes32(event.previous);
 }
 
 export function endEvents(out: Writer, at: number, count: number, revision: number, more: boolean): void {
@@ -149,7 +220,7 @@ export function endEvents(out: Writer, at: number, count: number, revision: numb
 }
 
 /** Reads the result for one position; byte fields are views into the reader's bytes. */
-export function readPollResult(from: Reader): EventsResult | Result {
+export function readPollResult(from: Reader, withPrevious = false): EventsResult | Result {
   if (from.bytes[from.at] !== Status.events) return readResult(from);
   from.skip(1);
   const revision = from.u53();
@@ -161,12 +232,13 @@ export function readPollResult(from: Reader): EventsResult | Result {
       createVersion: from.u53(),
       key: from.bytes16(limits.keyBytes),
       value: from.bytes32(limits.valueBytes),
+      previous: withPrevious && from.bool() ? from.bytes32(limits.valueBytes) : undefined,
     });
   }
   return { status: Status.events, revision, more, events };
 }
 
 /** What an event counts against the limits of a history, a poll and a client's buffer. */
-export function eventWeight({ key, value }: ShardEvent): number {
-  return watchLimits.eventOverheadBytes + key.length + value.length;
+export function eventWeight({ key, value, previous }: ShardEvent): number {
+  return watchLimits.eventOverheadBytes + key.length + value.length + (previous?.length ?? 0);
 }

@@ -66,6 +66,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
       return [{ name: 'split', shard: readSplitEntry(from).shard, key: undefined }];
     case EntryBody.upgrade:
     case EntryBody.backup:
+    case EntryBody.watchPolicy:
       return [];
     case undefined:
       throw new DecodeError(`entry body ${kind} is not known`, { kind });

@@ -31,6 +31,8 @@ export const EntryBody = {
   backup: 5,
   /** Advances the split of a shard. Since format 2. */
   split: 6,
+  /** Sets the group's limits on feeds and histories. Since format 3. */
+  watchPolicy: 7,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -42,6 +44,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.upgrade]: features.upgrades,
   [EntryBody.backup]: features.backups,
   [EntryBody.split]: features.doubling,
+  [EntryBody.watchPolicy]: features.watchPolicy,
 };
 
 /** Undefined if the entry's format has no such kind. */

@@ -166,9 +166,9 @@ export class Link implements ChannelEvents, StandbyOwner {
     if (pending.operations > 0) this.#owner.onRequest();
   }
 
-  /** Seals and sends a frame that gets no reply. */
+  /** Seals and sends a frame that has no reply of its own, unless the connection has ended. */
   notify(out: Writer, kind: number): void {
-    this.#channel?.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
+    if (this.isOpen) this.#channel?.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
   }
 
   /** Sends buffered requests without waiting for the end of the turn. */

@@ -7,7 +7,8 @@ import type { Link, Pending } from './link.ts';
 /**
  * A request that is sent in a frame of its own: an admin request, a step of a backup or a poll of a watch.
  *
- * A call is always waiting for one thing, either a reply or the time of its next attempt, and never beyond its deadline.
+ * A call is always waiting for one thing, either a reply or the time of its next attempt, and never beyond its deadline,
+ * which may be infinite.
  * Starting a new wait abandons the previous one, and so does the end of the call. A reply to an abandoned attempt is
  * dropped, so a subclass sees at most one reply or loss for each attempt, and none after the end.
  *
@@ -85,6 +86,7 @@ export abstract class UnbatchedCall implements Pending {
   protected wait(delayMs: number, next: () => void): void {
     this.#abandon();
     const { timeLeftMs } = this;
+    if (Math.min(delayMs, timeLeftMs) === Number.POSITIVE_INFINITY) return;
     this.#timer =
       delayMs < timeLeftMs
         ? this.ports.timers.set(delayMs, next)

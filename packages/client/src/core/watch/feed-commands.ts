@@ -1,9 +1,18 @@
-import { encodeFilter, FilterKind, type Op, Status, type WatchFilter, watchLimits } from '@flotilla/wire';
+import {
+  encodeFilter,
+  FilterKind,
+  features,
+  type Op,
+  Status,
+  type WatchFilter,
+  watchLimits,
+} from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { Bulk } from '../operations/bulk.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
 import { WriteOperation } from '../operations/operation.ts';
+import { prefixRange, taggedPrefix } from '../operations/range.ts';
 import type { ShardId } from '../routing/routes.ts';
 
 export function cursorExpired(why: string): ClientFailure {
@@ -15,6 +24,11 @@ export function historyLost(shard: number): ClientFailure {
     ...cursorExpired(`shard ${shard} no longer has all changes after the cursor`),
     details: { shard },
   };
+}
+
+/** A key whose shard holds every matching key, if there is one. */
+export function shardKeyOf({ kind, key }: WatchFilter): Uint8Array | undefined {
+  return kind === FilterKind.key ? key : taggedPrefix(prefixRange(key));
 }
 
 class Item extends WriteOperation {
@@ -31,7 +45,6 @@ class Item extends WriteOperation {
 export interface FeedRequest {
   readonly op: typeof Op.openFeed | typeof Op.renewFeed;
   readonly filter: WatchFilter;
-  readonly shards: readonly ShardId[];
   readonly timeoutMs: number;
 }
 
@@ -41,20 +54,32 @@ export class FeedCommands extends Bulk<Item> {
   readonly revisions: Map<number, number> = new Map();
   /** A shard has split, so the commands must be sent again, to its halves. */
   hasSplit = false;
+  /** The failure is that a shard has no room for the feed. */
+  isFull = false;
   readonly #request: FeedRequest;
+  readonly #shards: readonly ShardId[];
+  readonly #hasPolicy: boolean;
   readonly #body: Uint8Array;
   readonly #done: (all: FeedCommands) => void;
 
-  constructor(core: ClientCore, request: FeedRequest, done: (all: FeedCommands) => void) {
-    super(core, request.shards.length, request.timeoutMs);
+  constructor(
+    core: ClientCore,
+    request: FeedRequest,
+    shards: readonly ShardId[],
+    done: (all: FeedCommands) => void,
+  ) {
+    super(core, shards.length, request.timeoutMs);
+    this.#shards = shards;
+    this.#hasPolicy = core.feeds.hasPolicy;
     this.#request = request;
     this.#body = encodeFilter(request.filter);
     this.#done = done;
   }
 
   protected create(index: number): Item {
-    const { op, shards } = this.#request;
-    return Object.assign(new Item(this), { op, ...shards[index], value: this.#body });
+    const { op, filter } = this.#request;
+    const format = filter.previous === true ? features.watchPolicy : features.watches;
+    return Object.assign(new Item(this), this.#shards[index], { op, format, value: this.#body });
   }
 
   protected take({ shard, result }: Item): ClientFailure | undefined {
@@ -64,7 +89,10 @@ export class FeedCommands extends Bulk<Item> {
       return undefined;
     }
     if (result.status === Status.cursorExpired) return historyLost(shard);
-    if (result.status === Status.tooManyFeeds) return tooManyFeeds(shard, this.#request.filter);
+    if (result.status === Status.tooManyFeeds) {
+      this.isFull = true;
+      return tooManyFeeds(shard, this.#request.filter, this.#hasPolicy);
+    }
     if (result.status !== Status.ok) return unexpectedStatus('watch', result.status);
     this.revisions.set(shard, result.version);
     return undefined;
@@ -75,12 +103,11 @@ export class FeedCommands extends Bulk<Item> {
   }
 }
 
-function tooManyFeeds(shard: number, { kind }: WatchFilter): ClientFailure {
-  const limit =
-    kind === FilterKind.key ? `${watchLimits.keyFeeds} keys` : `${watchLimits.prefixFeeds} prefixes`;
-  const minutes = watchLimits.feedIdle / 60_000;
-  const advice = `watch a common prefix instead, or retry ${minutes} minutes after another watch has ended`;
-  return failure('overloaded', `${limit} are already watched in shard ${shard}: ${advice}`, 'not-applied', {
-    shard,
-  });
+function tooManyFeeds(shard: number, { kind }: WatchFilter, hasPolicy: boolean): ClientFailure {
+  const [name, limit] =
+    kind === FilterKind.key ? ['keys', watchLimits.keyFeeds] : ['prefixes', watchLimits.prefixFeeds];
+  const message = hasPolicy
+    ? `this user watches too many ${name} in shard ${shard}: end a watch, watch a common prefix instead, or raise the limit with \`flotilla policy --watch-feeds\``
+    : `${limit} ${name} are already watched in shard ${shard}: watch a common prefix instead, or retry ${watchLimits.feedIdle / 60_000} minutes after another watch has ended`;
+  return failure('overloaded', message, 'not-applied', { shard });
 }

@@ -1,12 +1,15 @@
-import type { Reader } from '@flotilla/base';
+import { type Reader, Writer } from '@flotilla/base';
 import {
   type BatchReply,
   BatchStatus,
+  beginFrame,
+  type Confirmation,
   type EventsResult,
   FrameKind,
   POLL_WAIT_MS,
   type Poll,
   type Result,
+  readConfirmation,
   readPollResult,
   Status,
   writePoll,
@@ -19,10 +22,12 @@ import type { ClientPorts } from '../options.ts';
 const TIMEOUT_MS = POLL_WAIT_MS + 5_000;
 
 export interface PollResponse {
-  /** The results reflect every change up to this long after the store received the poll. */
-  readonly waitedMs: number;
+  /** The results reflect every change before this monotonic time. */
+  readonly confirmedAtMs: number;
   /** In the order of the poll's positions. */
   readonly results: readonly (EventsResult | Result)[];
+  /** Only for a heartbeat. */
+  readonly confirmation?: Confirmation | undefined;
 }
 
 /**
@@ -30,22 +35,58 @@ export interface PollResponse {
  * once, so a late response cannot deliver events a second time.
  */
 export class PollRequest extends UnbatchedCall {
+  /** It has no time limit, so a heartbeat must show that the store still serves it. False for the heartbeat itself. */
+  readonly isStanding: boolean;
+  readonly #link: Link;
   readonly #count: number;
+  readonly #isHeartbeat: boolean;
+  readonly #withPrevious: boolean;
+  readonly #sentAtMs: number;
   readonly #done: (response: PollResponse | undefined) => void;
+  #request = 0;
 
-  /** `done` receives undefined if the poll was rejected, was lost or timed out. */
-  constructor(ports: ClientPorts, count: number, done: (response: PollResponse | undefined) => void) {
-    super(ports, ports.clock.monoMs() + TIMEOUT_MS);
-    this.#count = count;
+  /** Sends the poll. `done` receives undefined if it was rejected, was lost or timed out. */
+  constructor(
+    ports: ClientPorts,
+    link: Link,
+    poll: Omit<Poll, 'request'>,
+    done: (response: PollResponse | undefined) => void,
+  ) {
+    const nowMs = ports.clock.monoMs();
+    const isStanding = poll.isStanding === true && poll.positions.length > 0;
+    super(ports, isStanding ? Number.POSITIVE_INFINITY : nowMs + TIMEOUT_MS);
+    this.isStanding = isStanding;
+    this.#link = link;
+    this.#count = poll.positions.length;
+    this.#isHeartbeat = poll.isStanding === true && !isStanding;
+    this.#withPrevious = poll.filter.previous === true;
+    this.#sentAtMs = nowMs;
     this.#done = done;
+    this.send(link, FrameKind.poll, (out, request) => {
+      this.#request = request;
+      writePoll(out, { ...poll, request });
+    });
   }
 
-  start(link: Link, poll: Omit<Poll, 'request'>): void {
-    this.send(link, FrameKind.poll, (out, request) => writePoll(out, { ...poll, request }));
+  get request(): number {
+    return this.#request;
   }
 
   cancel(): void {
+    if (this.isStanding && this.isInFlight) {
+      const out = new Writer(32);
+      beginFrame(out);
+      out.u32(this.#request);
+      this.#link.notify(out, FrameKind.pollCancel);
+    }
     this.finish();
+  }
+
+  /** Cancels the poll, and reports it as failed. */
+  fail(): void {
+    if (this.isDone) return;
+    this.cancel();
+    this.#done(undefined);
   }
 
   override onReply(reply: BatchReply): void {
@@ -53,7 +94,7 @@ export class PollRequest extends UnbatchedCall {
     try {
       if (reply.status === BatchStatus.results) response = this.#decode(reply.results);
       else if (reply.status === BatchStatus.denied)
-        response = { waitedMs: 0, results: [{ status: Status.denied, why: reply.why }] };
+        response = { confirmedAtMs: this.#sentAtMs, results: [{ status: Status.denied, why: reply.why }] };
     } finally {
       // A decode error closes the connection, and the poll must still be repeated.
       this.#end(response);
@@ -69,10 +110,12 @@ export class PollRequest extends UnbatchedCall {
   }
 
   #decode(from: Reader): PollResponse {
-    const waitedMs = from.u32();
-    const results = Array.from({ length: this.#count }, () => readPollResult(from));
+    // Over a long wait, the store's clock may run ahead of this one.
+    const confirmedAtMs = Math.min(this.#sentAtMs + from.u32(), this.ports.clock.monoMs());
+    const confirmation = this.#isHeartbeat ? readConfirmation(from) : undefined;
+    const results = Array.from({ length: this.#count }, () => readPollResult(from, this.#withPrevious));
     from.expectEnd();
-    return { waitedMs, results };
+    return { confirmedAtMs, results, confirmation };
   }
 
   #end(response: PollResponse | undefined): void {

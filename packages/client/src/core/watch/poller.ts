@@ -3,7 +3,6 @@ import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
 import { historyLost } from './feed-commands.ts';
-import { LeaderSearch } from './leader-search.ts';
 import { PollRequest, type PollResponse } from './poll-request.ts';
 
 /** Event bytes that the polls of a watch request together, divided equally among its shards. */
@@ -12,10 +11,12 @@ const REQUEST_BYTES = 4_194_304;
 export interface PollerOwner {
   /** Whether the owner has room for more events. */
   readonly wantsEvents: boolean;
+  /** Called before new polls are sent. */
+  beforePolls(): void;
   onEvents(position: WatchPosition, events: readonly ShardEvent[]): void;
   /** A shard has split. Returns the positions in the halves that can hold matching keys. */
   onSplit(position: WatchPosition): readonly WatchPosition[];
-  /** A response has been handled. */
+  /** A response or a heartbeat has been handled. */
   onResponse(): void;
   onFailure(reason: ClientFailure): void;
 }
@@ -34,8 +35,16 @@ interface Source {
   failures: number;
 }
 
+interface OpenPoll {
+  readonly gid: number;
+  readonly sources: readonly Source[];
+  /** It asks for no events, and only keeps the feeds in use while the owner has no room. */
+  readonly isHold: boolean;
+  readonly leaveHeartbeat: (() => void) | undefined;
+}
+
 /**
- * Fetches the events of one watch. Each shard is in exactly one place: idle, in a poll, or waiting for a leader
+ * Fetches the events of one filter. Each shard is in exactly one place: idle, in a poll, or waiting for a leader
  * search. Its position changes only with the response to that poll, which rules out gaps and duplicates.
  */
 export class Poller {
@@ -44,7 +53,10 @@ export class Poller {
   readonly #owner: PollerOwner;
   #sources: readonly Source[];
   readonly #idle: Source[];
-  readonly #requests = new Set<PollRequest | LeaderSearch>();
+  readonly #polls = new Map<PollRequest, OpenPoll>();
+  /** Each function cancels a leader search. */
+  readonly #searches = new Set<() => void>();
+  #holds = 0;
   #isDue = false;
   #isStopped = false;
 
@@ -57,8 +69,16 @@ export class Poller {
     this.#core = core;
     this.#filter = filter;
     this.#owner = owner;
-    const initial = { confirmedAtMs: Number.NEGATIVE_INFINITY, isCurrent: false, failures: 0 };
-    this.#sources = positions.map((position) => ({ ...position, ...initial }));
+    this.#sources = positions.map(({ shard, depth, revision }) => {
+      return {
+        shard,
+        depth,
+        revision,
+        confirmedAtMs: Number.NEGATIVE_INFINITY,
+        isCurrent: false,
+        failures: 0,
+      };
+    });
     this.#idle = [...this.#sources];
   }
 
@@ -70,23 +90,39 @@ export class Poller {
     );
   }
 
+  /** The events up to these have been received. */
+  get positions(): readonly WatchPosition[] {
+    return this.#sources.map(({ shard, depth, revision }) => ({ shard, depth, revision }));
+  }
+
+  /** Whether the last poll of every shard found the end of its events. */
+  get isCurrent(): boolean {
+    return this.#sources.every(({ isCurrent }) => isCurrent);
+  }
+
   /** Polls the idle shards at the end of this turn, so that those of one group share a poll. */
   wake(): void {
-    if (this.#isDue || this.#idle.length === 0 || !this.#owner.wantsEvents) return;
+    if (this.#isDue || (this.#idle.length === 0 && (this.#holds === 0 || !this.#owner.wantsEvents))) return;
     this.#isDue = true;
     this.#core.ports.timers.soon(() => {
       this.#isDue = false;
-      if (!this.#isStopped && this.#owner.wantsEvents) this.#pollIdle();
+      if (!this.#isStopped) this.#pollIdle();
     });
   }
 
   stop(): void {
     this.#isStopped = true;
-    for (const request of this.#requests) request.cancel();
-    this.#requests.clear();
+    for (const request of this.#polls.keys()) this.#recall(request);
+    for (const cancel of this.#searches) cancel();
+    this.#searches.clear();
   }
 
   #pollIdle(): void {
+    this.#owner.beforePolls();
+    const isHold = !this.#owner.wantsEvents;
+    if (isHold && !this.#core.feeds.hasPolicy) return;
+    for (const [request, open] of this.#polls)
+      if (open.isHold && !isHold) this.#idle.push(...this.#recall(request));
     const byGroup = new Map<number, Source[]>();
     for (const source of this.#idle.splice(0)) {
       const gid = this.#core.routes.owner[source.shard] as number;
@@ -94,40 +130,59 @@ export class Poller {
       sources.push(source);
       byGroup.set(gid, sources);
     }
-    for (const [gid, sources] of byGroup) this.#poll(gid, sources);
+    // Standing polls do not end by themselves, so each shard that has moved would otherwise keep one of its own.
+    for (const [request, open] of this.#polls) {
+      if (request.isStanding && open.isHold === isHold) byGroup.get(open.gid)?.push(...this.#recall(request));
+    }
+    for (const [gid, sources] of byGroup) this.#poll(gid, sources, isHold);
   }
 
-  #poll(gid: number, sources: readonly Source[]): void {
-    const { routes, ports } = this.#core;
+  #poll(gid: number, sources: readonly Source[], isHold: boolean): void {
+    const { routes, ports, feeds } = this.#core;
     const link = this.#core.leaderLink(gid);
     if (link === undefined) {
       this.#search(sources);
       return;
     }
-    const sentAtMs = ports.clock.monoMs();
-    const request = new PollRequest(ports, sources.length, (response) => {
-      this.#requests.delete(request);
-      if (response === undefined) this.#search(sources);
-      else this.#onResponse(gid, sources, response, sentAtMs);
-    });
-    this.#requests.add(request);
-    request.start(link, {
-      gid,
-      mayWait: sources.every((source) => source.isCurrent),
-      bytesMax: Math.ceil((REQUEST_BYTES * sources.length) / this.#sources.length),
-      filter: this.#filter,
-      positions: sources.map(({ shard, depth, revision }) => {
-        return { shard, epoch: routes.epoch[shard] as number, depth, revision };
-      }),
-    });
+    const mayWait = isHold || sources.every((source) => source.isCurrent);
+    const request: PollRequest = new PollRequest(
+      ports,
+      link,
+      {
+        gid,
+        mayWait,
+        isStanding: mayWait && feeds.hasPolicy,
+        bytesMax: isHold ? 0 : Math.ceil((REQUEST_BYTES * sources.length) / this.#sources.length),
+        filter: this.#filter,
+        positions: sources.map(({ shard, depth, revision }) => {
+          return { shard, epoch: routes.epoch[shard] as number, depth, revision };
+        }),
+      },
+      (response) => {
+        this.#recall(request);
+        if (response === undefined) this.#search(sources);
+        else this.#onResponse(open, response);
+      },
+    );
+    const leaveHeartbeat = request.isStanding
+      ? feeds.heartbeats.add(ports, link, gid, request, (atMs) => this.#confirm(open, atMs))
+      : undefined;
+    const open: OpenPoll = { gid, sources, isHold, leaveHeartbeat };
+    this.#polls.set(request, open);
+    if (isHold) this.#holds++;
   }
 
-  #onResponse(
-    gid: number,
-    sources: readonly Source[],
-    { waitedMs, results }: PollResponse,
-    sentAtMs: number,
-  ): void {
+  /** Ends a poll if it is still open, and returns its shards. */
+  #recall(request: PollRequest): readonly Source[] {
+    const { sources, isHold, leaveHeartbeat } = this.#polls.get(request) as OpenPoll;
+    this.#polls.delete(request);
+    if (isHold) this.#holds--;
+    leaveHeartbeat?.();
+    request.cancel();
+    return sources;
+  }
+
+  #onResponse({ gid, sources, isHold }: OpenPoll, { confirmedAtMs, results }: PollResponse): void {
     const served: Source[] = [];
     for (const [at, result] of results.entries()) {
       const source = sources[at] as Source;
@@ -156,11 +211,17 @@ export class Poller {
       if (result.events.length > 0) this.#owner.onEvents(source, result.events);
       source.revision = result.revision;
       source.failures = 0;
-      source.isCurrent = !result.more;
-      if (source.isCurrent) source.confirmedAtMs = sentAtMs + waitedMs;
+      source.isCurrent = !result.more && !isHold;
+      if (source.isCurrent) source.confirmedAtMs = confirmedAtMs;
     }
     this.#idle.push(...served);
     this.wake();
+    this.#owner.onResponse();
+  }
+
+  #confirm({ sources, isHold }: OpenPoll, atMs: number): void {
+    if (isHold || this.#isStopped) return;
+    for (const source of sources) source.confirmedAtMs = Math.max(source.confirmedAtMs, atMs);
     this.#owner.onResponse();
   }
 
@@ -173,12 +234,12 @@ export class Poller {
       source.failures = Math.min(FAILURES_MAX, source.failures + 1);
     }
     const delayMs = retryDelayMs(random, failures);
-    const search = new LeaderSearch(this.#core, { shard, depth }, delayMs, (reason) => {
-      this.#requests.delete(search);
+    const search = this.#core.feeds.searches.start({ shard, depth }, delayMs, (reason) => {
+      this.#searches.delete(search);
       this.#idle.push(...sources);
       if (reason?.retry === 'never') this.#owner.onFailure(reason);
       else this.wake();
     });
-    this.#requests.add(search);
+    this.#searches.add(search);
   }
 }

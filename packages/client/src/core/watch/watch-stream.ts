@@ -1,26 +1,14 @@
 import { Fifo } from '@flotilla/base';
-import type { TimerId } from '@flotilla/ports';
-import {
-  eventWeight,
-  FilterKind,
-  Op,
-  type ShardEvent,
-  type WatchFilter,
-  type WatchPosition,
-} from '@flotilla/wire';
+import { eventWeight, Op, type ShardEvent, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
-import { prefixRange, taggedPrefix } from '../operations/range.ts';
-import type { ShardId } from '../routing/routes.ts';
 import { type CursorFault, CursorLog, type CursorScope, decodeCursor } from './cursor.ts';
-import { cursorExpired, FeedCommands, type FeedRequest, historyLost } from './feed-commands.ts';
-import { Poller, type PollerOwner } from './poller.ts';
+import { cursorExpired, type FeedRequest, historyLost, shardKeyOf } from './feed-commands.ts';
+import type { FeedCall } from './feed-queue.ts';
+import type { Membership } from './shared-feeds.ts';
+import type { Consumer } from './shared-poller.ts';
 
-/** No new poll is sent while the consumer has this much left to take. */
 const BUFFER_BYTES = 1_048_576;
-/** Feeds are renewed after half to all of this time, so that watches that started together spread out. */
-const RENEW_MS = 300_000;
-const RENEW_RETRY_MS = 30_000;
 
 export interface WatchStreamOptions {
   readonly filter: WatchFilter;
@@ -28,6 +16,8 @@ export interface WatchStreamOptions {
   readonly cursor?: string | undefined;
   /** Applies to the start. A watch that has started retries indefinitely. */
   readonly timeoutMs?: number | undefined;
+  /** No events are fetched while the consumer has this much left to take. Default: 1 MiB. */
+  readonly bufferBytes?: number | undefined;
 }
 
 /** Byte fields are views of the reply frame: copy them to retain them. */
@@ -50,16 +40,16 @@ const cursorFailures: { readonly [fault in CursorFault]: ClientFailure } = {
   ),
   'other-filter': failure(
     'invalid',
-    'the cursor belongs to another key or prefix: watch that one, or omit the cursor',
+    'the cursor belongs to another key or prefix, or to another setting of "previous": pass the same options, or omit the cursor',
   ),
   'other-cluster': cursorExpired('the cursor belongs to another cluster'),
 };
 
 /**
- * A watch on a key or prefix. It registers a feed in each shard, keeps the feeds renewed, and buffers events until the
- * consumer takes them. Polling begins with the first call of {@link take}.
+ * A watch on a key or prefix. It registers a feed in each shard, and buffers events until the consumer takes them.
+ * Fetching begins with the first call of {@link take}.
  */
-export class WatchStream implements PollerOwner {
+export class WatchStream implements Consumer {
   /** Set once the watch has started: every later change will be delivered. */
   startCursor: string | undefined;
   /** Why the watch ended. Events received before a failure of the cluster can still be taken. */
@@ -69,9 +59,9 @@ export class WatchStream implements PollerOwner {
   readonly #onChange: () => void;
   readonly #buffer = new Fifo<Buffered>();
   #bufferedBytes = 0;
-  #commands: FeedCommands | undefined;
-  #renewTimer: TimerId | undefined;
-  #started: { readonly poller: Poller; readonly cursors: CursorLog } | undefined;
+  #isRead = false;
+  #opening: FeedCall | undefined;
+  #started: (Membership & { readonly cursors: CursorLog }) | undefined;
 
   /** `onChange` is called when the watch has started or ended, and after each response. It may call any method. */
   constructor(core: ClientCore, options: WatchStreamOptions, onChange: () => void) {
@@ -82,11 +72,11 @@ export class WatchStream implements PollerOwner {
 
   /** Every change before this monotonic time has been received. Negative infinity until all shards have responded. */
   get confirmedAtMs(): number {
-    return this.#started?.poller.confirmedAtMs ?? Number.NEGATIVE_INFINITY;
+    return this.#started?.member.confirmedAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
   get wantsEvents(): boolean {
-    return this.#bufferedBytes < BUFFER_BYTES;
+    return this.#isRead && this.#bufferedBytes < (this.#options.bufferBytes ?? BUFFER_BYTES);
   }
 
   start(): void {
@@ -99,7 +89,7 @@ export class WatchStream implements PollerOwner {
         return;
       }
       const { cursor } = this.#options;
-      if (cursor === undefined) this.#open();
+      if (cursor === undefined) this.#send(Op.openFeed, (positions) => this.#begin(positions));
       else this.#resume(cursor);
     });
   }
@@ -107,15 +97,25 @@ export class WatchStream implements PollerOwner {
   /** Returns the next event. On undefined, check `failure`, then wait for `onChange`. */
   take(): StreamEvent | undefined {
     if (this.#started === undefined) return undefined;
-    const { poller, cursors } = this.#started;
+    const { member, cursors } = this.#started;
+    this.#isRead = true;
     let next = this.#buffer.shift();
     for (; next !== undefined && 'halves' in next; next = this.#buffer.shift())
       cursors.fork(next.position, next.halves);
     if (next !== undefined) this.#bufferedBytes -= eventWeight(next.event);
-    poller.wake();
+    member.shared?.poller.wake();
     if (next === undefined) return undefined;
     cursors.advance(next.position);
-    return { ...next.event, shard: next.position.shard, cursor: cursors.current() };
+    const { revision, createVersion, key, value, previous } = next.event;
+    return {
+      revision,
+      createVersion,
+      key,
+      value,
+      previous,
+      shard: next.position.shard,
+      cursor: cursors.current(),
+    };
   }
 
   /** Ends the watch and discards its buffered events. Its feeds remain, so that its cursors can be resumed. */
@@ -152,9 +152,8 @@ export class WatchStream implements PollerOwner {
     // A feed that may have been opened changes no data, and expires.
     this.failure = { ...reason, outcome: 'not-applied' };
     this.#core.watches.delete(this);
-    if (this.#renewTimer !== undefined) this.#core.ports.timers.clear(this.#renewTimer);
-    this.#commands?.giveUp('aborted', 'the watch has ended');
-    this.#started?.poller.stop();
+    this.#opening?.cancel();
+    this.#started?.leave();
     this.#onChange();
   }
 
@@ -163,62 +162,32 @@ export class WatchStream implements PollerOwner {
     return { hasher: ports.hasher, clusterId, filter: this.#options.filter };
   }
 
-  #open(): void {
-    this.#send(Op.openFeed, ({ failure: reason, revisions }, shards) => {
-      if (reason !== undefined) this.onFailure(reason);
-      else
-        this.#begin(
-          shards.map(({ shard, depth }) => ({ shard, depth, revision: revisions.get(shard) as number })),
-        );
-    });
-  }
-
   #resume(cursor: string): void {
     const positions = decodeCursor(this.#scope, cursor);
     if (typeof positions === 'string') {
       this.onFailure(cursorFailures[positions]);
       return;
     }
-    this.#send(Op.renewFeed, ({ failure: reason, revisions: floors }) => {
+    this.#send(Op.renewFeed, (results) => {
+      const floors = new Map(results.map(({ shard, revision }) => [shard, revision]));
       const behind = positions.find(({ shard, revision }) => revision < (floors.get(shard) ?? 0));
-      if (reason !== undefined) this.onFailure(reason);
-      else if (behind !== undefined) this.onFailure(historyLost(behind.shard));
-      else this.#begin(positions);
+      if (behind === undefined) this.#begin(positions);
+      else this.onFailure(historyLost(behind.shard));
     });
   }
 
   #begin(positions: readonly WatchPosition[]): void {
     const cursors = new CursorLog(this.#scope, positions);
-    this.#started = { cursors, poller: new Poller(this.#core, this.#options.filter, positions, this) };
+    this.#started = { cursors, ...this.#core.feeds.join(this.#options.filter, positions, this) };
     this.startCursor = cursors.current()();
-    this.#scheduleRenewal(RENEW_MS);
     this.#onChange();
   }
 
-  /** A failed renewal does not end the watch: if a feed is lost, the next poll reports it. */
-  #scheduleRenewal(withinMs: number): void {
-    const { timers, random } = this.#core.ports;
-    this.#renewTimer = timers.set(withinMs - random.below(withinMs / 2), () => {
-      this.#send(Op.renewFeed, ({ failure: reason }) => {
-        this.#scheduleRenewal(reason === undefined ? RENEW_MS : RENEW_RETRY_MS);
-      });
-    });
-  }
-
-  #send(op: FeedRequest['op'], done: (all: FeedCommands, shards: readonly ShardId[]) => void): void {
+  #send(op: FeedRequest['op'], done: (results: readonly WatchPosition[]) => void): void {
     const { filter, timeoutMs = this.#core.settings.timeoutMs } = this.#options;
-    const shards = this.#core.routes.shards(this.#core.ports.hasher, shardKeyOf(filter));
-    this.#commands = new FeedCommands(this.#core, { op, filter, shards, timeoutMs }, (all) => {
-      this.#commands = undefined;
-      if (this.failure !== undefined) return;
-      if (all.hasSplit && all.failure === undefined) this.#send(op, done);
-      else done(all, shards);
+    this.#opening = this.#core.feeds.queue.add({ op, filter, timeoutMs }, (outcome) => {
+      if ('code' in outcome) this.onFailure(outcome);
+      else done(outcome);
     });
-    this.#commands.start();
   }
-}
-
-/** A key whose shard holds every matching key, if there is one. */
-function shardKeyOf({ kind, key }: WatchFilter): Uint8Array | undefined {
-  return kind === FilterKind.key ? key : taggedPrefix(prefixRange(key));
 }

@@ -1,0 +1,122 @@
+import { binaryText } from '@flotilla/base';
+import type { TimerId } from '@flotilla/ports';
+import {
+  encodeFilter,
+  FEED_RENEWAL_MS,
+  Op,
+  supports,
+  type WatchFilter,
+  type WatchPosition,
+} from '@flotilla/wire';
+import type { ClientCore } from '../client-core.ts';
+import { type FeedCall, FeedQueue } from './feed-queue.ts';
+import { Heartbeats } from './heartbeats.ts';
+import { LeaderSearches } from './leader-search.ts';
+import { type Consumer, Member, type PollerSet, SharedPoller } from './shared-poller.ts';
+
+/** At format 2, only renewals show that a feed is in use. */
+const FORMAT_2_RENEWAL_MS = 300_000;
+const RENEW_RETRY_MS = 30_000;
+/** Leaves time for retries before a renewal is late. */
+const RENEWAL_MS = FEED_RENEWAL_MS - 4 * RENEW_RETRY_MS;
+
+/** What the watches of one client share: the queue of feed commands, searches, heartbeats, and per filter the renewals and polls. */
+export class SharedFeeds {
+  readonly queue: FeedQueue;
+  readonly searches: LeaderSearches;
+  readonly heartbeats: Heartbeats = new Heartbeats();
+  readonly #core: ClientCore;
+  readonly #byName = new Map<string, SharedFeed>();
+
+  constructor(core: ClientCore) {
+    this.#core = core;
+    this.queue = new FeedQueue(core);
+    this.searches = new LeaderSearches(core);
+  }
+
+  /** Whether the cluster has a watch policy. Its stores then accept standing polls, and evict feeds without polls. */
+  get hasPolicy(): boolean {
+    return supports(this.#core.routes.config?.format ?? 1, 'watchPolicy');
+  }
+
+  /** Delivers the events after `positions` to a consumer, and keeps their feeds renewed, until `leave` is called. */
+  join(filter: WatchFilter, positions: readonly WatchPosition[], consumer: Consumer): Membership {
+    const name = binaryText(encodeFilter(filter));
+    const feed = this.#byName.get(name) ?? new SharedFeed(this.#core, filter);
+    this.#byName.set(name, feed);
+    const member = new Member(consumer);
+    new SharedPoller(feed, positions, [member]);
+    const leave = (): void => {
+      member.confirmedBeforeMs = member.confirmedAtMs;
+      member.shared?.remove(member);
+      if (feed.pollers.size > 0) return;
+      feed.stop();
+      this.#byName.delete(name);
+    };
+    return { member, leave };
+  }
+}
+
+export interface Membership {
+  readonly member: Member;
+  readonly leave: () => void;
+}
+
+/** The watches of one client on one filter. */
+class SharedFeed implements PollerSet {
+  readonly core: ClientCore;
+  readonly filter: WatchFilter;
+  readonly pollers = new Set<SharedPoller>();
+  #renewTimer: TimerId | undefined;
+  #renewal: FeedCall | undefined;
+  #isMergeDue = false;
+
+  constructor(core: ClientCore, filter: WatchFilter) {
+    this.core = core;
+    this.filter = filter;
+    this.#scheduleRenewal(false);
+  }
+
+  stop(): void {
+    if (this.#renewTimer !== undefined) this.core.ports.timers.clear(this.#renewTimer);
+    this.#renewal?.cancel();
+  }
+
+  considerMerge(): void {
+    if (this.#isMergeDue || this.pollers.size < 2) return;
+    this.#isMergeDue = true;
+    this.core.ports.timers.soon(() => {
+      this.#isMergeDue = false;
+      this.#merge();
+    });
+  }
+
+  /** During a doubling, pollers learn of a split at different times. Only those with the same shards can merge. */
+  #merge(): void {
+    const current = [...this.pollers].filter(({ wantsEvents, poller }) => wantsEvents && poller.isCurrent);
+    if (current.length < 2) return;
+    const depths = new Map(current[0]?.poller.positions.map(({ shard, depth }) => [shard, depth]));
+    const alike = current.filter(({ poller }) =>
+      poller.positions.every(({ shard, depth }) => depths.get(shard) === depth),
+    );
+    if (alike.length > 1)
+      SharedPoller.regroup(
+        this,
+        alike.flatMap(({ members }) => members),
+      );
+  }
+
+  /**
+   * Renews after half to all of the interval, so that watches that started together spread out. A failed renewal ends no
+   * watch: if a feed is lost, the next poll reports it.
+   */
+  #scheduleRenewal(isRetry: boolean): void {
+    const { ports, feeds, settings } = this.core;
+    const intervalMs = feeds.hasPolicy ? RENEWAL_MS : FORMAT_2_RENEWAL_MS;
+    const withinMs = isRetry ? RENEW_RETRY_MS : intervalMs;
+    this.#renewTimer = ports.timers.set(withinMs - ports.random.below(withinMs / 2), () => {
+      const request = { op: Op.renewFeed, filter: this.filter, timeoutMs: settings.timeoutMs } as const;
+      this.#renewal = feeds.queue.add(request, (outcome) => this.#scheduleRenewal('code' in outcome));
+    });
+  }
+}

@@ -1,0 +1,153 @@
+import type { ShardEvent, WatchFilter, WatchPosition } from '@flotilla/wire';
+import type { ClientCore } from '../client-core.ts';
+import type { ClientFailure } from '../failure.ts';
+import { Poller, type PollerOwner } from './poller.ts';
+
+export type Consumer = Omit<PollerOwner, 'beforePolls'>;
+
+/** By shard, the revision up to which a member had the events when it joined. */
+type Start = Map<number, number>;
+
+/** One watch among those that share a poller. */
+export class Member {
+  readonly consumer: Consumer;
+  shared: SharedPoller | undefined;
+  /** Undefined unless it was ahead of the poller. Members that joined together share it. */
+  start: Start | undefined;
+  /** What its earlier pollers had confirmed. */
+  confirmedBeforeMs: number = Number.NEGATIVE_INFINITY;
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+  }
+
+  /** Every change before this monotonic time has been received. */
+  get confirmedAtMs(): number {
+    return Math.max(this.confirmedBeforeMs, this.shared?.poller.confirmedAtMs ?? Number.NEGATIVE_INFINITY);
+  }
+}
+
+/** The pollers that one client has for a filter. */
+export interface PollerSet {
+  readonly core: ClientCore;
+  readonly filter: WatchFilter;
+  readonly pollers: Set<SharedPoller>;
+  /** A poller has had a response, so it may have caught up with another. */
+  considerMerge(): void;
+}
+
+/**
+ * Passes the events of one poller to several watches. A watch starts with a poller of its own, and joins the others once it has
+ * caught up. It leaves them when its buffer is full, so a slow consumer delays no other.
+ */
+export class SharedPoller implements PollerOwner {
+  readonly poller: Poller;
+  readonly #set: PollerSet;
+  readonly #members: Set<Member>;
+
+  constructor(set: PollerSet, positions: readonly WatchPosition[], members: readonly Member[]) {
+    this.#set = set;
+    this.#members = new Set(members);
+    this.poller = new Poller(set.core, set.filter, positions, this);
+    for (const member of members) member.shared = this;
+    set.pollers.add(this);
+    this.poller.wake();
+  }
+
+  /** Moves members to one new poller, which starts at the lowest of their positions. Their shards must be the same. */
+  static regroup(set: PollerSet, members: readonly Member[]): void {
+    const lowest = new Map<number, WatchPosition>();
+    for (const [shared, leaving] of groupBy(members, (member) => member.shared as SharedPoller)) {
+      const { positions, confirmedAtMs } = shared.poller;
+      const reached: Start = new Map(positions.map(({ shard, revision }) => [shard, revision]));
+      for (const [former, alike] of groupBy(leaving, (member) => member.start)) {
+        const own = positions.map((position) => positionOf(former, position));
+        const isAhead = own.some(({ shard, revision }) => revision !== reached.get(shard));
+        const start = isAhead ? new Map(own.map(({ shard, revision }) => [shard, revision])) : reached;
+        for (const position of own) {
+          if (position.revision <= (lowest.get(position.shard) ?? position).revision)
+            lowest.set(position.shard, position);
+        }
+        for (const member of alike) {
+          member.start = start;
+          member.confirmedBeforeMs = Math.max(member.confirmedBeforeMs, confirmedAtMs);
+          shared.remove(member);
+        }
+      }
+    }
+    if (members.length > 0) new SharedPoller(set, [...lowest.values()], members);
+  }
+
+  get members(): readonly Member[] {
+    return [...this.#members];
+  }
+
+  get wantsEvents(): boolean {
+    for (const { consumer } of this.#members) if (consumer.wantsEvents) return true;
+    return false;
+  }
+
+  remove(member: Member): void {
+    member.shared = undefined;
+    this.#members.delete(member);
+    if (this.#members.size > 0) return;
+    this.poller.stop();
+    this.#set.pollers.delete(this);
+  }
+
+  beforePolls(): void {
+    const full = this.members.filter(({ consumer }) => !consumer.wantsEvents);
+    if (full.length > 0 && full.length < this.#members.size) SharedPoller.regroup(this.#set, full);
+  }
+
+  onEvents(position: WatchPosition, events: readonly ShardEvent[]): void {
+    for (const { consumer, start } of this.#members) {
+      const after = start?.get(position.shard) ?? 0;
+      consumer.onEvents(
+        position,
+        after <= position.revision ? events : events.filter(({ revision }) => revision > after),
+      );
+    }
+  }
+
+  onSplit(position: WatchPosition): readonly WatchPosition[] {
+    let halves: readonly WatchPosition[] = [];
+    for (const { consumer, start } of this.#members) {
+      halves = consumer.onSplit(positionOf(start, position));
+      for (const { shard, revision } of halves) start?.set(shard, revision);
+    }
+    return halves.map(({ shard, depth }) => ({ shard, depth, revision: position.revision }));
+  }
+
+  onResponse(): void {
+    this.#set.considerMerge();
+    for (const { consumer } of this.members) consumer.onResponse();
+  }
+
+  /** A member that is ahead in the shard that lost events may not have missed any. */
+  onFailure(reason: ClientFailure): void {
+    const lost = this.poller.positions.find(
+      ({ shard }) => reason.code === 'cursor-expired' && shard === reason.details.shard,
+    );
+    const ahead = this.members.filter(({ start }) => lost !== undefined && positionOf(start, lost) !== lost);
+    SharedPoller.regroup(this.#set, ahead);
+    for (const { consumer } of this.members) consumer.onFailure(reason);
+  }
+}
+
+/** Node.js 20 has no `Map.groupBy`. */
+function groupBy<T, K>(items: readonly T[], keyOf: (item: T) => K): ReadonlyMap<K, readonly T[]> {
+  const groups = new Map<K, T[]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item)) ?? [];
+    group.push(item);
+    groups.set(keyOf(item), group);
+  }
+  return groups;
+}
+
+/** Returns a member's position in a shard, given that of its poller. */
+function positionOf(start: Start | undefined, position: WatchPosition): WatchPosition {
+  const revision = start?.get(position.shard) ?? 0;
+  return revision > position.revision ? { shard: position.shard, depth: position.depth, revision } : position;
+}

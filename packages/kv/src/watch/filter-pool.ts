@@ -1,0 +1,54 @@
+import { binaryText } from '@flotilla/base';
+import { encodeFilter, type WatchFilter } from '@flotilla/wire';
+import { PrefixBloom } from './prefix-bloom.ts';
+
+/** Identifies a filter in all shards. */
+export function feedName(filter: WatchFilter): string {
+  return binaryText(encodeFilter(filter));
+}
+
+export interface PooledFilter extends Required<WatchFilter> {
+  readonly name: string;
+  feeds: number;
+}
+
+/** The filters of a group's feeds. A prefix has a feed in every shard, and they all share its bytes and its name. */
+export class FilterPool {
+  readonly #byName = new Map<string, PooledFilter>();
+  /** Keeps released filters until it is full and is built again. */
+  #bloom: PrefixBloom | undefined;
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  acquire(filter: WatchFilter): PooledFilter {
+    const name = feedName(filter);
+    let pooled = this.#byName.get(name);
+    if (pooled === undefined) {
+      pooled = { kind: filter.kind, key: filter.key, previous: filter.previous === true, name, feeds: 0 };
+      this.#byName.set(name, pooled);
+      this.#addToBloom(pooled);
+    }
+    pooled.feeds++;
+    return pooled;
+  }
+
+  /** False if no filter matches the key. It spares most writes the search of their shard's feeds, which misses the CPU's caches. */
+  mayMatch(key: Uint8Array): boolean {
+    return this.#bloom?.mayMatch(key) === true;
+  }
+
+  #addToBloom(filter: PooledFilter): void {
+    if (this.#bloom !== undefined && this.#bloom.count < this.#bloom.capacity) {
+      this.#bloom.add(filter.key);
+      return;
+    }
+    this.#bloom = new PrefixBloom(1.5 * this.size);
+    for (const { key } of this.#byName.values()) this.#bloom.add(key);
+  }
+
+  release(filter: PooledFilter): void {
+    if (--filter.feeds === 0) this.#byName.delete(filter.name);
+  }
+}

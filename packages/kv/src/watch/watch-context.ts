@@ -1,0 +1,54 @@
+import { defaultWatchPolicy, FEED_RENEWAL_MS, supports, type WatchPolicy, watchLimits } from '@flotilla/wire';
+import type { GroupRecord } from '../group/group-record.ts';
+import type { Feed } from './feed.ts';
+import { FilterPool } from './filter-pool.ts';
+import type { ShardFeeds } from './shard-feeds.ts';
+
+/** What the feeds of a group's shards share: their limits, their totals, and what the current log entry did to them. */
+export class WatchContext {
+  readonly filters: FilterPool = new FilterPool();
+  /** The weight of the histories of all serving shards. */
+  historyBytes = 0;
+
+  /** The names of the feeds whose readers have something to learn. */
+  readonly changed: Set<string> = new Set();
+  /** At format 2, the shards whose history exceeds its limit. */
+  readonly oversized: Set<ShardFeeds> = new Set();
+  /** The feeds to store at the end of the entry. */
+  readonly unsaved: Map<Feed, ShardFeeds> = new Map();
+  /** The work of removing the events that the entry has added, by {@link removalCost}. */
+  addedCost = 0;
+  /** The bytes of previous values and of copies for further users, which the size of a command does not show. */
+  extraWork = 0;
+
+  readonly #group: GroupRecord;
+
+  constructor(group: GroupRecord) {
+    this.#group = group;
+  }
+
+  /** Undefined at format 2, where `watchLimits` apply. */
+  get policy(): WatchPolicy | undefined {
+    const { format, watchPolicy } = this.#group;
+    return supports(format, 'watchPolicy') ? (watchPolicy ?? defaultWatchPolicy) : undefined;
+  }
+
+  get eventLife(): number {
+    return this.policy?.retentionMs ?? watchLimits.eventLife;
+  }
+
+  /** How long a feed outlives its last renewal. */
+  get feedLife(): number {
+    const { policy } = this;
+    return Math.max(watchLimits.feedLife, policy === undefined ? 0 : policy.retentionMs + FEED_RENEWAL_MS);
+  }
+
+  get isOverBudget(): boolean {
+    return this.historyBytes > (this.policy?.retentionBytes ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** What removing an event counts against the item limit of an entry. A removal reads the event. */
+  removalCost(weight: number): number {
+    return this.policy === undefined ? 1 : 1 + (weight >> 12);
+  }
+}

@@ -1,0 +1,67 @@
+import { hostTuning, type Replica, type ReplicaWatch } from '@flotilla/host';
+import { watchPolicyEntry } from '@flotilla/kv';
+import { type WatchPolicy, watchPolicyOf } from '@flotilla/wire';
+import { propose } from '../calls/propose.ts';
+import type { StoreContext } from '../node/context.ts';
+import { type DataReplica, isDataReplica, ledGroups } from '../node/data-replicas.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
+
+const PERIOD_MS = 1_000;
+/** The part of a disk that the histories of all its groups may take. */
+const DISK_SHARE = 1 / 8;
+/** What the groups of a store keep together while a disk is short of space. */
+const SHORT_DISK_BYTES = 33_554_432;
+/** The share of a group is rounded down to this, so that leaders with similar disks agree. One step holds the largest event. */
+const SHARE_STEP_BYTES = 4_194_304;
+
+/** Keeps the watch policy of each led group that has feeds in line with the config and with the disks. */
+export class WatchPolicyDriver {
+  readonly #context: StoreContext;
+  readonly #watch: ReplicaWatch;
+  readonly #task: PeriodicTask;
+  readonly #inFlight = new WeakSet<Replica>();
+  #configNumber = 0;
+
+  constructor(context: StoreContext) {
+    this.#context = context;
+    this.#watch = context.host.watch();
+    this.#task = new PeriodicTask(context.now, PERIOD_MS);
+  }
+
+  tick(): void {
+    const { host, config } = this.#context;
+    const isNewConfig = config().number !== this.#configNumber;
+    if (!isNewConfig && !this.#task.takeIfDue()) return;
+    this.#configNumber = config().number;
+    // A new config does not wake quiesced groups.
+    const replicas = [...ledGroups(isNewConfig ? host.replicas() : this.#watch())].filter(
+      ({ machine }) => machine.polls.hasFeeds,
+    );
+    if (replicas.length === 0 || this.#configNumber === 0) return;
+    const groups = [...host.replicas()].filter(isDataReplica).length;
+    for (const replica of replicas) this.#update(replica, this.#policyFor(replica, groups));
+  }
+
+  #policyFor(replica: DataReplica, groups: number): WatchPolicy {
+    const { host, config, ports, options } = this.#context;
+    const policy = watchPolicyOf(config());
+    const lowBytes = options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes;
+    const isShort = host.hasFullDisk(replica) || ports.disk.freeBytes() < lowBytes;
+    const storeBytes = Math.min(
+      ports.disk.totalBytes() * DISK_SHARE,
+      isShort ? SHORT_DISK_BYTES : Number.POSITIVE_INFINITY,
+    );
+    const share = Math.max(1, Math.floor(storeBytes / groups / SHARE_STEP_BYTES)) * SHARE_STEP_BYTES;
+    return { ...policy, retentionBytes: Math.min(policy.retentionBytes, share) };
+  }
+
+  #update(replica: DataReplica, wanted: WatchPolicy): void {
+    const { policy } = replica.machine.polls;
+    if (policy === undefined || this.#inFlight.has(replica)) return;
+    if (Object.entries(wanted).every(([name, value]) => policy[name as keyof WatchPolicy] === value)) return;
+    this.#inFlight.add(replica);
+    propose(this.#context, replica, watchPolicyEntry(wanted), () => this.#inFlight.delete(replica), {
+      stamp: false,
+    });
+  }
+}
