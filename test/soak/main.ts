@@ -20,6 +20,7 @@ import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { ResourceSamples } from './resources.ts';
+import { watchActivities } from './watch-activities.ts';
 
 /** Generous, because the machine may be running other tests. */
 const STUCK_MS = 240_000;
@@ -75,7 +76,12 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
   const schedule = new Prng(random.below(2 ** 31));
   await run('load', load);
   for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
-    const left = Object.entries({ ...applicationActivities, ...lockActivities, ...operatorActivities });
+    const left = Object.entries({
+      ...applicationActivities,
+      ...lockActivities,
+      ...watchActivities,
+      ...operatorActivities,
+    });
     while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {
       const [name, activity] = left.splice(schedule.below(left.length), 1)[0] as [string, Activity];
       await run(name, activity);

@@ -93,7 +93,7 @@ export function formatCoordination(counts: CoordinationCounts): string {
     `${counts.unknownCommits} unknown`,
     `${counts.unsupported} unsupported`,
     `${counts.lockHandovers} lock handovers`,
-    `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions)`,
+    `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions, ${counts.expiredWatches} expired)`,
     `${counts.backups} backups (${counts.backupIntents} intents in them, ${counts.failedBackups} more failed)`,
     `${counts.clientCrashes} client crashes`,
     `${counts.clientPauses} client pauses`,

@@ -4,6 +4,8 @@ import { CheckFailure } from './failure.ts';
 export interface AppliedChange extends RecordChange {
   /** Increases with each change in the cluster. */
   readonly order: number;
+  /** The value that it replaced or deleted. */
+  readonly previous?: string | undefined;
 }
 
 /** All changes of records so far, in the order in which they were applied, by their shard after the last possible doubling. */
@@ -12,6 +14,7 @@ export type AppliedHistory = ReadonlyMap<number, readonly AppliedChange[]>;
 /** A delivered event. Unlike a change, a deletion has a revision too. */
 export interface DeliveredEvent extends Omit<RecordChange, 'version' | 'generation'> {
   readonly revision: number;
+  readonly previous?: string | undefined;
 }
 
 function formatChange({ key, value }: Pick<RecordChange, 'key' | 'value'>): string {
@@ -32,6 +35,7 @@ export class WatchOrder {
   readonly #name: string;
   readonly #history: AppliedHistory;
   readonly #matches: (key: string) => boolean;
+  readonly #withPrevious: boolean;
   /** Indexes into the history. A shard without an entry is at 0. */
   readonly #positions = new Map<number, readonly number[]>();
   readonly #revisions = new Map<number, number>();
@@ -39,7 +43,13 @@ export class WatchOrder {
   readonly #firsts = new Map<number, number>();
 
   /** Call it when the watch is invoked. */
-  constructor(name: string, history: AppliedHistory, matches: (key: string) => boolean) {
+  constructor(
+    name: string,
+    history: AppliedHistory,
+    matches: (key: string) => boolean,
+    withPrevious = false,
+  ) {
+    this.#withPrevious = withPrevious;
     this.#name = name;
     this.#history = history;
     this.#matches = matches;
@@ -69,6 +79,12 @@ export class WatchOrder {
       const expected = due.map((at) => formatChange(changes[at] as RecordChange)).join(' or ');
       throw new CheckFailure('watch', `${what}, but the next change is ${expected || 'still to come'}`);
     }
+    const previous = fitting.map((at) => (this.#withPrevious ? changes[at]?.previous : undefined));
+    if (!previous.includes(event.previous))
+      throw new CheckFailure(
+        'watch',
+        `${what} with the previous value ${event.previous} instead of ${previous[0]}`,
+      );
     const last = this.#revisions.get(event.shard) ?? 0;
     if (revision <= last) throw new CheckFailure('watch', `${what}, after an event at revision ${last}`);
     this.#revisions.set(event.shard, revision);
@@ -106,6 +122,13 @@ export class WatchOrder {
   get isCurrent(): boolean {
     return [...this.#history.keys()].every((shard) =>
       this.#positionsIn(shard).some((position) => this.#next(shard, position) === undefined),
+    );
+  }
+
+  /** Whether a matching change may be undelivered. Only then can retention end the watch. */
+  get mayBeBehind(): boolean {
+    return [...this.#history.keys()].some((shard) =>
+      this.#positionsIn(shard).some((position) => this.#next(shard, position) !== undefined),
     );
   }
 

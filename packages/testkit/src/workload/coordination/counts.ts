@@ -14,6 +14,8 @@ export interface CoordinationCounts {
   lockHandovers: number;
   watchEvents: number;
   resumedWatches: number;
+  /** Watches that lost their cursor to a small watch policy. */
+  expiredWatches: number;
   /** Completed and checked. */
   backups: number;
   failedBackups: number;
@@ -34,6 +36,7 @@ export function emptyCounts(): CoordinationCounts {
     lockHandovers: 0,
     watchEvents: 0,
     resumedWatches: 0,
+    expiredWatches: 0,
     backups: 0,
     failedBackups: 0,
     backupIntents: 0,

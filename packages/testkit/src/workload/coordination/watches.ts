@@ -1,5 +1,4 @@
 import { utf8Decode, utf8Encode } from '@flotilla/base';
-import { WatchStream } from '@flotilla/client/core';
 import { FilterKind, shardOf } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
 import { type AppliedChange, type AppliedHistory, WatchOrder } from '../../checkers/watch-order.ts';
@@ -7,8 +6,9 @@ import type { SimWorld } from '../../world/sim-world.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Activity } from './activity.ts';
 import type { Caller } from './caller.ts';
-import { runTask, type Task, wait } from './task.ts';
+import { runTask, type Task } from './task.ts';
 import { atomic } from './transaction.ts';
+import { TaskWatch, WatchLimits } from './watch-limits.ts';
 
 const PREFIXES = ['watch/0/', 'watch/1/'] as const;
 /** Keys with a hash tag share a shard, so that one command or time entry changes several of them. */
@@ -16,89 +16,102 @@ const KEYS = PREFIXES.flatMap((prefix) =>
   ['a', 'b', 'c', '{w}d', '{w}e', '{w}f'].map((name) => prefix + name),
 );
 
+interface Filter {
+  readonly kind: FilterKind;
+  readonly key: string;
+  readonly previous?: boolean;
+  /** One client runs this many watches of it, which share their polls. */
+  readonly watches?: number;
+}
+
 /** The filters overlap, and the last two see the writes of other activities. */
-const FILTERS: readonly (readonly [FilterKind, string])[] = [
-  [FilterKind.prefix, 'watch/'],
-  [FilterKind.prefix, 'watch/0/'],
-  [FilterKind.key, 'watch/1/{w}d'],
-  [FilterKind.prefix, 'bank/1/'],
-  [FilterKind.prefix, EXPIRING_PREFIX],
+const FILTERS: readonly Filter[] = [
+  { kind: FilterKind.prefix, key: 'watch/', watches: 3 },
+  { kind: FilterKind.prefix, key: 'watch/', previous: true },
+  { kind: FilterKind.prefix, key: 'watch/0/' },
+  { kind: FilterKind.key, key: 'watch/1/{w}d', previous: true, watches: 2 },
+  { kind: FilterKind.prefix, key: 'bank/1/', previous: true },
+  { kind: FilterKind.prefix, key: EXPIRING_PREFIX },
 ];
+/** Two events fill such a buffer, which makes its watch leave a shared poller. */
+const SMALL_BUFFER_BYTES = 200;
+
+/** What the subscriptions of a run share. */
+interface Watched {
+  readonly history: AppliedHistory;
+  readonly shardOf: (key: string) => number;
+  /** Whether the run may have a small watch policy. */
+  readonly isLimited: () => boolean;
+}
 
 /** A consumer that saves its cursor with each event. After its client crashes, any other may continue from there. */
 class Subscription {
-  readonly #kind: FilterKind;
-  readonly #key: string;
-  readonly #history: AppliedHistory;
-  readonly #shardOf: (key: string) => number;
+  readonly #filter: Filter;
+  readonly #watched: Watched;
   #consumer: Caller | undefined;
   #saved: { readonly order: WatchOrder; cursor: () => string } | undefined;
 
-  constructor(kind: FilterKind, key: string, history: AppliedHistory, shardOfKey: (key: string) => number) {
-    this.#shardOf = shardOfKey;
-    this.#kind = kind;
-    this.#key = key;
-    this.#history = history;
+  constructor(filter: Filter, watched: Watched) {
+    this.#filter = filter;
+    this.#watched = watched;
   }
 
   get isCurrent(): boolean {
     return this.#saved?.order.isCurrent === true;
   }
 
+  /** The caller that consumes, if its process is alive. */
+  get consumer(): Caller | undefined {
+    return this.#consumer?.client.gate.isDead === false ? this.#consumer : undefined;
+  }
+
   /** Starts to consume in the caller's process, unless a live process does. */
   attend(caller: Caller): void {
-    if (this.#consumer?.client.gate.isDead === false) return;
+    if (this.consumer !== undefined) return;
     this.#consumer = caller;
     runTask(this.#consume(caller), (step) => caller.client.timers.soon(step));
   }
 
   *#consume(caller: Caller): Task {
     const { random, context } = caller;
-    const name = `the watch on ${this.#key}`;
+    const { kind, key: watchedKey, previous: withPrevious = false } = this.#filter;
+    const name = `the watch on ${watchedKey}`;
     const matches = (key: string): boolean =>
-      this.#kind === FilterKind.key ? key === this.#key : key.startsWith(this.#key);
-    const order = this.#saved?.order ?? new WatchOrder(name, this.#history, matches);
-    const options = {
-      filter: { kind: this.#kind, key: utf8Encode(this.#key) },
+      kind === FilterKind.key ? key === watchedKey : key.startsWith(watchedKey);
+    const order = this.#saved?.order ?? new WatchOrder(name, this.#watched.history, matches, withPrevious);
+    const watch = new TaskWatch(caller, {
+      filter: { kind, key: utf8Encode(watchedKey), previous: withPrevious },
       cursor: this.#saved?.cursor(),
-      timeoutMs: caller.timeoutMs(),
-    };
-    let wake = (): void => {};
-    const stream = new WatchStream(caller.core, options, () => wake());
-    const change = (): Task =>
-      wait((done) => {
-        wake = () => {
-          wake = () => {};
-          done();
-        };
-      });
-    stream.start();
-    while (stream.startCursor === undefined && stream.failure === undefined) yield* change();
-    const { startCursor } = stream;
+      bufferBytes: random.chance(0.3) ? SMALL_BUFFER_BYTES : undefined,
+    });
+    const startCursor = yield* watch.start();
     if (startCursor !== undefined) {
       if (this.#saved === undefined) order.ready();
       else context.counts.resumedWatches++;
       this.#saved ??= { order, cursor: () => startCursor };
       const saved = this.#saved;
-      while (stream.failure === undefined) {
-        const event = stream.take();
-        if (event === undefined) {
-          yield* change();
-          continue;
-        }
+      for (let event = yield* watch.next(); event !== undefined; event = yield* watch.next()) {
         const key = utf8Decode(event.key);
         const value = event.createVersion === 0 ? undefined : utf8Decode(event.value);
+        const previous = event.previous && utf8Decode(event.previous);
+        const { revision } = event;
         context.counts.watchEvents++;
-        caller.completed(() => `received revision ${event.revision} of ${key} from ${name}`);
-        order.delivered({ ...event, key, value }, this.#shardOf(key));
+        caller.completed(() => `received revision ${revision} of ${key} from ${name}`);
+        order.delivered({ ...event, key, value, previous }, this.#watched.shardOf(key));
         saved.cursor = event.cursor;
         // A slow consumer lets events gather in the buffer and in the shards.
         if (random.chance(0.05)) yield* caller.sleep(300 * random.unit());
-        if (random.chance(0.02)) stream.giveUp('aborted', 'the consumer has stopped');
+        if (random.chance(0.02)) watch.end();
       }
     }
-    const { failure } = stream;
-    if (failure !== undefined && failure.code !== 'aborted') {
+    const { failure } = watch.stream;
+    if (failure?.code === 'cursor-expired' && this.#mayExpire(order)) {
+      context.counts.expiredWatches++;
+      this.#saved = undefined;
+    } else if (failure?.code === 'unsupported' && withPrevious) {
+      // The run may start before format 3. The final check needs this watch to work.
+      context.counts.unsupported++;
+    } else if (failure !== undefined && failure.code !== 'aborted') {
       if (startCursor !== undefined || failure.code === 'cursor-expired')
         throw new CheckFailure('watch', `${name} ended with ${failure.code}: ${failure.message}`);
       caller.outcomeOf(failure);
@@ -107,28 +120,46 @@ class Subscription {
     if (random.chance(0.2)) this.#saved = undefined;
     this.#consumer = undefined;
   }
+
+  /** Retention ends only a watch that it deprives of an event. The feed of a key can also be evicted during an outage. */
+  #mayExpire(order: WatchOrder): boolean {
+    return this.#watched.isLimited() && (order.mayBeBehind || this.#filter.kind === FilterKind.key);
+  }
 }
 
 /** Every kind of write to watched keys, and watches whose events are compared with the applied history. */
 export class Watches implements Activity {
-  readonly #subscriptions: readonly Subscription[];
+  /** By filter. */
+  readonly #subscriptions: readonly (readonly Subscription[])[];
+  /** The first step decides whether the run has limits. */
+  #isUndecided = true;
+  #limits: WatchLimits | undefined;
 
   constructor(world: SimWorld, shardCountMax: number) {
     const shardOfKey = (key: string): number => shardOf(utf8Encode(key), shardCountMax, world.hasher);
     const history = new Map<number, AppliedChange[]>();
+    const values = new Map<string, string | undefined>();
     let order = 0;
     world.recordListeners.push((change) => {
       const shard = shardOfKey(change.key);
       const changes = history.get(shard) ?? [];
-      changes.push({ ...change, order: order++ });
+      changes.push({ ...change, order: order++, previous: values.get(change.key) });
       history.set(shard, changes);
+      values.set(change.key, change.value);
     });
-    this.#subscriptions = FILTERS.map(([kind, key]) => new Subscription(kind, key, history, shardOfKey));
+    const watched = { history, shardOf: shardOfKey, isLimited: () => this.#limits !== undefined };
+    this.#subscriptions = FILTERS.map((filter) =>
+      Array.from({ length: filter.watches ?? 1 }, () => new Subscription(filter, watched)),
+    );
   }
 
   *step(caller: Caller): Task {
     const { random } = caller;
-    caller.pick(this.#subscriptions).attend(caller);
+    if (this.#isUndecided && random.chance(0.5)) this.#limits = new WatchLimits();
+    this.#isUndecided = false;
+    const alike = caller.pick(this.#subscriptions);
+    caller.pick(alike).attend(alike.find(({ consumer }) => consumer !== undefined)?.consumer ?? caller);
+    if (this.#limits !== undefined && random.chance(0.05)) yield* this.#limits.step(caller);
     const key = caller.pick(KEYS);
     const value = caller.uniqueId();
     const dice = random.below(100);
@@ -147,9 +178,11 @@ export class Watches implements Activity {
   }
 
   *finish(caller: Caller): Task {
-    while (!this.#subscriptions.every(({ isCurrent }) => isCurrent)) {
-      for (const subscription of this.#subscriptions) subscription.attend(caller);
+    const subscriptions = this.#subscriptions.flat();
+    while (!subscriptions.every(({ isCurrent }) => isCurrent)) {
+      for (const subscription of subscriptions) subscription.attend(caller);
       yield* caller.sleep(100);
     }
+    if (this.#limits !== undefined) yield* this.#limits.finish(caller);
   }
 }
