@@ -77,7 +77,6 @@ export class HostStore {
   monoOffsetMs = 0;
   freeBytes = 100 * GIB;
   isDiskExhausted = false;
-  turns = 0;
   readonly fatal: string[] = [];
   readonly events: string[] = [];
   readonly leaderships: string[] = [];
@@ -135,7 +134,6 @@ export class HostStore {
         machines: (_group, prefix) => new (this.hooks.journal ?? Journal)(state, prefix),
         spares: (_group, data) => isAllowedOnFullDisk(data),
         tuning,
-        onTurnEnd: () => this.turns++,
         onFatal: (reason, code) => {
           this.fatal.push(`${code} ${reason}`);
           this.onFatal();

@@ -172,29 +172,25 @@ describe('a snapshot', () => {
       return true;
     };
     cluster.run(1_000);
-    // 15 chunks fit in the byte limit, and one window is in flight.
-    expect(chunks).toBe(15 + 4);
+    // 15 chunks fit in the byte limit, and one window is in flight. Their acknowledgements have widened it.
+    expect(chunks).toBe(15 + 9);
     away.state.resume();
     cluster.until(() => caughtUp(cluster, away));
     expect(count(cluster.leader(), 'snapshot-send')).toBe(1);
     expect(same(away, cluster.leader())).toBe(true);
   });
 
-  test('of small records is read 1,024 records per turn', () => {
+  test('of small records is read 1,024 records per step', () => {
     const { cluster, away } = withLaggingFollower(3_000, 1);
-    const leader = cluster.leader();
-    const turns: number[] = [];
     const counts: number[] = [];
     cluster.wires.tap = ({ kind, body }) => {
       if (kind !== FrameKind.snapshotChunk) return true;
-      turns.push(leader.turns);
       counts.push(countItems(readSnapshotChunk(body).items));
       return true;
     };
     away.start();
     cluster.until(() => caughtUp(cluster, away));
     expect(counts.slice(0, -1)).toEqual([1_024, 1_024]);
-    expect(new Set(turns).size).toBe(3);
   });
 
   test('respects the rate limit of its sender', () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { verifyDataset } from '../compat/upgrade/dataset.ts';
 import { writeRecords } from './application-activities.ts';
+import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
 
 /** What operators do, through the installed command. */
@@ -108,5 +109,6 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   compact,
   backup,
   'join and leave': joinAndLeave,
+  'moves under load': busyMove,
   restart,
 };

@@ -403,8 +403,9 @@ describe('a copy that differs from its source', () => {
 });
 
 describe('many moves', () => {
-  test('of small shards complete within a few seconds, two at a time', () => {
+  test('of small shards complete within a few seconds, two at a time if the policy says so', () => {
     const cluster = twoGroups({ shardCount: 100 });
+    cluster.policy({ movesPerStore: 2 });
     cluster.fill(Array.from({ length: 2_000 }, (_, at) => [`key ${at}`, `value ${at}`] as const));
     let most = 0;
     const begin = cluster.time.monoMs();

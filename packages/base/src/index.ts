@@ -67,5 +67,7 @@ export { Scratch } from './scratch.ts';
 export { shell, shellWord } from './shell.ts';
 export { editDistance, nearest } from './spelling.ts';
 export { TokenBucket } from './token-bucket.ts';
+export type { TransferPart } from './transfer-window.ts';
+export { TransferWindow } from './transfer-window.ts';
 export { VirtualTime } from './virtual-time.ts';
 export { Xxh64 } from './xxh64.ts';

@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import { noFailpoints, type PeerIdentity } from '@flotilla/ports';
 import { supports } from '@flotilla/wire';
+import { BackgroundScheduler } from './background/background-scheduler.ts';
 import { FreeSpace } from './disk/free-space.ts';
 import { DiskMonitor } from './disk/monitor.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
@@ -41,6 +42,7 @@ import type { HostTuning } from './tuning.ts';
 /** The components that `Host` delegates to. */
 export interface HostComponents {
   readonly scheduler: TurnScheduler;
+  readonly background: BackgroundScheduler;
   readonly runner: ReplicaRunner;
   readonly registry: ReplicaRegistry;
   readonly lifecycle: ReplicaLifecycle;
@@ -51,6 +53,7 @@ export interface HostComponents {
   readonly transfers: LeadershipTransfer;
   readonly placement: LeaderPlacement;
   readonly disks: DiskMonitor;
+  readonly sender: SnapshotSender;
   readonly peers: ReadonlyMap<StoreId, PeerIdentity>;
   readonly start: () => void;
   readonly stop: () => void;
@@ -74,6 +77,8 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     isReplicaFault: options.isReplicaFault,
     onFault: (replica, cause) => lifecycle.fail(replica, cause),
   });
+  const background = new BackgroundScheduler(timers, now);
+  background.setRate('snapshot', tuning.snapshotBytesPerSecond);
   const schedule = scheduler.schedule.bind(scheduler);
   const guard = runner.guard.bind(runner);
   const act = runner.act.bind(runner);
@@ -138,7 +143,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   });
 
   // Snapshots
-  const streaming = { links, stateStore, hasher, tuning, log, guard, now, failpoints };
+  const streaming = { links, stateStore, hasher, tuning, log, background, guard, now, failpoints };
   const sender = new SnapshotSender({
     ...streaming,
     reported: schedule,
@@ -282,7 +287,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   }
 
   function stop(): void {
-    for (const component of [scheduler, ticker, committer, failover, applier, receiver, registry])
+    for (const component of [scheduler, background, ticker, committer, failover, applier, receiver, registry])
       component.stop();
   }
 
@@ -295,6 +300,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   function stats(): HostStats {
     return collectStats(
       {
+        background,
         observer,
         committer,
         applier,
@@ -313,6 +319,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
 
   return {
     scheduler,
+    background,
     runner,
     registry,
     lifecycle,
@@ -323,6 +330,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     transfers,
     placement,
     disks,
+    sender,
     peers,
     start,
     stop,

@@ -3,6 +3,7 @@ import type { Clock, PeerIdentity } from '@flotilla/ports';
 import type { ConfChange } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
 import { assembleHost, type HostComponents } from './assemble.ts';
+import type { BackgroundScheduler } from './background/background-scheduler.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import type { LastResort, LeaderPlacement } from './leadership/placement.ts';
 import type { ReplicaWatch, UnopenedReplica } from './replica/registry.ts';
@@ -183,6 +184,15 @@ export class Host {
   isSureToLead(replica: Replica): boolean {
     replica.quiet.end();
     return this.#components.reads.reader.isSureToLead(replica);
+  }
+
+  /** Schedules all background work of the store. */
+  get background(): BackgroundScheduler {
+    return this.#components.background;
+  }
+
+  get isSendingSnapshot(): boolean {
+    return this.#components.sender.active > 0;
   }
 
   get placement(): LeaderPlacement {

@@ -1,3 +1,5 @@
+export type { BackgroundStats } from './background/background-scheduler.ts';
+export { BackgroundScheduler } from './background/background-scheduler.ts';
 export * from './deprecated.ts';
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';

@@ -1,4 +1,5 @@
 import type { Histogram, StoreId } from '@flotilla/base';
+import type { BackgroundScheduler, BackgroundStats } from './background/background-scheduler.ts';
 import type { DiskMonitor } from './disk/monitor.ts';
 import type { Applier } from './loop/applier.ts';
 import type { Committer } from './loop/committer.ts';
@@ -51,9 +52,11 @@ export interface HostStats {
   readonly snapshotReusedBytes?: number;
   /** Outgoing snapshots that were aborted or rejected. */
   readonly snapshotsFailed: number;
+  readonly background?: BackgroundStats;
 }
 
 interface StatsSources {
+  readonly background: BackgroundScheduler;
   readonly observer: StateObserver;
   readonly committer: Committer;
   readonly applier: Applier;
@@ -95,5 +98,6 @@ export function collectStats(sources: StatsSources, now: number): HostStats {
     snapshotsInstalled: installer.installed,
     snapshotReusedBytes: receiver.reusedBytes,
     snapshotsFailed: sender.failed,
+    background: sources.background.stats(),
   };
 }

@@ -96,11 +96,11 @@ export interface HostTuning {
   readonly diskReserveBytes: number;
   readonly snapshotsInMax: number;
   readonly snapshotsOutMax: number;
-  /** Limit of unacknowledged chunks per stream. */
+  /** Unacknowledged chunks that a stream may always have. A long or fast link gets more. */
   readonly snapshotWindow: number;
   /** Bytes per stream that may be acknowledged before they are durable, so that network and disk overlap. */
   readonly snapshotAheadBytesMax: number;
-  /** Rate limit across all outgoing snapshots of a store. */
+  /** Upper bound on the rate of all outgoing snapshots of a store; 0 for none. */
   readonly snapshotBytesPerSecond: number;
   /** Inactivity timeout of a snapshot stream. */
   readonly snapshotSilenceMs: number;
@@ -155,7 +155,7 @@ export const hostTuning: HostTuning = {
   snapshotsOutMax: 2,
   snapshotWindow: 4,
   snapshotAheadBytesMax: 33_554_432,
-  snapshotBytesPerSecond: 67_108_864,
+  snapshotBytesPerSecond: 0,
   snapshotSilenceMs: 30_000,
 };
 

@@ -17,6 +17,7 @@ export type { StateCheck } from './state-check.ts';
 export type {
   CompactionFailure,
   CompactionProgress,
+  MergeScheduler,
   MergeStats,
   StateCompactor,
   StateFileUsage,

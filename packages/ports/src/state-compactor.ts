@@ -52,4 +52,14 @@ export interface StateCompactor {
   /** Whether an idle store compacts itself, which it does by default. Merges that writes and scans need always run. */
   setAutomatic?(isOn: boolean): void;
   stats?(): MergeStats;
+  /** Without a scheduler, merges run as soon as they are due. */
+  setScheduler?(scheduler: MergeScheduler): void;
+}
+
+/** Decides when the merge steps run that no writer is waiting for. */
+export interface MergeScheduler {
+  /** Calls back once, never synchronously, when a step may begin. Repeating a waiting request has no effect. */
+  request(granted: () => void): void;
+  /** Called as such a step begins. Returns the function to call when it has ended. */
+  measure(): () => void;
 }

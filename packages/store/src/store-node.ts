@@ -9,6 +9,7 @@ import {
   type ConfigSummary,
   initialShardCount,
   isAllowedOnFullDisk,
+  isClientBatch,
   type MoveProgress,
 } from '@flotilla/wire';
 import type { Access } from './auth/access.ts';
@@ -17,6 +18,7 @@ import { lineageReadiness } from './lineage/conflicts.ts';
 import { checkOptions } from './node/check-options.ts';
 import { StoreComponents } from './node/components.ts';
 import type { StoreContext } from './node/context.ts';
+import { isDataReplica } from './node/data-replicas.ts';
 import { Drain } from './node/drain.ts';
 import { Lifecycle } from './node/lifecycle.ts';
 import { readinessFailures } from './node/readiness.ts';
@@ -176,6 +178,9 @@ export class StoreNode {
       onFrame: (storeId, _lane, kind, body) => this.#lifecycle.onFrame(storeId, kind, body),
       onPeer: (storeId, isUp) => this.#lifecycle.onPeer(storeId, isUp),
       onApplied: (replica, entry) => {
+        // Clients wait for followers too.
+        if (!replica.isLeader && isDataReplica(replica) && isClientBatch(entry.data))
+          this.host.background.recordRequest();
         this.#lifecycle.applied(replica);
         options.onApplied?.(replica, entry);
       },

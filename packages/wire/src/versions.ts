@@ -50,6 +50,10 @@ export const features = {
   turns: 3,
   /** Feeds and histories per user, the watch policy, previous values and standing polls. */
   watchPolicy: 3,
+  /** A store serves requests for the page after the one that it served last. */
+  pipelinedPages: 3,
+  /** The policy of a new cluster sets no move rate, and leaves the number of concurrent moves to the stores. */
+  unlimitedMoves: 3,
 } as const;
 export type Feature = keyof typeof features;
 

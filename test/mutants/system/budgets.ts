@@ -18,7 +18,7 @@ const rows: readonly Row[] = [
     'a completed batch releases the key budget of its range deletes',
     ['budgets'],
     still,
-    service('    this.#rangeDeletes.keys -= keys;\n', ''),
+    service('    this.#rangeDeletes.keys -= rangeKeys;\n', ''),
   ],
 ];
 

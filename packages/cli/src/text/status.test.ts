@@ -51,6 +51,19 @@ test('status shows only the count of active moves', () => {
   expect(statusLines(status()).join(' ')).not.toContain('mov');
 });
 
+test('status says what limits the running copies', () => {
+  const move = { kind: 'move', limit: 'rate' } as const;
+  const stores = [
+    { ...store('s1'), slowCopies: [move, { kind: 'snapshot', limit: 'clients' } as const] },
+    { ...store('s2'), slowCopies: [move] },
+    store('s3'),
+  ];
+  expect(statusLines(status({ stores })).filter((line) => line.includes('limited'))).toEqual([
+    'moves to s1, s2 are limited by the move rate: see flotilla policy',
+    'snapshots from s1 are limited by client requests, which go first',
+  ]);
+});
+
 test('a config shows shard ownership as ranges', () => {
   expect([rangesText([0, 1, 2, 5, 7, 8]), rangesText([]), rangesText([3])]).toEqual(['0-2,5,7-8', '', '3']);
   const replicas = [{ raftId: 1, storeId: 's1' }];

@@ -1,5 +1,6 @@
 import { formatBytes, plural } from '@flotilla/base';
 import { ExitCode } from '../failure.ts';
+import { type SlowCopyInput, slowCopyLines } from './slow-copies.ts';
 import { tableLines } from './table.ts';
 
 /** Renders the cluster status: a summary and problems first, then tables. */
@@ -42,6 +43,7 @@ export interface StatusInput {
     readonly writeMs: number;
     readonly readMs: number;
     readonly diskFreeBytes: number;
+    readonly slowCopies?: readonly SlowCopyInput[] | undefined;
   }[];
   readonly groups: readonly {
     readonly gid: number;
@@ -81,7 +83,7 @@ export function statusLines(status: StatusInput): string[] {
   lines.push(`cluster ${clusterId}, config ${configNumber}, ${plural(shardCount, 'shard')}`);
   if (splitShards !== undefined) lines.push(doublingText(shardCount, splitShards));
   if (moves.length > 0) lines.push(`moving ${plural(moves.length, 'shard')}: see flotilla moves`);
-  lines.push('', ...storeTable(status), '', ...groupTable(status));
+  lines.push(...slowCopyLines(status.stores), '', ...storeTable(status), '', ...groupTable(status));
   return lines;
 }
 

@@ -9,7 +9,8 @@ import type { RestoreSteps, ShardState } from './restore-steps.ts';
 /** A chunk ends at either limit. */
 const CHUNK_BYTES = 262_144;
 const CHUNK_RECORDS = 2_048;
-const CHUNKS_IN_FLIGHT = 2;
+/** A shard may always have this many chunks in flight. More need room in the window of the restore. */
+const CHUNKS_IN_FLIGHT_MIN = 2;
 /** The most that a record needs in a chunk, beyond its key and value. */
 const RECORD_OVERHEAD = 31;
 
@@ -46,17 +47,21 @@ async function* chunksOf(batches: AsyncIterable<readonly BackupRecord[]>): Async
 
 async function loadRecords({ steps, source, onLoaded }: ShardCopy, state: ShardState): Promise<void> {
   const load = async ({ position, records, bytes }: Chunk): Promise<void> => {
-    if (position + records.length > state.records) {
+    const count = records.length;
+    if (position + count > state.records) {
       const request = { step: RestoreStep.load, position, records };
-      await steps.send(state.shard, request, bytes + records.length * RECORD_OVERHEAD);
+      await steps.load(state.shard, request, bytes + count * RECORD_OVERHEAD);
     }
-    onLoaded(records.length, bytes);
+    onLoaded(count, bytes);
   };
-  const sent: Promise<void>[] = [];
+  const sent = new Set<Promise<unknown>>();
   for await (const chunk of chunksOf(source.records(state.shard))) {
-    if (sent.length === CHUNKS_IN_FLIGHT) await sent.shift();
+    while (sent.size >= CHUNKS_IN_FLIGHT_MIN && !steps.hasRoom(chunk.bytes)) await Promise.race(sent);
     steps.throwIfStopped();
-    sent.push(load(chunk).catch((error) => steps.stop(error)));
+    const loading: Promise<unknown> = load(chunk)
+      .catch((error) => steps.stop(error))
+      .then(() => sent.delete(loading));
+    sent.add(loading);
   }
   await Promise.all(sent);
 }

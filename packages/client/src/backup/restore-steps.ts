@@ -1,3 +1,4 @@
+import { TransferWindow } from '@flotilla/base';
 import {
   decodeRestoreState,
   encodeRestoreCommand,
@@ -18,6 +19,11 @@ export interface ShardState extends RestoreState {
   /** The shard has split, so the step had no effect. A shard cannot split while it is closed. */
   readonly hasSplit?: true;
 }
+
+/** The most that the loads of all shards may have in flight. */
+const WINDOW_BYTES_MAX = 16_777_216;
+/** The queueing delay that loads may cause. No other client can use the cluster yet. */
+const QUEUE_MS = 50;
 
 const SPLIT = {
   phase: RestorePhase.none,
@@ -43,6 +49,7 @@ export class RestoreSteps {
   readonly #depth: number;
   readonly #timeoutMs: number | undefined;
   readonly #open = new Set<Step>();
+  readonly #window = new TransferWindow(WINDOW_BYTES_MAX);
   /** The first failure, which ends all other work. */
   #stop: { readonly error: unknown } | undefined;
 
@@ -75,6 +82,19 @@ export class RestoreSteps {
     if (result?.status === Status.split) return { ...SPLIT, shard };
     this.throwIfStopped();
     throw errorOf(step.failure ?? unexpectedStatus('restore', result?.status ?? 0));
+  }
+
+  /** Whether the path to the cluster can carry another load of this size. */
+  hasRoom(bytes: number): boolean {
+    return this.#window.fits(bytes);
+  }
+
+  /** Like `send`, for a step that counts against the window. A failure ends the restore, and the window with it. */
+  async load(shard: number, request: RestoreRequest, bytes: number): Promise<void> {
+    const { clock } = this.#core.ports;
+    const part = this.#window.send(bytes, clock.monoMs());
+    await this.send(shard, request, bytes);
+    this.#window.acknowledge(part, clock.monoMs(), QUEUE_MS);
   }
 
   /** Runs `work` for each item, `limit` at a time. After a failure it waits for the others to stop, then rejects. */

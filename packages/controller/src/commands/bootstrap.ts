@@ -45,6 +45,12 @@ export const bootstrapCommands: CommandSpecs<BootstrapCommand> = {
 
 /** An upgraded cluster keeps its policy, in which these settings are off. */
 const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true, replaceAfterMs: 600_000 };
+const UNLIMITED_MOVES = { moveBytesPerSecond: 0, movesPerStore: 32 } as const;
+
+function newClusterPolicy(format: number): ClusterPolicy {
+  if (supports(format, 'unlimitedMoves')) return { ...NEW_CLUSTER_POLICY, ...UNLIMITED_MOVES };
+  return supports(format, 'policyExtensions') ? NEW_CLUSTER_POLICY : defaultPolicy;
+}
 
 /**
  * The first entry of group 0 sets the cluster ID and the initial shard count. Successive leaders may each
@@ -74,7 +80,7 @@ function bootstrap(view: ControllerView, command: BootstrapCommand): Decision {
     shards: new Array<ShardRecord>(command.shardCount).fill(unassigned),
     controller: newGroupRecord(CONTROLLER_GID, 0, command.replicas),
     stores,
-    policy: supports(format, 'policyExtensions') ? NEW_CLUSTER_POLICY : defaultPolicy,
+    policy: newClusterPolicy(format),
     format,
   };
 }

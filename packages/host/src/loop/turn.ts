@@ -55,7 +55,7 @@ export class Turn {
     if (!scheduler.isStopped) outbox.flush();
     if (!scheduler.isStopped) pacer.endTurn();
     if (!scheduler.isStopped) onTurnEnd?.();
-    if (!scheduler.isStopped && sender.turn()) scheduler.requestTurn();
+    if (!scheduler.isStopped) sender.turn();
     if (!scheduler.isStopped && receiver.turn()) scheduler.requestTurn();
   }
 

@@ -37,6 +37,7 @@ import {
   writeSnapshotAck,
   writeSnapshotSummaryReply,
 } from '@flotilla/wire';
+import type { BackgroundScheduler } from '../background/background-scheduler.ts';
 import { decodeMeta, generationPrefix, metaKey } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import { plainMessage } from '../replication/heartbeats.ts';
@@ -83,6 +84,7 @@ export class SnapshotReceiver {
   readonly #hasher: Hasher;
   readonly #tuning: HostTuning;
   readonly #log: LogSink;
+  readonly #background: BackgroundScheduler;
   readonly #find: (offer: SnapshotOffer, storeId: StoreId) => Replica | undefined;
   readonly #disk: DiskSpace;
   readonly #complete: (replica: Replica, message: Message) => void;
@@ -100,6 +102,7 @@ export class SnapshotReceiver {
     readonly hasher: Hasher;
     readonly tuning: HostTuning;
     readonly log: LogSink;
+    readonly background: BackgroundScheduler;
     readonly find: (offer: SnapshotOffer, storeId: StoreId) => Replica | undefined;
     readonly disk: DiskSpace;
     /**
@@ -118,6 +121,7 @@ export class SnapshotReceiver {
     this.#hasher = options.hasher;
     this.#tuning = options.tuning;
     this.#log = options.log;
+    this.#background = options.background;
     this.#find = options.find;
     this.#disk = options.disk;
     this.#complete = options.complete;
@@ -234,6 +238,7 @@ export class SnapshotReceiver {
     // Other writers may have filled the disk since the offer.
     const hasSpace = this.#disk.freeBytes() >= this.#tuning.diskFullBytes;
     const problem = hasSpace ? this.#stage(stream, chunk) : 'the disk is full';
+    this.#background.charge('snapshot', 0, this.#now() - stream.receivedAt);
     if (problem !== undefined) {
       this.#refuse(key, stream, chunk.number, problem);
       return;
@@ -272,6 +277,17 @@ export class SnapshotReceiver {
    * writes of all groups, and one window per checkpoint would limit a busy store to a few MB/s.
    */
   #acknowledgeChunks(stream: Stream): void {
+    // A receiver yields to its clients by holding back the sender.
+    if (this.#background.isContended) this.#background.schedule('snapshot', this.#acknowledgeAll);
+    else this.#acknowledge(stream);
+  }
+
+  readonly #acknowledgeAll = (): number => {
+    for (const stream of this.#streams.values()) this.#acknowledge(stream);
+    return 0;
+  };
+
+  #acknowledge(stream: Stream): void {
     if (stream.unacknowledged === undefined || this.#isAhead(stream)) return;
     this.#ack(stream.storeId, stream.offer.stream, stream.unacknowledged, SnapshotVerdict.next);
     stream.unacknowledged = undefined;

@@ -4,7 +4,8 @@ import {
   type RaftId,
   type SnapshotMeta,
   type StoreId,
-  TokenBucket,
+  type TransferPart,
+  TransferWindow,
   Writer,
 } from '@flotilla/base';
 import {
@@ -29,6 +30,7 @@ import {
   writeSnapshotOffer,
   writeSnapshotSummary,
 } from '@flotilla/wire';
+import type { BackgroundScheduler } from '../background/background-scheduler.ts';
 import { decodeMeta, generationPrefix, metaKey, type ReplicaMeta } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
@@ -36,6 +38,9 @@ import { extendBackoff } from './backoffs.ts';
 import { addToDigest, type Chunk, scanItems } from './chunks.ts';
 import { splitIntoSegments } from './segments.ts';
 import { SummarizedChunks } from './summarized-chunks.ts';
+
+/** Half of what the bulk lane queues. */
+const WINDOW_BYTES_MAX = 8_388_608;
 
 interface Stream {
   readonly id: number;
@@ -50,6 +55,9 @@ interface Stream {
   cursor: Uint8Array | undefined;
   nextChunk: number;
   acknowledged: number;
+  /** Each chunk counts as a full one. */
+  readonly window: TransferWindow;
+  readonly unacknowledged: TransferPart[];
   readBytes: number;
   /** Undefined unless the snapshot is incremental. */
   readonly summarized: SummarizedChunks | undefined;
@@ -81,7 +89,7 @@ export class SnapshotSender {
   readonly #now: () => number;
   readonly #failpoints: Failpoints;
   readonly #streams = new Map<number, Stream>();
-  readonly #pace: TokenBucket;
+  readonly #background: BackgroundScheduler;
   #lastId = 0;
 
   constructor(options: {
@@ -90,6 +98,7 @@ export class SnapshotSender {
     readonly hasher: Hasher;
     readonly tuning: HostTuning;
     readonly log: LogSink;
+    readonly background: BackgroundScheduler;
     /** Called after the result of a snapshot was reported to the Raft core. */
     readonly reported: (replica: Replica) => void;
     /** See `ReplicaRunner.guard`. */
@@ -109,7 +118,7 @@ export class SnapshotSender {
     this.#isIncremental = options.isIncremental;
     this.#now = options.now;
     this.#failpoints = options.failpoints ?? noFailpoints;
-    this.#pace = new TokenBucket(options.tuning.snapshotBytesPerSecond, options.now());
+    this.#background = options.background;
   }
 
   get active(): number {
@@ -142,6 +151,8 @@ export class SnapshotSender {
       cursor: prefix,
       nextChunk: 0,
       acknowledged: 0,
+      window: new TransferWindow(WINDOW_BYTES_MAX),
+      unacknowledged: [],
       readBytes: 0,
       summarized: this.#isIncremental(storeId) ? new SummarizedChunks() : undefined,
       isBlocked: false,
@@ -170,18 +181,24 @@ export class SnapshotSender {
     replica.retention.retain(message.to, 0);
   }
 
-  /** Sends at most one chunk per turn, to limit client latency. Returns whether it sent one. */
-  turn(): boolean {
-    if (this.#streams.size === 0 || !this.#pace.allows(this.#now())) return false;
+  /** Called after each turn, which may have opened a window. */
+  turn(): void {
+    if (this.#streams.size > 0) this.#background.schedule('snapshot', this.#step);
+  }
+
+  /** Sends at most one chunk. Returns the bytes that it read. */
+  readonly #step = (): number => {
     for (const stream of this.#streams.values()) {
+      const { readBytes } = stream;
       if (stream.isBlocked || !this.#sendNext(stream)) continue;
       // Round robin among the streams.
       this.#streams.delete(stream.id);
       this.#streams.set(stream.id, stream);
-      return true;
+      this.turn();
+      return stream.readBytes - readBytes;
     }
-    return false;
-  }
+    return 0;
+  };
 
   onAck(storeId: StoreId, body: Uint8Array): void {
     const ack = readSnapshotAck(body);
@@ -191,6 +208,9 @@ export class SnapshotSender {
     if (ack.verdict === SnapshotVerdict.next) {
       if (ack.number + 1 > stream.acknowledged)
         stream.acknowledged = Math.min(ack.number + 1, stream.nextChunk);
+      const { unacknowledged, window, nextChunk, acknowledged } = stream;
+      for (const part of unacknowledged.splice(0, unacknowledged.length - (nextChunk - acknowledged)))
+        window.acknowledge(part, this.#now(), this.#background.queueMs);
       stream.summarized?.releaseBefore(stream.acknowledged);
       return;
     }
@@ -293,7 +313,11 @@ export class SnapshotSender {
   /** False if the stream has to wait for its receiver or its lane. */
   #sendNext(stream: Stream): boolean {
     const { summarized, cursor, nextChunk } = stream;
-    const window = this.#failpoints.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
+    const chunks = Math.max(
+      this.#tuning.snapshotWindow,
+      Math.floor(stream.window.bytes / limits.snapshotChunkBytes),
+    );
+    const window = this.#failpoints.take('snapshot-window-of-one') ? 1 : chunks;
     const compared = summarized?.sendable(nextChunk, window);
     if (compared !== undefined) return this.#sendChunk(stream, compared);
     const isFull = summarized?.isFull ?? nextChunk - stream.acknowledged >= window;
@@ -307,7 +331,6 @@ export class SnapshotSender {
     stream.digest = chunk.digest;
     stream.cursor = chunk.next;
     stream.readBytes += chunk.items.length;
-    this.#pace.take(chunk.items.length);
     stream.replica.retention.retain(stream.message.to, stream.readBytes);
     return true;
   }
@@ -332,6 +355,7 @@ export class SnapshotSender {
     });
     if (!this.#send(stream, FrameKind.snapshotChunk, out)) return false;
     stream.nextChunk++;
+    stream.unacknowledged.push(stream.window.send(limits.snapshotChunkBytes, this.#now()));
     return true;
   }
 

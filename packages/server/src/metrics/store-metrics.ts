@@ -482,6 +482,20 @@ export const metricAreas: readonly MetricArea[] = [
       ofMerges(({ corruptRanges }) => corruptRanges),
     ],
   ]),
+  area('Background work', [
+    [
+      'background_seconds_total',
+      'Measured and estimated time of background work, by kind.',
+      ({ stats }) =>
+        [...(stats.host.background?.workMs ?? [])].map(([kind, ms]) => [kind, ms / 1_000] as const),
+      'kind',
+    ],
+    [
+      'client_wait_ratio',
+      'Recent fraction of the time during which client requests were waiting; background work yields this share.',
+      ({ stats }) => stats.host.background?.pressure ?? 0,
+    ],
+  ]),
   area('Compaction', [
     [
       'compacting',

@@ -210,3 +210,27 @@ test('a compaction of a store near its limit of runs does not hold up flushes un
   expect(statsOf(rig).debtBytes).toBeGreaterThan(rig.store.stats().tableBytes / 2);
   expect(finish()).toBeUndefined();
 });
+
+test('merges wait for their scheduler, but not until flushes have to wait for them', () => {
+  const { mergeWidth, runsSlowdown, runsMax } = defaultLsmTuning;
+  const rig = new Rig(1, { ...shape, mergeWidth, runsSlowdown, runsMax, idleMs: 1e9 });
+  let grant = (): void => {};
+  let measured = 0;
+  rig.store.compactor.setScheduler?.({
+    request(granted) {
+      grant = granted;
+    },
+    measure: () => () => void measured++,
+  });
+  const flush = (): number => {
+    rig.write(current.slice(0, 20));
+    rig.time.advance(100);
+    return rig.store.stats().runs;
+  };
+  expect(Array.from({ length: 5 }, flush)).toEqual([1, 2, 3, 4, 5]);
+  grant();
+  rig.time.advance(100);
+  expect([rig.store.stats().runs, measured]).toEqual([1, 1]);
+  expect(Math.max(...Array.from({ length: 20 }, flush))).toBe(5);
+  expect(measured).toBe(1);
+});

@@ -2,6 +2,7 @@ import { assert, plural } from '@flotilla/base';
 import type {
   CompactionFailure,
   CompactionProgress,
+  MergeScheduler,
   MergeStats,
   StateCompactor,
   StateFileUsage,
@@ -77,6 +78,10 @@ export class TreeCompactor implements StateCompactor {
 
   setAutomatic(isOn: boolean): void {
     this.#options.tree.allowIdleMerges(isOn);
+  }
+
+  setScheduler(scheduler: MergeScheduler): void {
+    this.#options.tree.scheduleMerges(scheduler);
   }
 
   compact(onProgress: Compaction['onProgress'], done: Compaction['done']): void {

@@ -57,10 +57,12 @@ export class BackupService {
     const replica = this.#options.admit(connection, request, gid);
     if (typeof replica === 'string') return;
     const call = { connection, request, replica };
-    if (step.step === BackupStep.page && connection.isCrowded()) {
-      this.#defer(call, 'the client has not read its earlier replies');
-    } else if (!supports(replica.machine.format, 'backups')) {
+    if (!supports(replica.machine.format, 'backups')) {
       this.#defer(call, 'the group has not switched to format 2 yet');
+    } else if (step.step === BackupStep.page) {
+      // The request refers to the buffer of its connection.
+      const page = { ...step, cursor: step.cursor.slice() };
+      this.#options.host.background.schedule('backup', () => this.#readPage(call, page));
     } else if (isBackupRead(step)) {
       this.#read(call, step);
     } else {
@@ -106,7 +108,18 @@ export class BackupService {
     host.holdProposals(replica);
   }
 
-  #read(call: Call, read: BackupRead): void {
+  /** Returns the size of the reply, if it was immediate. */
+  #readPage(call: Call, read: BackupRead): number {
+    const { connection, replica } = call;
+    let bytes = 0;
+    if (connection.isCrowded()) this.#defer(call, 'the client has not read its earlier replies');
+    else if (replica.broken !== undefined) this.#refuse(call, { kind: 'not-leader' });
+    else bytes = this.#read(call, read);
+    connection.flush();
+    return bytes;
+  }
+
+  #read(call: Call, read: BackupRead): number {
     const { host, owner } = this.#options;
     const { replica } = call;
     const isPage = read.step === BackupStep.page;
@@ -136,6 +149,7 @@ export class BackupService {
       host.wake(replica);
       batch.refused({ kind: 'not-leader' });
     }
+    return result.length;
   }
 
   #refuse({ connection, request, replica }: Call, refusal: Refusal): void {

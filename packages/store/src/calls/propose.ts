@@ -19,6 +19,8 @@ export interface ProposalOptions {
   readonly stamp?: ((entry: Uint8Array, time: number) => void) | false;
   /** True by default, because most of the store's own entries free space or decide ownership. */
   readonly isAllowedOnFullDisk?: boolean;
+  /** Measures how long this replica takes to apply the entry. */
+  readonly timing?: { readonly now: () => number; readonly onApplied: (ms: number) => void } | undefined;
 }
 
 /**
@@ -30,17 +32,24 @@ export function propose(
   replica: Replica,
   entry: Uint8Array,
   done: (outcome: ProposalOutcome) => void,
-  { stamp = stampEntry, isAllowedOnFullDisk = true }: ProposalOptions = {},
+  { stamp = stampEntry, isAllowedOnFullDisk = true, timing }: ProposalOptions = {},
 ): void {
   const results = new Writer(64);
+  let applyingAtMs = 0;
   context.host.propose(replica, {
     data: entry,
     spares: () => isAllowedOnFullDisk,
     prepare: () => {
       if (stamp !== false) stamp(entry, context.stampFor(replica));
     },
-    out: () => results,
-    applied: () => done({ kind: 'applied', results: results.take() }),
+    out: () => {
+      applyingAtMs = timing?.now() ?? 0;
+      return results;
+    },
+    applied: () => {
+      timing?.onApplied(timing.now() - applyingAtMs);
+      done({ kind: 'applied', results: results.take() });
+    },
     refused: done,
     lost: () => done({ kind: 'lost' }),
   });

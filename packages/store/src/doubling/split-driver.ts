@@ -1,16 +1,16 @@
-import { formatRoundedDuration } from '@flotilla/base';
+import { formatRoundedDuration, TransferWindow } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
 import {
   type ClusterConfig,
+  type CopyLimit,
   type DoublingRecord,
   limits,
-  type SplitEntry,
   type StatusProblem,
   supports,
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
-import { CopyRateLimiter } from '../moves/throttle/copy-rate-limiter.ts';
+import { COPY_WINDOW_BYTES_MAX } from '../moves/tuning.ts';
 import type { StoreContext } from '../node/context.ts';
 import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
 
@@ -20,6 +20,12 @@ const RETRY_MS = 10;
 const REPORT_MS = 500;
 /** A wait of this length is shown in the status. */
 const STALL_MS = 5_000;
+/** Of one group. At most one of them needs more than one step, because a split needs space for a copy of its shard. */
+const OPEN_SHARDS_MAX = 32;
+/** About what a step counts for a record, beyond its key and value. */
+const RECORD_OVERHEAD_BYTES = 100;
+/** The least that a step counts against the window. */
+const STEP_BYTES_MIN = 1_024;
 
 /** What a split can wait for, and the remedy. */
 const remedies = {
@@ -30,95 +36,157 @@ const remedies = {
 } as const;
 type Obstacle = keyof typeof remedies;
 
-/** The progress of one group while this store leads it. */
-interface Run {
-  readonly id: number;
-  /** The shards not known to have split; the last one is next. */
-  readonly shards: number[];
-  /** Infinite while a step or a report is in flight. */
+/** The split of one shard. */
+interface ShardRun {
+  readonly shard: number;
+  /** The expected progress of the steps in flight. */
+  inFlightBytes: number;
+  /** The progress when the last step ended. */
+  seenBytes: number | undefined;
   dueAtMs: number;
-  /** The progress of the current shard that the rate limit has allowed. Undefined after a pause, whose writes do not count. */
+  /** The progress that the scheduler has allowed. Undefined after a pause, whose writes do not count. */
   chargedBytes: number | undefined;
   wait: { readonly obstacle: Obstacle; readonly sinceMs: number } | undefined;
 }
 
+/** The progress of one group while this store leads it. */
+interface Run {
+  readonly id: number;
+  readonly replica: DataReplica;
+  /** The shards that have not been opened; the last one is next. */
+  readonly shards: number[];
+  open: ShardRun[];
+  readonly window: TransferWindow;
+  /** Infinite while a report is in flight. */
+  reportAtMs: number;
+  readonly scheduled: () => number;
+}
+
 /**
- * Splits the shards of the groups that this store leads, one shard per group at a time and at the pace of a move. It acts
- * only on the config and the applied state, so any new leader continues the work.
+ * Splits the shards of the groups that this store leads, as background work of the same class as moves. It acts only on
+ * the config and the applied state, so any new leader continues the work.
  */
 export class SplitDriver {
   readonly #context: StoreContext;
-  readonly #limiter: CopyRateLimiter;
   #runs = new Map<Replica, Run>();
   #hasTimer = false;
 
   constructor(context: StoreContext) {
     this.#context = context;
-    this.#limiter = new CopyRateLimiter(context.now());
   }
 
   tick(): void {
-    const { host, now } = this.#context;
+    const { host } = this.#context;
     const config = this.#context.config();
     const doubling = config.extensions?.doubling;
-    if (doubling === undefined) {
-      if (this.#runs.size > 0) this.#runs.clear();
-      return;
-    }
-    this.#limiter.setRate(config.policy.moveBytesPerSecond, now());
+    if (doubling === undefined && this.#runs.size === 0) return;
     const former = this.#runs;
     this.#runs = new Map();
-    for (const gid of doubling.pending) {
+    for (const gid of doubling?.pending ?? []) {
       const replica = host.replica(gid);
-      if (!isLedGroup(replica) || !supports(replica.machine.format, 'doubling')) continue;
+      if (doubling === undefined || !isLedGroup(replica) || !supports(replica.machine.format, 'doubling'))
+        continue;
       const known = former.get(replica);
-      const run = known?.id === doubling.id ? known : newRun(config, doubling, gid);
+      const run = known?.id === doubling.id ? known : this.#newRun(config, doubling, replica);
       this.#runs.set(replica, run);
-      if (now() >= run.dueAtMs) this.#advance(replica, run, config.depth ?? 0, doubling.paused);
+      this.#advance(run, false);
+    }
+    for (const [replica, run] of former) {
+      if (this.#runs.get(replica) !== run) host.background.cancel('move', run.scheduled);
     }
   }
 
   conditions(): readonly StatusProblem[] {
-    return [...this.#runs].flatMap(([{ group }, { id, shards, wait }]): StatusProblem[] => {
+    return [...this.#runs.values()].flatMap(({ id, replica, open }): StatusProblem[] => {
+      const { shard, wait } = open.find((each) => each.wait !== undefined) ?? {};
       const waitedMs = wait === undefined ? 0 : this.#context.now() - wait.sinceMs;
       if (wait === undefined || waitedMs < STALL_MS) return [];
-      const what = `doubling ${id} is waiting for ${wait.obstacle} in group ${group.gid}`;
-      const evidence = `the split of shard ${shards.at(-1)} has waited for ${formatRoundedDuration(waitedMs)}`;
+      const what = `doubling ${id} is waiting for ${wait.obstacle} in group ${replica.group.gid}`;
+      const evidence = `the split of shard ${shard} has waited for ${formatRoundedDuration(waitedMs)}`;
       return [{ severity: 'warning', what, evidence, next: remedies[wait.obstacle], command: '' }];
     });
   }
 
-  #advance(replica: DataReplica, run: Run, depth: number, isPaused: boolean): void {
-    const nowMs = this.#context.now();
-    let shard = run.shards.at(-1);
-    for (
-      ;
-      shard !== undefined && (replica.machine.shard(shard)?.depth ?? 0) > depth;
-      shard = run.shards.at(-1)
-    ) {
+  /** What the splits are waiting for at this moment; undefined if none is copying. */
+  limit(): CopyLimit | undefined {
+    if (this.#runs.size === 0) return undefined;
+    const { background } = this.#context.host;
+    const wait = background.waitOf('move');
+    const busy = [...this.#runs.values()].find(({ window }) => window.inFlightBytes > 0);
+    if (wait !== undefined || busy === undefined) return wait;
+    if (background.isContended) return 'clients';
+    return busy.window.isAtMax ? 'round-trip' : 'replication';
+  }
+
+  #newRun(config: ClusterConfig, { id }: DoublingRecord, replica: DataReplica): Run {
+    const { gid } = replica.group;
+    const shards = config.shards.flatMap(({ owner }, shard) => (owner === gid ? [shard] : [])).reverse();
+    const window = new TransferWindow(COPY_WINDOW_BYTES_MAX);
+    const scheduled = (): number => this.#advance(run, true);
+    const run: Run = { id, replica, shards, open: [], window, reportAtMs: 0, scheduled };
+    return run;
+  }
+
+  /** Proposes the steps that are due. One that must be charged needs a turn from the scheduler. Returns its charge. */
+  #advance(run: Run, hasTurn: boolean): number {
+    const { host, now, config } = this.#context;
+    const { depth = 0, extensions } = config();
+    if (extensions?.doubling?.id !== run.id || !isLedGroup(run.replica)) return 0;
+    this.#openShards(run, depth);
+    if (run.open.length === 0 && now() >= run.reportAtMs) this.#report(run);
+    let chargedBytes = 0;
+    for (const each of run.open) {
+      const status = run.replica.machine.shard(each.shard);
+      const obstacle = this.#obstacleOf(run.replica, each.shard, status?.split);
+      if (obstacle !== each.wait?.obstacle) each.wait = obstacle && { obstacle, sinceMs: now() };
+      if (obstacle === 'unfinished transactions') {
+        // A copied shard holds off new transactions, so its last step is neither paused nor scheduled.
+        if (status?.split?.hasWoundedIntent === true) this.#tickAfter(RETRY_MS);
+        else if (each.inFlightBytes === 0 && now() >= each.dueAtMs)
+          this.#step(run, each, depth, STEP_BYTES_MIN);
+        continue;
+      }
+      if (obstacle !== undefined || extensions.doubling.paused) {
+        each.chargedBytes = undefined;
+        continue;
+      }
+      for (
+        let bytes = this.#nextBytes(run, each, status);
+        bytes > 0;
+        bytes = this.#nextBytes(run, each, status)
+      ) {
+        // Writes ahead of the copy are free, like the mirrored ones behind it. Otherwise ascending inserts could outrun it.
+        const progressBytes = (status?.split?.progressBytes ?? 0) + each.inFlightBytes;
+        each.chargedBytes ??= progressBytes;
+        const dueBytes = Math.max(0, progressBytes + bytes - each.chargedBytes);
+        const { window } = run;
+        if (dueBytes > 0 ? !window.fits(bytes) : window.inFlightBytes >= COPY_WINDOW_BYTES_MAX) break;
+        if (dueBytes > 0 && (!hasTurn || chargedBytes > 0)) {
+          host.background.schedule('move', run.scheduled);
+          break;
+        }
+        each.chargedBytes += dueBytes;
+        chargedBytes += dueBytes;
+        this.#step(run, each, depth, bytes);
+      }
+    }
+    return chargedBytes;
+  }
+
+  #openShards(run: Run, depth: number): void {
+    const { machine } = run.replica;
+    const hasSplit = (shard: number): boolean => (machine.shard(shard)?.depth ?? 0) > depth;
+    const isLarge = (shard: number): boolean => weightOf(machine.shard(shard)) > this.#stepBytes(run);
+    run.open = run.open.filter(({ shard }) => !hasSplit(shard));
+    for (let shard = run.shards.at(-1); shard !== undefined; shard = run.shards.at(-1)) {
+      if (!hasSplit(shard)) {
+        const isBlocked = run.open.some((each) => each.wait !== undefined || isLarge(each.shard));
+        if (isBlocked || run.open.length >= OPEN_SHARDS_MAX) return;
+        const unknown = { seenBytes: undefined, chargedBytes: undefined, wait: undefined };
+        run.open.push({ shard, inFlightBytes: 0, dueAtMs: 0, ...unknown });
+      }
       run.shards.pop();
-      run.chargedBytes = undefined;
-      run.wait = undefined;
     }
-    if (shard === undefined) {
-      this.#report(replica, run);
-      return;
-    }
-    const status = replica.machine.shard(shard);
-    const obstacle = this.#obstacleOf(replica, shard, status?.split);
-    if (obstacle !== run.wait?.obstacle) run.wait = obstacle && { obstacle, sinceMs: nowMs };
-    const bytesMax = Math.min(
-      this.#limiter.pageBytes,
-      this.#context.options.pieceBytes ?? limits.splitStepBytes,
-    );
-    const entry = { id: run.id, shard, depth, bytesMax };
-    if (obstacle === 'unfinished transactions') {
-      // A copied shard holds off new transactions, so its last step is neither paused nor paced.
-      if (status?.split?.hasWoundedIntent === true) this.#tickAfter(RETRY_MS);
-      else this.#step(replica, run, entry);
-    } else if (obstacle !== undefined || isPaused) run.chargedBytes = undefined;
-    else if (this.#charge(run, status, bytesMax)) this.#step(replica, run, entry);
-    else this.#tickAfter(this.#limiter.pageDelayMs(nowMs) || RETRY_MS);
   }
 
   #obstacleOf(replica: DataReplica, shard: number, split: SplitStatus | undefined): Obstacle | undefined {
@@ -127,45 +195,60 @@ export class SplitDriver {
     return this.#context.host.hasFullDisk(replica) ? 'disk space' : undefined;
   }
 
-  /**
-   * Charges the next step to the rate limit, or returns false if it must wait. Writes ahead of the copy are free, like the
-   * mirrored ones behind it; otherwise ascending inserts could outrun the copy.
-   */
-  #charge(run: Run, status: ShardStatus | undefined, bytesMax: number): boolean {
-    const nowMs = this.#context.now();
-    const { split, recordBytes = 0 } = status ?? {};
-    const progressBytes = split?.progressBytes ?? 0;
-    run.chargedBytes ??= progressBytes;
-    const stepBytes = split === undefined ? Math.min(bytesMax, recordBytes) : bytesMax;
-    const dueBytes = progressBytes + stepBytes - run.chargedBytes;
-    if (dueBytes <= 0) return true;
-    if (!this.#limiter.allows('page', nowMs)) return false;
-    this.#limiter.take('page', dueBytes, nowMs);
-    run.chargedBytes += dueBytes;
-    return true;
+  #stepBytes({ window }: Run): number {
+    const { host, options } = this.#context;
+    return Math.min(
+      host.background.stepBytes('move'),
+      window.bytes,
+      options.pieceBytes ?? limits.splitStepBytes,
+    );
   }
 
-  #step(replica: DataReplica, run: Run, entry: SplitEntry): void {
-    const { now } = this.#context;
-    const before = replica.machine.shard(entry.shard);
-    const startedAtMs = now();
-    run.dueAtMs = Number.POSITIVE_INFINITY;
-    propose(this.#context, replica, splitEntry(entry), () => {
-      this.#limiter.applied(now() - startedAtMs);
-      const after = replica.machine.shard(entry.shard);
-      const hasChanged =
-        after?.depth !== before?.depth || after?.split?.progressBytes !== before?.split?.progressBytes;
-      const delayMs = hasChanged ? 0 : RETRY_MS;
-      run.dueAtMs = now() + delayMs;
-      this.#tickAfter(delayMs);
-    });
+  /** The expected progress of the shard's next step; 0 if it must wait for the steps in flight. */
+  #nextBytes(run: Run, each: ShardRun, status: ShardStatus | undefined): number {
+    const isFirst = each.inFlightBytes === 0 && status?.split === undefined;
+    const weight = Math.max(STEP_BYTES_MIN, weightOf(status));
+    const bytes = isFirst ? Math.min(weight, this.#stepBytes(run)) : this.#stepBytes(run);
+    // A shard that has exceeded the estimate may hold as much again.
+    const leftBytes = Math.abs(weight - (status?.split?.progressBytes ?? 0)) - each.inFlightBytes;
+    const isNeeded = each.inFlightBytes === 0 || leftBytes > 0;
+    return isNeeded && this.#context.now() >= each.dueAtMs ? bytes : 0;
   }
 
-  #report({ group }: Replica, run: Run): void {
+  #step(run: Run, each: ShardRun, depth: number, bytes: number): void {
+    const { host, now } = this.#context;
+    const { replica, window } = run;
+    const { shard } = each;
+    const entry = splitEntry({ id: run.id, shard, depth, bytesMax: this.#stepBytes(run) });
+    const part = window.send(Math.max(bytes, STEP_BYTES_MIN), now());
+    each.inFlightBytes += bytes;
+    const onApplied = (ms: number): void => host.background.recordApply('move', bytes, ms);
+    propose(
+      this.#context,
+      replica,
+      entry,
+      ({ kind }) => {
+        const after = replica.machine.shard(shard);
+        const hasChanged = (after?.depth ?? 0) > depth || after?.split?.progressBytes !== each.seenBytes;
+        const isUseful = kind === 'applied' && hasChanged;
+        each.inFlightBytes -= bytes;
+        each.seenBytes = after?.split?.progressBytes;
+        // A short step would make the others look delayed.
+        if (kind === 'applied' && after?.split !== undefined)
+          window.acknowledge(part, now(), host.background.queueMs);
+        else window.release(part);
+        if (!isUseful) each.dueAtMs = now() + RETRY_MS;
+        this.#tickAfter(isUseful ? 0 : RETRY_MS);
+      },
+      { timing: { now, onApplied } },
+    );
+  }
+
+  #report(run: Run): void {
     const { command, now } = this.#context;
-    run.dueAtMs = Number.POSITIVE_INFINITY;
-    command({ kind: 'groupSplit', id: run.id, gid: group.gid }, () => {
-      run.dueAtMs = now() + REPORT_MS;
+    run.reportAtMs = Number.POSITIVE_INFINITY;
+    command({ kind: 'groupSplit', id: run.id, gid: run.replica.group.gid }, () => {
+      run.reportAtMs = now() + REPORT_MS;
     });
   }
 
@@ -180,7 +263,7 @@ export class SplitDriver {
   }
 }
 
-function newRun(config: ClusterConfig, { id }: DoublingRecord, gid: number): Run {
-  const shards = config.shards.flatMap(({ owner }, shard) => (owner === gid ? [shard] : [])).reverse();
-  return { id, shards, dueAtMs: 0, chargedBytes: undefined, wait: undefined };
+/** Estimates the progress that the whole split makes. It omits sessions and system items. */
+function weightOf(status: ShardStatus | undefined): number {
+  return status === undefined ? 0 : status.recordBytes + RECORD_OVERHEAD_BYTES * status.recordCount;
 }

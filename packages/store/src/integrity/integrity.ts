@@ -33,7 +33,9 @@ export class Integrity {
     this.#runs = new VerifyRuns(context, this.#checker, this.stats);
     this.#rebuilder = new Rebuilder(context, this.#checker, this.stats);
     const { clock, random } = context.ports;
-    const { scrubIntervalMs } = context.tuning;
+    const { scrubIntervalMs, scrubBytesPerSecond, verifyBytesPerSecond } = context.tuning;
+    context.host.background.setRate('scrub', scrubBytesPerSecond);
+    context.host.background.setRate('verify', verifyBytesPerSecond);
     const now = (): number => clock.monoMs();
     const halfMs = Math.floor(Math.min(scrubIntervalMs, FIRST_PASS_MS_MAX) / 2);
     this.#rebuilds = new PeriodicTask(now, PERIOD_MS);

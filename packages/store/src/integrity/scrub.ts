@@ -25,11 +25,11 @@ export interface ScrubHooks {
   readonly done: CheckDone;
 }
 
-/** Yields the time to pause, in ms. */
-type Steps<T> = Generator<number, T, void>;
+/** Yields after each slice, and while it waits for a snapshot. */
+type Steps<T> = Generator<'slice' | 'wait', T, void>;
 
 /**
- * Reads the state of one replica in paced slices. It reads snapshots, which bypass the caches and the memtables and
+ * Reads the state of one replica in slices, as background work. It reads snapshots, which bypass the caches and the memtables and
  * verify every checksum. Each shard gets a new one, because an open snapshot keeps replaced tables on disk.
  */
 export class Scrub {
@@ -46,12 +46,20 @@ export class Scrub {
     this.#generation = replica.generation;
     this.#hooks = hooks;
     this.#steps = this.#checkReplica();
-    schedule(context, 0, () => this.#step());
+    this.#schedule();
   }
 
   /** Closes the open snapshot, if any. */
   close(): void {
     this.#steps.return();
+  }
+
+  #schedule(): void {
+    this.#context.host.background.schedule(this.#hooks.isUrgent() ? 'verify' : 'scrub', () => {
+      this.#sliceCost = 0;
+      this.#step();
+      return this.#sliceCost;
+    });
   }
 
   #step(): void {
@@ -61,7 +69,7 @@ export class Scrub {
       this.#hooks.done(unchecked('the replica stopped or installed a snapshot during the scrub'));
       return;
     }
-    let step: IteratorResult<number, void>;
+    let step: IteratorResult<'slice' | 'wait', void>;
     try {
       step = this.#steps.next();
     } catch (cause) {
@@ -69,7 +77,8 @@ export class Scrub {
       return;
     }
     if (step.done) this.#hooks.done(undefined);
-    else schedule(this.#context, step.value, () => this.#step());
+    else if (step.value === 'slice') this.#schedule();
+    else schedule(this.#context, SNAPSHOT_RETRY_MS, () => this.#schedule());
   }
 
   *#checkReplica(): Steps<void> {
@@ -82,7 +91,6 @@ export class Scrub {
       return group.gid === 0 ? controllerCheck(view, prefix) : checksumsOnly(groupMetadataRange(prefix));
     });
     if (group.gid !== 0) yield* this.#checkShards(prefix);
-    yield this.#endSlice();
   }
 
   *#checkShards(prefix: Uint8Array): Steps<void> {
@@ -97,7 +105,7 @@ export class Scrub {
 
   *#check<C extends StateCheck>(create: (view: StateView) => C | undefined): Steps<C | undefined> {
     this.#sliceCost += SNAPSHOT_COST;
-    if (this.#isSliceFull) yield this.#endSlice();
+    if (this.#isSliceFull) yield 'slice';
     const view = yield* this.#openSnapshot();
     try {
       const check = create(view);
@@ -105,7 +113,7 @@ export class Scrub {
       for (const [from, to] of check.ranges) {
         let next = this.#scanSlice(view, check, from, to);
         while (next !== undefined) {
-          yield this.#endSlice();
+          yield 'slice';
           next = this.#scanSlice(view, check, next, to);
         }
       }
@@ -121,10 +129,10 @@ export class Scrub {
     const { host, ports } = this.#context;
     for (let waitedMs = 0; waitedMs < SNAPSHOT_WAIT_MS_MAX; ) {
       const isUrgent = this.#hooks.isUrgent();
-      const view = isUrgent || host.stats().snapshotsSending === 0 ? ports.stateStore.snapshot() : undefined;
+      const view = isUrgent || !host.isSendingSnapshot ? ports.stateStore.snapshot() : undefined;
       if (view !== undefined) return view;
       if (isUrgent) waitedMs += SNAPSHOT_RETRY_MS;
-      yield SNAPSHOT_RETRY_MS;
+      yield 'wait';
     }
     throw new ViewUnavailableError('the store is busy sending snapshots');
   }
@@ -147,15 +155,6 @@ export class Scrub {
 
   get #isSliceFull(): boolean {
     return this.#sliceCost >= this.#context.tuning.sliceBytes;
-  }
-
-  /** Returns the pause that keeps the rate. */
-  #endSlice(): number {
-    const { scrubBytesPerSecond, verifyBytesPerSecond } = this.#context.tuning;
-    const pauseMs =
-      (1_000 * this.#sliceCost) / (this.#hooks.isUrgent() ? verifyBytesPerSecond : scrubBytesPerSecond);
-    this.#sliceCost = 0;
-    return pauseMs;
   }
 }
 

@@ -1,8 +1,9 @@
 export interface IntegrityTuning {
   /** Between the starts of two background passes over all replicas; 0 disables them. */
   readonly scrubIntervalMs: number;
+  /** An upper bound on the rate of a background pass; 0 for none. */
   readonly scrubBytesPerSecond: number;
-  /** The rate while `verify` or a rebuild waits for a result. */
+  /** The same while `verify` or a rebuild waits for a result. */
   readonly verifyBytesPerSecond: number;
   /** Read in one turn of the event loop, unless a single item is larger. */
   readonly sliceBytes: number;
@@ -14,8 +15,8 @@ export interface IntegrityTuning {
 
 export const integrityTuning: IntegrityTuning = {
   scrubIntervalMs: 24 * 3_600_000,
-  scrubBytesPerSecond: 8 * 1_048_576,
-  verifyBytesPerSecond: 128 * 1_048_576,
+  scrubBytesPerSecond: 0,
+  verifyBytesPerSecond: 0,
   sliceBytes: 262_144,
   rebuildDelayMs: 10_000,
   rebuildCooldownMs: 60_000,

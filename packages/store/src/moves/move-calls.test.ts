@@ -1,4 +1,4 @@
-import { Prng, type StoreId, VirtualTime } from '@flotilla/base';
+import { Prng, type StoreId, VirtualTime, Xxh64 } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { Lane, PeerLinks } from '@flotilla/ports';
 import {
@@ -49,7 +49,7 @@ function callsOf(storeId: StoreId, seed = 1): MoveCalls {
   const host = { replica: () => undefined } as unknown as Host;
   const timers = time;
   const throttle = new WriteThrottle(() => time.monoMs());
-  const copyHandler = new CopyHandler({ host, timers, throttle });
+  const copyHandler = new CopyHandler({ host, timers, hasher: new Xxh64(), throttle });
   return new MoveCalls({ storeId, host, links, timers, stampFor: () => 0 }, new Prng(seed), copyHandler);
 }
 

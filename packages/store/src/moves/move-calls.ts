@@ -77,8 +77,8 @@ export class MoveCalls {
   readonly #steps: RemoteProposer<Omit<MoveStepRequest, 'id'>, MoveStepResult>;
 
   constructor(context: PeerCallContext & ProposalContext, random: Random, copyHandler: CopyHandler) {
-    this.#copies = new PeerCall(context, random.fork('questions'), copyMethod, (request, respond) =>
-      copyHandler.handle(request.group, request.question, respond),
+    this.#copies = new PeerCall(context, random.fork('questions'), copyMethod, (request, respond, from) =>
+      copyHandler.handle(from, request.group, request.question, respond),
     );
     this.#steps = new RemoteProposer(context, random.fork('steps'), stepMethod);
   }
@@ -88,9 +88,15 @@ export class MoveCalls {
     return this.#steps.open;
   }
 
-  /** Sends a copy request to the store that the caller chose. */
-  ask(storeId: StoreId, group: GroupName, question: CopyRequestBody, done: ReplyCallback<MoveReply>): void {
-    this.#copies.call(storeId, { group, question }, COPY_TIMEOUT_MS, done);
+  /** Sends a copy request to the store that the caller chose. `slowMs` extends its timeout. */
+  ask(
+    storeId: StoreId,
+    group: GroupName,
+    question: CopyRequestBody,
+    done: ReplyCallback<MoveReply>,
+    slowMs = 0,
+  ): void {
+    this.#copies.call(storeId, { group, question }, COPY_TIMEOUT_MS + slowMs, done);
   }
 
   /** Finds the group's leader and sends it a step. */

@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import type { ClusterConfig, MoveProgress } from '@flotilla/wire';
+import type { ClusterConfig, CopyLimit, MoveProgress } from '@flotilla/wire';
 import { CancellationDriver } from './cancellation.ts';
 import { MoveCleanup } from './cleanup.ts';
 import type { MoveContext } from './context.ts';
@@ -31,10 +31,10 @@ export class Moves {
   #isPlanDue = false;
 
   constructor(context: MoveContext) {
-    const { host, timers, random, now, failpoints } = context;
+    const { host, timers, random, hasher, now, failpoints } = context;
     this.#context = context;
     this.throttle = new WriteThrottle(now);
-    const copyHandler = new CopyHandler({ host, timers, throttle: this.throttle, failpoints });
+    const copyHandler = new CopyHandler({ host, timers, hasher, throttle: this.throttle, failpoints });
     this.#calls = new MoveCalls(context, random, copyHandler);
     this.#driver = new MoveDriver(context, this.#calls, this.stats, () => this.#wake());
     this.#cleanup = new MoveCleanup(context);
@@ -48,6 +48,11 @@ export class Moves {
   /** Returns open and recently ended moves into groups that this store leads. */
   progress(): readonly MoveProgress[] {
     return this.#driver.progress();
+  }
+
+  /** What the copies are waiting for at this moment; undefined if none is running. */
+  limit(): CopyLimit | undefined {
+    return this.#driver.limit();
   }
 
   /** Starts new moves and retries unanswered requests. All other work is event-driven. */

@@ -19,3 +19,8 @@ export const moveTuning: MoveTuning = {
   trimBytes: 8_388_608,
   indexBytesMax: 67_108_864,
 };
+
+/** The most that one move, or the splits of one group, may have in flight: half of what Raft allows for a follower. */
+export const COPY_WINDOW_BYTES_MAX = 8_388_608;
+/** Page requests of one move that may be unanswered at once. */
+export const PAGE_REQUESTS_MAX = 128;

@@ -4,6 +4,7 @@ import { restoreConditions } from '../admin/findings/restore.ts';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { AdminRouter } from '../admin/router.ts';
+import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
 import { diskConditions } from '../admin/status/disk-conditions.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
 import { collectUsage } from '../admin/status/usage.ts';
@@ -15,6 +16,7 @@ import { FirstConfig } from '../bootstrap/first-config.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import { MergeMonitor } from '../compaction/merge-monitor.ts';
+import { mergeScheduler } from '../compaction/merge-scheduler.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
@@ -134,7 +136,7 @@ export class StoreComponents {
         tuning: { ...moveTuning, ...options.moveTuning },
       }),
     );
-    register(new SplitDriver(context));
+    const splits = register(new SplitDriver(context));
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
     register(new LeaderPlacementDriver({ ...context, stamps: this.logClock }));
     register(
@@ -163,6 +165,7 @@ export class StoreComponents {
     );
     const compaction = register(new CompactionDriver(context, commitFailed));
     register(new MergeMonitor(context));
+    ports.stateCompactor?.setScheduler?.(mergeScheduler(host.background, now));
     const expiry = register(new ExpiryDriver({ ...context, nowStamp: () => this.logClock.nowMs() }));
 
     // Clients. Reads that have waited are repeated before the service sends the replies of the turn.
@@ -211,8 +214,16 @@ export class StoreComponents {
     const spikes = register(new SpikeDetector({ now, work, expectedWork: () => loadRecorder.expectedWork }));
     this.moveStalls = register(new MoveStallDetector(() => this.moves.progress(), now));
     this.health = register(new Health(host, now));
+    const copies = register(
+      new CopyLimits(now, {
+        move: () => this.moves.limit(),
+        split: () => splits.limit(),
+        snapshot: () => snapshotLimit(host),
+      }),
+    );
     const vitals = register(
       new VitalsCollector(context, {
+        copies,
         logClock: this.logClock,
         readMs: () => this.service.stats.readMs,
         conditions: [

@@ -181,12 +181,14 @@ export class RpcService implements BatchOwner {
     this.stats.writeRefused(refusal);
   }
 
-  rangesEnded(keys: number): void {
-    this.#rangeDeletes.keys -= keys;
+  writeAnswered(arrivedAtMs: number, rangeKeys: number): void {
+    this.#rangeDeletes.keys -= rangeKeys;
+    this.#options.host.background.recordRequest(arrivedAtMs);
   }
 
   readAnswered(arrivedAtMs: number): void {
     this.stats.readAnswered(arrivedAtMs, this.#options.now);
+    this.#options.host.background.recordRequest(arrivedAtMs);
   }
 
   awaitLogTime(replica: DataReplica, batch: ReadBatch, time: number): void {

@@ -20,8 +20,8 @@ export interface BatchOwner {
   stampFor(replica: Replica): number;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   writeRefused(refusal: Refusal): void;
-  /** Releases the keys reserved for a finished batch's range deletes. */
-  rangesEnded(keys: number): void;
+  /** Also releases the keys reserved for the batch's range deletes. */
+  writeAnswered(arrivedAtMs: number, rangeKeys: number): void;
   readAnswered(arrivedAtMs: number): void;
   /** Repeats the reads once the group's log time has reached `time`. */
   awaitLogTime(replica: DataReplica, batch: ReadBatch, time: number): void;
@@ -36,6 +36,7 @@ export class WriteBatch implements Proposal {
   readonly #request: number;
   readonly #rangeKeys: number;
   readonly #denials: Denials | undefined;
+  readonly #arrivedAtMs: number;
   #resultsAt = -1;
 
   constructor(
@@ -54,6 +55,7 @@ export class WriteBatch implements Proposal {
     this.data = entry;
     this.#rangeKeys = rangeKeys;
     this.#denials = denials;
+    this.#arrivedAtMs = owner.now();
   }
 
   spares(): boolean {
@@ -97,7 +99,7 @@ export class WriteBatch implements Proposal {
   }
 
   #replied(): void {
-    this.#owner.rangesEnded(this.#rangeKeys);
+    this.#owner.writeAnswered(this.#arrivedAtMs, this.#rangeKeys);
     this.#connection.replied();
   }
 }

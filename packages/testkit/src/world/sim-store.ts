@@ -229,6 +229,12 @@ export class SimStore {
         hasher: world.hasher,
         logStore,
         stateStore,
+        // Only for the scheduling of merges. Injected failures would otherwise appear in the status.
+        stateCompactor: {
+          usage: () => ({ fileBytes: 0, freeBytes: 0, roomBytes: 0 }),
+          compact: (_onProgress, done) => done(undefined),
+          setScheduler: (scheduler) => state.compactor?.setScheduler?.(scheduler),
+        },
         disk: {
           freeBytes: () => this.freeBytes,
           vacantBytes: () => this.freeBytes,

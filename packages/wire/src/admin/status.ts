@@ -41,6 +41,29 @@ export const clusterHealths = ['healthy', 'degraded', 'unavailable'] as const;
 /** @useDeclaredType */
 export type ClusterHealth = (typeof clusterHealths)[number];
 
+const copyLimits = [
+  'rate',
+  'clients',
+  'other-work',
+  'source',
+  'replication',
+  'receiver',
+  'round-trip',
+] as const;
+/**
+ * What a copy waits for most: a configured rate, client requests, other background work, the source of a move, committing
+ * and applying in its group, the receiver of a snapshot, or the round trip with the largest window in flight.
+ *
+ * @useDeclaredType
+ */
+export type CopyLimit = (typeof copyLimits)[number];
+
+/** Copies that a store has been running for some seconds: moves into or splits of groups that it leads, or snapshots that it sends. */
+export type SlowCopy = {
+  readonly kind: 'move' | 'split' | 'snapshot';
+  readonly limit: CopyLimit;
+};
+
 export type StoreStatus = {
   readonly storeId: StoreId;
   readonly incarnation: string;
@@ -66,6 +89,8 @@ export type StoreStatus = {
   readonly readMs: number;
   readonly diskFreeBytes: number;
   readonly diskTotalBytes: number;
+  /** Absent if there are none. */
+  readonly slowCopies?: readonly SlowCopy[] | undefined;
 };
 
 export type ReplicaRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'unknown';
@@ -145,6 +170,15 @@ export type StatusPage = {
   readonly next: string;
 };
 
+const slowCopyList = listOf(
+  8,
+  record<SlowCopy>({ kind: enumOf(['move', 'split', 'snapshot']), limit: enumOf(copyLimits) }),
+);
+
+export function readSlowCopies(value: ControlValue, name = 'slowCopies'): readonly SlowCopy[] {
+  return slowCopyList(value, name);
+}
+
 const problemFields = record<StatusProblem>({
   severity: enumOf(severities),
   what: text,
@@ -167,6 +201,7 @@ const storeStatus = record<StoreStatus>({
   zone: text,
   region: optionalOf(text),
   node: optionalOf(text),
+  slowCopies: optionalOf(readSlowCopies),
   up: flag,
   replicas: count,
   leaders: count,

@@ -98,6 +98,11 @@ export function readEntryHead(entry: Uint8Array): EntryHead {
   return { format, kind, count, stamp, refusedAt, bodyAt: from.at };
 }
 
+/** Reads only the header, without validation. */
+export function isClientBatch(entry: Uint8Array): boolean {
+  return entry[1] === EntryBody.clientBatch;
+}
+
 /** Returns the command count from the header, without validation. */
 export function entryCount(entry: Uint8Array): number {
   return (entry[2] ?? 0) | ((entry[3] ?? 0) << 8);

@@ -192,6 +192,9 @@ export function openDelta(bytes: Uint8Array, hasher: Hasher): Delta | undefined 
 export const CopyRequestKind = { page: 1, changes: 2, throttle: 3 } as const;
 export type CopyRequestKind = (typeof CopyRequestKind)[keyof typeof CopyRequestKind];
 
+/** The kind on the wire of a page request with `isNext`. */
+const NEXT_PAGE_KIND = 4;
+
 interface MoveRef {
   readonly moveId: number;
   readonly shard: number;
@@ -207,6 +210,8 @@ export type CopyRequestBody = MoveRef &
          * Small pages delay other work less; large ones are more efficient. The source may use a lower limit.
          */
         readonly bytesMax: number;
+        /** Since format 3: the page starts where the source's previous page for this store ended, not at `cursor`. */
+        readonly isNext?: true;
       }
     | { readonly kind: typeof CopyRequestKind.changes; readonly from: number; readonly bytesMax: number }
     /** Asks the source's leader to limit writes to the shard to this rate for the next few seconds. */
@@ -276,7 +281,7 @@ export function encodeCopyRequest(request: CopyRequest): Uint8Array {
   const out = new Writer(64);
   out.u53(request.id);
   writeGroupName(out, request.group);
-  out.u8(question.kind);
+  out.u8(question.kind === CopyRequestKind.page && question.isNext ? NEXT_PAGE_KIND : question.kind);
   out.u53(question.moveId);
   out.u16(question.shard);
   switch (question.kind) {
@@ -305,13 +310,15 @@ export function decodeCopyRequest(body: Uint8Array): CopyRequest {
 }
 
 function readRequestBody(from: Reader): CopyRequestBody {
-  const kind = from.u8() as CopyRequestKind;
+  const kind = from.u8() as CopyRequestKind | typeof NEXT_PAGE_KIND;
   const moveId = from.u53();
   const shard = from.u16();
   switch (kind) {
     case CopyRequestKind.page:
+    case NEXT_PAGE_KIND:
       return {
-        kind,
+        kind: CopyRequestKind.page,
+        ...(kind === NEXT_PAGE_KIND ? { isNext: true } : {}),
         moveId,
         shard,
         cursor: from.bytes16(CURSOR_BYTES_MAX).slice(),

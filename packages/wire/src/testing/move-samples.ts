@@ -73,6 +73,7 @@ export const outcomes: readonly MoveOutcome[] = [
 
 export const requests: readonly CopyRequestBody[] = [
   { kind: CopyRequestKind.page, ...of, cursor: longestCursor, minView: top, bytesMax: 0xffff_ffff },
+  { kind: CopyRequestKind.page, ...of, cursor: new Uint8Array(0), minView: 1, bytesMax: 1, isNext: true },
   { kind: CopyRequestKind.changes, ...of, from: top, bytesMax: 0xffff_ffff },
   { kind: CopyRequestKind.throttle, ...of, bytesPerSecond: top },
 ];

@@ -72,6 +72,13 @@ export function runsToMerge(
   return isCrowded(version, tuning) && runs.length > 1 ? spanOf(runs.slice(0, mergeWidth)) : undefined;
 }
 
+/** Merges may yield to other work until this many further flushes would make flushes wait for them. */
+const SPARE_RUNS = 2;
+
+export function mayDelayMerges(version: Version, { runsSlowdown }: LsmTuning): boolean {
+  return version.length + SPARE_RUNS < runsSlowdown;
+}
+
 export function isCrowded(version: Version, { runsMax, mergeWidth }: LsmTuning): boolean {
   return version.length > runsMax - mergeWidth;
 }

@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/base';
-import type { LogSink, Random, TimerId, Timers } from '@flotilla/ports';
+import type { LogSink, MergeScheduler, Random, TimerId, Timers } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 import { storageTuning } from '../../limits.ts';
 import type { Flush } from '../../memtable/table-state-store.ts';
@@ -13,7 +13,7 @@ import type { Catalog } from './catalog.ts';
 import { replacementOf } from './corrupt-range.ts';
 import { BYTES_PER_KEY_MAX, FlushSource } from './flush-source.ts';
 import { IngestSource } from './ingest-source.ts';
-import { stepsBeforeFlush } from './merge-policy.ts';
+import { mayDelayMerges, stepsBeforeFlush } from './merge-policy.ts';
 import { type FullMerge, MergeQueue, type PlannedStep } from './merge-queue.ts';
 import { Pins } from './pins.ts';
 import {
@@ -72,6 +72,9 @@ export class Tree {
   readonly #skippedRetries = { write: 0, merge: 0, remove: 0 };
   #isIdle = false;
   #allowsIdleMerges = true;
+  #scheduler: MergeScheduler | undefined;
+  /** The scheduler has allowed one merge step. */
+  #isMergeGranted = false;
   #idleTimer: TimerId | undefined;
   #retryTimer: TimerId | undefined;
   #failure: Error | undefined;
@@ -134,6 +137,10 @@ export class Tree {
   allowIdleMerges(isAllowed: boolean): void {
     if (isAllowed && !this.#allowsIdleMerges) this.#wake();
     this.#allowsIdleMerges = isAllowed;
+  }
+
+  scheduleMerges(scheduler: MergeScheduler): void {
+    this.#scheduler = scheduler;
   }
 
   get debtBytes(): number {
@@ -229,9 +236,15 @@ export class Tree {
   #flushOrMerge(): boolean {
     const [flush] = this.#flushes;
     const mustWait = flush === undefined || this.#stepsSinceFlush < this.#stepsBefore(flush);
+    const scheduler = flush === undefined && this.#mayDelayMerges ? this.#scheduler : undefined;
+    if (scheduler !== undefined && !this.#isMergeGranted) {
+      scheduler.request(this.#onMergeGranted);
+      return false;
+    }
+    if (scheduler !== undefined) this.#isMergeGranted = false;
     const isIdle = this.#isIdle && this.#allowsIdleMerges;
     const step = mustWait && !this.isClosing ? this.#merges.next(this.version, isIdle) : undefined;
-    if (step !== undefined) this.#merge(step);
+    if (step !== undefined) this.#merge(step, scheduler);
     else if (flush !== undefined) {
       this.#stepsSinceFlush = 0;
       const { bytes, batches } = flush.table;
@@ -240,6 +253,16 @@ export class Tree {
     }
     return step !== undefined || flush !== undefined;
   }
+
+  get #mayDelayMerges(): boolean {
+    const { tuning, space } = this.#options;
+    return !this.isClosing && space?.isShort !== true && mayDelayMerges(this.version, tuning);
+  }
+
+  readonly #onMergeGranted = (): void => {
+    this.#isMergeGranted = true;
+    this.#wake();
+  };
 
   /** `bytes` is the size of the input. The output may be far smaller, so a job that may not fit is still tried now and then. */
   #mayStart(kind: 'write' | 'merge', bytes: number): boolean {
@@ -310,7 +333,10 @@ export class Tree {
     }
   }
 
-  #merge({ runs, range, moved, inputs, dropsTombstones, advance }: PlannedStep): void {
+  #merge(
+    { runs, range, moved, inputs, dropsTombstones, advance }: PlannedStep,
+    scheduler?: MergeScheduler,
+  ): void {
     const { log, tuning } = this.#options;
     this.#stepsSinceFlush++;
     if (moved !== undefined) {
@@ -323,7 +349,9 @@ export class Tree {
     const inputBytes = bytesOf(parts.flatMap(({ slices }) => slices));
     if (!this.#mayStart('merge', Math.min(inputBytes, tuning.tableBytes))) return;
     const output = { identity: this.#newTable(), shape: tuning };
+    const ended = scheduler?.measure();
     this.#run({ kind: 'merge', inputs: parts, range, dropsTombstones, ...output }, (result) => {
+      ended?.();
       if (result.kind === 'corrupt') {
         log.log('error', 'state-table-corrupt', { why: result.message });
         const slice = replacementOf(inputs, result.range, tuning.ownerPrefixBytes, result.table);

@@ -2,7 +2,7 @@ import { Reader, type StoreId, utf8Decode, utf8Encode, Writer } from '@flotilla/
 import type { Host, Replica } from '@flotilla/host';
 import { ShardState } from '@flotilla/kv';
 import type { ReplicaRole } from '@flotilla/wire';
-import { limits } from '@flotilla/wire';
+import { limits, readSlowCopies } from '@flotilla/wire';
 import type { Health } from '../../health.ts';
 import { isDataReplica } from '../../node/data-replicas.ts';
 import { decodeConditions, encodeConditions } from '../conditions.ts';
@@ -155,6 +155,7 @@ export function reportReply(report: StoreReport): ReplyFields {
     conditions: encodeConditions(report.vitals.conditions),
     incarnation: report.vitals.incarnation,
     node: report.vitals.node,
+    slowCopies: report.vitals.slowCopies,
     ...(report.usage === undefined ? {} : { usage: encodeUsage(report.usage) }),
     ...(report.hasSpike === true ? { hasSpike: true } : {}),
     hasBackup: report.hasBackup,
@@ -212,7 +213,17 @@ export function encodeReport(report: StoreReport): Uint8Array {
 
 export function decodeReport(
   bytes: Uint8Array,
-  { conditions, incarnation, node, usage, hasSpike, hasBackup, oldClients, snapshots }: ReplyFields = {},
+  {
+    conditions,
+    incarnation,
+    node,
+    slowCopies,
+    usage,
+    hasSpike,
+    hasBackup,
+    oldClients,
+    snapshots,
+  }: ReplyFields = {},
 ): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
@@ -220,6 +231,7 @@ export function decodeReport(
     ...readVitals(from, conditions instanceof Uint8Array ? decodeConditions(conditions) : []),
     ...(typeof incarnation === 'string' ? { incarnation } : {}),
     ...(typeof node === 'string' ? { node } : {}),
+    ...(slowCopies === undefined ? {} : { slowCopies: readSlowCopies(slowCopies) }),
   };
   const count = from.count(limits.groupsMax + 1, 58);
   const replicas: ReplicaReport[] = [];

@@ -169,6 +169,7 @@ function storeStatus(
     zone,
     region,
     node: vitals?.node,
+    slowCopies: vitals?.slowCopies,
     up: report !== undefined,
     replicas: groups.filter(({ replicas, learners = [] }) =>
       [...replicas, ...learners].some((replica) => replica.storeId === storeId),

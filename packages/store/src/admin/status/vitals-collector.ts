@@ -3,6 +3,7 @@ import { hostTuning } from '@flotilla/host';
 import type { LogClock } from '../../log-clock.ts';
 import type { StoreContext } from '../../node/context.ts';
 import { type ConditionSource, collectConditions } from '../conditions.ts';
+import type { CopyLimits } from './copy-limits.ts';
 import { RecentLatency } from './recent-latency.ts';
 import { makeVitals, type Vitals } from './vitals.ts';
 
@@ -10,6 +11,7 @@ export interface VitalsSources {
   readonly logClock: LogClock;
   readonly readMs: () => Histogram;
   readonly conditions: readonly ConditionSource[];
+  readonly copies: CopyLimits;
 }
 
 /** Tracks recent latencies and builds the vitals that this store reports to status requests. */
@@ -37,7 +39,9 @@ export class VitalsCollector {
 
   collect(): Vitals {
     const { host, ports, options } = this.#context;
+    const { slowCopies } = this.#sources.copies;
     return makeVitals({
+      ...(slowCopies.length > 0 ? { slowCopies } : {}),
       incarnation: options.incarnation,
       node: options.node,
       version: options.version,

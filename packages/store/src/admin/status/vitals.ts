@@ -1,6 +1,6 @@
 import { type Reader, type StoreId, utf8Decode, utf8Encode, type Writer } from '@flotilla/base';
 import type { DiskSpace, PeerStatus } from '@flotilla/ports';
-import { limits, type StatusProblem } from '@flotilla/wire';
+import { limits, type SlowCopy, type StatusProblem } from '@flotilla/wire';
 
 /** Free space levels: unrestricted; no new replicas; no writes that consume space. */
 const diskSpaceLevels = ['enough', 'low', 'none'] as const;
@@ -42,6 +42,8 @@ export interface Vitals {
   readonly incarnation?: string;
   /** The machine that the store runs on, if known. Also encoded separately. */
   readonly node?: string | undefined;
+  /** Also encoded separately; absent if there are none. */
+  readonly slowCopies?: readonly SlowCopy[];
 }
 
 export interface VitalsParts {
@@ -57,6 +59,7 @@ export interface VitalsParts {
   readonly tuning: { readonly diskLowBytes: number; readonly diskFullBytes: number };
   readonly peers: readonly PeerStatus[];
   readonly conditions: readonly StatusProblem[];
+  readonly slowCopies?: readonly SlowCopy[];
 }
 
 const TROUBLE_MAX = 200;

@@ -1,7 +1,13 @@
-import { VirtualTime } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
+import { VirtualTime, Xxh64 } from '@flotilla/base';
+import { BackgroundScheduler, type Host, type Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import { type CopyRequestBody, CopyRequestKind, type MoveReply, MoveReplyStatus } from '@flotilla/wire';
+import {
+  type CopyRequestBody,
+  CopyRequestKind,
+  type MoveReply,
+  MoveReplyStatus,
+  sealPage,
+} from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { WriteThrottle } from '../throttle/write-throttle.ts';
 import { CopyHandler } from './copy-handler.ts';
@@ -9,6 +15,9 @@ import { CopyHandler } from './copy-handler.ts';
 const group = { gid: 7, incarnation: 3 };
 /** The move whose export is open. */
 const openMove = 17;
+/** This shard has three pages. The replica is behind for all others. */
+const PAGED = 99;
+const hasher = new Xxh64();
 
 let time: VirtualTime;
 let read: CopyRequestBody[];
@@ -21,19 +30,28 @@ beforeEach(() => {
   read = [];
   throttle = new WriteThrottle(() => time.monoMs());
   const machine = Object.create(DataGroup.prototype) as DataGroup;
+  machine.shard = () => undefined;
   machine.answer = (request) => {
     read.push(request);
     if (request.kind === CopyRequestKind.throttle) {
       return { verdict: request.moveId === openMove ? MoveReplyStatus.noted : MoveReplyStatus.notSource };
     }
-    return { verdict: MoveReplyStatus.behind, revision: read.length };
+    if (request.kind !== CopyRequestKind.page || request.shard !== PAGED)
+      return { verdict: MoveReplyStatus.behind, revision: read.length };
+    const next = Uint8Array.of((request.cursor[0] ?? 0) + 1);
+    const sealed = sealPage(
+      { ...request, view: 0, next, isLast: next[0] === 3, items: new Uint8Array(0) },
+      hasher,
+    );
+    return { verdict: MoveReplyStatus.page, openBytes: 0, totalBytes: 0, page: sealed };
   };
   replica = { group, machine, broken: undefined, isLeader: false };
   const host = {
     replica: (gid: number) => (gid === group.gid ? (replica as unknown as Replica) : undefined),
+    background: new BackgroundScheduler(time, () => time.monoMs()),
     attempt: (_replica: Replica, work: () => void) => work(),
   } as unknown as Host;
-  handler = new CopyHandler({ host, timers: time, throttle });
+  handler = new CopyHandler({ host, timers: time, hasher, throttle });
 });
 
 function page(shard: number, pos = 0): CopyRequestBody {
@@ -47,9 +65,9 @@ function page(shard: number, pos = 0): CopyRequestBody {
   };
 }
 
-function take(request: CopyRequestBody, of = group): MoveReply[] {
+function take(request: CopyRequestBody, of = group, from = 's2'): MoveReply[] {
   const replies: MoveReply[] = [];
-  handler.handle(of, request, (reply) => replies.push(reply));
+  handler.handle(from, of, request, (reply) => replies.push(reply));
   return replies;
 }
 
@@ -72,12 +90,27 @@ test('serves the newest request of a copy and rejects the older one as busy', ()
   expect(read).toEqual([page(1, 9)]);
 });
 
-test('bounds the queue and accepts requests again once it drains', () => {
-  const replies = Array.from({ length: 17 }, (_, shard) => take(page(shard)));
-  expect(replies[16]).toMatchObject([{ verdict: MoveReplyStatus.busy }]);
+test('serves further pages from where the previous one for that store ended', () => {
+  const next = { ...page(PAGED), isNext: true } as CopyRequestBody;
+  const replies = [take(page(PAGED)), take(next, group, 's3'), take(next), take(next), take(next)];
   time.advance(1);
-  expect(read.length).toBe(16);
-  const again = take(page(16));
+  const { page: served, busy } = MoveReplyStatus;
+  expect(replies.flat().map(({ verdict }) => verdict)).toEqual([served, busy, served, served, busy]);
+  expect(read).toMatchObject([[], [1], [2]].map((bytes) => ({ cursor: Uint8Array.from(bytes) })));
+});
+
+test('bounds the requests of one copy', () => {
+  const next = { ...page(PAGED), isNext: true } as CopyRequestBody;
+  const replies = Array.from({ length: 129 }, () => take(next));
+  expect(replies.slice(127)).toMatchObject([[], [{ verdict: MoveReplyStatus.busy }]]);
+});
+
+test('bounds the queue and accepts requests again once it drains', () => {
+  const replies = Array.from({ length: 65 }, (_, shard) => take(page(shard)));
+  expect(replies[64]).toMatchObject([{ verdict: MoveReplyStatus.busy }]);
+  time.advance(1);
+  expect(read.length).toBe(64);
+  const again = take(page(64));
   time.advance(1);
   expect(again).toMatchObject([{ verdict: MoveReplyStatus.behind }]);
 });

@@ -1,76 +1,121 @@
-import { type GroupName, groupNameText, sameGroup } from '@flotilla/base';
+import { type GroupName, groupNameText, type StoreId, sameGroup } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
-import type { Failpoints, Timers } from '@flotilla/ports';
-import { type CopyRequestBody, CopyRequestKind, type MoveReply, MoveReplyStatus } from '@flotilla/wire';
+import { ShardState } from '@flotilla/kv';
+import type { Failpoints, Hasher, Timers } from '@flotilla/ports';
+import {
+  type CopyRequestBody,
+  CopyRequestKind,
+  limits,
+  type MoveReply,
+  MoveReplyStatus,
+  openPage,
+} from '@flotilla/wire';
 import { type DataReplica, isDataReplica } from '../../node/data-replicas.ts';
 import type { WriteThrottle } from '../throttle/write-throttle.ts';
+import { PAGE_REQUESTS_MAX } from '../tuning.ts';
 
-/** Maximum number of queued requests. Further callers retry or use another replica. */
-const WAITING_MAX = 16;
-const BUSY_RETRY_MS = 20;
+/** Maximum number of copies with waiting requests. Further callers retry or use another replica. */
+const COPIES_MAX = limits.movesPerStoreMax;
 
+const BUSY: MoveReply = { verdict: MoveReplyStatus.busy, retryAfterMs: 20 };
 const NO_REPLICA: MoveReply = { verdict: MoveReplyStatus.noReplica };
 
 interface QueuedRequest {
-  readonly group: GroupName;
   readonly request: CopyRequestBody;
   readonly respond: (reply: MoveReply) => void;
+}
+
+/** The requests of one store for one move. */
+interface Copy {
+  readonly group: GroupName;
+  readonly waiting: QueuedRequest[];
+  /** Where the page after the last one served begins; undefined if there is none. */
+  next: Uint8Array | undefined;
+  readonly step: () => number;
 }
 
 export interface CopyHandlerOptions {
   readonly host: Host;
   readonly timers: Timers;
+  readonly hasher: Hasher;
   readonly throttle: WriteThrottle;
   readonly failpoints?: Failpoints | undefined;
 }
 
 /**
- * Serves pages and changes of a moving shard from the local replica, leader or follower. Handles one request
- * per turn of the event loop, so clients never wait for more than one page.
+ * Serves pages and changes of a moving shard from the local replica, leader or follower. Pages are background work.
+ * Changes and the pages of a frozen shard are not, because the shard's writers may be waiting for them.
  */
 export class CopyHandler {
   readonly #options: CopyHandlerOptions;
-  /** FIFO queue with one request per copy; a newer request replaces the older one. */
-  readonly #waiting = new Map<string, QueuedRequest>();
-  #isScheduled = false;
+  /** Least recently used first. */
+  readonly #copies = new Map<string, Copy>();
 
   constructor(options: CopyHandlerOptions) {
     this.#options = options;
   }
 
-  handle(group: GroupName, request: CopyRequestBody, respond: (reply: MoveReply) => void): void {
+  handle(
+    from: StoreId,
+    group: GroupName,
+    request: CopyRequestBody,
+    respond: (reply: MoveReply) => void,
+  ): void {
     if (request.kind === CopyRequestKind.throttle) {
       respond(this.#throttleWrites(group, request, request.bytesPerSecond));
       return;
     }
-    const name = `${groupNameText(group)} ${request.moveId} ${request.shard}`;
-    const former = this.#waiting.get(name);
-    const isFull = this.#waiting.size >= WAITING_MAX || this.#options.failpoints?.take('desk-busy') === true;
-    if (former === undefined && isFull) {
-      respond({ verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS });
+    const copy = this.#copyOf(`${from} ${groupNameText(group)} ${request.moveId} ${request.shard}`, group);
+    // A request with a position of its own replaces those that its sender has given up.
+    if (request.kind !== CopyRequestKind.page || request.isNext !== true)
+      for (const former of copy?.waiting.splice(0) ?? []) former.respond(BUSY);
+    if (copy === undefined || copy.waiting.length >= PAGE_REQUESTS_MAX) {
+      respond(BUSY);
       return;
     }
-    this.#waiting.set(name, { group, request, respond });
-    former?.respond({ verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS });
-    this.#schedule();
+    copy.waiting.push({ request, respond });
+    this.#schedule(copy);
   }
 
-  #schedule(): void {
-    if (this.#isScheduled || this.#waiting.size === 0) return;
-    this.#isScheduled = true;
-    this.#options.timers.soon(() => {
-      this.#isScheduled = false;
-      this.#readOne();
-      this.#schedule();
-    });
-  }
-
-  #readOne(): void {
-    for (const [name, { group, request, respond }] of this.#waiting) {
-      this.#waiting.delete(name);
-      respond(this.#read(group, request));
-      return;
+  /** Returns undefined if there is no room for another copy. */
+  #copyOf(name: string, group: GroupName): Copy | undefined {
+    if (this.#options.failpoints?.take('desk-busy') === true) return undefined;
+    const known = this.#copies.get(name);
+    if (known === undefined && this.#copies.size >= COPIES_MAX) {
+      const [unused] = [...this.#copies].find(([, { waiting }]) => waiting.length === 0) ?? [];
+      if (unused === undefined) return undefined;
+      this.#copies.delete(unused);
     }
+    const copy: Copy = known ?? { group, waiting: [], next: undefined, step: () => this.#serveOne(copy) };
+    this.#copies.delete(name);
+    this.#copies.set(name, copy);
+    return copy;
+  }
+
+  #schedule(copy: Copy): void {
+    const { host, timers } = this.#options;
+    const request = copy.waiting[0]?.request;
+    if (request === undefined) return;
+    const isFrozen = this.#replica(copy.group)?.machine.shard(request.shard)?.state === ShardState.frozen;
+    if (request.kind === CopyRequestKind.page && !isFrozen) host.background.schedule('export', copy.step);
+    else timers.soon(copy.step);
+  }
+
+  /** Returns the size of the page, if the response is one. */
+  #serveOne(copy: Copy): number {
+    const queued = copy.waiting.shift();
+    if (queued === undefined) return 0;
+    const { request, respond } = queued;
+    let reply = BUSY;
+    if (request.kind !== CopyRequestKind.page || request.isNext !== true)
+      reply = this.#read(copy.group, request);
+    else if (copy.next !== undefined) reply = this.#read(copy.group, { ...request, cursor: copy.next });
+    const sealed = reply.verdict === MoveReplyStatus.page ? reply.page : undefined;
+    const page = sealed && openPage(sealed, this.#options.hasher);
+    copy.next = page?.isLast === false ? page.next.slice() : undefined;
+    respond(reply);
+    this.#schedule(copy);
+    return sealed?.length ?? 0;
   }
 
   #read(group: GroupName, request: CopyRequestBody): MoveReply {
@@ -89,8 +134,7 @@ export class CopyHandler {
     // A late request for a move that has ended must not throttle writes.
     const reply = this.#read(group, request);
     if (reply.verdict !== MoveReplyStatus.noted) return reply;
-    const isNoted = this.#options.throttle.request(group.gid, request.shard, bytesPerSecond);
-    return isNoted ? reply : { verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS };
+    return this.#options.throttle.request(group.gid, request.shard, bytesPerSecond) ? reply : BUSY;
   }
 
   #replica(group: GroupName): DataReplica | undefined {

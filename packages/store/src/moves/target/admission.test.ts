@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MoveOrder } from '../move-order.ts';
-import { admitMoves, type Candidate } from './admission.ts';
+import { admitMoves, type Candidate, concurrentMoves } from './admission.ts';
 
 const calm = { isUrgent: false, isStalled: false };
 
@@ -70,4 +70,14 @@ test('a suspended move does not mark its source as stalled', () => {
     candidate(),
   ];
   expect(admitMoves(all, 1)).toEqual(['runs', 'runs']);
+});
+
+test.each([
+  [undefined, 0, 2],
+  [100_000_000, 0, 2],
+  [262_144, 0, 16],
+  [262_144, 1_048_576, 4],
+  [262_144, 1, 2],
+])('moves shards of %s bytes at a rate limit of %d, %d at a time', (shardBytes, bytesPerSecond, count) => {
+  expect(concurrentMoves(shardBytes, { stepBytes: 262_144, bytesPerSecond })).toBe(count);
 });

@@ -12,6 +12,24 @@ export interface Candidate {
   readonly isStalled: boolean;
 }
 
+/** One move can copy while another waits for its freeze. More would only share the same bandwidth. */
+const LARGE_MOVES_MAX = 2;
+/** The small shards that move together hold at most this many steps of data. */
+const SMALL_MOVES_STEPS = 16;
+
+/**
+ * Returns how many shards of this size should move at once. The move of a small shard consists of waiting for commits,
+ * which many moves can share. Under a rate limit, they hold at most a second of data.
+ */
+export function concurrentMoves(
+  shardBytes: number | undefined,
+  { stepBytes, bytesPerSecond }: { readonly stepBytes: number; readonly bytesPerSecond: number },
+): number {
+  if (shardBytes === undefined) return LARGE_MOVES_MAX;
+  const bytesMax = Math.min(SMALL_MOVES_STEPS * stepBytes, bytesPerSecond || Number.POSITIVE_INFINITY);
+  return Math.max(LARGE_MOVES_MAX, Math.floor(bytesMax / Math.max(1, shardBytes)));
+}
+
 export type Admission = 'runs' | 'held-back' | 'full' | 'source-stalled';
 
 /**

@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, type StoreId, Xxh64 } from '@flotilla/base';
+import { EMPTY_BYTES, type StoreId, VirtualTime, Xxh64 } from '@flotilla/base';
+import { BackgroundScheduler } from '@flotilla/host';
 import type { LogSink, PeerLinks } from '@flotilla/ports';
 import {
   type CopyRequestBody,
@@ -21,7 +22,6 @@ import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
 import type { MoveOrder } from '../move-order.ts';
 import { MoveStats } from '../stats.ts';
-import { CopyRateLimiter } from '../throttle/copy-rate-limiter.ts';
 import { moveTuning } from '../tuning.ts';
 import type { Chunk, CopyPosition } from './chunks.ts';
 import { Copier } from './copier.ts';
@@ -55,9 +55,9 @@ let requests: { to: StoreId; question: CopyRequestBody; answer: (reply: MoveRepl
 let steps: MoveEntry[];
 let stepped: (reply: MoveStepResult) => void;
 let proposed: { chunk: Chunk; settle: (reply: MoveStepResult) => void }[];
-let delays: { ms: number; end: () => void }[];
-let wakes: number;
-let limiter: CopyRateLimiter;
+let time: VirtualTime;
+let peerFormat: number;
+let background: BackgroundScheduler;
 let facts: MoveFacts;
 let copier: Copier;
 
@@ -67,9 +67,9 @@ beforeEach(() => {
   requests = [];
   steps = [];
   proposed = [];
-  delays = [];
-  wakes = 0;
-  limiter = new CopyRateLimiter(0);
+  time = new VirtualTime();
+  peerFormat = 2;
+  background = new BackgroundScheduler(time, () => now);
   const sink: LogSink = { log: (_level, event) => void events.push(event) };
   facts = new MoveFacts(new MoveLog(order, sink, new MoveStats(), now), now);
   const links = { isUp: () => true } as unknown as PeerLinks;
@@ -82,23 +82,27 @@ beforeEach(() => {
       stepped = done;
     },
   } as unknown as MoveCalls;
-  const timers = { set: (ms: number, end: () => void) => delays.push({ ms, end }) };
   copier = new Copier(order, {
     context: {
       storeId: 's9',
       links,
       hasher,
-      timers,
+      host: { background, peer: () => ({ formats: [1, peerFormat] }) },
       now: () => now,
       tuning: moveTuning,
     } as unknown as MoveContext,
     calls,
-    limiter,
     facts,
     propose: (chunk, settle) => void proposed.push({ chunk, settle }),
-    wake: () => void wakes++,
+    wake: () => {},
   });
 });
+
+/** Also runs the steps that the scheduler allows now. */
+function copy(...wanted: Parameters<Copier['copy']>): void {
+  copier.copy(...wanted);
+  time.advance(0);
+}
 
 function answer(reply: MoveReply | undefined): void {
   requests.pop()?.answer(reply);
@@ -125,15 +129,30 @@ function apply(): void {
   });
 }
 
+/** Lets the window grow to two pages. */
+function widen(): void {
+  for (let at = 0; at < 4; at++) {
+    copy('page', source, start);
+    answer(page());
+    apply();
+  }
+}
+
 describe('a copy', () => {
-  test('sends one request at a time, each from the end of the previous response', () => {
-    copier.copy('page', source, start);
-    copier.copy('page', source, start);
+  test('sends a source of format 2 one request at a time, each from the end of the previous response', () => {
+    copy('page', source, start);
+    copy('page', source, start);
     expect(requests).toMatchObject([
       { to: 's2', question: { kind: CopyRequestKind.page, cursor: EMPTY_BYTES, minView: 10 } },
     ]);
     answer(page());
-    copier.copy('page', source, start);
+    copy('page', source, start);
+    expect(requests).toEqual([]);
+    apply();
+    widen();
+    copy('page', source, start);
+    answer(page());
+    copy('page', source, start);
     expect(requests).toMatchObject([{ question: { cursor: Uint8Array.of(1, 5) } }]);
     expect(proposed.length).toBe(1);
   });
@@ -141,7 +160,7 @@ describe('a copy', () => {
   test('requests changes once on resume without counting that as a round', () => {
     copier.resume();
     expect(copier.isCatchingUp).toBe(true);
-    copier.copy('changes', source, start);
+    copy('changes', source, start);
     answer(changes(10, 11, 0));
     expect(copier.isCatchingUp).toBe(false);
     for (const openBytes of [8 * MIB, 2 * MIB, MIB / 2]) {
@@ -152,18 +171,18 @@ describe('a copy', () => {
   });
 
   test('catches up between pages from a backlog of 8 MiB down to 1 MiB', () => {
-    copier.copy('page', source, start);
+    copy('page', source, start);
     answer(page(catchUpBytes));
     expect(copier.isCatchingUp).toBe(false);
     apply();
-    copier.copy('page', source, start);
+    copy('page', source, start);
     answer(page(catchUpBytes + 1));
     expect(copier.isCatchingUp).toBe(true);
     apply();
-    copier.copy('changes', source, start);
+    copy('changes', source, start);
     answer(changes(10, 20, caughtUpBytes + 1));
     expect(copier.isCatchingUp).toBe(true);
-    copier.copy('changes', source, start);
+    copy('changes', source, start);
     expect(requests).toMatchObject([{ question: { kind: CopyRequestKind.changes, from: 20 } }]);
     answer(changes(20, 30, caughtUpBytes));
     expect(copier.isCatchingUp).toBe(false);
@@ -176,7 +195,7 @@ describe('a copy', () => {
       now += 30_000;
       for (let left = 7; left >= 1; left--) {
         now += 250;
-        copier.copy('changes', source, place);
+        copy('changes', source, place);
         answer(changes(place.pos, place.pos + 1, left * MIB, MIB));
         place = { ...place, pos: place.pos + 1 };
         apply();
@@ -188,7 +207,7 @@ describe('a copy', () => {
   test('trims the source every 8 MiB and repeats an incomplete trim', () => {
     let place = start;
     for (let round = 1; round <= 8; round++) {
-      copier.copy('changes', source, place);
+      copy('changes', source, place);
       answer(changes(place.pos, place.pos + 1, 9 * MIB, MIB));
       place = { ...place, pos: place.pos + 1 };
       expect(steps).toEqual([]);
@@ -199,7 +218,7 @@ describe('a copy', () => {
     const again = [12, 19].map((r0) => {
       steps = [];
       stepped({ status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.trimmed, r0 } });
-      copier.copy('changes', source, place);
+      copy('changes', source, place);
       answer(changes(place.pos, place.pos + 1, 9 * MIB));
       place = { ...place, pos: place.pos + 1 };
       apply();
@@ -210,7 +229,7 @@ describe('a copy', () => {
 
   test('reduces a freezable backlog in small deltas until one remains', () => {
     const ask = (openBytes: number): CopyRequestBody | undefined => {
-      copier.copy('changes', source, { ...start, isComplete: true });
+      copy('changes', source, { ...start, isComplete: true });
       const question = requests[0]?.question;
       answer(changes(10, 20, openBytes));
       apply();
@@ -225,10 +244,10 @@ describe('a copy', () => {
   });
 
   test('doubles final deltas that do not shrink the backlog, ignoring the rate limit', () => {
-    limiter.setRate(100, now);
+    background.setRate('move', 100);
     copier.openBytes = limits.freezeBytes;
     for (const times of [1, 2, 4, 8]) {
-      copier.copy('changes', source, { ...start, isComplete: true });
+      copy('changes', source, { ...start, isComplete: true });
       expect(requests).toMatchObject([{ question: { bytesMax: times * closeBytes } }]);
       answer(changes(10, 20, limits.freezeBytes));
       apply();
@@ -242,53 +261,81 @@ describe('a copy', () => {
     expect(copier.isClosingIn).toBe(false);
   });
 
-  test('wakes once when the delay after a page ends', () => {
-    copier.copy('page', source, start);
+  test.each([
+    ['continues with the next', page(0, 6, Uint8Array.of(1, 5)), 2],
+    ['drops the next if it leaves a gap', page(0, 7, Uint8Array.of(1, 6)), 1],
+  ])('requests pages ahead from a source of format 3, and %s', (_what, second, count) => {
+    widen();
+    peerFormat = 3;
+    copy('page', source, start);
+    expect(requests.map(({ question }) => 'isNext' in question)).toEqual([false, true]);
+    requests.shift()?.answer(page());
+    answer(second);
+    expect(proposed).toHaveLength(count);
+  });
+
+  test('ignores the pages that follow a lost one', () => {
+    widen();
+    peerFormat = 3;
+    copy('page', source, start);
+    requests.shift()?.answer(undefined);
     answer(page());
-    wakes = 0;
-    limiter.setRate(100 * MIB, now);
-    limiter.take('page', limiter.pageBytes, now);
+    expect(proposed).toEqual([]);
+    copy('page', source, start);
+    expect(requests).toMatchObject([{ to: 's1', question: { cursor: EMPTY_BYTES, bytesMax: 65_536 } }]);
+  });
+
+  test('stops requesting ahead from the leader once a follower is available again', () => {
+    widen();
+    peerFormat = 3;
+    copy('page', source, start);
+    for (const request of requests.splice(0)) request.answer({ verdict: MoveReplyStatus.notSource });
+    copy('page', source, start);
+    answer(page());
+    apply();
+    copy('page', source, start);
+    expect(requests).toMatchObject([{ to: 's1' }, { to: 's1' }]);
+    now += 20;
+    requests.shift()?.answer(page());
+    apply();
+    copy('page', source, start);
+    expect(requests).toHaveLength(1);
+  });
+
+  test('sends no request that the run has withdrawn', () => {
     copier.copy('page', source, start);
-    copier.copy('page', source, start);
-    expect({ asked: requests, rests: delays, wakes }).toMatchObject({
-      asked: [],
-      rests: [{ ms: 62 }],
-      wakes: 0,
-    });
-    now += 62;
-    delays[0]?.end();
-    expect(wakes).toBe(1);
-    copier.copy('page', source, start);
-    expect(requests.length).toBe(1);
+    copier.withdraw();
+    time.advance(0);
+    expect(requests).toEqual([]);
   });
 
   test('obeys the rate limit unless the source may be frozen', () => {
-    limiter.setRate(100, now);
-    copier.copy('page', source, start);
+    background.setRate('move', 100);
+    copy('page', source, start);
     answer(page());
     apply();
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests).toEqual([]);
     facts.freezeSentAtMs = now;
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests.length).toBe(1);
   });
 
   test('checks for an earlier freeze after being rate-limited for a second', () => {
-    limiter.setRate(100, now);
-    copier.copy('page', source, start);
+    background.setRate('move', 100);
+    copy('page', source, start);
     answer(page());
     apply();
     const complete = { ...start, isComplete: true };
     now += 999;
-    copier.copy('changes', source, complete);
+    copy('changes', source, complete);
     expect(requests).toEqual([]);
     now += 1;
-    copier.copy('changes', source, complete);
+    copy('changes', source, complete);
     answer({ ...changes(10, 20, 0), frozen } as MoveReply);
     expect(facts.frozen).toEqual(frozen);
     expect(proposed).toEqual([]);
-    copier.copy('changes', source, complete);
+    copy('changes', source, complete);
     expect(requests).toMatchObject([{ question: { kind: CopyRequestKind.changes, from: 10 } }]);
   });
 
@@ -300,74 +347,74 @@ describe('a copy', () => {
     ['is busy', { verdict: MoveReplyStatus.busy, retryAfterMs: 70 }, 70],
     ['sends a corrupt page', { ...page(), page: new Uint8Array(50) } as MoveReply, 20],
   ])('temporarily falls back to the source leader when a follower %s', (_what, reply, ms) => {
-    copier.copy('page', source, start);
+    copy('page', source, start);
     answer(reply);
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests).toMatchObject([{ to: 's1' }]);
     answer(page());
     apply();
     now += ms - 1;
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests.pop()?.to).toBe('s1');
     expect(facts.isSourceUnsure).toBe(false);
   });
 
   test('reconfirms an export that the leader does not recognize', () => {
     for (let turn = 0; turn < 2; turn++) {
-      copier.copy('page', source, start);
+      copy('page', source, start);
       answer({ verdict: MoveReplyStatus.notSource });
     }
     expect(facts.isSourceUnsure).toBe(true);
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests).toEqual([]);
     expect(facts.log.problem).toMatch(/no replica of group 1/);
   });
 
   test('fetches a chunk that the target rejected from another store', () => {
-    copier.copy('page', source, start);
+    copy('page', source, start);
     answer(page());
     // The position is unchanged because an item did not match its hash.
     proposed
       .shift()
       ?.settle({ status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...start } });
     now += 900;
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests).toMatchObject([{ to: 's1', question: { cursor: EMPTY_BYTES } }]);
   });
 
   test('honours the retry delay of an overloaded leader', () => {
-    copier.copy('page', source, start);
+    copy('page', source, start);
     answer(page());
     proposed.shift()?.settle({ status: MoveStepStatus.overloaded, retryAfterMs: 80 });
     now += 79;
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests).toEqual([]);
     now += 1;
-    copier.copy('page', source, start);
+    copy('page', source, start);
     expect(requests.length).toBe(1);
   });
 
   test('learns of a freeze from a changes response and avoids a lagging replica', () => {
     const last: CopyPosition = { ...start, isComplete: true };
-    copier.copy('changes', source, last);
+    copy('changes', source, last);
     answer({ verdict: MoveReplyStatus.changes, openBytes: 0, frozen, delta: EMPTY_BYTES });
     expect(facts.frozen).toEqual(frozen);
     expect(events).toContain('move-frozen');
-    copier.copy('changes', source, last);
+    copy('changes', source, last);
     expect(requests).toMatchObject([{ to: 's1' }]);
   });
 
   test('sends no request once the final delta of a frozen source is proposed', () => {
     const last: CopyPosition = { ...start, isComplete: true };
     facts.sourceFroze(frozen, now);
-    copier.copy('changes', source, last);
+    copy('changes', source, last);
     answer({ ...changes(10, 90, 0), frozen } as MoveReply);
-    copier.copy('changes', source, last);
+    copy('changes', source, last);
     expect(requests).toEqual([]);
     expect(proposed.length).toBe(1);
     // A leader change loses the delta, so it is requested again.
     proposed.shift()?.settle({ status: MoveStepStatus.unknown });
-    copier.copy('changes', source, last);
+    copy('changes', source, last);
     expect(requests).toMatchObject([{ question: { kind: CopyRequestKind.changes, from: 10 } }]);
   });
 
@@ -407,7 +454,7 @@ describe('a copy', () => {
   });
 
   test('ignores responses after it is stopped', () => {
-    copier.copy('page', source, start);
+    copy('page', source, start);
     copier.stop();
     answer(page());
     expect(proposed).toEqual([]);
@@ -415,33 +462,35 @@ describe('a copy', () => {
 });
 
 test('drops a page requested after a failed one without avoiding its store', () => {
-  copier.copy('page', source, start);
+  widen();
+  copy('page', source, start);
   answer(page());
-  copier.copy('page', source, start);
+  copy('page', source, start);
   proposed.shift()?.settle({ status: MoveStepStatus.unknown });
   answer(page(0, 6, Uint8Array.of(1, 5)));
   expect(proposed).toEqual([]);
-  copier.copy('page', source, start);
+  copy('page', source, start);
   answer(page());
   expect(proposed).toHaveLength(1);
 });
 
 test('does not avoid the store of a page proposed after a failed one', () => {
-  copier.copy('page', source, start);
+  widen();
+  copy('page', source, start);
   answer(page());
-  copier.copy('page', source, start);
+  copy('page', source, start);
   const reader = requests[0]?.to;
   answer(page(0, 6, Uint8Array.of(1, 5)));
   proposed.shift()?.settle({ status: MoveStepStatus.unknown });
   proposed
     .shift()
     ?.settle({ status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...start } });
-  copier.copy('page', source, start);
+  copy('page', source, start);
   expect(requests.map(({ to }) => to)).toEqual([reader]);
 });
 
 test('drops a page requested before the copy restarted', () => {
-  copier.copy('page', source, start);
+  copy('page', source, start);
   copier.reset();
   answer(page());
   expect(proposed).toEqual([]);

@@ -1,5 +1,6 @@
-import type { StoreId } from '@flotilla/base';
+import { EMPTY_BYTES, type StoreId, type TransferPart, TransferWindow } from '@flotilla/base';
 import {
+  type CopyLimit,
   type CopyRequestBody,
   CopyRequestKind,
   type GroupRecord,
@@ -10,12 +11,13 @@ import {
   MoveStep,
   type MoveStepResult,
   MoveStepStatus,
+  supports,
 } from '@flotilla/wire';
 import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
 import type { MoveOrder } from '../move-order.ts';
 import { CatchUpRounds } from '../throttle/catch-up-rounds.ts';
-import type { CopyRateLimiter } from '../throttle/copy-rate-limiter.ts';
+import { COPY_WINDOW_BYTES_MAX, PAGE_REQUESTS_MAX } from '../tuning.ts';
 import { type Chunk, type ChunkRejection, type CopyPosition, chunkOfDelta, chunkOfPage } from './chunks.ts';
 import { CopyPipeline } from './copy-pipeline.ts';
 import { FinalCatchUp } from './final-catch-up.ts';
@@ -28,12 +30,31 @@ const BEHIND_MS = 20;
 const SILENT_MS = 1_000;
 /** How often a suspended or rate-limited move checks whether its source is frozen. */
 const FREEZE_POLL_MS = 1_000;
+/** Changes may always fill this many chunks, because a copy that falls behind has to throttle writers. */
+const DELTAS_MIN = 4;
+/** The most that earlier latencies add to the timeout of a request. */
+const SLOW_MS_MAX = 2_000;
+
+/** The run's decision to copy, which holds until its next event. */
+interface Wanted {
+  readonly kind: 'page' | 'changes';
+  readonly source: GroupRecord;
+  readonly applied: CopyPosition;
+}
+
+/** Requests to one store, each for the chunk after that of the previous one. */
+interface Sequence {
+  readonly storeId: StoreId;
+  /** Where the next response must start. */
+  position: CopyPosition;
+  unanswered: number;
+  /** The size of the last page. Further requests need not wait for a response once there is one. */
+  pageBytes: number | undefined;
+}
 
 export interface CopierOptions {
   readonly context: MoveContext;
   readonly calls: MoveCalls;
-  /** The rate limit shared by all moves into this store. */
-  readonly limiter: CopyRateLimiter;
   readonly facts: MoveFacts;
   /** Proposes a chunk to the target. May call `done` synchronously. */
   readonly propose: (chunk: Chunk, done: (reply: MoveStepResult) => void) => void;
@@ -42,8 +63,8 @@ export interface CopierOptions {
 }
 
 /**
- * Copies pages and changes from the source into the target's log. One request is in flight at a time. Each
- * starts where the previous response ended, while earlier chunks are still being committed and applied.
+ * Copies pages and changes from the source into the target's log. The scheduler decides when a request is sent.
+ * A window limits the pages between request and apply, so that reading, sending, committing and applying overlap.
  */
 export class Copier {
   /** Detects whether writes outpace the copy. */
@@ -52,25 +73,26 @@ export class Copier {
   openBytes: number | undefined;
   /** The backlog is too large to defer, so changes are fetched before the next page. */
   isCatchingUp = false;
+  /** The size of the shard, as far as the source has reported it. */
+  shardBytes: number | undefined;
   readonly #order: MoveOrder;
   readonly #options: CopierOptions;
-  readonly #pipeline: CopyPipeline;
+  readonly #pipeline = new CopyPipeline();
+  readonly #window = new TransferWindow(COPY_WINDOW_BYTES_MAX);
   readonly #sources: SourceSelector;
   readonly #finalCatchUp: FinalCatchUp;
   /** The store that reported the backlog. */
   #backlogReporter: StoreId | undefined;
-  /** The store that served each chunk. A delta from a freeze response has no entry. */
-  readonly #readBy = new WeakMap<Chunk, StoreId>();
-  #isRequestInFlight = false;
-  /** The pipeline failed or was reset after the request was sent, so the response does not continue it. */
-  #isResponseStale = false;
+  #wanted: Wanted | undefined;
+  /** Responses to the requests of an earlier sequence do not continue the pipeline, and are ignored. */
+  #sequence: Sequence | undefined;
+  #isPolling = false;
   #isStopped = false;
   #nextRequestAtMs = 0;
   #nextPollAtMs = 0;
   /** When the source last responded. */
   #respondedAtMs = Number.NEGATIVE_INFINITY;
   #trimmable = 0;
-  #isWakeScheduled = false;
   #isResuming = false;
 
   constructor(order: MoveOrder, options: CopierOptions) {
@@ -78,13 +100,12 @@ export class Copier {
     this.#options = options;
     const { storeId, links, failpoints, tuning } = options.context;
     this.#finalCatchUp = new FinalCatchUp(tuning.closeBytes);
-    this.#pipeline = new CopyPipeline(() => options.limiter.chunksMax, failpoints);
     this.#sources = new SourceSelector(storeId, (id) => links.isUp(id), failpoints);
   }
 
-  /** No chunk is queued or awaiting apply. */
+  /** No chunk is awaiting apply. */
   get isIdle(): boolean {
-    return this.#pipeline.isIdle;
+    return this.#pipeline.length === 0;
   }
 
   /** Whether a small delta should precede the freeze once all pages are copied. */
@@ -104,7 +125,8 @@ export class Copier {
   /** Restarts the copy from a new base revision. */
   reset(): void {
     this.#pipeline.reset();
-    this.#isResponseStale = true;
+    this.#sequence = undefined;
+    this.#wanted = undefined;
     this.rounds.restart();
     this.openBytes = undefined;
     this.isCatchingUp = false;
@@ -114,6 +136,7 @@ export class Copier {
   /** Ignores any responses that are still outstanding. */
   stop(): void {
     this.#isStopped = true;
+    this.#options.context.host.background.cancel('move', this.#scheduled);
   }
 
   /**
@@ -131,76 +154,159 @@ export class Copier {
     this.#sources.avoid(reporter, context.now() + SILENT_MS);
   }
 
-  /** Proposes queued chunks while the pipeline has capacity. */
-  proposeQueued(source: GroupRecord): void {
-    for (let chunk = this.#pipeline.dequeue(); chunk !== undefined; chunk = this.#pipeline.dequeue()) {
-      this.#propose(source, chunk);
-    }
+  /** What the copy is waiting for at this moment; undefined if it has nothing to do. */
+  limit(): CopyLimit | undefined {
+    const { background } = this.#options.context.host;
+    const wait = this.#wanted && background.waitOf('move');
+    const unanswered = this.#sequence?.unanswered ?? 0;
+    if (wait !== undefined || unanswered + this.#pipeline.length === 0) return wait;
+    if (this.#window.isAtMax) return 'round-trip';
+    if (unanswered > this.#pipeline.length) return 'source';
+    return background.isContended ? 'clients' : 'replication';
   }
 
-  #propose(source: GroupRecord, chunk: Chunk): void {
-    const { limiter, propose, context } = this.#options;
-    const sinceMs = context.now();
-    propose(chunk, (reply) => {
-      const isPage = chunk.step.step === MoveStep.importChunk;
-      if (isPage && reply.status === MoveStepStatus.answered) limiter.applied(context.now() - sinceMs);
-      this.#onSettled(source, this.#readBy.get(chunk), chunk, reply);
-    });
+  /** Withdraws the last call of `copy`, because the run is about to decide again. */
+  withdraw(): void {
+    this.#wanted = undefined;
   }
 
-  /** Requests the next chunk unless the pipeline is full. */
+  /** Requests further chunks, as far as the window and the scheduler allow. */
   copy(kind: 'page' | 'changes', source: GroupRecord, applied: CopyPosition): void {
-    const { facts, limiter, context } = this.#options;
-    if (!this.#pipeline.hasCapacity) return;
-    const position = this.#pipeline.end(applied);
-    // The last page or delta may already be in the pipeline. An empty request served by the local store would
-    // then repeat in a busy loop.
-    if (position === undefined || (kind === 'page' && position.isComplete)) return;
-    if (kind === 'changes' && position.pos === facts.frozen?.revision) return;
-    // A backlog small enough for a freeze is exempt from the rate limit.
-    const isEnding = facts.isPastFreeze || (position.isComplete && this.isClosingIn);
-    if (!isEnding && !limiter.allows(kind, context.now())) {
-      // Waiting for the rate limiter does not count as a stall.
-      facts.progressed(context.now());
-      if (kind === 'page') this.#wakeAfter(limiter.pageDelayMs(context.now()));
-      // A previous leader may have frozen the source. The rate limit must not prolong that outage.
-      if (context.now() - this.#respondedAtMs >= FREEZE_POLL_MS) this.pollFreeze(source, applied);
+    const { facts, context } = this.#options;
+    const { background } = context.host;
+    const wanted = { kind, source, applied };
+    const position = this.#nextPosition(wanted);
+    if (position === undefined) return;
+    // A backlog small enough for a freeze is not background work.
+    if (facts.isPastFreeze || (position.isComplete && this.isClosingIn)) {
+      background.charge('move', this.#request(wanted, position));
       return;
     }
-    const request = this.#buildRequest(kind, position);
-    this.#send(source, request, (storeId, reply) => this.#onResponse(source, storeId, position, reply));
+    this.#wanted = wanted;
+    background.schedule('move', this.#scheduled);
+    if (background.waitOf('move') !== 'rate') return;
+    // Waiting for the rate limit does not count as a stall.
+    facts.progressed(context.now());
+    // A previous leader may have frozen the source. The rate limit must not prolong that outage.
+    if (context.now() - this.#respondedAtMs >= FREEZE_POLL_MS) this.pollFreeze(source, applied);
   }
 
-  #buildRequest(kind: 'page' | 'changes', { cursor, pos, isComplete }: CopyPosition): CopyRequestBody {
-    const { limiter } = this.#options;
+  readonly #scheduled = (): number => {
+    const wanted = this.#wanted;
+    const position = wanted && this.#nextPosition(wanted);
+    if (wanted === undefined || position === undefined) return 0;
+    const bytes = this.#request(wanted, position);
+    if (bytes > 0) this.#options.context.host.background.schedule('move', this.#scheduled);
+    return bytes;
+  };
+
+  get #pageBytes(): number {
+    const stepBytes = this.#options.context.host.background.stepBytes('move');
+    return Math.min(stepBytes, this.#window.bytes, limits.importPieceBytes);
+  }
+
+  /** Returns the position after the last response, or undefined if no request may be sent now. */
+  #nextPosition({ kind, source, applied }: Wanted): CopyPosition | undefined {
+    const { facts, context } = this.#options;
+    const position = this.#pipeline.end(applied);
+    if (position === undefined || this.#isPolling || context.now() < this.#nextRequestAtMs) return undefined;
+    const sequence = this.#sequence;
+    const isAwaiting = sequence !== undefined && sequence.unanswered > 0;
+    if ((isAwaiting || !this.isIdle) && context.failpoints?.take('copy-line-of-one') === true)
+      return undefined;
+    if (isAwaiting && (kind === 'changes' || !this.#mayRequestAhead(source, sequence))) return undefined;
+    // The last page or delta may already be in the pipeline. An empty request served by the local store would
+    // then repeat in a busy loop.
+    if (kind === 'page')
+      return !position.isComplete && this.#window.fits(this.#pageBytes) ? position : undefined;
+    const chunksMax = Math.max(DELTAS_MIN, this.#window.bytes / limits.importPieceBytes);
+    return this.#pipeline.length < chunksMax && position.pos !== facts.frozen?.revision
+      ? position
+      : undefined;
+  }
+
+  #mayRequestAhead(source: GroupRecord, { storeId, unanswered, pageBytes }: Sequence): boolean {
+    const { host, storeId: own } = this.#options.context;
+    // The local store responds without a round trip.
+    if (storeId === own || pageBytes === undefined || unanswered >= PAGE_REQUESTS_MAX) return false;
+    if (!supports(host.peer(storeId)?.formats[1] ?? 1, 'pipelinedPages')) return false;
+    // A sequence ends when a better source, such as the local replica, has become available.
+    return this.#pickSource(source) === storeId;
+  }
+
+  /** Sends one request. Returns the expected size of the response, which is corrected when it arrives. */
+  #request({ kind, source }: Wanted, position: CopyPosition): number {
+    const { calls, context, wake } = this.#options;
+    const former = this.#sequence;
+    const isNext = former !== undefined && former.unanswered > 0;
+    const storeId = isNext ? former.storeId : this.#pickSource(source);
+    if (storeId === undefined) return 0;
+    const pageBytes = kind === 'page' && former?.storeId === storeId ? former.pageBytes : undefined;
+    const sequence = isNext ? former : { storeId, position, unanswered: 0, pageBytes };
+    const part = kind === 'page' ? this.#window.send(this.#pageBytes, context.now()) : undefined;
+    const expectedBytes = pageBytes ?? 0;
+    this.#sequence = sequence;
+    sequence.unanswered++;
+    const onReply = (reply: MoveReply | undefined): void => {
+      sequence.unanswered--;
+      context.host.background.charge('move', bytesOf(reply) - expectedBytes);
+      if (this.#isStopped) return;
+      this.#wanted = undefined;
+      const chunk = this.#sequence === sequence ? this.#onResponse(source, sequence, reply) : undefined;
+      if (chunk !== undefined) this.#propose(source, chunk, storeId, part);
+      else {
+        if (part !== undefined) this.#window.release(part);
+        if (this.#sequence === sequence) this.#sequence = undefined;
+      }
+      wake();
+    };
+    const request = this.#buildRequest(position, part?.bytes, isNext);
+    calls.ask(storeId, source, request, onReply, Math.min(2 * this.#window.latestMs, SLOW_MS_MAX));
+    return expectedBytes;
+  }
+
+  /** Without `pageBytes`, the request is for changes. */
+  #buildRequest(position: CopyPosition, pageBytes: number | undefined, isNext: boolean): CopyRequestBody {
+    const { cursor, pos, isComplete } = position;
     const { moveId, shard } = this.#order;
-    if (kind === 'page') {
-      return { kind: CopyRequestKind.page, moveId, shard, cursor, minView: pos, bytesMax: limiter.pageBytes };
+    if (pageBytes !== undefined) {
+      const page = { kind: CopyRequestKind.page, moveId, shard, minView: pos, bytesMax: pageBytes } as const;
+      return isNext ? { ...page, cursor: EMPTY_BYTES, isNext } : { ...page, cursor };
     }
     const bytesMax = isComplete && this.isClosingIn ? this.#finalCatchUp.deltaBytes : limits.importPieceBytes;
     return { kind: CopyRequestKind.changes, moveId, shard, from: pos, bytesMax };
   }
 
-  /** Uses a timer because ticks are too coarse for the delays between pages. */
-  #wakeAfter(ms: number): void {
-    if (ms === 0 || this.#isWakeScheduled) return;
-    this.#isWakeScheduled = true;
-    this.#options.context.timers.set(ms, () => {
-      this.#isWakeScheduled = false;
-      if (!this.#isStopped) this.#options.wake();
+  #propose(source: GroupRecord, chunk: Chunk, from?: StoreId, part?: TransferPart): void {
+    const { propose, context } = this.#options;
+    this.#pipeline.add(chunk);
+    propose(chunk, (reply) => {
+      this.#wanted = undefined;
+      const isApplied = this.#onSettled(source, from, chunk, reply);
+      if (part === undefined) return;
+      if (isApplied) this.#window.acknowledge(part, context.now(), context.host.background.queueMs);
+      else this.#window.release(part);
     });
   }
 
   /** Periodically checks whether the source is frozen, without copying. */
   pollFreeze(source: GroupRecord, applied: CopyPosition): void {
-    const nowMs = this.#options.context.now();
+    const { calls, context, facts, wake } = this.#options;
+    const nowMs = context.now();
     if (nowMs < this.#nextPollAtMs) return;
     this.#nextPollAtMs = nowMs + FREEZE_POLL_MS;
+    const isBusy = this.#isPolling || (this.#sequence?.unanswered ?? 0) > 0;
+    const storeId = isBusy ? undefined : this.#pickSource(source);
+    if (storeId === undefined) return;
     const { moveId, shard } = this.#order;
     const request = { kind: CopyRequestKind.changes, moveId, shard, from: applied.pos, bytesMax: 0 } as const;
-    this.#send(source, request, (storeId, reply) => {
+    this.#isPolling = true;
+    calls.ask(storeId, source, request, (reply) => {
+      this.#isPolling = false;
+      if (this.#isStopped) return;
+      wake();
       if (reply?.verdict === MoveReplyStatus.changes && reply.frozen !== undefined) {
-        this.#options.facts.sourceFroze(reply.frozen, nowMs);
+        facts.sourceFroze(reply.frozen, nowMs);
         return;
       }
       if (reply?.verdict !== MoveReplyStatus.changes) this.#avoid(source, storeId, reply);
@@ -211,49 +317,31 @@ export class Copier {
 
   /** Accepts a delta from a freeze response. Returns false if it does not match or the pipeline is busy. */
   take(source: GroupRecord, delta: Uint8Array, applied: CopyPosition): boolean {
-    if (!this.#pipeline.isIdle) return false;
+    if (!this.isIdle) return false;
     const chunk = chunkOfDelta(delta, applied, this.#order, this.#options.context.hasher);
     if (typeof chunk === 'string') return false;
-    this.#pipeline.enqueue(chunk);
-    this.proposeQueued(source);
+    this.#sequence = undefined;
+    this.#propose(source, chunk);
     return true;
   }
 
-  #send(
-    source: GroupRecord,
-    request: CopyRequestBody,
-    done: (storeId: StoreId, reply: MoveReply | undefined) => void,
-  ): void {
-    const { calls, wake, context, facts } = this.#options;
-    const nowMs = context.now();
-    if (this.#isRequestInFlight || nowMs < this.#nextRequestAtMs) return;
-    const storeId = this.#sources.pick(source.replicas, calls.leaderOf(source), nowMs);
-    if (storeId === undefined) {
+  #pickSource(source: GroupRecord): StoreId | undefined {
+    const { calls, context, facts } = this.#options;
+    const storeId = this.#sources.pick(source.replicas, calls.leaderOf(source), context.now());
+    if (storeId === undefined)
       facts.log.problem = `no replica of group ${source.gid} is available to copy the shard from`;
-      return;
-    }
-    this.#isRequestInFlight = true;
-    this.#isResponseStale = false;
-    calls.ask(storeId, source, request, (reply) => {
-      this.#isRequestInFlight = false;
-      if (this.#isStopped) return;
-      done(storeId, reply);
-      wake();
-    });
+    return storeId;
   }
 
-  #onResponse(
-    source: GroupRecord,
-    storeId: StoreId,
-    position: CopyPosition,
-    reply: MoveReply | undefined,
-  ): void {
-    const { limiter, facts, context } = this.#options;
+  /** Returns the chunk that continues the copy, if the response has one. */
+  #onResponse(source: GroupRecord, sequence: Sequence, reply: MoveReply | undefined): Chunk | undefined {
+    const { facts, context } = this.#options;
+    const { storeId, position } = sequence;
     this.#respondedAtMs = context.now();
     switch (reply?.verdict) {
-      case MoveReplyStatus.page:
-        limiter.take('page', reply.page.length, context.now());
+      case MoveReplyStatus.page: {
         facts.log.totalBytes = reply.totalBytes;
+        this.shardBytes = Math.max(reply.totalBytes, reply.page.length);
         this.#recordBacklog(storeId, reply.openBytes);
         if (
           reply.openBytes > context.tuning.catchUpBytes ||
@@ -261,16 +349,22 @@ export class Copier {
         ) {
           this.isCatchingUp = true;
         }
-        this.#onChunk(source, storeId, chunkOfPage(reply.page, position, this.#order, context.hasher));
-        return;
+        const chunk = this.#accepted(storeId, chunkOfPage(reply.page, position, this.#order, context.hasher));
+        sequence.position = chunk?.after ?? position;
+        sequence.pageBytes = reply.page.length;
+        // The requests that were sent beyond the last page fail.
+        if (sequence.position.isComplete) this.#sequence = undefined;
+        return chunk;
+      }
       case MoveReplyStatus.changes:
-        this.#onChanges(source, storeId, position, reply);
-        return;
+        return this.#onChanges(storeId, position, reply);
       case MoveReplyStatus.gone:
         facts.opened(reply.r0, context.now());
-        return;
+        return undefined;
       default:
+        if (reply === undefined) this.#window.collapse();
         this.#avoid(source, storeId, reply);
+        return undefined;
     }
   }
 
@@ -280,14 +374,12 @@ export class Copier {
   }
 
   #onChanges(
-    source: GroupRecord,
     storeId: StoreId,
     position: CopyPosition,
     reply: Extract<MoveReply, { verdict: typeof MoveReplyStatus.changes }>,
-  ): void {
-    const { limiter, facts, context } = this.#options;
+  ): Chunk | undefined {
+    const { facts, context } = this.#options;
     const nowMs = context.now();
-    limiter.take('changes', reply.delta.length, nowMs);
     if (position.isComplete && this.isClosingIn) {
       this.#finalCatchUp.recordProgress((this.openBytes ?? 0) - reply.openBytes);
       // Small deltas are deliberately slow, so outpacing them must not trigger throttling.
@@ -301,15 +393,14 @@ export class Copier {
     // This catch-up succeeded. The backlog is expected to grow again while pages are copied.
     if (!position.isComplete && !this.isCatchingUp) this.rounds.restart();
     if (reply.frozen !== undefined) facts.sourceFroze(reply.frozen, nowMs);
-    if (reply.delta.length > 0) {
-      this.#onChunk(source, storeId, chunkOfDelta(reply.delta, position, this.#order, context.hasher));
-      return;
-    }
+    if (reply.delta.length > 0)
+      return this.#accepted(storeId, chunkOfDelta(reply.delta, position, this.#order, context.hasher));
     this.isCatchingUp = false;
     facts.progressed(nowMs);
     // This replica lacks the remaining changes; another one may have them.
     const isBehind = facts.frozen !== undefined && position.pos < facts.frozen.revision;
     if (isBehind) this.#sources.avoid(storeId, nowMs + BEHIND_MS);
+    return undefined;
   }
 
   /** Avoids a store for a period that depends on its response. */
@@ -323,39 +414,37 @@ export class Copier {
     if (isLeader && reply?.verdict === MoveReplyStatus.notSource) this.#options.facts.isSourceUnsure = true;
   }
 
-  #onChunk(source: GroupRecord, storeId: StoreId, chunk: Chunk | ChunkRejection): void {
-    if (typeof chunk !== 'string') {
-      if (this.#isResponseStale) return;
-      this.#pipeline.enqueue(chunk);
-      this.#readBy.set(chunk, storeId);
-      this.proposeQueued(source);
-      return;
-    }
+  #accepted(storeId: StoreId, chunk: Chunk | ChunkRejection): Chunk | undefined {
+    if (typeof chunk !== 'string') return chunk;
     const { facts, context } = this.#options;
     if (chunk === 'corrupt') facts.log.corruptChunk(storeId);
     this.#sources.avoid(storeId, context.now() + BEHIND_MS);
+    return undefined;
   }
 
-  #onSettled(source: GroupRecord, from: StoreId | undefined, chunk: Chunk, reply: MoveStepResult): void {
+  /** Returns whether the chunk was applied. */
+  #onSettled(source: GroupRecord, from: StoreId | undefined, chunk: Chunk, reply: MoveStepResult): boolean {
     const { facts, context } = this.#options;
     if (reply.status === MoveStepStatus.overloaded)
       this.#nextRequestAtMs = context.now() + reply.retryAfterMs;
     const isBehindFailure = this.#pipeline.isBroken;
     if (!this.#pipeline.settled(chunk, reply)) {
-      this.#isResponseStale = true;
+      this.#sequence = undefined;
+      this.#window.collapse();
       // The target rejected an item, which can be invalid even when the chunk's checksum matches.
       const isRefused = reply.status === MoveStepStatus.answered && from !== undefined;
       if (isRefused && !isBehindFailure) this.#sources.avoid(from, context.now() + SILENT_MS);
-      return;
+      return false;
     }
     facts.log.chunkApplied(chunk.bytes, context.now());
     facts.progressed(context.now());
-    if (chunk.step.step !== MoveStep.importDelta) return;
+    if (chunk.step.step !== MoveStep.importDelta) return true;
     this.rounds.recordApplied(chunk.bytes);
     this.#trimmable += chunk.bytes;
     const isTrimDue =
       this.#trimmable >= context.tuning.trimBytes || context.failpoints?.take('trim-at-once') === true;
     if (isTrimDue && !facts.isPastFreeze) this.#trim(source, chunk.after.pos);
+    return true;
   }
 
   /** Lets the source drop changes that the target has applied and will never request again. */
@@ -370,4 +459,9 @@ export class Copier {
         this.#trimmable += context.tuning.trimBytes;
     });
   }
+}
+
+function bytesOf(reply: MoveReply | undefined): number {
+  if (reply?.verdict === MoveReplyStatus.page) return reply.page.length;
+  return reply?.verdict === MoveReplyStatus.changes ? reply.delta.length : 0;
 }

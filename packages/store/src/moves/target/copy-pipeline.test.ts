@@ -22,10 +22,10 @@ function delta(from: number, to: number, fields: Partial<Parameters<typeof sealD
   return sealDelta({ ...move, from, to, items: new Uint8Array(50), ...fields }, hasher);
 }
 
-function chunk(from: number, next: number, size = 0): Chunk {
+function chunk(from: number, next: number): Chunk {
   const found = chunkOfPage(page(from, next), position(from), move, hasher);
   if (typeof found === 'string') throw new Error(found);
-  return size === 0 ? found : { ...found, bytes: size };
+  return found;
 }
 
 function staged(after: CopyPosition): MoveStepResult {
@@ -74,64 +74,13 @@ describe('a response from the source', () => {
 });
 
 describe('the copy pipeline', () => {
-  test('continues from its last chunk, with four in flight and four read ahead', () => {
-    const pipeline = new CopyPipeline(() => 4);
+  test('continues from its last chunk', () => {
+    const pipeline = new CopyPipeline();
     for (let next = 1; next <= 4; next++) {
-      expect(pipeline.hasCapacity).toBe(true);
       expect(pipeline.end(position(0))).toEqual(position(next - 1));
-      pipeline.enqueue(chunk(next - 1, next));
-      expect(pipeline.dequeue()).toBeDefined();
+      pipeline.add(chunk(next - 1, next));
     }
-    for (let next = 5; next <= 8; next++) {
-      expect(pipeline.hasCapacity).toBe(true);
-      pipeline.enqueue(chunk(next - 1, next));
-    }
-    expect(pipeline.end(position(0))).toEqual(position(8));
-    expect(pipeline.dequeue()).toBeUndefined();
-    expect(pipeline.hasCapacity).toBe(false);
-    expect(pipeline.isIdle).toBe(false);
-  });
-
-  test('follows the current chunk limit', () => {
-    let piecesMax = 8;
-    const pipeline = new CopyPipeline(() => piecesMax);
-    const chunks = Array.from({ length: 9 }, (_, from) => chunk(from, from + 1, 262_144));
-    const proposed = chunks.map((each) => {
-      pipeline.enqueue(each);
-      return pipeline.dequeue();
-    });
-    expect(proposed).toEqual([...chunks.slice(0, 8), undefined]);
-    piecesMax = 4;
-    for (const each of chunks.slice(0, 5)) {
-      expect(pipeline.dequeue()).toBeUndefined();
-      pipeline.settled(each, staged(each.after));
-    }
-    expect(pipeline.dequeue()).toBe(chunks[8]);
-  });
-
-  test('does not read ahead of a queued delta', () => {
-    const pipeline = new CopyPipeline(() => 4);
-    pipeline.enqueue(chunkOfDelta(delta(10, 14), position(3), move, hasher) as Chunk);
-    expect(pipeline.hasCapacity).toBe(false);
-  });
-
-  test('holds at most 1 MiB but always accepts one chunk of any size', () => {
-    const pipeline = new CopyPipeline(() => 4);
-    pipeline.enqueue(chunk(0, 1, 5_000_000));
-    const large = pipeline.dequeue() as Chunk;
-    expect(large).toBeDefined();
-    pipeline.enqueue(chunk(1, 2, 800_000));
-    expect(pipeline.dequeue()).toBeUndefined();
-    pipeline.settled(large, staged(position(1)));
-    const first = pipeline.dequeue() as Chunk;
-    expect(first).toBeDefined();
-    pipeline.settled(first, staged(position(2)));
-    pipeline.enqueue(chunk(2, 3, 200_000));
-    pipeline.dequeue();
-    pipeline.enqueue(chunk(3, 4, 900_000));
-    expect(pipeline.dequeue()).toBeUndefined();
-    pipeline.enqueue(chunk(4, 5, 200_000));
-    expect(pipeline.hasCapacity).toBe(false);
+    expect(pipeline.length).toBe(4);
   });
 
   test.each<[string, MoveStepResult]>([
@@ -140,30 +89,23 @@ describe('the copy pipeline', () => {
     ['changed nothing', staged(position(0))],
     ['finds the copy deleted', { status: MoveStepStatus.answered, outcome: { answer: MoveAnswer.stale } }],
   ])('drains and continues from the applied state when a chunk %s', (_what, reply) => {
-    const pipeline = new CopyPipeline(() => 4);
-    const chunks = [1, 2].map((next) => {
-      pipeline.enqueue(chunk(next - 1, next));
-      return pipeline.dequeue() as Chunk;
-    });
-    expect(pipeline.settled(chunks[0] as Chunk, reply)).toBe(false);
-    expect(pipeline.hasCapacity).toBe(false);
+    const pipeline = new CopyPipeline();
+    const [first, second] = [chunk(0, 1), chunk(1, 2)];
+    pipeline.add(first);
+    pipeline.add(second);
+    expect(pipeline.settled(first, reply)).toBe(false);
     expect(pipeline.end(position(0))).toBeUndefined();
-    // The response to an earlier request arrives and no longer matches.
-    pipeline.enqueue(chunk(2, 3));
-    expect(pipeline.dequeue()).toBeUndefined();
-    pipeline.settled(chunks[1] as Chunk, staged(position(0)));
-    expect(pipeline.isIdle).toBe(true);
-    expect(pipeline.hasCapacity).toBe(true);
+    pipeline.settled(second, staged(position(0)));
+    expect(pipeline.length).toBe(0);
     expect(pipeline.end(position(0))).toEqual(position(0));
   });
 
-  test('discards pending chunks when the copy restarts', () => {
-    const pipeline = new CopyPipeline(() => 4);
-    pipeline.enqueue(chunk(0, 1));
-    const old = pipeline.dequeue() as Chunk;
-    pipeline.enqueue(chunk(1, 2));
+  test('drains when the copy restarts', () => {
+    const pipeline = new CopyPipeline();
+    const old = chunk(0, 1);
+    pipeline.add(old);
     pipeline.reset();
-    expect(pipeline.hasCapacity).toBe(false);
+    expect(pipeline.end(position(0, 50))).toBeUndefined();
     pipeline.settled(old, staged(position(0, 50)));
     expect(pipeline.end(position(0, 50))).toEqual(position(0, 50));
   });

@@ -1,13 +1,18 @@
 import { ShardState, type ShardStatus } from '@flotilla/kv';
-import { type ClusterConfig, clusterFormat, type MoveProgress, type MoveState } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type CopyLimit,
+  clusterFormat,
+  type MoveProgress,
+  type MoveState,
+} from '@flotilla/wire';
 import { type DataReplica, isLedGroup } from '../../node/data-replicas.ts';
 import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
 import { groupOf, type MoveOrder, moveKey } from '../move-order.ts';
 import { MoveReports } from '../move-reports.ts';
 import type { MoveStats } from '../stats.ts';
-import { CopyRateLimiter } from '../throttle/copy-rate-limiter.ts';
-import { type Admission, admitMoves, type Candidate } from './admission.ts';
+import { type Admission, admitMoves, type Candidate, concurrentMoves } from './admission.ts';
 import { FirstAssignments } from './first-assignments.ts';
 import { FreezeWatch, SourceProbe } from './freeze-watch.ts';
 import { MoveLog } from './move-log.ts';
@@ -36,7 +41,6 @@ export class MoveDriver {
   readonly #context: MoveContext;
   readonly #calls: MoveCalls;
   readonly #stats: MoveStats;
-  readonly #limiter: CopyRateLimiter;
   readonly #assignments: FirstAssignments;
   readonly #freezes: FreezeWatch;
   readonly #done: MoveReports;
@@ -46,6 +50,8 @@ export class MoveDriver {
   readonly #onWake: () => void;
   #config: ClusterConfig | undefined;
   #isPlanDue = false;
+  /** The size of the shards that were moved last, from which that of the next is predicted. */
+  #shardBytes: number | undefined;
 
   /** `onWake` must schedule a call of {@link work}. */
   constructor(context: MoveContext, calls: MoveCalls, stats: MoveStats, onWake: () => void) {
@@ -53,7 +59,6 @@ export class MoveDriver {
     this.#calls = calls;
     this.#onWake = onWake;
     this.#stats = stats;
-    this.#limiter = new CopyRateLimiter(context.now());
     this.#assignments = new FirstAssignments(context, () => {
       this.#isPlanDue = true;
       onWake();
@@ -76,10 +81,9 @@ export class MoveDriver {
   /** Re-evaluates leadership and admission for all moves, and retries unanswered requests. */
   plan(orders: readonly MoveOrder[]): void {
     const config = this.#context.config();
-    const nowMs = this.#context.now();
     this.#isPlanDue = false;
     const { moveBytesPerSecond, movesPerStore } = config.policy;
-    this.#limiter.setRate(moveBytesPerSecond, nowMs);
+    this.#context.host.background.setRate('move', moveBytesPerSecond);
     if (config !== this.#config) this.#drop(config, orders);
     this.#config = config;
     const moving: TrackedMove[] = [];
@@ -107,6 +111,14 @@ export class MoveDriver {
       return progressOf(order, stateOf(order, stageOf(each)), log, bytesOf(each), nowMs);
     });
     return [...open, ...this.#ended.all()];
+  }
+
+  limit(): CopyLimit | undefined {
+    for (const { run } of this.#tracked.values()) {
+      const limit = run?.limit();
+      if (limit !== undefined) return limit;
+    }
+    return undefined;
   }
 
   /** A group takes no shard before it has switched to the cluster format, so it can store whatever the source holds. */
@@ -175,8 +187,9 @@ export class MoveDriver {
     if (!order.isPaused && !order.isCancelling && !isOver) this.#assignments.activate(led, order);
   }
 
-  #admit(moving: readonly TrackedMove[], movesMax: number, configNumber: number): void {
+  #admit(moving: readonly TrackedMove[], movesPerStore: number, configNumber: number): void {
     const nowMs = this.#context.now();
+    this.#predictShardBytes();
     for (const each of moving) {
       if (each.run?.hasEnded !== true) continue;
       each.run = undefined;
@@ -193,6 +206,11 @@ export class MoveDriver {
         isStalled: run?.isStalled(nowMs) === true,
       };
     });
+    const { background } = this.#context.host;
+    const pace = { stepBytes: background.stepBytes('move'), bytesPerSecond: background.rateOf('move') };
+    // Only the policy stops a move that has started.
+    const running = candidates.filter(({ isRunning, isStalled }) => isRunning && !isStalled).length;
+    const movesMax = Math.min(movesPerStore, Math.max(running, concurrentMoves(this.#shardBytes, pace)));
     const admissions = admitMoves(candidates, movesMax);
     for (const [at, admission] of admissions.entries())
       this.#applyAdmission(open[at] as TrackedMove, admission, movesMax);
@@ -200,6 +218,13 @@ export class MoveDriver {
     this.#freezes.poll(
       open.filter((_, at) => admissions[at] === 'full' || admissions[at] === 'source-stalled'),
     );
+  }
+
+  /** Keys are hashed, so shards have similar sizes. */
+  #predictShardBytes(): void {
+    const sizes = [...this.#tracked.values()].flatMap(({ run }) => run?.shardBytes ?? []);
+    if (sizes.length > 0) this.#shardBytes = Math.max(...sizes);
+    else if (this.#tracked.size === 0) this.#shardBytes = undefined;
   }
 
   #applyAdmission(each: TrackedMove, admission: Admission, movesMax: number): void {
@@ -229,7 +254,6 @@ export class MoveDriver {
     return new MoveRun(order, led, {
       context: this.#context,
       calls: this.#calls,
-      limiter: this.#limiter,
       log,
       frozen: each.probe.frozen,
       wake: () => {

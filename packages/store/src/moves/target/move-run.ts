@@ -1,5 +1,6 @@
 import { backoffMs } from '@flotilla/base';
 import {
+  type CopyLimit,
   type FrozenState,
   type GroupRecord,
   MoveAnswer,
@@ -15,7 +16,6 @@ import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
 import type { MoveOrder } from '../move-order.ts';
 import { proposeStep } from '../step-proposal.ts';
-import type { CopyRateLimiter } from '../throttle/copy-rate-limiter.ts';
 import { ThrottleRequester } from '../throttle/throttle-requester.ts';
 import type { CopyPosition } from './chunks.ts';
 import { Copier } from './copier.ts';
@@ -31,7 +31,6 @@ const STALLED_MS = 3_000;
 export interface MoveRunOptions {
   readonly context: MoveContext;
   readonly calls: MoveCalls;
-  readonly limiter: CopyRateLimiter;
   readonly log: MoveLog;
   /** A freeze that was discovered while the move was queued. */
   readonly frozen: FrozenState | undefined;
@@ -68,7 +67,7 @@ export class MoveRun {
   #wasComplete: boolean;
 
   constructor(order: MoveOrder, inputs: RunInputs, options: MoveRunOptions) {
-    const { context, calls, limiter, log, wake } = options;
+    const { context, calls, log, wake } = options;
     this.order = order;
     this.log = log;
     this.#options = options;
@@ -78,10 +77,9 @@ export class MoveRun {
     this.#copier = new Copier(order, {
       context,
       calls,
-      limiter,
       wake,
       facts: this.#facts,
-      propose: (chunk, done) => this.#propose(chunk.step, done),
+      propose: (chunk, done) => this.#propose(chunk.step, done, chunk.bytes),
     });
     const position = this.#position();
     this.#wasComplete = position?.isComplete === true;
@@ -92,6 +90,15 @@ export class MoveRun {
 
   get isPastFreeze(): boolean {
     return this.#facts.isPastFreeze;
+  }
+
+  /** Undefined until the source has reported it. */
+  get shardBytes(): number | undefined {
+    return this.#copier.shardBytes;
+  }
+
+  limit(): CopyLimit | undefined {
+    return this.hasEnded ? undefined : this.#copier.limit();
   }
 
   isStalled(nowMs: number): boolean {
@@ -108,7 +115,7 @@ export class MoveRun {
   step(inputs: RunInputs): void {
     if (this.hasEnded) return;
     this.#inputs = inputs;
-    this.#copier.proposeQueued(inputs.source);
+    this.#copier.withdraw();
     const next = nextStep(this.#view());
     switch (next.do) {
       case 'served':
@@ -293,7 +300,7 @@ export class MoveRun {
 
   // Steps in the target
 
-  #propose(step: MoveEntry, done: (reply: MoveStepResult) => void): void {
+  #propose(step: MoveEntry, done: (reply: MoveStepResult) => void, chunkBytes?: number): void {
     const { context, wake } = this.#options;
     const settled = (reply: MoveStepResult): void => {
       if (reply.status === MoveStepStatus.answered) this.#committedAtMs = this.#now;
@@ -304,7 +311,9 @@ export class MoveRun {
     };
     // A full disk rejects new data, except to finish a shard that is frozen and therefore unavailable.
     const isAllowedOnFullDisk = step.step === MoveStep.activate || this.isPastFreeze;
-    proposeStep(context, this.#inputs.replica, step, settled, { isAllowedOnFullDisk });
+    const onApplied = (ms: number): void => context.host.background.recordApply('move', chunkBytes ?? 0, ms);
+    const timing = chunkBytes === undefined ? undefined : { now: context.now, onApplied };
+    proposeStep(context, this.#inputs.replica, step, settled, { isAllowedOnFullDisk, timing });
   }
 
   #stepInTarget(step: MoveEntry, done: (outcome: MoveOutcome) => void): void {
@@ -334,7 +343,7 @@ export class MoveRun {
       else if (this.log.mismatches > 0) this.log.restarted('the digest did not match', base);
       // From the third attempt on, throttle writers from the first page. The measured rate alone may be zero
       // after a pause.
-      const rate = Math.max(this.#options.limiter.bytesPerSecond, this.log.rate(this.#now));
+      const rate = Math.max(this.#options.context.host.background.rateOf('move'), this.log.rate(this.#now));
       if (this.log.restarts >= 2) this.#copier.rounds.throttleWriters(rate);
       this.#copier.reset();
     });

@@ -1,4 +1,4 @@
-import type { LogSink, StateStore, StateView, Timers } from '@flotilla/ports';
+import type { LogSink, StateCompactor, StateStore, StateView, Timers } from '@flotilla/ports';
 import type { MemoryWorld } from '@flotilla/storage';
 import type { ProcessGate } from '../process-gate.ts';
 
@@ -13,6 +13,7 @@ export interface OpenState extends StateStore {
   readonly raw: StateView;
   /** Where the store has lost its data for good. There, the results of `raw` are arbitrary. */
   readonly corruptRanges?: readonly { readonly from: Uint8Array }[];
+  readonly compactor?: StateCompactor;
 }
 
 /** The part of a simulated disk that holds the applied state. It outlives the processes that open it. */
