@@ -18,7 +18,7 @@ import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
 
-export const TURN_TIMEOUT = 'its turn did not come in time; nothing was applied';
+const TURN_TIMEOUT = 'its turn did not come in time; nothing was applied';
 
 const AGE_MS_MAX = 0xffff_ffff;
 
