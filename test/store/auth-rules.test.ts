@@ -71,6 +71,7 @@ function samples(attempt: Attempt): { readonly [O in Op]: readonly Partial<Comma
     [Op.increment]: [{ key, value: utf8Encode('1') }],
     [Op.acquire]: [{ key }],
     [Op.leaveQueue]: [{ key }],
+    [Op.release]: [{ key }],
     [Op.deleteRange]: [{}, { key: own }, { key: own, value: utf8Encode('c') }],
     [Op.prepare]: parts.map((part) => prepare(attempt, part)),
     [Op.commit]: parts.map((part) => commit(attempt, writing(own), part)),

@@ -39,25 +39,32 @@ async function lineUp(cluster: ClusterFixture, db: Db, name: string, count: numb
     await sleep(cluster, 20);
   }
   return async (): Promise<void> => {
-    const releasedAt = cluster.time.monoMs();
-    await Promise.all([held.release(), ...waiters]);
+    await Promise.race([Promise.all([held.release(), ...waiters]), sleep(cluster, 1_000)]);
     expect(order).toEqual(waiters.map((_, at) => at));
-    expect(cluster.time.monoMs() - releasedAt).toBeLessThan(1_000);
   };
 }
 
 const ownerOf = (db: Db, name: string) => db.admin.where(`flotilla/lock/${name}`);
 
-scenario('waiters are served in order, and a release wakes only one', async (cluster, db) => {
-  const serve = await lineUp(cluster, db, 'job', 8);
-  let commands = 0;
-  cluster.onApplied = (_, replica, { data }) => {
-    if (replica.isLeader && replica.group.gid > 0) commands += entryCount(data);
-  };
-  await serve();
-  // Nine releases and eight acquisitions.
-  expect(commands).toBe(17);
-});
+// There are nine releases. A waiter that has not just renewed its place also needs an `acquire`.
+for (const [waitMs, expected] of [
+  [0, 9],
+  [4_000, 17],
+] as const) {
+  scenario(
+    `after ${waitMs} ms, waiters are served in order with ${expected} commands`,
+    async (cluster, db) => {
+      const serve = await lineUp(cluster, db, 'job', 8);
+      cluster.run(waitMs);
+      let commands = 0;
+      cluster.onApplied = (_, replica, { data }) => {
+        if (replica.isLeader && replica.group.gid > 0) commands += entryCount(data);
+      };
+      await serve();
+      expect(commands).toBe(expected);
+    },
+  );
+}
 
 scenario('the order survives a move, and its waiters are woken in the new group', async (cluster, db) => {
   const serve = await lineUp(cluster, db, 'job', 6);

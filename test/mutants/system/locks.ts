@@ -130,6 +130,13 @@ const rows: readonly Row[] = [
     changeOf('kv/split/split.ts')('[this.#halfOf(hasher, waiterKey(name.subarray(1)))]', '[lower]'),
   ],
   [
+    'lock-handed-to-two-waiters',
+    'a handover belongs to one waiter',
+    ['lock order', 'mutual exclusion'],
+    waiting,
+    queues('handover?.id === id ? handover.ticket : 0', 'handover?.ticket ?? 0'),
+  ],
+  [
     'lock-place-not-renewed',
     'a waiter renews its place before it expires',
     ['keeps its place'],

@@ -3,7 +3,7 @@ import type { TimerId } from '@flotilla/ports';
 import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
-import { type FailureCode, failure } from '../core/index.ts';
+import { type FailureCode, failure, hasLockQueues } from '../core/index.ts';
 import { ConflictError, DeadlineError, errorOf, InvalidArgumentError, LeaseLostError } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { leaseRules } from '../options/rules.ts';
@@ -151,9 +151,10 @@ class HeldLease implements Lease {
   }
 
   async #delete(): Promise<void> {
+    const op = hasLockQueues(this.#scope.core) ? Op.release : Op.delete;
     do {
       try {
-        await write(this.#scope, Op.delete, this.#terms.key, '', { ifVersion: this.#version });
+        await write(this.#scope, op, this.#terms.key, '', { ifVersion: this.#version });
         return;
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error;

@@ -91,8 +91,13 @@ export class Executor {
         this.#acquire(shard, command, now);
         return;
       case Op.leaveQueue:
-        this.#locks.leave(shard, command);
+        if (this.#locks.wasHandedOver(shard, command, records.createVersion))
+          this.#release(shard, command, now);
+        else this.#locks.leave(shard, command);
         this.#setOutcome(Status.ok, 0);
+        return;
+      case Op.release:
+        this.#release(shard, command, now);
         return;
       default:
         unreachable(command.op);
@@ -146,13 +151,28 @@ export class Executor {
 
   /** Creates the record if the key is absent and nobody waits ahead of the caller. */
   #acquire(shard: Shard, command: Command, now: number): void {
-    const { version } = this.#records;
-    if (!this.#locks.admit(shard, command, version !== 0, now)) {
-      this.#setOutcome(Status.conflict, version);
+    const records = this.#records;
+    if (this.#locks.wasHandedOver(shard, command, records.createVersion)) {
+      // The waiter has missed the handover. A new record gives it a TTL that starts with this command.
+      records.remove();
+      shard.advanceRevision();
+      records.find(shard, command.key, now);
+    } else if (!this.#locks.admit(shard, command, records.version !== 0, now)) {
+      this.#setOutcome(Status.conflict, shard.revision);
       return;
     }
     this.#write(shard, command, now, 0, EMPTY_BYTES, command.value.subarray(WAITER_BYTES));
     this.#locks.leave(shard, command);
+  }
+
+  #release(shard: Shard, { key }: Command, now: number): void {
+    this.#delete(shard);
+    this.#locks.handOver(shard, key, now, (expiresAt) => {
+      shard.advanceRevision();
+      this.#records.find(shard, key, now);
+      this.#records.write(expiresAt, EMPTY_BYTES, EMPTY_BYTES);
+      return shard.revision;
+    });
   }
 
   #append(shard: Shard, command: Command, now: number): void {

@@ -70,3 +70,28 @@ test('a malformed lock command, or one in an entry of format 2, is refused', () 
     expect(statusOf(rig, { ...acquire(1), ...part })).toBe(Status.refused);
   expect(rig.run(acquire(1), { format: 2 }).status).toBe(Status.refused);
 });
+
+test('a release hands the lock over, and a waiter that misses this can still take it or pass it on', () => {
+  const rig = start();
+  const tokenOf = (waiter: number): number =>
+    rig.group.locks.tokenOf({ request: 0, gid: 0, shard: 0, key: bytes('k'), waiter });
+  for (const waiter of [1, 2, 3, 4]) statusOf(rig, acquire(waiter));
+  statusOf(rig, { op: Op.release });
+  rig.restart();
+  expect(rig.get('k')).toMatchObject({ createVersion: tokenOf(2) });
+  statusOf(rig, { op: Op.leaveQueue, value: withWaiter(2) });
+  const missed = tokenOf(3);
+  expect([tokenOf(2), rig.get('k')]).toMatchObject([0, { createVersion: missed }]);
+  expect(statusOf(rig, acquire(4))).toBe(Status.conflict);
+  const granted = rig.run(acquire(3), { format });
+  const version = granted.status === Status.ok ? granted.version : 0;
+  expect([version > missed, tokenOf(3), rig.get('k')]).toMatchObject([true, 0, { createVersion: version }]);
+  statusOf(rig, { op: Op.release });
+  // The record of a handover is revoked, so its waiter has no claim to the next one.
+  statusOf(rig, { op: Op.delete });
+  expect([NO_WAITER, 4].map((waiter) => statusOf(rig, acquire(waiter)))).toEqual([
+    Status.ok,
+    Status.conflict,
+  ]);
+  expect([tokenOf(4), placeOf(rig, 4)]).toEqual([0, 'waiting']);
+});

@@ -1,5 +1,12 @@
 import { EMPTY_BYTES } from '@flotilla/base';
-import { type Command, lockLimits, NO_WAITER, type TurnRequest, waiterOf } from '@flotilla/wire';
+import {
+  type Command,
+  lockLimits,
+  NO_WAITER,
+  type TurnRequest,
+  WAITER_BYTES,
+  waiterOf,
+} from '@flotilla/wire';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import { SystemItemType } from '../system/system-format.ts';
@@ -24,6 +31,11 @@ export class LockTable {
 
   placeOf({ shard, key, waiter }: TurnRequest): ReturnType<ShardQueues['placeOf']> {
     return this.#shards.get(shard)?.queues?.placeOf(key, waiter) ?? 'none';
+  }
+
+  /** The token of a handover to the waiter, or 0. */
+  tokenOf({ shard, key, waiter }: TurnRequest): number {
+    return this.#shards.get(shard)?.queues?.tokenOf(key, waiter) ?? 0;
   }
 
   beginEntry(): void {
@@ -57,13 +69,37 @@ export class LockTable {
     const isGranted = !isHeld && shard.queues?.isNext(key, waiter) !== false;
     if (!isGranted && waiter !== NO_WAITER) {
       shard.queues ??= this.#newQueues(shard);
-      shard.queues.keep(key, waiter, shard.revision, now + Math.min(ttl, lockLimits.placeTtlMax));
+      // A place holds neither a value nor a longer TTL.
+      const isComplete = value.length === WAITER_BYTES && ttl <= lockLimits.placeTtlMax;
+      const handoverUntil = isComplete ? now + Math.floor(lockLimits.handoverWithin * ttl) : 0;
+      shard.queues.keep(
+        key,
+        waiter,
+        shard.revision,
+        now + Math.min(ttl, lockLimits.placeTtlMax),
+        handoverUntil,
+      );
     }
     if (isHeld || isGranted) shard.queues?.noteHeld(key);
     return isGranted;
   }
 
-  /** Removes the waiter of a command, if it has a place. */
+  /** Whether a release has created the record with this token for the command's waiter. */
+  wasHandedOver({ queues }: Shard, { key, value }: Command, token: number): boolean {
+    return token !== 0 && queues?.tokenOf(key, waiterOf(value)) === token;
+  }
+
+  /** Passes a free lock to its first waiter if it can. `create` stores the record, and returns its token. */
+  handOver(shard: Shard, key: Uint8Array, now: number, create: (expiresAt: number) => number): void {
+    const { queues } = shard;
+    if (queues === undefined) return;
+    const expiresAt = queues.heirExpiry(key, now);
+    if (expiresAt === undefined) queues.dropHandover(key);
+    else queues.handOver(key, create(expiresAt));
+    if (queues.isEmpty) shard.queues = undefined;
+  }
+
+  /** Removes the place and the handover of a command's waiter. */
   leave(shard: Shard, { key, value }: Command): void {
     shard.queues?.leave(key, waiterOf(value));
     if (shard.queues?.isEmpty === true) shard.queues = undefined;

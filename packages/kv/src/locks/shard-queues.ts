@@ -1,10 +1,12 @@
 import { binaryText, must, Reader, Writer } from '@flotilla/base';
-import { lockLimits, WAITER_BYTES, waiterOf, withWaiter } from '@flotilla/wire';
+import { lockLimits, NO_WAITER, WAITER_BYTES, waiterOf, withWaiter } from '@flotilla/wire';
 
 /**
- * A waiter is a system item. Its ticket is the shard's revision when it arrived.
+ * Waiters and handovers are system items. A waiter's ticket is the shard's revision when it arrived, and that of a handover
+ * is the token.
  *
- *   ID: waiter u48 · key      payload: ticket u53 · expiry time u53
+ *   waiter:   ID: waiter u48 · key   payload: ticket u53 · expiry time u53 · end of the time for a handover u53
+ *   handover: ID: 0 u48 · key        payload: ticket u53 · expiry time u53 · waiter u53
  */
 
 /** The waiter items of one shard. */
@@ -18,6 +20,16 @@ interface Waiter {
   readonly queue: Queue;
   readonly ticket: number;
   expiresAt: number;
+  /** Before this time, a release passes the lock to it. */
+  handoverUntil: number;
+}
+
+/** Says for whom the last release created a lock's record, because that waiter may have missed the answer to its `turn`. */
+interface Handover {
+  readonly id: number;
+  readonly key: Uint8Array;
+  readonly ticket: number;
+  readonly expiresAt: number;
 }
 
 interface Queue {
@@ -58,6 +70,8 @@ export class ShardQueues {
   readonly #items: WaiterItems;
   readonly #woken: Set<string>;
   readonly #queues = new Map<string, Queue>();
+  readonly #handovers = new Map<string, Handover>();
+  /** Of the waiters. */
   #count = 0;
 
   /** `woken` receives the name of each waiter whose wait should end. */
@@ -67,16 +81,19 @@ export class ShardQueues {
   }
 
   get isEmpty(): boolean {
-    return this.#count === 0;
+    return this.#count === 0 && this.#handovers.size === 0;
   }
 
   load(items: readonly { readonly id: Uint8Array; readonly payload: Uint8Array }[]): void {
     const stored = items.map(({ id, payload }) => {
       const from = new Reader(payload);
-      return { id, ticket: from.u53(), expiresAt: from.u53() };
+      return { id, ticket: from.u53(), expiresAt: from.u53(), last: from.u53() };
     });
-    for (const { id, ticket, expiresAt } of stored.sort(byTicket)) {
-      this.#add(waiterKey(id), waiterOf(id), ticket).expiresAt = expiresAt;
+    for (const { id, ticket, expiresAt, last } of stored.sort(byTicket)) {
+      const key = waiterKey(id);
+      if (waiterOf(id) === NO_WAITER)
+        this.#handovers.set(binaryText(key), { id: last, key, ticket, expiresAt });
+      else Object.assign(this.#add(key, waiterOf(id), ticket), { expiresAt, handoverUntil: last });
       this.dueAt = Math.min(this.dueAt, expiresAt);
     }
   }
@@ -94,23 +111,50 @@ export class ShardQueues {
     return !queue.isHeld && firstOf(queue).id === id ? 'due' : 'waiting';
   }
 
+  /** The token of a handover to this waiter, or 0. */
+  tokenOf(key: Uint8Array, id: number): number {
+    const handover = this.#handovers.get(binaryText(key));
+    return handover?.id === id ? handover.ticket : 0;
+  }
+
+  /** Returns the expiry time of the first waiter's place, if a release may pass the lock to it now. */
+  heirExpiry(key: Uint8Array, now: number): number | undefined {
+    const queue = this.#queues.get(binaryText(key));
+    const first = queue && firstOf(queue);
+    return first !== undefined && now < first.handoverUntil ? first.expiresAt : undefined;
+  }
+
+  /** Notes that the record with this token belongs to the first waiter, which leaves the queue. */
+  handOver(key: Uint8Array, token: number): void {
+    const queue = must(this.#queues.get(binaryText(key)), 'the queue of a handover');
+    const heir = firstOf(queue);
+    const { id, expiresAt } = heir;
+    queue.isHeld = true;
+    this.#remove(heir);
+    this.#handovers.set(queue.name, { id, key: queue.key, ticket: token, expiresAt });
+    this.#store(key, NO_WAITER, token, expiresAt, id);
+  }
+
+  dropHandover(key: Uint8Array): void {
+    if (this.#handovers.delete(binaryText(key))) this.#items.delete(withWaiter(NO_WAITER, key));
+  }
+
   /** Renews a waiter's place, or gives it the last one if there is room. */
-  keep(key: Uint8Array, id: number, revision: number, expiresAt: number): void {
+  keep(key: Uint8Array, id: number, revision: number, expiresAt: number, handoverUntil: number): void {
+    if (this.tokenOf(key, id) !== 0) this.dropHandover(key);
     let waiter = this.#find(key, id);
     if (waiter !== undefined) this.#wake(waiter);
     else if (this.#count >= lockLimits.waitersPerShard) return;
     waiter ??= this.#add(key, id, revision);
     waiter.expiresAt = expiresAt;
-    this.dueAt = Math.min(this.dueAt, expiresAt);
-    const payload = new Writer(16);
-    payload.u53(waiter.ticket);
-    payload.u53(expiresAt);
-    this.#items.put(withWaiter(id, key), payload.take());
+    waiter.handoverUntil = handoverUntil;
+    this.#store(key, id, waiter.ticket, expiresAt, handoverUntil);
   }
 
   leave(key: Uint8Array, id: number): void {
     const waiter = this.#find(key, id);
     if (waiter !== undefined) this.#remove(waiter);
+    if (this.tokenOf(key, id) !== 0) this.dropHandover(key);
   }
 
   noteHeld(key: Uint8Array): void {
@@ -126,20 +170,31 @@ export class ShardQueues {
     this.#wake(firstOf(queue));
   }
 
-  /** Removes up to `itemsMax` expired waiters, oldest first. Calls `beforeChange` if there are any, and returns their number. */
+  /** Removes up to `itemsMax` expired waiters and handovers, oldest first. Calls `beforeChange` if there are any, and returns their number. */
   expire(now: number, itemsMax: number, beforeChange: () => void): number {
-    const expired = this.#all()
+    const items = (): (Waiter | Handover)[] => [...this.#all(), ...this.#handovers.values()];
+    const expired = items()
       .filter(({ expiresAt }) => expiresAt <= now)
       .sort(byTicket)
       .slice(0, itemsMax);
     if (expired.length > 0) beforeChange();
-    for (const waiter of expired) this.#remove(waiter);
-    this.dueAt = this.#all().reduce((due, each) => Math.min(due, each.expiresAt), Number.POSITIVE_INFINITY);
+    for (const item of expired) {
+      if ('queue' in item) this.#remove(item);
+      else this.dropHandover(item.key);
+    }
+    this.dueAt = items().reduce((due, each) => Math.min(due, each.expiresAt), Number.POSITIVE_INFINITY);
     return expired.length;
   }
 
   wakeAll(): void {
     for (const waiter of this.#all()) this.#wake(waiter);
+  }
+
+  #store(key: Uint8Array, id: number, ticket: number, expiresAt: number, last: number): void {
+    const payload = new Writer(24);
+    for (const field of [ticket, expiresAt, last]) payload.u53(field);
+    this.#items.put(withWaiter(id, key), payload.take());
+    this.dueAt = Math.min(this.dueAt, expiresAt);
   }
 
   #all(): Waiter[] {
@@ -158,7 +213,7 @@ export class ShardQueues {
       waiters: new Map(),
       isHeld: false,
     };
-    const waiter = { id, queue, ticket, expiresAt: 0 };
+    const waiter = { id, queue, ticket, expiresAt: 0, handoverUntil: 0 };
     queue.waiters.set(id, waiter);
     this.#queues.set(name, queue);
     this.#count++;

@@ -104,6 +104,7 @@ export const commandRules: { readonly [O in Op]: Rule<Command> } = {
   [Op.increment]: updatesKey,
   [Op.acquire]: updatesKey,
   [Op.leaveQueue]: updatesKey,
+  [Op.release]: updatesKey,
   [Op.deleteRange]: deletesRange,
   [Op.prepare]: transacts,
   [Op.commit]: transacts,

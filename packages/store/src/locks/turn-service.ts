@@ -1,13 +1,19 @@
 import { Reader } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import { waiterName } from '@flotilla/kv';
-import { beginResults, endResults, readTurnRequest, writeBatchDenied } from '@flotilla/wire';
+import {
+  beginResults,
+  endResults,
+  readTurnRequest,
+  type TurnRequest,
+  writeBatchDenied,
+} from '@flotilla/wire';
 import { isDataReplica, isLedGroup } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 
 interface Wait {
   readonly connection: ClientConnection;
-  readonly request: number;
+  readonly turn: TurnRequest;
 }
 
 /** A wait counts as in flight only while it is answered, so that it cannot block writes or delay a shutdown. */
@@ -16,17 +22,18 @@ function replied(connection: ClientConnection): void {
   connection.replied();
 }
 
-function answer({ connection, request }: Wait, shouldRetry: boolean): void {
+function answer({ connection, turn }: Wait, mayContinue: boolean, token = 0): void {
   if (!connection.isOpen) return;
-  const lengthAt = beginResults(connection.replies, request);
-  connection.replies.bool(shouldRetry);
+  const lengthAt = beginResults(connection.replies, turn.request);
+  connection.replies.bool(mayContinue);
+  connection.replies.u53(token);
   endResults(connection.replies, lengthAt);
   replied(connection);
 }
 
 /**
- * Holds the request of a lock's waiter until its turn has come. The answer grants nothing, so it needs no confirmation of
- * leadership. Each place in a queue has at most one request, which ends with the place, so the queues bound their number.
+ * Holds the request of a lock's waiter until its turn has come. The answer reports only applied entries, so it needs no
+ * confirmation of leadership. Each place in a queue has at most one request, which ends with the place, so the queues bound their number.
  */
 export class TurnService {
   readonly #host: Host;
@@ -49,11 +56,15 @@ export class TurnService {
       replied(connection);
       return;
     }
-    const wait = { connection, request: turn.request };
+    const wait = { connection, turn };
     const replica = this.#host.replica(turn.gid);
-    const place = isLedGroup(replica) ? replica.machine.locks.placeOf(turn) : 'none';
-    if (replica === undefined || place !== 'waiting') {
-      answer(wait, place === 'due');
+    if (!isLedGroup(replica)) {
+      answer(wait, false);
+      return;
+    }
+    const place = replica.machine.locks.placeOf(turn);
+    if (place !== 'waiting') {
+      answer(wait, place === 'due', replica.machine.locks.tokenOf(turn));
       return;
     }
     const waits = this.#waits.get(replica) ?? new Map<string, Wait>();
@@ -71,7 +82,7 @@ export class TurnService {
       const wait = waits.get(name);
       if (wait === undefined) continue;
       waits.delete(name);
-      answer(wait, true);
+      answer(wait, true, replica.machine.locks.tokenOf(wait.turn));
     }
     if (waits.size === 0) this.#waits.delete(replica);
   }

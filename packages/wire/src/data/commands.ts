@@ -36,6 +36,8 @@ export const Op = {
   /** Lock queues; `value` starts with the waiter's ID (see `locks.ts`). */
   acquire: 32,
   leaveQueue: 33,
+  /** A delete that passes the lock to its first waiter if it can. */
+  release: 34,
   /** `value` is one step of a restore (see `restore.ts`). */
   restore: 40,
 } as const;
@@ -117,6 +119,7 @@ export const operations: { readonly [O in Op]: OperationSpec } = {
   [Op.renewFeed]: { ...feed, needsSpace: false },
   [Op.acquire]: { ...lock, valueBytesMax: WAITER_BYTES + limits.valueBytes, needsSpace: true },
   [Op.leaveQueue]: { ...lock, valueBytesMax: WAITER_BYTES, needsSpace: false },
+  [Op.release]: { ...lock, valueBytesMax: 0, needsSpace: false },
   [Op.restore]: {
     since: features.restores,
     isRange: false,

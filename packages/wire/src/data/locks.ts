@@ -8,8 +8,10 @@ import { limits } from '../limits.ts';
  *   leaveQueue: waiter u48
  *   turn:       request u32 · gid u32 · shard u16 · waiter u48 · key bytes16
  *
- * The client chooses a waiter's ID at random. The results of a `turn` are one byte: 1 if the waiter should repeat its
- * `acquire` at once, and 0 if it has no place at this store.
+ * The client chooses a waiter's ID at random. An `acquire` that must wait has a conflict with the shard's revision.
+ *
+ * The results of a `turn` are: may continue u8 · token u53. The token is that of a handover to the waiter. If it is 0, the
+ * waiter repeats its `acquire`: at once if it may continue, and otherwise after a backoff.
  */
 
 export const WAITER_BYTES = 6;
@@ -22,6 +24,8 @@ export const lockLimits = {
   waitersPerShard: 16_384,
   /** A place lasts for the lock's TTL after its last renewal, but no longer than this many ms. */
   placeTtlMax: 30_000,
+  /** A handover leaves the expiry of the place, so it is made only within this share of the TTL after a renewal. */
+  handoverWithin: 0.1,
 } as const;
 
 export interface TurnRequest {
@@ -63,7 +67,7 @@ export function writeTurnRequest(out: Writer, turn: TurnRequest): void {
 
 export function readTurnRequest(from: Reader): TurnRequest {
   const head = { request: from.u32(), gid: from.u32(), shard: from.u16(), waiter: readWaiter(from) };
-  const key = from.bytes16(limits.keyBytes);
+  const key = new Uint8Array(from.bytes16(limits.keyBytes));
   from.expectEnd();
   return { ...head, key };
 }

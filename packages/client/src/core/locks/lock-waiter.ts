@@ -46,7 +46,8 @@ export function hasLockQueues({ routes }: ClientCore): boolean {
 
 /**
  * Waits for a lock in its queue. One command, `acquire`, joins the queue, renews the place and takes the lock. Between two
- * of them, the waiter asks the leader to report its turn. If that report is lost, the next renewal takes the lock.
+ * of them, the waiter asks the leader to report its turn, or that a release has handed it the lock.
+ * If that report is lost, the next renewal takes the lock.
  */
 export class LockWaiter {
   readonly #core: ClientCore;
@@ -109,7 +110,7 @@ export class LockWaiter {
       this.#listener.onGranted(token, sentAtMs);
     } else if (result?.status === Status.conflict) {
       this.#listener.onQueued(sentAtMs);
-      this.#awaitTurn(shard, sentAtMs + RENEW_AT * this.#placeTtl);
+      this.#awaitTurn(shard, result.version, sentAtMs);
     } else if (reason?.retry === 'backoff') {
       this.#backOff();
     } else {
@@ -119,7 +120,8 @@ export class LockWaiter {
     }
   }
 
-  #awaitTurn(shard: number, renewAtMs: number): void {
+  /** The last attempt was sent at `sentAtMs`, and renewed the place at this revision of the shard. */
+  #awaitTurn(shard: number, revision: number, sentAtMs: number): void {
     const core = this.#core;
     const gid = core.routes.owner[shard] as number;
     const link = core.leaderLink(gid);
@@ -127,7 +129,9 @@ export class LockWaiter {
       this.#backOff();
       return;
     }
-    const call = new TurnCall(core.ports, renewAtMs, (hasWaited) => {
+    const call = new TurnCall(core.ports, sentAtMs + RENEW_AT * this.#placeTtl, (hasWaited, token) => {
+      // A former leader may report a handover that has ended since.
+      if (token > revision) return this.#listener.onGranted(token, sentAtMs);
       if (!hasWaited) return this.#backOff();
       this.#failures = 0;
       this.#attempt();
@@ -146,7 +150,7 @@ export class LockWaiter {
 
   /** Deletes the record of `token`, or else leaves the queue. */
   #undo(token: number | undefined): void {
-    const op = token === undefined ? Op.leaveQueue : Op.delete;
+    const op = token === undefined ? Op.leaveQueue : Op.release;
     const command = new LockCommand(op, this.#terms.key, ({ result }) =>
       this.#onWithdrawn?.(!this.#isInDoubt && result !== undefined),
     );

@@ -5,10 +5,10 @@ import type { ClientPorts } from '../options.ts';
 
 /** Waits at a group's leader for a waiter's turn, until the deadline at the latest. */
 export class TurnCall extends UnbatchedCall {
-  readonly #done: (hasWaited: boolean) => void;
+  readonly #done: (hasWaited: boolean, token: number) => void;
 
-  /** `done` receives false if the store could not hold the request. */
-  constructor(ports: ClientPorts, deadlineMs: number, done: (hasWaited: boolean) => void) {
+  /** `done` receives false if the store could not hold the request, and the token of a handover or 0. */
+  constructor(ports: ClientPorts, deadlineMs: number, done: (hasWaited: boolean, token: number) => void) {
     super(ports, deadlineMs);
     this.#done = done;
   }
@@ -22,12 +22,13 @@ export class TurnCall extends UnbatchedCall {
   }
 
   override onReply(reply: BatchReply): void {
-    let hasWaited = false;
+    let [hasWaited, token] = [false, 0];
     try {
-      hasWaited = reply.status === BatchStatus.results && reply.results.bool();
+      if (reply.status === BatchStatus.results)
+        [hasWaited, token] = [reply.results.bool(), reply.results.u53()];
     } finally {
       // A decode error closes the connection, and the waiter must still continue.
-      this.#end(hasWaited);
+      this.#end(hasWaited, token);
     }
   }
 
@@ -39,8 +40,8 @@ export class TurnCall extends UnbatchedCall {
     this.#end(true);
   }
 
-  #end(hasWaited: boolean): void {
+  #end(hasWaited: boolean, token = 0): void {
     this.finish();
-    this.#done(hasWaited);
+    this.#done(hasWaited, token);
   }
 }

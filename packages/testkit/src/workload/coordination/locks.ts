@@ -1,9 +1,11 @@
 import { EMPTY_BYTES, utf8Encode } from '@flotilla/base';
 import { hasLockQueues, LockWaiter } from '@flotilla/client/core';
-import { lockLimits } from '@flotilla/wire';
+import { lockLimits, Op } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
+import type { Outcome } from '../../checkers/history.ts';
 import { LockOrder } from '../../checkers/lock-order.ts';
 import { DRIFT_MAX } from '../../world/machine-faults.ts';
+import { SimWrite } from '../calls.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Activity } from './activity.ts';
 import type { Caller } from './caller.ts';
@@ -46,7 +48,8 @@ class Lock {
         : yield* this.#takeIfFree(caller, ttlMs);
     if (held === undefined) return;
     yield* caller.sleep(caller.random.unit() * HOLD_MS_MAX);
-    yield* this.#release(caller, held);
+    const handsOver = hasLockQueues(caller.core) && caller.random.chance(0.7);
+    yield* this.#release(caller, held, handsOver ? Op.release : Op.delete);
   }
 
   /** Whatever crashed clients have left delays a waiter by at most its TTL. A release, or an expiry, then wakes the next one. */
@@ -122,11 +125,15 @@ class Lock {
   }
 
   /** Returns whether the record is known to be gone. */
-  *#release(caller: Caller, { token, untilMs }: Held): Task<boolean> {
-    const { kind } = yield* caller.write(this.#key, {
-      kind: 'delete',
-      condition: { kind: 'version', version: token },
+  *#release(caller: Caller, { token, untilMs }: Held, op: Op): Task<boolean> {
+    const { core } = caller;
+    const call = { kind: 'delete', condition: { kind: 'version', version: token } } as const;
+    const { kind } = yield* wait<Outcome>((done) => {
+      const write = new SimWrite(this.#key, call, core.deadlineMs(caller.timeoutMs()), done);
+      write.op = op;
+      core.submit(write);
     });
+    caller.completed(() => `released token ${token} of ${this.#key}: ${kind}`);
     if (kind === 'conflict' && caller.context.recorder.nowMs < untilMs)
       this.#fail('mutual exclusion', `${caller.name} lost token ${token} before its TTL had passed`);
     return kind === 'ok' || kind === 'conflict';
@@ -134,7 +141,7 @@ class Lock {
 
   /** An attempt with an unknown outcome may have deleted the record, so a conflict proves nothing. */
   *#releaseSurely(caller: Caller, { token }: Held): Task {
-    while (!(yield* this.#release(caller, { token, untilMs: 0 })));
+    while (!(yield* this.#release(caller, { token, untilMs: 0 }, Op.delete)));
   }
 
   #fail(checker: string, message: string): never {
