@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { EMPTY_BYTES, must, plainBytes, prefixEnd, Writer } from '../../packages/base/src/index.ts';
+import { BackgroundScheduler } from '../../packages/host/src/index.ts';
 import { generationPrefix, machinePrefix } from '../../packages/host/src/replica/layout.ts';
 import type { Replica } from '../../packages/host/src/replica/replica.ts';
 import { addToDigest, scanItems } from '../../packages/host/src/snapshot/chunks.ts';
@@ -214,6 +215,7 @@ async function copy(source: Store, target: Store): Promise<void> {
     hasher,
     tuning: hostTuning,
     log,
+    background: new BackgroundScheduler(timers, () => 0),
     find: () => replica as unknown as Replica,
     disk: { freeBytes: () => Number.POSITIVE_INFINITY } as DiskSpace,
     complete: () => {},
