@@ -5,6 +5,7 @@ import {
   emptyCommand,
   emptyRead,
   entryBodyOf,
+  isFeedOp,
   isSupportedFormat,
   ReadKind,
   readBatchHead,
@@ -43,7 +44,8 @@ export class Prefetcher {
         readBatchHead(from);
         for (let left = head.count; left > 0; left--) {
           readCommand(from, command);
-          add(command);
+          // The key of a feed command is the leader's stamp.
+          if (!isFeedOp(command.op)) add(command);
         }
       }
     });
