@@ -16,7 +16,6 @@ import { Routes } from './routing/routes.ts';
 import { ShardSets } from './routing/shard-sets.ts';
 import { SilentLeaders } from './routing/silent-leaders.ts';
 import { HotKeys } from './transactions/hot-keys.ts';
-import { SharedFeeds } from './watch/shared-feeds.ts';
 
 interface RouteWait {
   readonly done: (failure: ClientFailure | undefined) => void;
@@ -40,7 +39,6 @@ export class ClientCore implements LinkOwner {
   transactionNumber: number | undefined;
   /** The running watches, which end with the client. */
   readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
-  readonly feeds: SharedFeeds = new SharedFeeds(this);
   readonly #dispatcher: Dispatcher;
   readonly #silentLeaders: SilentLeaders;
   readonly #calls = new Set<AdminCall>();

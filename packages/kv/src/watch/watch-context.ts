@@ -1,8 +1,18 @@
 import { defaultWatchPolicy, FEED_RENEWAL_MS, supports, type WatchPolicy, watchLimits } from '@flotilla/wire';
-import type { GroupRecord } from '../group/group-record.ts';
 import type { Feed } from './feed.ts';
 import { FilterPool } from './filter-pool.ts';
-import type { ShardFeeds } from './shard-feeds.ts';
+
+/** What the context reads of the group's record. */
+interface GroupRules {
+  readonly format: number;
+  readonly watchPolicy: WatchPolicy | undefined;
+}
+
+/** What the end of an entry does to the feeds of a shard. */
+interface ShardUpkeep {
+  trim(time: number, itemsMax: number): number;
+  save(feed: Feed): void;
+}
 
 /** What the feeds of a group's shards share: their limits, their totals, and what the current log entry did to them. */
 export class WatchContext {
@@ -13,17 +23,17 @@ export class WatchContext {
   /** The names of the feeds whose readers have something to learn. */
   readonly changed: Set<string> = new Set();
   /** At format 2, the shards whose history exceeds its limit. */
-  readonly oversized: Set<ShardFeeds> = new Set();
+  readonly oversized: Set<ShardUpkeep> = new Set();
   /** The feeds to store at the end of the entry. */
-  readonly unsaved: Map<Feed, ShardFeeds> = new Map();
+  readonly unsaved: Map<Feed, ShardUpkeep> = new Map();
   /** The work of removing the events that the entry has added, by {@link removalCost}. */
   addedCost = 0;
   /** The bytes of previous values and of copies for further users, which the size of a command does not show. */
   extraWork = 0;
 
-  readonly #group: GroupRecord;
+  readonly #group: GroupRules;
 
-  constructor(group: GroupRecord) {
+  constructor(group: GroupRules) {
     this.#group = group;
   }
 

@@ -1,6 +1,7 @@
 import type { FullFeeds } from '@flotilla/kv';
 import { FEED_GRACE_MS } from '@flotilla/wire';
 import type { GroupPolls } from './group-polls.ts';
+import type { OpenPoll } from './open-poll.ts';
 
 /** How many unused feeds one search collects. */
 const CANDIDATES_MAX = 256;
@@ -27,7 +28,7 @@ export class FeedEviction {
   }
 
   /** Returns the revision of the feed's last renewal, or 0 if all are in use. */
-  choose(group: GroupPolls, { feeds, loadedAt }: FullFeeds): number {
+  choose(group: GroupPolls<OpenPoll>, { feeds, loadedAt }: FullFeeds): number {
     const nowMs = this.#now();
     const graceFrom = this.#logTime() - FEED_GRACE_MS;
     const isUnused = (revision: number): boolean => {

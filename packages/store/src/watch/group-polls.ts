@@ -1,21 +1,25 @@
 import { FEED_GRACE_MS } from '@flotilla/wire';
 import type { DataReplica } from '../node/data-replicas.ts';
-import type { OpenPoll } from './open-poll.ts';
 
-interface FeedPolls {
-  readonly waiting: Set<OpenPoll>;
+interface Named {
+  readonly name: string;
+  readonly isStanding: boolean;
+}
+
+interface FeedPolls<P> {
+  readonly waiting: Set<P>;
   /** Includes those that are being answered. */
   open: number;
   endedAtMs: number;
 }
 
 /** The polls that a replica has accepted as the leader of one term. They show which feeds are in use. */
-export class GroupPolls {
+export class GroupPolls<P extends Named> {
   readonly replica: DataReplica;
   readonly term: number;
   /** The waiting polls that are answered periodically. */
-  readonly timed: Set<OpenPoll> = new Set();
-  readonly #byFeed = new Map<string, FeedPolls>();
+  readonly timed: Set<P> = new Set();
+  readonly #byFeed = new Map<string, FeedPolls<P>>();
   readonly #startedAtMs: number;
 
   constructor(replica: DataReplica, nowMs: number) {
@@ -28,34 +32,34 @@ export class GroupPolls {
     return this.#byFeed.size === 0;
   }
 
-  opened({ name }: OpenPoll): void {
-    const polls = this.#byFeed.get(name) ?? { waiting: new Set(), open: 0, endedAtMs: 0 };
+  opened({ name }: P): void {
+    const polls = this.#byFeed.get(name) ?? { waiting: new Set<P>(), open: 0, endedAtMs: 0 };
     polls.open++;
     this.#byFeed.set(name, polls);
   }
 
-  ended({ name }: OpenPoll, nowMs: number): void {
-    const polls = this.#byFeed.get(name) as FeedPolls;
+  ended({ name }: P, nowMs: number): void {
+    const polls = this.#byFeed.get(name) as FeedPolls<P>;
     polls.open--;
     polls.endedAtMs = nowMs;
   }
 
-  startWaiting(open: OpenPoll): void {
+  startWaiting(open: P): void {
     this.#byFeed.get(open.name)?.waiting.add(open);
     if (!open.isStanding) this.timed.add(open);
   }
 
   /** Returns whether the poll was waiting. */
-  stopWaiting(open: OpenPoll): boolean {
+  stopWaiting(open: P): boolean {
     this.timed.delete(open);
     return this.#byFeed.get(open.name)?.waiting.delete(open) === true;
   }
 
-  waitingFor(name: string): Iterable<OpenPoll> {
+  waitingFor(name: string): Iterable<P> {
     return this.#byFeed.get(name)?.waiting ?? [];
   }
 
-  allWaiting(): readonly OpenPoll[] {
+  allWaiting(): readonly P[] {
     return [...this.#byFeed.values()].flatMap(({ waiting }) => [...waiting]);
   }
 

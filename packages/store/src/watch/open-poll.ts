@@ -16,7 +16,7 @@ export function isHeartbeat({ isStanding, positions }: Poll): boolean {
 /** A poll that a store has accepted. It stays encoded while it waits, which takes a fifth of the memory. */
 export class OpenPoll {
   readonly connection: ClientConnection;
-  readonly group: GroupPolls;
+  readonly group: GroupPolls<OpenPoll>;
   readonly arrivedAt: number;
   readonly userId: number;
   readonly request: number;
@@ -28,7 +28,13 @@ export class OpenPoll {
   readonly bytes: number;
   readonly #body: Uint8Array;
 
-  constructor(connection: ClientConnection, group: GroupPolls, body: Uint8Array, poll: Poll, nowMs: number) {
+  constructor(
+    connection: ClientConnection,
+    group: GroupPolls<OpenPoll>,
+    body: Uint8Array,
+    poll: Poll,
+    nowMs: number,
+  ) {
     this.connection = connection;
     this.group = group;
     this.arrivedAt = nowMs;

@@ -62,7 +62,7 @@ interface StandingPolls {
  */
 export class PollService implements PollOwner {
   readonly #options: PollServiceOptions;
-  readonly #groups = new Map<Replica, GroupPolls>();
+  readonly #groups = new Map<Replica, GroupPolls<OpenPoll>>();
   readonly #standing = new Map<ClientConnection, StandingPolls>();
   readonly #bytesByUser = new Map<number, number>();
   readonly #release: PeriodicTask;
@@ -185,7 +185,7 @@ export class PollService implements PollOwner {
     this.#mustRecheck = false;
   }
 
-  #denied(group: GroupPolls): readonly OpenPoll[] {
+  #denied(group: GroupPolls<OpenPoll>): readonly OpenPoll[] {
     if (!this.#mustRecheck) return [];
     return group
       .allWaiting()
@@ -225,10 +225,10 @@ export class PollService implements PollOwner {
     else this.#bytesByUser.set(userId, userBytes);
   }
 
-  #groupOf(replica: DataReplica): GroupPolls {
+  #groupOf(replica: DataReplica): GroupPolls<OpenPoll> {
     let group = this.#groups.get(replica);
     if (group === undefined) {
-      group = new GroupPolls(replica, this.#options.now());
+      group = new GroupPolls<OpenPoll>(replica, this.#options.now());
       this.#groups.set(replica, group);
     }
     return group;

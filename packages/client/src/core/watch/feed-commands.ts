@@ -4,6 +4,7 @@ import {
   features,
   type Op,
   Status,
+  supports,
   type WatchFilter,
   watchLimits,
 } from '@flotilla/wire';
@@ -24,6 +25,11 @@ export function historyLost(shard: number): ClientFailure {
     ...cursorExpired(`shard ${shard} no longer has all changes after the cursor`),
     details: { shard },
   };
+}
+
+/** Whether the cluster has a watch policy. Its stores then accept standing polls, and evict feeds without polls. */
+export function hasWatchPolicy({ routes }: ClientCore): boolean {
+  return supports(routes.config?.format ?? 1, 'watchPolicy');
 }
 
 /** A key whose shard holds every matching key, if there is one. */
@@ -70,7 +76,7 @@ export class FeedCommands extends Bulk<Item> {
   ) {
     super(core, shards.length, request.timeoutMs);
     this.#shards = shards;
-    this.#hasPolicy = core.feeds.hasPolicy;
+    this.#hasPolicy = hasWatchPolicy(core);
     this.#request = request;
     this.#body = encodeFilter(request.filter);
     this.#done = done;

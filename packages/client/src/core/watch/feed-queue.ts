@@ -3,7 +3,7 @@ import type { TimerId } from '@flotilla/ports';
 import { FEED_GRACE_MS, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { ClientFailure } from '../failure.ts';
-import { FeedCommands, type FeedRequest, shardKeyOf } from './feed-commands.ts';
+import { FeedCommands, type FeedRequest, hasWatchPolicy, shardKeyOf } from './feed-commands.ts';
 
 /** The feed commands that a client has in flight, unless one filter needs more. */
 const WINDOW_COMMANDS = 1_024;
@@ -100,7 +100,7 @@ export class FeedQueue {
     const nowMs = this.#core.ports.clock.monoMs();
     call.fullSinceMs ??= nowMs;
     return (
-      this.#core.feeds.hasPolicy && nowMs < call.fullSinceMs + Math.min(FULL_WAIT_MS, call.request.timeoutMs)
+      hasWatchPolicy(this.#core) && nowMs < call.fullSinceMs + Math.min(FULL_WAIT_MS, call.request.timeoutMs)
     );
   }
 

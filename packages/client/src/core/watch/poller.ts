@@ -2,11 +2,20 @@ import { type ShardEvent, Status, type WatchFilter, type WatchPosition } from '@
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
-import { historyLost } from './feed-commands.ts';
+import { hasWatchPolicy, historyLost } from './feed-commands.ts';
+import type { Heartbeats } from './heartbeats.ts';
+import type { LeaderSearches } from './leader-search.ts';
 import { PollRequest, type PollResponse } from './poll-request.ts';
 
 /** Event bytes that the polls of a watch request together, divided equally among its shards. */
 const REQUEST_BYTES = 4_194_304;
+
+/** What all pollers of a client share. */
+export interface PollerServices {
+  readonly core: ClientCore;
+  readonly heartbeats: Heartbeats;
+  readonly searches: LeaderSearches;
+}
 
 export interface PollerOwner {
   /** Whether the owner has room for more events. */
@@ -48,6 +57,7 @@ interface OpenPoll {
  * search. Its position changes only with the response to that poll, which rules out gaps and duplicates.
  */
 export class Poller {
+  readonly #services: PollerServices;
   readonly #core: ClientCore;
   readonly #filter: WatchFilter;
   readonly #owner: PollerOwner;
@@ -61,12 +71,13 @@ export class Poller {
   #isStopped = false;
 
   constructor(
-    core: ClientCore,
+    services: PollerServices,
     filter: WatchFilter,
     positions: readonly WatchPosition[],
     owner: PollerOwner,
   ) {
-    this.#core = core;
+    this.#services = services;
+    this.#core = services.core;
     this.#filter = filter;
     this.#owner = owner;
     this.#sources = positions.map(({ shard, depth, revision }) => {
@@ -120,7 +131,7 @@ export class Poller {
   #pollIdle(): void {
     this.#owner.beforePolls();
     const isHold = !this.#owner.wantsEvents;
-    if (isHold && !this.#core.feeds.hasPolicy) return;
+    if (isHold && !hasWatchPolicy(this.#core)) return;
     for (const [request, open] of this.#polls)
       if (open.isHold && !isHold) this.#idle.push(...this.#recall(request));
     const byGroup = new Map<number, Source[]>();
@@ -138,7 +149,7 @@ export class Poller {
   }
 
   #poll(gid: number, sources: readonly Source[], isHold: boolean): void {
-    const { routes, ports, feeds } = this.#core;
+    const { routes, ports } = this.#core;
     const link = this.#core.leaderLink(gid);
     if (link === undefined) {
       this.#search(sources);
@@ -151,7 +162,7 @@ export class Poller {
       {
         gid,
         mayWait,
-        isStanding: mayWait && feeds.hasPolicy,
+        isStanding: mayWait && hasWatchPolicy(this.#core),
         bytesMax: isHold ? 0 : Math.ceil((REQUEST_BYTES * sources.length) / this.#sources.length),
         filter: this.#filter,
         positions: sources.map(({ shard, depth, revision }) => {
@@ -165,7 +176,7 @@ export class Poller {
       },
     );
     const leaveHeartbeat = request.isStanding
-      ? feeds.heartbeats.add(ports, link, gid, request, (atMs) => this.#confirm(open, atMs))
+      ? this.#services.heartbeats.add(ports, link, gid, request, (atMs) => this.#confirm(open, atMs))
       : undefined;
     const open: OpenPoll = { gid, sources, isHold, leaveHeartbeat };
     this.#polls.set(request, open);
@@ -234,7 +245,7 @@ export class Poller {
       source.failures = Math.min(FAILURES_MAX, source.failures + 1);
     }
     const delayMs = retryDelayMs(random, failures);
-    const search = this.#core.feeds.searches.start({ shard, depth }, delayMs, (reason) => {
+    const search = this.#services.searches.start({ shard, depth }, delayMs, (reason) => {
       this.#searches.delete(search);
       this.#idle.push(...sources);
       if (reason?.retry === 'never') this.#owner.onFailure(reason);

@@ -1,17 +1,12 @@
 import { binaryText } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
-import {
-  encodeFilter,
-  FEED_RENEWAL_MS,
-  Op,
-  supports,
-  type WatchFilter,
-  type WatchPosition,
-} from '@flotilla/wire';
+import { encodeFilter, FEED_RENEWAL_MS, Op, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
+import { hasWatchPolicy } from './feed-commands.ts';
 import { type FeedCall, FeedQueue } from './feed-queue.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { LeaderSearches } from './leader-search.ts';
+import type { PollerServices } from './poller.ts';
 import { type Consumer, Member, type PollerSet, SharedPoller } from './shared-poller.ts';
 
 /** At format 2, only renewals show that a feed is in use. */
@@ -21,28 +16,23 @@ const RENEW_RETRY_MS = 30_000;
 const RENEWAL_MS = FEED_RENEWAL_MS - 4 * RENEW_RETRY_MS;
 
 /** What the watches of one client share: the queue of feed commands, searches, heartbeats, and per filter the renewals and polls. */
-export class SharedFeeds {
+class SharedFeeds implements PollerServices {
   readonly queue: FeedQueue;
   readonly searches: LeaderSearches;
   readonly heartbeats: Heartbeats = new Heartbeats();
-  readonly #core: ClientCore;
+  readonly core: ClientCore;
   readonly #byName = new Map<string, SharedFeed>();
 
   constructor(core: ClientCore) {
-    this.#core = core;
+    this.core = core;
     this.queue = new FeedQueue(core);
     this.searches = new LeaderSearches(core);
-  }
-
-  /** Whether the cluster has a watch policy. Its stores then accept standing polls, and evict feeds without polls. */
-  get hasPolicy(): boolean {
-    return supports(this.#core.routes.config?.format ?? 1, 'watchPolicy');
   }
 
   /** Delivers the events after `positions` to a consumer, and keeps their feeds renewed, until `leave` is called. */
   join(filter: WatchFilter, positions: readonly WatchPosition[], consumer: Consumer): Membership {
     const name = binaryText(encodeFilter(filter));
-    const feed = this.#byName.get(name) ?? new SharedFeed(this.#core, filter);
+    const feed = this.#byName.get(name) ?? new SharedFeed(this, filter);
     this.#byName.set(name, feed);
     const member = new Member(consumer);
     new SharedPoller(feed, positions, [member]);
@@ -57,6 +47,14 @@ export class SharedFeeds {
   }
 }
 
+const byClient = new WeakMap<ClientCore, SharedFeeds>();
+
+export function sharedFeedsOf(core: ClientCore): Pick<SharedFeeds, 'join' | 'queue'> {
+  const feeds = byClient.get(core) ?? new SharedFeeds(core);
+  byClient.set(core, feeds);
+  return feeds;
+}
+
 export interface Membership {
   readonly member: Member;
   readonly leave: () => void;
@@ -64,28 +62,28 @@ export interface Membership {
 
 /** The watches of one client on one filter. */
 class SharedFeed implements PollerSet {
-  readonly core: ClientCore;
+  readonly services: SharedFeeds;
   readonly filter: WatchFilter;
   readonly pollers = new Set<SharedPoller>();
   #renewTimer: TimerId | undefined;
   #renewal: FeedCall | undefined;
   #isMergeDue = false;
 
-  constructor(core: ClientCore, filter: WatchFilter) {
-    this.core = core;
+  constructor(services: SharedFeeds, filter: WatchFilter) {
+    this.services = services;
     this.filter = filter;
     this.#scheduleRenewal(false);
   }
 
   stop(): void {
-    if (this.#renewTimer !== undefined) this.core.ports.timers.clear(this.#renewTimer);
+    if (this.#renewTimer !== undefined) this.services.core.ports.timers.clear(this.#renewTimer);
     this.#renewal?.cancel();
   }
 
   considerMerge(): void {
     if (this.#isMergeDue || this.pollers.size < 2) return;
     this.#isMergeDue = true;
-    this.core.ports.timers.soon(() => {
+    this.services.core.ports.timers.soon(() => {
       this.#isMergeDue = false;
       this.#merge();
     });
@@ -111,12 +109,13 @@ class SharedFeed implements PollerSet {
    * watch: if a feed is lost, the next poll reports it.
    */
   #scheduleRenewal(isRetry: boolean): void {
-    const { ports, feeds, settings } = this.core;
-    const intervalMs = feeds.hasPolicy ? RENEWAL_MS : FORMAT_2_RENEWAL_MS;
+    const { core, queue } = this.services;
+    const { ports, settings } = core;
+    const intervalMs = hasWatchPolicy(core) ? RENEWAL_MS : FORMAT_2_RENEWAL_MS;
     const withinMs = isRetry ? RENEW_RETRY_MS : intervalMs;
     this.#renewTimer = ports.timers.set(withinMs - ports.random.below(withinMs / 2), () => {
       const request = { op: Op.renewFeed, filter: this.filter, timeoutMs: settings.timeoutMs } as const;
-      this.#renewal = feeds.queue.add(request, (outcome) => this.#scheduleRenewal('code' in outcome));
+      this.#renewal = queue.add(request, (outcome) => this.#scheduleRenewal('code' in outcome));
     });
   }
 }

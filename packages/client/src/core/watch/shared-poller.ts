@@ -1,7 +1,6 @@
 import type { ShardEvent, WatchFilter, WatchPosition } from '@flotilla/wire';
-import type { ClientCore } from '../client-core.ts';
 import type { ClientFailure } from '../failure.ts';
-import { Poller, type PollerOwner } from './poller.ts';
+import { Poller, type PollerOwner, type PollerServices } from './poller.ts';
 
 export type Consumer = Omit<PollerOwner, 'beforePolls'>;
 
@@ -29,7 +28,7 @@ export class Member {
 
 /** The pollers that one client has for a filter. */
 export interface PollerSet {
-  readonly core: ClientCore;
+  readonly services: PollerServices;
   readonly filter: WatchFilter;
   readonly pollers: Set<SharedPoller>;
   /** A poller has had a response, so it may have caught up with another. */
@@ -48,7 +47,7 @@ export class SharedPoller implements PollerOwner {
   constructor(set: PollerSet, positions: readonly WatchPosition[], members: readonly Member[]) {
     this.#set = set;
     this.#members = new Set(members);
-    this.poller = new Poller(set.core, set.filter, positions, this);
+    this.poller = new Poller(set.services, set.filter, positions, this);
     for (const member of members) member.shared = this;
     set.pollers.add(this);
     this.poller.wake();

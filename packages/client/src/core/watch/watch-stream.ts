@@ -5,7 +5,7 @@ import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { type CursorFault, CursorLog, type CursorScope, decodeCursor } from './cursor.ts';
 import { cursorExpired, type FeedRequest, historyLost, shardKeyOf } from './feed-commands.ts';
 import type { FeedCall } from './feed-queue.ts';
-import type { Membership } from './shared-feeds.ts';
+import { type Membership, sharedFeedsOf } from './shared-feeds.ts';
 import type { Consumer } from './shared-poller.ts';
 
 const BUFFER_BYTES = 1_048_576;
@@ -178,14 +178,14 @@ export class WatchStream implements Consumer {
 
   #begin(positions: readonly WatchPosition[]): void {
     const cursors = new CursorLog(this.#scope, positions);
-    this.#started = { cursors, ...this.#core.feeds.join(this.#options.filter, positions, this) };
+    this.#started = { cursors, ...sharedFeedsOf(this.#core).join(this.#options.filter, positions, this) };
     this.startCursor = cursors.current()();
     this.#onChange();
   }
 
   #send(op: FeedRequest['op'], done: (results: readonly WatchPosition[]) => void): void {
     const { filter, timeoutMs = this.#core.settings.timeoutMs } = this.#options;
-    this.#opening = this.#core.feeds.queue.add({ op, filter, timeoutMs }, (outcome) => {
+    this.#opening = sharedFeedsOf(this.#core).queue.add({ op, filter, timeoutMs }, (outcome) => {
       if ('code' in outcome) this.onFailure(outcome);
       else done(outcome);
     });
