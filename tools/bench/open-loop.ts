@@ -25,10 +25,9 @@ export async function atRate<T>(
   const ended = new AbortController();
   const generate = async (): Promise<void> => {
     const begin = performance.now();
-    for (let number = 0; !ended.signal.aborted; number++) {
-      const dueAt = begin + (number * 1000) / rate;
-      while (performance.now() < dueAt) await pause(1);
-      start(number, dueAt);
+    for (let number = 0; !ended.signal.aborted; await pause(1)) {
+      const due = ((performance.now() - begin) * rate) / 1000;
+      for (; number < due; number++) start(number, begin + (number * 1000) / rate);
     }
     await Promise.all(pending);
   };

@@ -102,6 +102,7 @@ async function timeBusyJoin(cluster: LocalCluster, { data, timing, windowMs }: S
   };
   const warm = { seconds: 2 * timing.seconds, warmupSeconds: 3 * timing.warmupSeconds };
   const rate = (await closedLoop(CALLERS, warm, operate)).opsPerSecond / 2;
+  if (rate === 0) throw new Error('no operation completed in the closed loop: raise --seconds');
   const before = await atRate(rate, operate, () => pause(3_000 * timing.seconds));
   const during = await atRate(rate, operate, () => timeJoin(cluster, windowMs));
   return {
