@@ -251,6 +251,6 @@ export async function printTargets(
   );
   if (results.some(({ reference }) => reference.some(({ isEstimate }) => isEstimate)))
     printLine(
-      `~ Extrapolated from the progress of ${RELEASE} in about the first ${settings.windowMs / 1_000} s.\n`,
+      `~ Extrapolated from the progress of ${RELEASE} in at least ${settings.windowMs / 1_000} s and a tenth of the work.\n`,
     );
 }

@@ -3,6 +3,8 @@ import { pause } from '../../../test/process/harness/waits.ts';
 import { memoryMiB } from '../vitals.ts';
 
 const POLL_MS = 100;
+/** The first few steps of an operation say little about its pace. */
+const OBSERVED_SHARE_MIN = 0.1;
 
 export interface Duration {
   readonly seconds: number;
@@ -22,8 +24,8 @@ export function estimatedMs(first: ShareSample, last: ShareSample): number {
 }
 
 /**
- * Starts work, and polls its share until that is 1. After `windowMs`, it returns an estimate as soon as it has seen two
- * steps of progress.
+ * Starts work, and polls its share until that is 1. After `windowMs`, it returns an estimate as soon as it has seen
+ * enough progress.
  */
 export async function timeWork(
   windowMs: number,
@@ -39,7 +41,8 @@ export async function timeWork(
     if (share >= 1) return { seconds: atMs / 1_000, isEstimate: false };
     if (share > (last?.share ?? 0)) last = { atMs, share };
     first ??= last;
-    if (atMs > windowMs && first !== undefined && last !== undefined && last !== first)
+    if (first === undefined || last === undefined) continue;
+    if (atMs > windowMs && last.share - first.share >= OBSERVED_SHARE_MIN)
       return { seconds: estimatedMs(first, last) / 1_000, isEstimate: true };
   }
 }
