@@ -1,4 +1,3 @@
-export type { BackgroundStats } from './background/background-scheduler.ts';
 export { BackgroundScheduler } from './background/background-scheduler.ts';
 export * from './deprecated.ts';
 export { Host } from './host.ts';
