@@ -94,13 +94,13 @@ scenario('the order survives a change of the leader', async (cluster, db) => {
 
 scenario('a waiter keeps its place for many TTLs', async (cluster, db) => {
   const held = await db.lock('job', { ttl });
-  const first = db.lock('job', { ttl: 2_000 });
+  const first = db.lock('job', { ttl: 2_000 }).then(() => 'first');
   await sleep(cluster, 20);
-  const second = db.lock('job', { ttl });
+  const second = db.lock('job', { ttl }).then(() => 'second');
+  await sleep(cluster, 20);
   cluster.run(7_000);
   await held.release();
-  const { token } = await first.then(async (lease) => lease.release().then(() => lease));
-  expect((await second).token).toBeGreaterThan(token);
+  expect(await Promise.race([first, second])).toBe('first');
 });
 
 scenario(

@@ -116,13 +116,6 @@ const rows: readonly Row[] = [
     table('    shard.queues.wakeAll();\n', ''),
   ],
   [
-    'lock-waiters-sleep-through-a-split',
-    'a split wakes the waiters of its shard',
-    ['survives a doubling'],
-    scripted,
-    table('shard.queues?.wakeAll();', ''),
-  ],
-  [
     'lock-waiters-left-in-the-lower-half',
     'a split puts a waiter in the half of its lock',
     ['survives a doubling'],

@@ -42,9 +42,8 @@ export class LockTable {
     if (this.#woken.size > 0) this.#woken.clear();
   }
 
-  /** Loads the waiters of a serving shard. After a split, those of the parent must find their half. */
+  /** Loads the waiters of a serving shard. Their names, and so their waits, outlast a split. */
   load(shard: Shard): void {
-    shard.queues?.wakeAll();
     const stored: { id: Uint8Array; payload: Uint8Array }[] = [];
     this.#items.scan(
       shard,
