@@ -162,6 +162,9 @@ export const tuning = {
   bufferedBytesMax: 8_388_608,
   /** This many gets for one group are sent before the end of the turn. */
   earlyReads: 48,
+  /** With this many write batches in flight to a store, a small one waits for the previous batch of its group. */
+  busyWriteBatches: 32,
+  smallWrites: 32,
   /** Maximum reads per frame, and maximum expected size of their pages. */
   readsPerFrame: 1024,
   readFramePageBytes: 2_097_152,

@@ -69,6 +69,7 @@ export class Batch implements Pending {
   #count(step: 1 | -1): void {
     this.lane.batchesInFlight += step;
     if (this.isLargeRead) this.lane.largeReadsInFlight += step;
+    if (this.lane.isWrite) this.link.writeBatches += step;
   }
 
   onReply(reply: BatchReply): void {

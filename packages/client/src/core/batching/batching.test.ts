@@ -66,6 +66,27 @@ test('the minimum batch size grows with the number of batches in flight', () => 
   expect(sizes(harness).reduce((sum, size) => sum + size)).toBe(100);
 });
 
+test.each([
+  [30, [1, 1, 2, 1]],
+  [32, [1, 4]],
+])(
+  'with batches of %i groups in flight to a store, further writes of one form batches of %j',
+  (count, expected) => {
+    const groups = Array.from({ length: count }, (_, at) => at + 1);
+    const harness = new Harness({ groups, shards: count }, ({ leaders }) => {
+      for (const gid of groups) leaders.set(gid, 's1');
+    }).warm();
+    const { cluster, time } = harness;
+    for (let shard = 0; shard < count; shard++) harness.write(cluster.keyIn(shard));
+    for (let turn = 0; turn < 4; turn++) {
+      time.advance(0.01);
+      harness.write(cluster.keyIn(0));
+    }
+    time.advance(50);
+    expect(sizes(harness, cluster.shards[0]?.owner)).toEqual(expected);
+  },
+);
+
 test('in-flight batches per group are limited', () => {
   const harness = new Harness({ groups: [1], batchesInFlightMax: 3, batchCommandsMax: 5 }).warm();
   for (const store of harness.cluster.stores.values()) store.script = () => 'ignore';

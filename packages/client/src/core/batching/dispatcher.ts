@@ -36,6 +36,14 @@ function endFallback(operation: Operation): void {
   operation.detour = undefined;
 }
 
+/**
+ * A store pays for each batch, whatever its group. If it leads many groups, none of them has enough batches in flight
+ * for their size to grow, although the store is busy.
+ */
+function isWorthWaiting(lane: Lane, link: Link): boolean {
+  return lane.isWrite && link.writeBatches >= tuning.busyWriteBatches && lane.length < tuning.smallWrites;
+}
+
 export interface DispatcherOptions {
   readonly ports: ClientPorts;
   readonly settings: Settings;
@@ -383,6 +391,7 @@ export class Dispatcher implements DispatchContext {
     if (!lane.needsLeader && this.#failpoints.take('other-replica')) lane.replicaCursor++;
     const choice = chooseTarget(lane, this.links, this.settings.region, now);
     if ('link' in choice) {
+      if (inFlight > 0 && isWorthWaiting(lane, choice.link)) return false;
       const capacity = choice.link.isCrowded ? 0 : this.settings.inFlightMax - choice.link.inFlight;
       return capacity > 0 && this.#send(lane, choice.link, capacity, now);
     }

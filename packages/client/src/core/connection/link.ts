@@ -62,6 +62,8 @@ export class Link implements ChannelEvents, StandbyOwner {
   protocol = 0;
   /** Commands and reads in flight. */
   inFlight = 0;
+  /** Write batches in flight, of all groups. */
+  writeBatches = 0;
   /** Why the last attempt or connection ended. */
   lastEnd: ChannelEnd | undefined;
   lastAddress = '';
