@@ -3,7 +3,15 @@ import { parse } from 'csv-parse/sync';
 import { CommandFailure } from '../failure.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import { type FieldOptions, knownFields, type LoadRecord, quoted, recordOf } from './record.ts';
-import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, malformedInput, peek } from './source.ts';
+import {
+  type Chunks,
+  countLineBreaks,
+  ENCODING_ADVICE,
+  type Entries,
+  type Entry,
+  malformedInput,
+  peek,
+} from './source.ts';
 
 /** Reads CSV and TSV. The header row determines the delimiter. Cells are never converted. */
 
@@ -121,11 +129,7 @@ interface Row {
   readonly raw: string;
 }
 
-export async function* readCsv(
-  chunks: Chunks,
-  firstLine: number,
-  options: FieldOptions,
-): Entries {
+export async function* readCsv(chunks: Chunks, firstLine: number, options: FieldOptions): Entries {
   const found = await findHeader(chunks, firstLine, options);
   if (found === undefined) return;
   const { header, line: headerLine, rest } = found;

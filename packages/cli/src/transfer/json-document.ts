@@ -3,7 +3,14 @@ import { CommandFailure } from '../failure.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import type { FieldOptions } from './record.ts';
-import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, malformedInput } from './source.ts';
+import {
+  type Chunks,
+  countLineBreaks,
+  ENCODING_ADVICE,
+  type Entries,
+  type Entry,
+  malformedInput,
+} from './source.ts';
 
 /**
  * Reads a sequence of JSON values, each an array of records, an etcd response or a single record. The

@@ -16,7 +16,10 @@ export const NOT_UTF8 = 'not UTF-8';
 const NEWLINE = 10;
 const RETURN = 13;
 
-export async function* readLines(chunks: AsyncIterable<Uint8Array>, lineBytesMax?: number): AsyncGenerator<Line> {
+export async function* readLines(
+  chunks: AsyncIterable<Uint8Array>,
+  lineBytesMax?: number,
+): AsyncGenerator<Line> {
   for await (const lines of readLinesByChunk(chunks, lineBytesMax)) yield* lines;
 }
 
@@ -45,7 +48,11 @@ export async function* readLinesByChunk(
     const end = bytes.length > 0 && bytes[bytes.length - 1] === RETURN ? bytes.length - 1 : bytes.length;
     try {
       // The decoder strips a byte order mark.
-      return { number, text: decoder.decode(end === bytes.length ? bytes : bytes.subarray(0, end)), fault: '' };
+      return {
+        number,
+        text: decoder.decode(end === bytes.length ? bytes : bytes.subarray(0, end)),
+        fault: '',
+      };
     } catch {
       return { number, text: undefined, fault: NOT_UTF8 };
     }

@@ -1,4 +1,4 @@
-import { plural, binaryText } from '@flotilla/base';
+import { binaryText, plural } from '@flotilla/base';
 import type { WriteOptions } from '@flotilla/client';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../failure.ts';
 import type { LoadRecord } from './record.ts';
