@@ -60,7 +60,8 @@ export class SortedBatch implements SortedRecords {
 
   /** Returns the memory now. A batch lives so long that only a full garbage collection would free it. */
   free(): void {
-    this.records.buffer.transfer(0);
+    // `ArrayBuffer.transfer` is missing in Node.js 20, where the simulator also runs.
+    (this.records.buffer as { transfer?(length: number): unknown }).transfer?.(0);
   }
 
   /** `key` must begin with the prefix. */
