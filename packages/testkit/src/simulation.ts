@@ -30,7 +30,7 @@ import {
 } from './workload/admin-requests.ts';
 import { CommandReplay } from './workload/command-replay.ts';
 import type { Application } from './workload/coordination/application.ts';
-import type { CoordinationCounts } from './workload/coordination/counts.ts';
+import type { ReportedCounts } from './workload/coordination/counts.ts';
 import { CoordinationLoad } from './workload/coordination/load.ts';
 import { DOUBLINGS_MAX, Doubler } from './workload/doubler.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
@@ -74,7 +74,7 @@ export interface SimulationResult {
   /** Completed doublings of the shard count. */
   readonly doublings?: number;
   /** Absent if the workload is `plain`. */
-  readonly coordination?: Readonly<CoordinationCounts>;
+  readonly coordination?: Readonly<ReportedCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
   readonly repair?: Readonly<RepairCounts>;
   /** Additions and removals of read replicas that leaders proposed. */

@@ -25,6 +25,12 @@ export interface CoordinationCounts {
   clientPauses: number;
 }
 
+type AddedCount = 'lockHandovers' | 'expiredWatches';
+
+/** The counts in a result. One that was written for 0.2.0 lacks those added since. */
+export type ReportedCounts = Omit<CoordinationCounts, AddedCount> &
+  Partial<Pick<CoordinationCounts, AddedCount>>;
+
 export function emptyCounts(): CoordinationCounts {
   return {
     calls: 0,
