@@ -35,8 +35,8 @@ export class ClientCore implements LinkOwner {
   readonly shardSets: ShardSets = new ShardSets(this.routes);
   readonly links: Links;
   readonly hotKeys: HotKeys;
-  /** Distinguishes the priorities of transactions that start in the same millisecond. */
-  transactionNumber: number | undefined;
+  /** The priority of the newest transaction. */
+  lastPriority: number | undefined;
   /** The running watches, which end with the client. */
   readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
   readonly #dispatcher: Dispatcher;

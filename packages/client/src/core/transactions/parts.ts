@@ -28,10 +28,18 @@ export interface TransactionRequest {
   readonly turns?: Turns;
 }
 
+const PRIORITIES_PER_MS = 1024;
+/** Priorities that are further ahead of the wall clock show that it was set back, and follow it. */
+const AHEAD_MS_MAX = 1_000;
+
+/** Stores identify a client's transactions by their priorities, so a burst continues into those of later milliseconds. */
 export function newPriority(core: ClientCore): number {
   const { clock, random } = core.ports;
-  core.transactionNumber = ((core.transactionNumber ?? random.below(1024)) + 1) % 1024;
-  return Math.max(0, Math.floor(clock.wallMs())) * 1024 + core.transactionNumber;
+  const first = Math.max(0, Math.floor(clock.wallMs())) * PRIORITIES_PER_MS;
+  const next = (core.lastPriority ?? random.below(PRIORITIES_PER_MS)) + 1;
+  const isCurrent = next >= first && next < first + AHEAD_MS_MAX * PRIORITIES_PER_MS;
+  core.lastPriority = isCurrent ? next : first + (next % PRIORITIES_PER_MS);
+  return core.lastPriority;
 }
 
 /**
