@@ -136,6 +136,45 @@ test.each([
   }),
 );
 
+test('the waiters of a client that stays silent leave the queue', () =>
+  withClients(async ({ cluster, db, a }) => {
+    await holdTurn(db(0), a);
+    void times(3, () => queued(db(0), a).catch(() => {}));
+    await cluster.advance(50);
+    cluster.partition(['c0'], cluster.stores);
+    await cluster.advance(6_500);
+    const [contended] = await db(1).admin.contendedKeys();
+    expect(contended?.longestWaitMs).toBeGreaterThan(5_000);
+  }));
+
+test('a slow body does not make all waiters of its client ask again', () =>
+  withClients(async ({ cluster, db, a }) => {
+    const holder = await holdTurn(db(0), a);
+    const order: number[] = [];
+    const waiters = times(20, async (at) => {
+      await cluster.advance(10 * at);
+      await db(0).transaction((tx) => addOne(tx, a));
+      order.push(at);
+    });
+    await cluster.advance(1_500);
+    expect(order).toEqual(Array.from({ length: 20 }, (_, at) => at));
+    holder.resume();
+    await Promise.all([waiters, holder.done]);
+    expect(await db(0).admin.contendedKeys()).toMatchObject([{ waits: 21 }]);
+  }));
+
+test('transactions that start in the same millisecond keep separate places in a queue', () =>
+  withClients(async ({ cluster, db, a }) => {
+    const holder = await holdTurn(db(0), a);
+    const first = queued(db(1), a);
+    for (let at = 1; at < 1_024; at++) db(1).begin();
+    const second = queued(db(1), a);
+    await cluster.advance(200);
+    holder.resume();
+    await Promise.all([holder.done, first, second]);
+    expect(await db(0).admin.contendedKeys()).toMatchObject([{ waits: 2 }]);
+  }));
+
 test('a turn ends at once if its transaction throws, is aborted or only reads', () =>
   withClients(async ({ cluster, db, a }) => {
     const holder = await holdTurn(db(0), a);

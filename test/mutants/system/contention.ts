@@ -67,7 +67,7 @@ export const contention: readonly Sabotage[] = sabotagesOf([
     'a silent client delays a queue by one turn, however many waiters it has',
     ['a client that is cut off'],
     turns,
-    service('suspects.has(connection)', 'false'),
+    service('suspects.set(slow, nowMs);', ''),
   ],
   [
     'turn-awaited-with-a-greater-key',

@@ -17,26 +17,42 @@ export class TurnQueue<T extends Contestant> {
   }
 
   add(waiter: T): void {
-    const olderAt = this.#waiters.findLastIndex(({ startedAtMs }) => startedAtMs <= waiter.startedAtMs);
-    this.#waiters.splice(olderAt + 1, 0, waiter);
+    let low = 0;
+    let high = this.#waiters.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#waiters[middle] as T).startedAtMs <= waiter.startedAtMs) low = middle + 1;
+      else high = middle;
+    }
+    this.#waiters.splice(low, 0, waiter);
   }
 
-  remove(leaving: ReadonlySet<T>): void {
-    let hasWaiter = false;
-    for (const each of leaving) hasWaiter = !this.holders.delete(each) || hasWaiter;
-    if (hasWaiter) this.#waiters = this.#waiters.filter((waiter) => !leaving.has(waiter));
+  remove(leaving: readonly T[]): void {
+    this.#removeWaiters(leaving.filter((each) => !this.holders.delete(each)));
   }
 
-  /** Returns the waiters that become holders now. */
-  advance(): T[] {
+  /** Returns the waiters that become holders now. Skipped ones keep their places. */
+  advance(isSkipped: (waiter: T) => boolean): T[] {
     let [holder] = this.holders;
-    let count = 0;
+    const granted: T[] = [];
     for (const waiter of this.#waiters) {
       if (holder !== undefined && (holder.isExclusive || waiter.isExclusive)) break;
+      if (isSkipped(waiter)) continue;
       this.holders.add(waiter);
       holder = waiter;
-      count++;
+      granted.push(waiter);
     }
-    return this.#waiters.splice(0, count);
+    this.#removeWaiters(granted);
+    return granted;
+  }
+
+  /** A single waiter that gets its turn or times out is near the front, so finding it does not visit the others. */
+  #removeWaiters(leaving: readonly T[]): void {
+    if (leaving.length === 1) {
+      this.#waiters.splice(this.#waiters.indexOf(leaving[0] as T), 1);
+    } else if (leaving.length > 1) {
+      const gone = new Set(leaving);
+      this.#waiters = this.#waiters.filter((waiter) => !gone.has(waiter));
+    }
   }
 }

@@ -21,6 +21,8 @@ import { type Contestant, TurnQueue } from './turn-queue.ts';
 
 /** The longest that one transaction can delay the others. */
 const TURN_MS = 1_000;
+/** How long the waiters of a client that may be frozen keep their places. */
+const SUSPECT_MS = 5_000;
 const TICKETS_MAX = 65_536;
 const TICKETS_PER_CONNECTION_MAX = 16_384;
 const OVERLOADED_RETRY_MS = 500;
@@ -41,6 +43,8 @@ export interface TurnStats {
 interface Line extends Pick<KeyTurnRequest, 'gid' | 'shard' | 'key'> {
   readonly name: string;
   readonly queue: TurnQueue<Ticket>;
+  /** The connections that let a turn expire and have sent no request for this key since, and when that happened. */
+  readonly suspects: Map<ClientConnection, number>;
 }
 
 /** One transaction in one queue. */
@@ -87,6 +91,8 @@ export class KeyTurnService {
     const turn = readKeyTurnRequest(new Reader(body));
     const { request, gid, shard, priority, mode } = turn;
     const name = `${gid} ${shard} ${binaryText(turn.key)}`;
+    const known = this.#lines.get(name);
+    if (known?.suspects.delete(connection) === true) this.#advance(known);
     const earlier = [...(this.#byPriority.get(priority) ?? [])].filter(
       (ticket) => ticket.connection === connection && ticket.line.name === name,
     );
@@ -108,6 +114,7 @@ export class KeyTurnService {
       shard,
       key: Uint8Array.from(turn.key),
       queue: new TurnQueue(),
+      suspects: new Map(),
     };
     const askedAtMs = this.#options.now();
     const startedAtMs = askedAtMs - turn.ageMs;
@@ -153,21 +160,35 @@ export class KeyTurnService {
 
   tick(): void {
     if (this.#tickets === 0) return;
-    const overdueAtMs = this.#options.now() - TURN_MS;
     for (const line of [...this.#lines.values()]) {
-      const { holders, waiters } = line.queue;
-      if (!this.#serves(line)) {
-        this.#remove([...holders, ...waiters], TurnAnswer.elsewhere);
-        continue;
-      }
-      const overdue = [...holders].filter(({ grantedAtMs = 0 }) => grantedAtMs <= overdueAtMs);
-      if (overdue.length === 0) continue;
-      this.#expired += overdue.length;
-      // The client may be frozen, and each of its waiters would use up a whole turn. If it is not, they ask again.
-      const suspects = new Set(overdue.map(({ connection }) => connection));
-      this.#remove([...overdue, ...waiters.filter(({ connection }) => suspects.has(connection))]);
+      if (this.#serves(line)) this.#expire(line);
+      else this.#remove([...line.queue.holders, ...line.queue.waiters], TurnAnswer.elsewhere);
     }
     this.#options.flush();
+  }
+
+  /**
+   * A client whose turn expires may be frozen, and each of its waiters would use up a whole turn. They are skipped
+   * until it responds. Only its youngest waiter is told to ask again: if all did, a slow client would get slower.
+   */
+  #expire({ queue, suspects }: Line): void {
+    const nowMs = this.#options.now();
+    for (const [suspect, sinceMs] of suspects) {
+      if (nowMs - sinceMs < SUSPECT_MS) continue;
+      suspects.delete(suspect);
+      this.#remove(queue.waiters.filter(({ connection }) => connection === suspect));
+    }
+    const overdue = [...queue.holders].filter(({ grantedAtMs = 0 }) => nowMs - grantedAtMs >= TURN_MS);
+    if (overdue.length === 0) return;
+    this.#expired += overdue.length;
+    const youngest: Ticket[] = [];
+    for (const slow of new Set(overdue.map(({ connection }) => connection))) {
+      const waiter = queue.waiters.findLast(({ connection }) => connection === slow);
+      if (waiter === undefined || suspects.has(slow)) continue;
+      suspects.set(slow, nowMs);
+      youngest.push(waiter);
+    }
+    this.#remove([...overdue, ...youngest]);
   }
 
   #serves({ gid, shard: field }: Pick<KeyTurnRequest, 'gid' | 'shard'>): boolean {
@@ -199,7 +220,7 @@ export class KeyTurnService {
   #remove(tickets: readonly Ticket[], why: TurnAnswer = TurnAnswer.dropped): void {
     const byLine = groupBy(tickets, ({ line }) => line);
     for (const [line, leaving] of byLine) {
-      line.queue.remove(new Set(leaving));
+      line.queue.remove(leaving);
       if (line.queue.isEmpty) this.#lines.delete(line.name);
     }
     for (const ticket of tickets) {
@@ -211,8 +232,8 @@ export class KeyTurnService {
     for (const line of byLine.keys()) this.#advance(line);
   }
 
-  #advance({ queue }: Line, newcomer?: Ticket): void {
-    const granted = queue.advance();
+  #advance({ queue, suspects }: Line, newcomer?: Ticket): void {
+    const granted = queue.advance(({ connection }) => suspects.has(connection));
     for (const ticket of granted) ticket.grantedAtMs = this.#options.now();
     for (const ticket of granted) {
       if (ticket === newcomer) answer(ticket.connection, ticket.request, TurnAnswer.granted);
