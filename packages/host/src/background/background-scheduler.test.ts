@@ -105,6 +105,19 @@ test('continues at once when a rate limit is lifted', () => {
   expect(steps.get('move')).toBeGreaterThan(3);
 });
 
+test('does not pause an idle store for work that ran on another thread', () => {
+  endless('move');
+  for (let merges = 0; merges < 5; merges++) {
+    run(100, 0);
+    scheduler.charge('merge', 0, 100);
+    expect(scheduler.waitOf('move')).toBeUndefined();
+  }
+  run(3_000, 1);
+  scheduler.charge('merge', 0, 100);
+  run(15, 1);
+  expect(steps.get('move')).toBeUndefined();
+});
+
 test('charges a step in advance for applying its entry', () => {
   for (let at = 0; at < 20; at++) scheduler.recordApply('move', 65_536, 3 * STEP_MS);
   endless('move', 65_536);

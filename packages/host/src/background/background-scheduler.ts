@@ -60,6 +60,7 @@ export class BackgroundScheduler {
   readonly #pressure = new ClientPressure();
   readonly #queues: Readonly<Record<WorkClass, Queue>>;
   #pausedUntilMs = 0;
+  #chargedAtMs = 0;
   /** The queue of the latest step, and its position before that step. */
   #latest: { readonly queue: Queue; readonly position: number } | undefined;
   #timer: TimerId | undefined;
@@ -172,9 +173,11 @@ export class BackgroundScheduler {
     const ms = measuredMs + bytes * (MS_PER_BYTE + queue.applied.ms / queue.applied.bytes);
     const idleShare = 1 - this.#pressure.at(nowMs);
     const pauseMs = (share: number): number => (ms * (1 - share)) / share;
-    // The work itself does not use up what remained of an earlier pause.
+    // The work itself does not use up what remained of an earlier pause. On another thread, it may have begun before it.
+    const workedMs = Math.min(measuredMs, nowMs - this.#chargedAtMs);
+    this.#chargedAtMs = nowMs;
     const extended = (untilMs: number, least: number, msMax: number): number =>
-      Math.min(Math.max(untilMs + measuredMs, nowMs) + pauseMs(Math.max(least, idleShare)), nowMs + msMax);
+      Math.min(Math.max(untilMs + workedMs, nowMs) + pauseMs(Math.max(least, idleShare)), nowMs + msMax);
     queue.pausedUntilMs = extended(queue.pausedUntilMs, shareMin, CLASS_PAUSE_MS_MAX);
     this.#pausedUntilMs = extended(this.#pausedUntilMs, TOTAL_SHARE_MIN, TOTAL_PAUSE_MS_MAX);
     queue.position += Math.min(Math.max(ms, STEP_MS_MIN), TOTAL_PAUSE_MS_MAX) / weight;
