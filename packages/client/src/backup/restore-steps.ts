@@ -22,6 +22,8 @@ export interface ShardState extends RestoreState {
 
 /** The most that the loads of all shards may have in flight. */
 const WINDOW_BYTES_MAX = 16_777_216;
+/** The window's part of `operationBytesMax`, which must also hold the chunks that each shard may always send. */
+const WINDOW_SHARE = 1 / 16;
 /** The queueing delay that loads may cause. No other client can use the cluster yet. */
 const QUEUE_MS = 50;
 
@@ -49,7 +51,7 @@ export class RestoreSteps {
   readonly #depth: number;
   readonly #timeoutMs: number | undefined;
   readonly #open = new Set<Step>();
-  readonly #window = new TransferWindow(WINDOW_BYTES_MAX);
+  readonly #window: TransferWindow;
   /** The first failure, which ends all other work. */
   #stop: { readonly error: unknown } | undefined;
 
@@ -59,6 +61,9 @@ export class RestoreSteps {
     this.#backupId = backupId;
     this.#depth = depth;
     this.#timeoutMs = timeoutMs;
+    this.#window = new TransferWindow(
+      Math.min(WINDOW_BYTES_MAX, WINDOW_SHARE * core.settings.operationBytesMax),
+    );
   }
 
   /** `bytes` is the approximate size of the request. */
