@@ -244,6 +244,16 @@ describe('the combined view', () => {
     ]);
   });
 
+  test.each(['copying', 'paused'])(
+    'assumes the mean size for a %s shard whose size is unknown',
+    async (state) => {
+      const unknown = [5, 6, 7].map((shard) => move(shard, { state, totalBytes: 0 }));
+      const script = new Script([[done(4), ...unknown], [4, 5, 6, 7].map((shard) => done(shard))]);
+      script.endedSince = 17;
+      expect((await linesOf(script))[0]).toBe('25 %  1 of 4 shards  time left unknown');
+    },
+  );
+
   test('is empty without moves', async () => {
     expect(await linesOf(new Script([[done(1)]]))).toEqual([]);
   });

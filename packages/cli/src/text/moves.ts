@@ -197,14 +197,14 @@ function obstacleOf(open: readonly MoveInput[]): string | undefined {
   return paused === undefined ? undefined : `moves are paused: see flotilla resume ${paused.moveId}`;
 }
 
-/** Adds up the moves that were not cancelled. Each counts as one more byte, so that empty shards also advance. */
+/** Adds up the moves that were not cancelled. A shard whose size is not reported yet counts as an average one. */
 export function combinedProgress(all: readonly MoveInput[]): WorkState {
   const moves = all.filter(({ state }) => state !== 'cancelled');
   const open = moves.filter((move) => !hasEnded(move));
-  const meanBytes = meanSize(moves);
+  const meanBytes = Math.max(1, meanSize(moves));
   const sum = (of: readonly MoveInput[], term: (move: MoveInput) => number): number =>
     of.reduce((total, move) => total + term(move), 0);
-  const weight = (move: MoveInput): number => sizeOf(move, meanBytes) + 1;
+  const weight = (move: MoveInput): number => move.totalBytes || meanBytes;
   const left = sum(open, (move) => weight(move) * (1 - Math.min(0.99, shareOf(move) ?? 0)));
   return {
     done: moves.length - open.length,
