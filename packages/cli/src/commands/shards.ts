@@ -32,7 +32,7 @@ export const shardsCommand: CommandSpec = {
       for (const line of message.split('\n')) await output.line(plan ? `plan: ${line}` : line);
     await output.flush();
     const waits = !plan && options.wait !== false && from === current;
-    const shardCount = waits ? await followDoubling(database, output, from) : current;
+    const shardCount = waits ? await followDoubling(database, output, from, changed) : current;
     if (output.json) await output.value({ configNumber, changed, message, shardCount });
     else if (waits)
       await output.line(`the cluster has ${shardCount} shards; the next backup must be a full one`);
