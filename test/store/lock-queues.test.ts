@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/base';
 import type { Db, Lease } from '@flotilla/client';
-import { entryCount } from '@flotilla/wire';
+import { entryCount, limits } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { credentialOf, DENIED, secure } from './fixture/auth.ts';
 import { ClusterFixture, TWO_GROUPS } from './fixture/cluster.ts';
@@ -66,6 +66,26 @@ for (const [waitMs, expected] of [
   );
 }
 
+scenario('with 100 waiters that lock again at once, a handover takes one entry', async (cluster, db) => {
+  await (await db.lock('job', { ttl })).release();
+  const order: number[] = [];
+  let entries = 0;
+  cluster.onApplied = (_, replica) => {
+    if (replica.isLeader && replica.group.gid > 0) entries++;
+  };
+  const callers = Array.from({ length: 101 }, async (_, at) => {
+    for (let round = 0; round < 2; round++) {
+      const lock = await db.lock('job', { ttl });
+      order.push(at);
+      await lock.release();
+    }
+  });
+  await Promise.all(callers);
+  expect(order).toEqual(order.map((_, at) => at % callers.length));
+  // The first entry queues them all.
+  expect(entries).toBe(1 + order.length);
+});
+
 scenario('the order survives a move, and its waiters are woken in the new group', async (cluster, db) => {
   const serve = await lineUp(cluster, db, 'job', 6);
   const { shard, gid } = await ownerOf(db, 'job');
@@ -108,7 +128,10 @@ scenario(
   async (cluster, db) => {
     const held = await db.lock('job', { ttl });
     const dying = await cluster.connect();
-    const dead = [1, 2, 3].map(() => dying.lock('job', { ttl: 2_000 }).catch((error) => error.code));
+    // Their removal takes two time entries.
+    const dead = Array.from({ length: limits.timeEntryItems + 100 }, () =>
+      dying.lock('job', { ttl: 2_000 }).catch((error) => error.code),
+    );
     await sleep(cluster, 20);
     const next = db.lock('job', { ttl });
     await dying.close();

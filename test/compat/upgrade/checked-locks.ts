@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { Prng } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
+import { lockLimits } from '@flotilla/wire';
 import { pause, until } from '../../process/harness/waits.ts';
 
 const CALLERS_PER_CLIENT = 2;
 const HOLD_MS_MAX = 20;
 /** Leaves the lock free often enough for a client without queues. */
 const THINK_MS_MAX = 200;
-/** Outlasts any outage of the test, so that no lock is lost. */
-const ttl = 60_000;
+/** The longest TTL with which a release hands the lock to a waiter. */
+const ttl = lockLimits.placeTtlMax;
+const ROUND_MS_MAX = 120_000;
 
 /** Clients of two versions take one lock in turn. It must never have two holders, and its tokens must increase. */
 export class CheckedLocks {
@@ -38,7 +40,7 @@ export class CheckedLocks {
       assert.deepEqual(this.#failures, []);
       return this.#turns.every((count, at) => count > (before[at] ?? 0)) || undefined;
     };
-    await until('more turns at the lock', probe, 2 * ttl);
+    await until('more turns at the lock', probe, ROUND_MS_MAX);
   }
 
   /** Stops the load, and returns the turns of each client. */
