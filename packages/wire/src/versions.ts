@@ -40,7 +40,7 @@ export const features = {
   expiryIgnoresLaterIntents: 3,
   /** A transaction that exceeds a limit only because of expired records is throttled instead of failed. */
   throttlingOnExpiredRecords: 3,
-  /** The commands `acquire` and `leaveQueue`, and the waiters that they store. */
+  /** The commands `acquire`, `leaveQueue` and `release`, and the waiters that they store. */
   lockQueues: 3,
   /** Increments and appends in transactions, the bounds of an increment, and initial TTLs. */
   updates: 3,
