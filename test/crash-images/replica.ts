@@ -112,12 +112,7 @@ export class Replica {
     const index = this.#stores.log.span(this.#name).last + this.#random.below(50);
     const start = { index, term: this.#term, confState };
     this.#record = { ...before, generation: before.generation + 1, start };
-    const out = new Writer();
-    for (let record = 1; record <= records; record++) {
-      writeRecord(out, this.#key(100 + record), drawBytes(this.#random).subarray(0, 40));
-    }
-    const range = { from: this.#key(101), to: this.#key(101 + records) };
-    this.#stores.ingest({ ...range, prefix: EMPTY_BYTES, records: out.take() });
+    this.#ingest(101, records, 40);
     this.#apply(index);
     await this.#stores.commitState('soon');
     this.#checkpointed = index;
@@ -148,9 +143,17 @@ export class Replica {
   }
 
   #importPage(): void {
-    for (let left = 1 + this.#random.below(8); left > 0; left--) {
-      this.#stores.put(this.#key(this.#cursor++), drawBytes(this.#random));
-    }
+    const records = 1 + this.#random.below(8);
+    this.#ingest(this.#cursor, records);
+    this.#cursor += records;
+  }
+
+  #ingest(first: number, records: number, valueBytesMax?: number): void {
+    const out = new Writer();
+    for (let record = first; record < first + records; record++)
+      writeRecord(out, this.#key(record), drawBytes(this.#random).subarray(0, valueBytesMax));
+    const range = { from: this.#key(first), to: this.#key(first + records) };
+    this.#stores.ingest({ ...range, prefix: EMPTY_BYTES, records: out.take() });
   }
 
   #apply(index: number): void {
