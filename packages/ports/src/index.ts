@@ -24,6 +24,7 @@ export type {
 } from './state-compactor.ts';
 export type {
   CommitUrgency,
+  ReleaseOptions,
   ScanOptions,
   SortedRecords,
   StateSnapshot,

@@ -69,6 +69,9 @@ export class Purge {
   }
 
   #release(shard: number, generation: number): void {
-    this.#store.release(this.#keys.copyHead(shard, generation), this.#keys.copyHead(shard, generation + 1));
+    const keys = this.#keys;
+    this.#store.release(keys.copyHead(shard, generation), keys.copyHead(shard, generation + 1), {
+      isFinal: true,
+    });
   }
 }

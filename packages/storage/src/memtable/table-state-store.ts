@@ -3,6 +3,7 @@ import {
   assertSorted,
   type CommitUrgency,
   putRecords,
+  type ReleaseOptions,
   type SortedRecords,
   type StateSnapshot,
   type StateStore,
@@ -36,6 +37,7 @@ export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'releas
 interface Release extends KeyRange {
   /** Transactions up to this one may have written into the range. */
   readonly after: number;
+  readonly isFinal: boolean;
 }
 
 /**
@@ -134,10 +136,10 @@ export class TableStateStore implements StateStore {
     return this.#file.snapshot();
   }
 
-  release(from: Uint8Array, to: Uint8Array): void {
+  release(from: Uint8Array, to: Uint8Array, options?: ReleaseOptions): void {
     // The open transaction may have written into the range as well.
     const after = this.#openBytes > 0 ? this.#transaction : this.#transaction - 1;
-    this.#releases.push({ from, to, after });
+    this.#releases.push({ from, to, after, isFinal: options?.isFinal === true });
     this.#releaseDurable();
   }
 
@@ -233,7 +235,7 @@ export class TableStateStore implements StateStore {
       if (next.after > this.#durableTransaction) return;
       this.#releases.shift();
       // The range cannot reenter the cache during removal, because the port forbids further reads of it.
-      this.#memtables.dropCache();
+      if (!next.isFinal) this.#memtables.dropCache();
       this.#file.release(next.from, next.to);
     }
   }

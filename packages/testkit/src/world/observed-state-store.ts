@@ -3,6 +3,7 @@ import {
   type CommitUrgency,
   ingest,
   putRecords,
+  type ReleaseOptions,
   type ScanOptions,
   type SortedRecords,
   type StateSnapshot,
@@ -133,10 +134,10 @@ export class ObservedStateStore implements StateStore {
     }, urgency);
   }
 
-  release(from: Uint8Array, to: Uint8Array): void {
+  release(from: Uint8Array, to: Uint8Array, options?: ReleaseOptions): void {
     this.#watch.stateReleases(from, to);
     this.#digests.drop(from, to);
-    this.#inner.release(from, to);
+    this.#inner.release(from, to, options);
   }
 
   snapshot(): StateSnapshot | undefined {
