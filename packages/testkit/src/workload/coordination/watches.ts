@@ -16,6 +16,9 @@ const KEYS = PREFIXES.flatMap((prefix) =>
   ['a', 'b', 'c', '{w}d', '{w}e', '{w}f'].map((name) => prefix + name),
 );
 
+/** Every filter with several watches matches it. */
+const SHARED_KEY = 'watch/1/{w}d';
+
 interface Filter {
   readonly kind: FilterKind;
   readonly key: string;
@@ -29,12 +32,13 @@ const FILTERS: readonly Filter[] = [
   { kind: FilterKind.prefix, key: 'watch/', watches: 3 },
   { kind: FilterKind.prefix, key: 'watch/', previous: true },
   { kind: FilterKind.prefix, key: 'watch/0/' },
-  { kind: FilterKind.key, key: 'watch/1/{w}d', previous: true, watches: 2 },
+  { kind: FilterKind.key, key: SHARED_KEY, previous: true, watches: 2 },
   { kind: FilterKind.prefix, key: 'bank/1/', previous: true },
   { kind: FilterKind.prefix, key: EXPIRING_PREFIX },
 ];
 /** Two events fill such a buffer, which makes its watch leave a shared poller. */
 const SMALL_BUFFER_BYTES = 200;
+const BURST_WRITES = 10;
 
 /** What the subscriptions of a run share. */
 interface Watched {
@@ -49,6 +53,7 @@ class Subscription {
   readonly #filter: Filter;
   readonly #watched: Watched;
   #consumer: Caller | undefined;
+  #watch: TaskWatch | undefined;
   #saved: { readonly order: WatchOrder; cursor: () => string } | undefined;
 
   constructor(filter: Filter, watched: Watched) {
@@ -72,6 +77,13 @@ class Subscription {
     runTask(this.#consume(caller), (step) => caller.client.timers.soon(step));
   }
 
+  /** Ends the current watch, if its process is alive. The next one resumes its cursor. */
+  interrupt(): void {
+    const { consumer } = this;
+    const watch = this.#watch;
+    consumer?.client.timers.soon(() => watch?.end());
+  }
+
   *#consume(caller: Caller): Task {
     const { random, context } = caller;
     const { kind, key: watchedKey, previous: withPrevious = false } = this.#filter;
@@ -84,6 +96,7 @@ class Subscription {
       cursor: this.#saved?.cursor(),
       bufferBytes: random.chance(0.3) ? SMALL_BUFFER_BYTES : undefined,
     });
+    this.#watch = watch;
     const startCursor = yield* watch.start();
     if (startCursor !== undefined) {
       if (this.#saved === undefined) order.ready();
@@ -127,6 +140,21 @@ class Subscription {
   }
 }
 
+/** Starts a subscription in the process that runs the others of its filter, so that they share polls. */
+function attendTogether(caller: Caller, alike: readonly Subscription[], subscription: Subscription): void {
+  subscription.attend(alike.find(({ consumer }) => consumer !== undefined)?.consumer ?? caller);
+}
+
+/** Pollers merge at different positions only if an event arrives within a round trip of the moment at which one catches up. */
+function* rejoinDuringWrites(caller: Caller, alike: readonly Subscription[]): Task {
+  for (let count = 0; count < BURST_WRITES; count++) {
+    for (const subscription of alike) attendTogether(caller, alike, subscription);
+    if (count % 2 === 1) caller.pick(alike).interrupt();
+    const key = caller.random.chance(0.5) ? SHARED_KEY : caller.pick(KEYS);
+    yield* caller.write(key, { kind: 'put', value: caller.uniqueId() });
+  }
+}
+
 /** Every kind of write to watched keys, and watches whose events are compared with the applied history. */
 export class Watches implements Activity {
   /** By filter. */
@@ -158,7 +186,8 @@ export class Watches implements Activity {
     if (this.#isUndecided && random.chance(0.5)) this.#limits = new WatchLimits();
     this.#isUndecided = false;
     const alike = caller.pick(this.#subscriptions);
-    caller.pick(alike).attend(alike.find(({ consumer }) => consumer !== undefined)?.consumer ?? caller);
+    attendTogether(caller, alike, caller.pick(alike));
+    if (alike.length > 1 && random.chance(0.2)) yield* rejoinDuringWrites(caller, alike);
     if (this.#limits !== undefined && random.chance(0.05)) yield* this.#limits.step(caller);
     const key = caller.pick(KEYS);
     const value = caller.uniqueId();
