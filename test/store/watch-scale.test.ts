@@ -1,6 +1,7 @@
 import { utf8Encode } from '@flotilla/base';
 import { CursorExpiredError, type Db, OverloadedError, type Watch, type WatchEvent } from '@flotilla/client';
 import { WatchStream } from '@flotilla/client/core';
+import { ShardState } from '@flotilla/kv';
 import { FEED_GRACE_MS, FilterKind } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { credentialOf, secure } from './fixture/auth.ts';
@@ -90,6 +91,43 @@ describe('at the limit of feeds', () => {
       expect((await next(bob.watch({ prefix: 'b/{t}', cursor }))).key).toBe('b/{t}1');
     }));
 });
+
+test('the live watch of one user does not keep the ended feed of another', () =>
+  withClient(async (db, cluster) => {
+    await db.admin.policy({ watchFeeds: 1 });
+    const root = await secure(cluster);
+    const alice = await cluster.connect(credentialOf('alice'));
+    const seen = keysOf(await started(root.watch({ prefix: 'a/{t}1' })));
+    await end(await started(alice.watch({ prefix: 'a/{t}1' })));
+    await sleep(cluster, FEED_GRACE_MS + 100);
+    await alice.watch({ prefix: 'a/{t}2' }).ready;
+    await alice.put('a/{t}1', '');
+    await sleep(cluster, 100);
+    expect(seen).toEqual(['a/{t}1']);
+  }));
+
+test('a watch that was current when its buffer filled does not take others back to its position', () =>
+  withClient(async (db, cluster) => {
+    const filter = { kind: FilterKind.prefix, key: utf8Encode('{p}') };
+    const slow = new WatchStream(cluster.core, { filter, bufferBytes: 1 }, () => {});
+    slow.start();
+    cluster.until(() => slow.startCursor !== undefined);
+    slow.take();
+    await db.put('{p}first', '');
+    await sleep(cluster, 100);
+    for (let count = 0; count < 8; count++) await db.put('{p}backlog', new Uint8Array(600_000));
+    // The slow consumer resumes at the moment at which the other watch receives an event.
+    const fast: WatchStream = new WatchStream(cluster.core, { filter }, () => {
+      if (fast.take() !== undefined) slow.take();
+    });
+    fast.start();
+    await sleep(cluster, 100);
+    const before = total(cluster, 'eventsSent');
+    await db.put('{p}last', '');
+    await sleep(cluster, 100);
+    // One response for each: the last event, and two of the backlog.
+    expect(total(cluster, 'eventsSent') - before).toBe(3);
+  }));
 
 test('watches of one filter share their polls, and a slow one delays no other', () =>
   withClient(async (db, cluster) => {
@@ -214,6 +252,40 @@ test('histories keep to a share of the disk, and shrink while it is short of spa
     for (const store of cluster.stores) store.freeBytes = 400 * 2 ** 20;
     expect(await budget()).toBe(16 * 2 ** 20);
   }));
+
+test('the history of a quiesced group shrinks when the disk becomes short of space', () =>
+  withClient(async (db, cluster) => {
+    await end(await started(db.watch({ prefix: '' })));
+    await sleep(cluster, 25_000);
+    const leader = cluster.leader(1);
+    expect(leader.node.host.replica(1)?.quiet.isQuiesced).toBe(true);
+    for (const store of cluster.stores) store.freeBytes = 400 * 2 ** 20;
+    await sleep(cluster, 1_500);
+    expect(cluster.dataGroup(leader, 1)?.polls.policy?.retentionBytes).toBe(16 * 2 ** 20);
+  }));
+
+test.each([{ watchRetentionMs: 7_200_000 }, { watchRetentionBytes: 2 ** 31 }])(
+  'a group without feeds has a longer retention before a shard brings it a history: %o',
+  (change) =>
+    withClient(async (db, cluster) => {
+      const retention = (gid: number) => {
+        const policy = cluster.dataGroup(cluster.leader(gid), gid)?.polls.policy;
+        return { watchRetentionMs: policy?.retentionMs, watchRetentionBytes: policy?.retentionBytes };
+      };
+      await db.admin.policy(change);
+      await sleep(cluster, 100);
+      expect(retention(1)).toMatchObject(change);
+      await db.admin.join({ 3: ['s1', 's2', 's3'] });
+      cluster.until(() =>
+        cluster.stores.some((store) =>
+          [...(cluster.dataGroup(store, 3)?.shards() ?? [])].some(
+            ({ state }) => state === ShardState.serving,
+          ),
+        ),
+      );
+      expect(retention(3)).toMatchObject(change);
+    }),
+);
 
 test('before the upgrade is finalized, watches work without previous values and without a policy', () => {
   const cluster = new ClusterFixture({ shardCount: 4 });

@@ -198,7 +198,7 @@ const rows: readonly Row[] = [
     'a feed with a poll is never evicted',
     ['watch'],
     watch,
-    eviction('group.isUnused(feed.filter.name, nowMs)', 'true'),
+    eviction('group.isUnused(feed.filter.name, feed.owner, nowMs)', 'true'),
   ],
   [
     'watch-keeps-unused-feeds',

@@ -21,7 +21,7 @@ const CROWDED_SHARE = 1 / 16;
 /** The feeds of which one must give way to a new one. */
 export interface FullFeeds {
   /** By the revision of their last renewal, in ascending order. */
-  readonly feeds: ReadonlyMap<number, Pick<Feed, 'filter' | 'renewedAt'>>;
+  readonly feeds: ReadonlyMap<number, Pick<Feed, 'filter' | 'owner' | 'renewedAt'>>;
   /** The log time at which the shard's feeds were loaded. Its polls arrive only after that. */
   readonly loadedAt: number;
 }

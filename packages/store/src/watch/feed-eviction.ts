@@ -33,7 +33,11 @@ export class FeedEviction {
     const graceFrom = this.#logTime() - FEED_GRACE_MS;
     const isUnused = (revision: number): boolean => {
       const feed = feeds.get(revision);
-      return feed !== undefined && feed.renewedAt <= graceFrom && group.isUnused(feed.filter.name, nowMs);
+      return (
+        feed !== undefined &&
+        feed.renewedAt <= graceFrom &&
+        group.isUnused(feed.filter.name, feed.owner, nowMs)
+      );
     };
     const search = this.#searches.get(feeds) ?? { candidates: [], chosen: 0, pausedUntilMs: 0 };
     this.#searches.set(feeds, search);

@@ -3,14 +3,21 @@ import type { DataReplica } from '../node/data-replicas.ts';
 
 interface Named {
   readonly name: string;
+  readonly userId: number;
   readonly isStanding: boolean;
+}
+
+/** The polls of one user for one filter. */
+interface Use {
+  readonly userId: number;
+  /** Includes those that are being answered. */
+  open: number;
+  endedAtMs: number;
 }
 
 interface FeedPolls<P> {
   readonly waiting: Set<P>;
-  /** Includes those that are being answered. */
-  open: number;
-  endedAtMs: number;
+  uses: readonly Use[];
 }
 
 /** The polls that a replica has accepted as the leader of one term. They show which feeds are in use. */
@@ -32,16 +39,18 @@ export class GroupPolls<P extends Named> {
     return this.#byFeed.size === 0;
   }
 
-  opened({ name }: P): void {
-    const polls = this.#byFeed.get(name) ?? { waiting: new Set<P>(), open: 0, endedAtMs: 0 };
-    polls.open++;
+  opened({ name, userId }: P): void {
+    const polls = this.#byFeed.get(name) ?? { waiting: new Set<P>(), uses: [] };
+    const use = polls.uses.find((each) => each.userId === userId);
+    if (use === undefined) polls.uses = polls.uses.concat({ userId, open: 1, endedAtMs: 0 });
+    else use.open++;
     this.#byFeed.set(name, polls);
   }
 
-  ended({ name }: P, nowMs: number): void {
-    const polls = this.#byFeed.get(name) as FeedPolls<P>;
-    polls.open--;
-    polls.endedAtMs = nowMs;
+  ended({ name, userId }: P, nowMs: number): void {
+    const use = this.#byFeed.get(name)?.uses.find((each) => each.userId === userId) as Use;
+    use.open--;
+    use.endedAtMs = nowMs;
   }
 
   startWaiting(open: P): void {
@@ -63,13 +72,17 @@ export class GroupPolls<P extends Named> {
     return [...this.#byFeed.values()].flatMap(({ waiting }) => [...waiting]);
   }
 
-  /** A watch needs some time for its next poll, after a response and after a change of the leader. */
-  isUnused(name: string, nowMs: number): boolean {
-    const polls = this.#byFeed.get(name);
-    return (polls?.open ?? 0) === 0 && nowMs >= (polls?.endedAtMs ?? this.#startedAtMs) + FEED_GRACE_MS;
+  /**
+   * Only the polls of its owner keep a feed, and those of any user one without an owner. A watch needs some time for its next
+   * poll, after a response and after a change of the leader.
+   */
+  isUnused(name: string, owner: number, nowMs: number): boolean {
+    const keeps = ({ userId, open, endedAtMs }: Use): boolean =>
+      (owner === 0 || userId === owner) && (open > 0 || nowMs < endedAtMs + FEED_GRACE_MS);
+    return nowMs >= this.#startedAtMs + FEED_GRACE_MS && this.#byFeed.get(name)?.uses.some(keeps) !== true;
   }
 
   forgetUnused(nowMs: number): void {
-    for (const name of this.#byFeed.keys()) if (this.isUnused(name, nowMs)) this.#byFeed.delete(name);
+    for (const name of this.#byFeed.keys()) if (this.isUnused(name, 0, nowMs)) this.#byFeed.delete(name);
   }
 }

@@ -14,12 +14,14 @@ const SHORT_DISK_BYTES = 33_554_432;
 /** The share of a group is rounded down to this, so that leaders with similar disks agree. One step holds the largest event. */
 const SHARE_STEP_BYTES = 4_194_304;
 
-/** Keeps the watch policy of each led group that has feeds in line with the config and with the disks. */
+/** Keeps the watch policy of each led group in line with the config and with the disks. */
 export class WatchPolicyDriver {
   readonly #context: StoreContext;
   readonly #watch: ReplicaWatch;
   readonly #task: PeriodicTask;
   readonly #inFlight = new WeakSet<Replica>();
+  /** The term in which each leader was last checked. */
+  readonly #terms = new WeakMap<Replica, number>();
   #configNumber = 0;
 
   constructor(context: StoreContext) {
@@ -30,14 +32,16 @@ export class WatchPolicyDriver {
 
   tick(): void {
     const { host, config } = this.#context;
-    const isNewConfig = config().number !== this.#configNumber;
-    if (!isNewConfig && !this.#task.takeIfDue()) return;
+    const isDue = this.#task.takeIfDue() || config().number !== this.#configNumber;
     this.#configNumber = config().number;
-    // A new config does not wake quiesced groups.
-    const replicas = [...ledGroups(isNewConfig ? host.replicas() : this.#watch())].filter(
-      ({ machine }) => machine.polls.hasFeeds,
+    if (this.#configNumber === 0) return;
+    // Neither a config nor a shortage of space wakes a quiesced group. A new leader may be about to receive a shard.
+    const replicas = [...ledGroups(isDue ? host.replicas() : this.#watch())].filter(
+      (replica) =>
+        replica.machine.polls.policy !== undefined &&
+        (isDue || this.#terms.get(replica) !== replica.raft.term),
     );
-    if (replicas.length === 0 || this.#configNumber === 0) return;
+    if (replicas.length === 0) return;
     const groups = [...host.replicas()].filter(isDataReplica).length;
     for (const replica of replicas) this.#update(replica, this.#policyFor(replica, groups));
   }
@@ -56,12 +60,22 @@ export class WatchPolicyDriver {
   }
 
   #update(replica: DataReplica, wanted: WatchPolicy): void {
-    const { policy } = replica.machine.polls;
+    const { policy, hasFeeds } = replica.machine.polls;
     if (policy === undefined || this.#inFlight.has(replica)) return;
-    if (Object.entries(wanted).every(([name, value]) => policy[name as keyof WatchPolicy] === value)) return;
+    this.#terms.set(replica, replica.raft.term);
+    if (hasFeeds ? isSame(policy, wanted) : keepsAsMuch(policy, wanted)) return;
     this.#inFlight.add(replica);
     propose(this.#context, replica, watchPolicyEntry(wanted), () => this.#inFlight.delete(replica), {
       stamp: false,
     });
   }
+}
+
+function isSame(policy: WatchPolicy, wanted: WatchPolicy): boolean {
+  return Object.entries(wanted).every(([name, value]) => policy[name as keyof WatchPolicy] === value);
+}
+
+/** A group without feeds needs an entry only if it would otherwise trim the history of a shard that moves in. */
+function keepsAsMuch(policy: WatchPolicy, wanted: WatchPolicy): boolean {
+  return policy.retentionMs >= wanted.retentionMs && policy.retentionBytes >= wanted.retentionBytes;
 }

@@ -131,6 +131,8 @@ export class Poller {
   #pollIdle(): void {
     this.#owner.beforePolls();
     const isHold = !this.#owner.wantsEvents;
+    // Events gather while these shards wait. A poller that counted as current would take others back to its positions.
+    if (isHold) for (const source of this.#idle) source.isCurrent = false;
     if (isHold && !hasWatchPolicy(this.#core)) return;
     for (const [request, open] of this.#polls)
       if (open.isHold && !isHold) this.#idle.push(...this.#recall(request));
