@@ -96,10 +96,9 @@ test('lock passes on the token and the exit code, and releases the lock', async 
 test('lock --try runs the command only if the lock is free', async () => {
   const holder = start('lock', 'busy', '--try', '--', 'sh', '-c', 'echo held; sleep 600');
   await holder.line(/^held/);
-  expect(await cluster.run(['lock', 'busy', '--try', '--', 'true'])).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('the lock busy is taken'),
-  });
+  const second = start('lock', 'busy', '--try', '--', 'true');
+  expect((await second.exit).code).toBe(1);
+  expect(second.err.join('\n')).toContain('the lock busy is taken');
   await holder.stop();
 });
 

@@ -3,6 +3,7 @@ export const limits = {
   keyBytes: 1024,
   valueBytes: 1_048_576,
   transactionKeys: 10_000,
+  /** What combined commands may write. A cluster accepts more only from format 3 on. */
   transactionWrites: 1000,
   /** An inline command or a length header. */
   lineBytes: 65_536,

@@ -262,9 +262,9 @@ test('a command beyond a limit changes nothing and does not affect its neighbour
     [['STRLEN', key], ':1048576'],
     [['TTL', key], ':-1'],
     [['GET', `${key}k`], like(/^-ERR a key must have/)],
-    [mset(1000), '+OK'],
-    [mset(1001), like(/^-ERR the transaction has 1001 writes/)],
-    ['GET many0', '$1000'],
+    [mset(10_000), '+OK'],
+    [mset(10_001), like(/^-ERR .*10,?000/)],
+    ['GET many0', '$10000'],
   ] as const;
   expect(await client.send(...cases.map(([command]) => command))).toEqual(cases.map(([, reply]) => reply));
   const replies = await client.send('MULTI', ...times(16, () => ['SET', 'queued', MIB]), 'EXEC');
@@ -369,7 +369,7 @@ test.each([
   ['in a later batch', ['SET lost 1', 'CLIENT ID']],
   [
     'in the rest of a divided batch',
-    ['SET lost 1', ['MSET', ...times(1000, (at) => [`u${at}`, 'x']).flat()]],
+    ['SET lost 1', ['MSET', ...times(10_000, (at) => [`u${at}`, 'x']).flat()]],
   ],
   ['after EXEC', ['MULTI', 'SET lost 1', 'EXEC']],
 ])('no write follows one with an unknown outcome %s', async (_, head) => {

@@ -211,8 +211,9 @@ scenario(
   { groups: [1, 2], pieceBytes: 32_768 },
   (lab) => {
     const shard = must(lab.shardsOf(1)[0], 'a shard of group 1');
-    // One megabyte, so the copy takes many pages.
+    // One megabyte, so the copy takes many pages and about half a second.
     fill(lab, shard, 256, 4_096);
+    lab.ask('policy', { ...SLOW_COPY, moveBytesPerSecond: 2_000_000 });
     const writers = lab.appenders(12, 0, lab.keys(6, [shard]));
     lab.run(100);
     const begin = lab.cluster.world.time.monoMs();
