@@ -1,6 +1,6 @@
 // Measures transactions, locks and watches against their targets. docs/reference/performance.md describes the method.
 //
-//   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup 4] [--rounds 3]
+//   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup 9] [--rounds 3]
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type Checkout, workingTree } from '../../test/compat/checkout.ts';
@@ -24,7 +24,7 @@ const options = readOptions(
   {
     rows: { fallback: ROWS.join(), help: 'the groups of rows to measure' },
     seconds: { fallback: '2', help: 'duration of each measurement, after a third as much warm-up' },
-    warmup: { fallback: '4', help: 'seconds of load after Flotilla has started' },
+    warmup: { fallback: '9', help: 'seconds of load after Flotilla has started' },
     rounds: { fallback: '3', help: 'runs of each system' },
     watches: { fallback: '10000', help: 'prefix watches beside the puts; a tenth as many keys are watched' },
   },
@@ -39,8 +39,8 @@ const roundCount = Math.ceil(positiveOption(options, 'rounds'));
 const suites = Object.entries(suitesOf(Math.ceil(positiveOption(options, 'watches'))))
   .filter(([name]) => rows.includes(name))
   .map(([, suite]) => suite);
-/** Few callers produce many small commits, so the per-commit code is JIT-compiled too. */
-const WARMUP_LOADS = [loadOf('put', 16), loadOf('txn', 16, 10_000)];
+/** Few callers make the per-commit code JIT-compiled, and many callers the per-command code. */
+const WARMUP_LOADS = [loadOf('put', 16), loadOf('txn', 16, 10_000), loadOf('put', 128)];
 /** As `flotilla dev` starts it. */
 const LAYOUT = { stores: 3, shards: 64 };
 

@@ -79,6 +79,7 @@ export class MoveChecker {
     group.stamp = Math.max(group.stamp, head.stamp);
     if (head.kind === EntryBody.clientBatch) this.#batch(group, entry, head, state);
     if (head.kind === EntryBody.time) this.#time(group, entry, head, state);
+    if (head.kind === EntryBody.clientBatch || head.kind === EntryBody.time) this.#trimmed(group, state);
     if (head.kind === EntryBody.move) this.#step(group, entry, head, state);
     if (head.kind === EntryBody.split) this.#split(group, entry, head, state);
     return true;
@@ -139,6 +140,15 @@ export class MoveChecker {
       const expected = took ? { ...before, revision: after.revision } : before;
       this.#expectOnly(group, shard, expected, after, () => `changed with the time entry ${group.index}`);
       group.shards.set(shard, after);
+    }
+  }
+
+  /** The histories of a group share a budget, so an entry may remove events from any serving shard that has watches. */
+  #trimmed(group: Group, state: AppliedState): void {
+    for (const [shard, before] of group.shards) {
+      if (before.state !== 'serving' || this.#sessions.predicts(shard)) continue;
+      const { revision } = state.facts(shard);
+      if (revision > before.revision) group.shards.set(shard, { ...before, revision });
     }
   }
 
