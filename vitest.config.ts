@@ -71,7 +71,7 @@ export default defineConfig({
     sequence: { sequencer: SlowFirst },
     // Import CommonJS packages exactly as Node does, so that tests match production.
     deps: { interopDefault: false },
-    setupFiles: ['tools/seed-properties.ts'],
+    setupFiles: ['tools/test-setup.ts'],
     projects: [
       ...projectsOf('quick', '*', ['**/*.integration.*']),
       project('quick:smoke', smoke, [], { ...parallel, ...processes }),
