@@ -17,7 +17,7 @@ import { SlowFirst } from './tools/slow-first.ts';
 const conditions = ['flotilla-source'];
 const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
-// Process tests often wait, and simulations use the time. `freePorts` has a range for each of these workers.
+// Process tests often wait, and tests without I/O use the time. `freePorts` has a range for each of these workers.
 const mixed = { maxWorkers: 4, sequence: { groupOrder: 1 } };
 const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
 // Native imports avoid the module runner's transform of each module and its overhead on each access.
@@ -51,16 +51,16 @@ function projectsOf(
   suite: string,
   stem: string,
   exclude: readonly string[],
-  simulations: TestProjectInlineConfiguration['test'] = {},
+  withoutIo: TestProjectInlineConfiguration['test'] = {},
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
   const io = { ...parallel, testTimeout: 180_000, hookTimeout: 180_000 };
-  const shared = { ...io, ...pure };
+  const shared = { ...io, ...pure, ...withoutIo };
   return [
     project(`${suite}:unit`, `${files}.test.ts`, [...others, '**/*.{io,sim}.test.ts'], shared),
     project(`${suite}:io`, `${files}.io.test.ts`, others, { ...io, ...native }),
-    project(`${suite}:sim`, `${files}.sim.test.ts`, others, { ...shared, ...simulations }),
+    project(`${suite}:sim`, `${files}.sim.test.ts`, others, shared),
   ];
 }
 

@@ -1,7 +1,7 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /**
- * Files that take a minute or more, slowest first. Without cached timings, vitest orders files by size, and
+ * Files that take about a minute or more, slowest first. Without cached timings, vitest orders files by size, and
  * one of these could run last while the other workers are idle.
  */
 const slow = [
@@ -16,6 +16,8 @@ const slow = [
   'process/moves',
   'src/shrink.integration.sim',
   'model/model.integration.io',
+  'mutants/system.integration.io',
+  'crash-images/crash-images.integration.io',
 ];
 
 function rank({ moduleId }: TestSpecification): number {

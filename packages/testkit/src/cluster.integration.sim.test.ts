@@ -1,34 +1,17 @@
-import { must } from '@flotilla/base';
 import { failpointDescriptions } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
-import { shapeOf } from './cluster-shape.ts';
-import { replayCommand, report } from './report.ts';
-import { drawSchedule } from './schedule.ts';
-import { SimCluster } from './sim-cluster.ts';
-import { simOptions } from './sim-options.ts';
-import { seedOptions } from './sim-seeds.ts';
-import { type SimulationResult, simulate } from './simulation.ts';
-import type { SimulationOptions } from './simulation-input.ts';
+import { FIRST, MOVING, run } from './simulation.fixture.ts';
 import { faultKinds } from './world/faults.ts';
 
-// Runs whole clusters under load and faults with all checkers. FLOTILLA_SEED=N shifts the seeds, so that
-// nightly runs cover new ones.
+// Runs whole clusters under load and faults with all checkers. This file takes longest in the integration suite, so
+// other simulations belong in other files.
 
-const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
 const SEEDS = 100;
 const PER_TEST = 5;
 const SECONDS = 30;
 const STRIKES_MIN = 8;
 /** Some failpoints need conditions so specific that a hundred short runs may miss them. */
 const FAILPOINTS_MISSING_MAX = 6;
-/** Half of the clusters move shards. They have twice as many stores, so their runs are shorter. */
-const MOVING: Omit<SimulationOptions, 'seed'> = { seconds: 12, movesMs: 600 };
-
-function run(options: SimulationOptions): SimulationResult {
-  const result = simulate(options);
-  if (result.failure !== undefined) throw new Error(report(options, result));
-  return result;
-}
 
 describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, () => {
   const sum = {
@@ -82,108 +65,4 @@ describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, ()
     const missing = Object.keys(failpointDescriptions).filter((point) => !triggered.has(point));
     expect(missing.length, `never taken: ${missing.join(', ')}`).toBeLessThanOrEqual(FAILPOINTS_MISSING_MAX);
   });
-});
-
-test('the same seed produces the same events', () => {
-  for (let seed = 1; seed <= 6; seed++) {
-    const options = { seed, seconds: 5, ...(seed % 2 === 0 ? { movesMs: 500 } : {}) };
-    const [first, second] = [simulate(options), simulate(options)];
-    expect(second.hash).toBe(first.hash);
-    expect(second.events).toBe(first.events);
-    expect(first.events).toBeGreaterThan(1_000);
-  }
-  expect(simulate({ seed: 6, seconds: 5 }).hash).not.toBe(simulate({ seed: 7, seconds: 5 }).hash);
-});
-
-describe('the checkers detect sabotage', () => {
-  const sabotages = [
-    ['a disk that acknowledges commits before they are durable', 'disk-lies', ['durable before sent']],
-    ['a disk that is wiped without a new incarnation', 'disk-blank', ['durability', 'replica identity']],
-    [
-      'a client that retries an indeterminate write as a new write',
-      'blind-retry',
-      ['exactly once', 'linearizability'],
-    ],
-    ['a client that treats stale reads as linearizable', 'stale-reads', ['linearizability']],
-  ] as const;
-
-  test.each(sabotages)('%s', (_title, sabotage, checkers) => {
-    for (let seed = 1; seed <= 40; seed++) {
-      const options = { seed, seconds: 10, thinkMs: 40, sabotage };
-      const result = simulate(options);
-      if (result.failure === undefined) continue;
-      expect(checkers).toContain(result.failure.checker);
-      const text = report(options, result);
-      expect(text).toContain(`replay: npm run sim -- --seed ${seed} --seconds 10`);
-      expect(result.story.length).toBeGreaterThan(10);
-      // The same seed fails again, in the same way.
-      expect(report(options, simulate(options))).toBe(text);
-      return;
-    }
-    expect.unreachable(`${sabotage} was not noticed in 40 seeds`);
-  });
-});
-
-test.each([50, 700, 4_000])(
-  'memtables with a checkpoint interval of %i ms tolerate faults',
-  (checkpointMs) => {
-    run({ seed: FIRST + checkpointMs, ...MOVING, checkpointMs });
-    const cuts = { seed: FIRST, seconds: 8, checkpointMs, faults: ['power-cut', 'black-out'] } as const;
-    const { powerCuts, hash } = run(cuts);
-    expect(powerCuts).toBeGreaterThan(0);
-    expect(run(cuts).hash).toBe(hash);
-  },
-);
-
-test('five stores with three groups tolerate faults', () => {
-  for (let seed = 1; seed <= 3; seed++) run({ seed, seconds: 15, stores: 5, groups: 3 });
-});
-
-test.each([2, 5])('data groups and a controller with %i voters tolerate faults and moves', (replicas) => {
-  const options = { seed: FIRST + replicas, ...MOVING, seconds: 8, replicas };
-  const cluster = new SimCluster(options.seed, { ...shapeOf(options), tuning: {} });
-  cluster.bootstrap();
-  const { controller, groups } = must(cluster.newestConfig(), 'a config');
-  for (const group of [controller, ...groups]) expect(group.replicas).toHaveLength(replicas);
-  run(options);
-});
-
-test('no disk loss is scheduled for groups of two voters', () => {
-  const options = { seed: 1, seconds: 60, stores: 5, faults: ['blank-disk'] } as const;
-  expect(drawSchedule(options).faults).not.toEqual([]);
-  expect(drawSchedule({ ...options, replicas: 2 }).faults).toEqual([]);
-});
-
-test('a single store keeps its guarantees without failover', () => {
-  for (let seed = 1; seed <= 2; seed++) {
-    run({ seed, seconds: 10, stores: 1, groups: 2, faults: ['crash', 'power-cut', 'disk', 'stall'] });
-  }
-});
-
-test('the replay command includes every option that affects the run', () => {
-  expect(replayCommand({ seed: 7, seconds: 10 })).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 0 --repair 0 --learners 0 --regions 0 --doublings 0',
-  );
-  const options = {
-    seed: 7,
-    seconds: 10,
-    movesMs: 900,
-    repairPercent: 30,
-    learnersPercent: 20,
-    regionsPercent: 40,
-    doublingsPercent: 50,
-    stores: 5,
-    replicas: 4,
-    groups: 3,
-    clients: 10,
-    workersPerClient: 2,
-    thinkMs: 40,
-    faults: ['crash', 'reset'],
-  } as const;
-  const command = replayCommand(options);
-  expect(command).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 900 --repair 30 --learners 20 --regions 40 --doublings 50 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
-  );
-  const parsed = simOptions(command.split(' ').slice(4));
-  expect(parsed === undefined ? undefined : seedOptions(0, parsed)).toEqual(options);
 });
