@@ -88,10 +88,10 @@ class Measurements {
     };
   }
 
-  ofLayout(system: System, measure: typeof putRate, count: number): Measure {
+  ofLayout(measure: typeof putRate, count: number): Measure {
     const { keys, timing } = this.#settings;
     return async () => ({
-      value: await this.#once(system, `${measure.name}, ${count}`, (checkout) =>
+      value: await this.#once('current', `${measure.name}, ${count}`, (checkout) =>
         measure(checkout, count, keys, timing),
       ),
     });
@@ -140,22 +140,6 @@ function rowsOf({ small, large }: Settings, found: Measurements): Row[] {
       { ...sides('peakMiB'), name: `${name}: memory`, unit: ' MiB', target: { most: 1.5 } },
     ];
   };
-  /** The release's ratio is shown for comparison. */
-  const layouts = (
-    row: Omit<Row, 'measured' | 'reference'>,
-    measure: typeof putRate,
-    more: number,
-    fewer: number,
-  ): Row[] => {
-    const sides = (system: System): Pick<Row, 'measured' | 'reference'> => ({
-      measured: found.ofLayout(system, measure, more),
-      reference: found.ofLayout(system, measure, fewer),
-    });
-    return [
-      { ...row, ...sides('current') },
-      { id: row.id, unit: row.unit, name: `The same in ${RELEASE}`, ...sides('release') },
-    ];
-  };
   return [
     speed('join', labels.join, 'join', small, 20),
     speed('join', labels.join, 'join', large),
@@ -190,28 +174,22 @@ function rowsOf({ small, large }: Settings, found: Measurements): Row[] {
       target: { least: 1 },
     },
     ...(['join', 'double', 'rebuild', 'restore'] as const).flatMap(growth),
-    ...layouts(
-      {
-        id: 'groups',
-        name: `Puts/s, ${CALLERS} callers, 64 groups to one`,
-        unit: '/s',
-        target: { least: 0.6 },
-      },
-      putRate,
-      64,
-      1,
-    ),
-    ...layouts(
-      {
-        id: 'stores',
-        name: `CPU per put and replica, ${PUTS_PER_STORE} puts/s per store, 9 stores to 3`,
-        unit: ' µs',
-        target: { most: 1.2 },
-      },
-      replicaCost,
-      9,
-      3,
-    ),
+    {
+      id: 'groups',
+      name: `Puts/s, ${CALLERS} callers, 64 groups to one`,
+      unit: '/s',
+      measured: found.ofLayout(putRate, 64),
+      reference: found.ofLayout(putRate, 1),
+      target: { least: 0.6 },
+    },
+    {
+      id: 'stores',
+      name: `CPU per put and replica, ${PUTS_PER_STORE} puts/s per store, 9 stores to 3`,
+      unit: ' µs',
+      measured: found.ofLayout(replicaCost, 9),
+      reference: found.ofLayout(replicaCost, 3),
+      target: { most: 1.2 },
+    },
   ];
 }
 
