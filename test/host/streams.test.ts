@@ -37,6 +37,17 @@ test('a chunk of an unknown stream is refused immediately, without a timeout', (
   expect(cluster.until(() => caughtUp(cluster, away))).toBeLessThan(1_000);
 });
 
+test('a stream restarts without a timeout if a full inbox drops all its chunks', () => {
+  const { cluster, away } = streaming({ snapshotSilenceMs: 60_000 });
+  const isFull = (): boolean => received(away) === 1 && !away.events.join().includes('snapshot-refused');
+  away.hooks = { failpoints: { take: (point) => point === 'inbox-full' && isFull() } };
+  // The first chunks would otherwise arrive in the same turn as the offer.
+  cluster.wires.refuse((frame) => frame.kind === FrameKind.snapshotChunk, 1);
+  away.start();
+  expect(cluster.until(() => caughtUp(cluster, away))).toBeLessThan(2_000);
+  expect(away.events.join()).toContain('the inbox was full');
+});
+
 test('an offer that the link rejects ends its stream immediately', () => {
   const { cluster, away } = streaming({ snapshotSilenceMs: 60_000 });
   const refused = cluster.wires.refuse((frame) => frame.kind === FrameKind.snapshotOffer, 1);

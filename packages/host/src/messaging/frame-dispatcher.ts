@@ -6,6 +6,13 @@ import type { SnapshotSender } from '../snapshot/sender.ts';
 import type { InboundMessages } from './inbound.ts';
 import { Inbox, type InboxFrame } from './inbox.ts';
 
+/** A snapshot cannot continue without one of these. If no further frame follows, only its timeout would reveal the loss. */
+const SNAPSHOT_PARTS: ReadonlySet<number> = new Set([
+  FrameKind.snapshotChunk,
+  FrameKind.snapshotSummary,
+  FrameKind.snapshotSummaryReply,
+]);
+
 /** Queues frames from other stores until the next turn, then dispatches them by kind. */
 export class FrameDispatcher {
   readonly inbox: Inbox;
@@ -15,6 +22,8 @@ export class FrameDispatcher {
   readonly #sender: SnapshotSender;
   readonly #failpoints: Failpoints;
   readonly #onFrame: ((storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void) | undefined;
+  /** The stores from which a part of a snapshot was dropped, and its kind. */
+  readonly #lostParts = new Map<StoreId, number>();
 
   constructor(options: {
     readonly bytesMax: number;
@@ -35,14 +44,16 @@ export class FrameDispatcher {
     this.#failpoints = options.failpoints ?? noFailpoints;
   }
 
-  /** Returns false if the inbox is full and the frame was dropped. */
+  /** Drops the frame if the inbox is full. Returns whether a turn is needed. */
   enqueue(frame: InboxFrame): boolean {
-    return !this.#failpoints.take('inbox-full') && this.inbox.push(frame);
+    if (!this.#failpoints.take('inbox-full') && this.inbox.push(frame)) return true;
+    if (SNAPSHOT_PARTS.has(frame.kind)) this.#lostParts.set(frame.storeId, frame.kind);
+    return this.#lostParts.size > 0;
   }
 
   /** Whether the last turn left frames in the inbox. */
   get hasMore(): boolean {
-    return this.inbox.length > 0;
+    return this.inbox.length > 0 || this.#lostParts.size > 0;
   }
 
   /** Dispatches the queued frames. A malformed frame is logged and skipped. */
@@ -57,6 +68,12 @@ export class FrameDispatcher {
       }
       if (this.#failpoints.take('inbox-of-one')) return;
     }
+    // After the queued frames, because they may include the offer of the stream.
+    for (const [storeId, kind] of this.#lostParts) {
+      if (kind === FrameKind.snapshotSummaryReply) this.#sender.dropped(storeId);
+      else this.#receiver.refuseAll(storeId, 'the inbox was full');
+    }
+    this.#lostParts.clear();
   }
 
   #handle({ storeId, lane, kind, body }: InboxFrame): void {
