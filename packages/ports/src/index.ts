@@ -24,7 +24,6 @@ export type {
 } from './state-compactor.ts';
 export type {
   CommitUrgency,
-  ReleaseOptions,
   ScanOptions,
   SortedRecords,
   StateSnapshot,

@@ -27,11 +27,6 @@ export interface ScanOptions {
   readonly isBulk?: boolean;
 }
 
-export interface ReleaseOptions {
-  /** No key of the range will be looked up or written again, so the store need not clear its cache. */
-  readonly isFinal?: boolean;
-}
-
 /** Records whose keys ascend within [from, to). */
 export interface SortedRecords {
   readonly from: Uint8Array;
@@ -93,5 +88,5 @@ export interface StateStore extends StateView {
    * Deletes an unused key range in the background. This is not transactional, so the owner of
    * the range must repeat the call after a restart. The store retains `from` and `to`.
    */
-  release(from: Uint8Array, to: Uint8Array, options?: ReleaseOptions): void;
+  release(from: Uint8Array, to: Uint8Array): void;
 }

@@ -1,5 +1,4 @@
 import { compareBytes } from '@flotilla/base';
-import type { ReleaseOptions } from '@flotilla/ports';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { MoveAnswer, MoveStep } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
@@ -15,9 +14,7 @@ import { PREFIX, Rig } from '../testing/rig.ts';
 class WatchedStore extends MemoryStore {
   readonly released: (readonly [Uint8Array, Uint8Array])[] = [];
 
-  override release(from: Uint8Array, to: Uint8Array, options?: ReleaseOptions): void {
-    // Otherwise every move would clear the record cache of its source.
-    expect(options).toEqual({ isFinal: true });
+  override release(from: Uint8Array, to: Uint8Array): void {
     this.released.push([from, to]);
     super.release(from, to);
   }

@@ -69,9 +69,6 @@ export class Purge {
   }
 
   #release(shard: number, generation: number): void {
-    const keys = this.#keys;
-    this.#store.release(keys.copyHead(shard, generation), keys.copyHead(shard, generation + 1), {
-      isFinal: true,
-    });
+    this.#store.release(this.#keys.copyHead(shard, generation), this.#keys.copyHead(shard, generation + 1));
   }
 }

@@ -123,19 +123,3 @@ test('a bulk scan leaves the cached blocks in place', () => {
   for (const number of rig.disk.list()) rig.disk.contentsOf(number).fill(0);
   expect(readHot()).toEqual(hot);
 });
-
-test.each([
-  { isFinal: true, name: 'a final release leaves the cached records in place' },
-  { isFinal: false, name: 'any other release leaves no cached record of its range' },
-])('$name', ({ isFinal }) => {
-  const rig = opened();
-  addPage(rig, [1, 2], 0);
-  rig.write([]);
-  expect([rig.get(keyOf(1, 0)), rig.get(keyOf(2, 0))]).toEqual([VALUE, VALUE]);
-  rig.store.release(bytes(keyOf(1, 0)), bytes(keyOf(2, 0)), { isFinal });
-  rig.time.advance(500);
-  expectPages(rig, [2], 1);
-  if (isFinal) for (const number of rig.disk.list()) rig.disk.contentsOf(number).fill(0);
-  else expect(rig.get(keyOf(1, 0))).toBeUndefined();
-  expect(rig.get(keyOf(2, 0))).toBe(VALUE);
-});

@@ -3,7 +3,6 @@ import {
   assertSorted,
   type CommitUrgency,
   putRecords,
-  type ReleaseOptions,
   type SortedRecords,
   type StateSnapshot,
   type StateStore,
@@ -37,7 +36,6 @@ export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'releas
 interface Release extends KeyRange {
   /** Transactions up to this one may have written into the range. */
   readonly after: number;
-  readonly isFinal: boolean;
 }
 
 /**
@@ -136,10 +134,10 @@ export class TableStateStore implements StateStore {
     return this.#file.snapshot();
   }
 
-  release(from: Uint8Array, to: Uint8Array, options?: ReleaseOptions): void {
+  release(from: Uint8Array, to: Uint8Array): void {
     // The open transaction may have written into the range as well.
     const after = this.#openBytes > 0 ? this.#transaction : this.#transaction - 1;
-    this.#releases.push({ from, to, after, isFinal: options?.isFinal === true });
+    this.#releases.push({ from, to, after });
     this.#releaseDurable();
   }
 
@@ -235,7 +233,7 @@ export class TableStateStore implements StateStore {
       if (next.after > this.#durableTransaction) return;
       this.#releases.shift();
       // The range cannot reenter the cache during removal, because the port forbids further reads of it.
-      if (!next.isFinal) this.#memtables.dropCache();
+      this.#memtables.dropCache();
       this.#file.release(next.from, next.to);
     }
   }

@@ -3,7 +3,6 @@ import {
   type CommitUrgency,
   ingest,
   putRecords,
-  type ReleaseOptions,
   type ScanOptions,
   type SortedRecords,
   type StateSnapshot,
@@ -134,10 +133,10 @@ export class ObservedStateStore implements StateStore {
     }, urgency);
   }
 
-  release(from: Uint8Array, to: Uint8Array, options?: ReleaseOptions): void {
+  release(from: Uint8Array, to: Uint8Array): void {
     this.#watch.stateReleases(from, to);
     this.#digests.drop(from, to);
-    this.#inner.release(from, to, options);
+    this.#inner.release(from, to);
   }
 
   snapshot(): StateSnapshot | undefined {

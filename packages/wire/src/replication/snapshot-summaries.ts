@@ -57,7 +57,7 @@ export function readSnapshotSummary(body: Uint8Array): SnapshotSummary {
 export interface SnapshotSummaryReply {
   readonly stream: number;
   readonly number: number;
-  /** For each segment, whether the receiver has it in its own state. */
+  /** For each segment, whether the receiver has staged it from its own state. */
   readonly reused: readonly boolean[];
 }
 
