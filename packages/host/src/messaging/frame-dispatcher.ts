@@ -22,7 +22,7 @@ export class FrameDispatcher {
   readonly #sender: SnapshotSender;
   readonly #failpoints: Failpoints;
   readonly #onFrame: ((storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void) | undefined;
-  /** The stores from which a part of a snapshot was dropped, and its kind. */
+  /** The kind of the last dropped part of a snapshot, by the store that sent it. */
   readonly #lostParts = new Map<StoreId, number>();
 
   constructor(options: {
@@ -69,6 +69,10 @@ export class FrameDispatcher {
       if (this.#failpoints.take('inbox-of-one')) return;
     }
     // After the queued frames, because they may include the offer of the stream.
+    if (this.#lostParts.size > 0) this.#endBrokenStreams();
+  }
+
+  #endBrokenStreams(): void {
     for (const [storeId, kind] of this.#lostParts) {
       if (kind === FrameKind.snapshotSummaryReply) this.#sender.dropped(storeId);
       else this.#receiver.refuseAll(storeId, 'the inbox was full');
