@@ -1,4 +1,6 @@
-// Measures backup and restore against their targets. docs/reference/performance.md describes the method.
+// Measures backup and restore against their targets. Each round loads a new cluster with random 1 KiB text values, backs it
+// up to a directory, dumps it, and restores the backup into another cluster. During the backup and the dump, a client
+// alternates gets and puts at a fixed rate. The incremental backup follows a change of 1% of the values.
 //
 //   npm run bench:backup -- [--size 1GB] [--small 100MB] [--rounds 3] [--rate 1000] [--seconds 10]
 import { formatBytes } from '../../packages/base/src/index.ts';

@@ -1,4 +1,6 @@
-// Measures transactions, locks and watches against their targets. docs/reference/performance.md describes the method.
+// Measures transactions, locks and watches against their targets.
+// Each round starts one cluster at a time, and ratios are taken within a round. A transfer reads and writes two accounts, and
+// retries after a conflict. etcd is driven through one connection of its Go client to the leader.
 //
 //   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup 9] [--rounds 3]
 import { execFileSync } from 'node:child_process';

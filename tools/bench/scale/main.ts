@@ -1,4 +1,6 @@
-// Measures scale-out against its targets. docs/reference/performance.md describes the method.
+// Measures scale-out against its targets.
+// Each operation runs on a new copy of a loaded cluster, and its records are counted afterwards. A slow operation of the
+// release is extrapolated from its progress; see `--window`.
 //
 //   npm run bench:scale -- [--only join,double] [--rounds 3] [--records 5000000] [--bytes 1GB] [--window 30] [--data DIR]
 //   npm run bench:scale -- --only cpu,control [--stores 3,6,9] [--simulated 25,50,100]
