@@ -37,15 +37,15 @@ test('a chunk of an unknown stream is refused immediately, without a timeout', (
   expect(cluster.until(() => caughtUp(cluster, away))).toBeLessThan(1_000);
 });
 
-test('a stream restarts without a timeout if a full inbox drops all its chunks', () => {
-  const { cluster, away } = streaming({ snapshotSilenceMs: 60_000 });
-  const isFull = (): boolean => received(away) === 1 && !away.events.join().includes('snapshot-refused');
+test('a stream needs no timeout while the inbox of its receiver is full', () => {
+  const { cluster, away, sender } = streaming({ snapshotSilenceMs: 60_000 });
+  // From the offer until the snapshot is installed.
+  const isFull = (): boolean =>
+    sender.events.some((event) => event.startsWith('snapshot-send')) &&
+    !away.events.some((event) => event.startsWith('snapshot-installed'));
   away.hooks = { failpoints: { take: (point) => point === 'inbox-full' && isFull() } };
-  // The first chunks would otherwise arrive in the same turn as the offer.
-  cluster.wires.refuse((frame) => frame.kind === FrameKind.snapshotChunk, 1);
   away.start();
   expect(cluster.until(() => caughtUp(cluster, away))).toBeLessThan(2_000);
-  expect(away.events.join()).toContain('the inbox was full');
 });
 
 test('an offer that the link rejects ends its stream immediately', () => {

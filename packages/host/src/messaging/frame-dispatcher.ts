@@ -6,11 +6,13 @@ import type { SnapshotSender } from '../snapshot/sender.ts';
 import type { InboundMessages } from './inbound.ts';
 import { Inbox, type InboxFrame } from './inbox.ts';
 
-/** A snapshot cannot continue without one of these. If no further frame follows, only its timeout would reveal the loss. */
-const SNAPSHOT_PARTS: ReadonlySet<number> = new Set([
+/** Nothing repeats these frames, so a stream that lost its last one would wait for its timeout. */
+const SNAPSHOT_FRAMES: ReadonlySet<number> = new Set([
+  FrameKind.snapshotOffer,
   FrameKind.snapshotChunk,
   FrameKind.snapshotSummary,
   FrameKind.snapshotSummaryReply,
+  FrameKind.snapshotAck,
 ]);
 
 /** Queues frames from other stores until the next turn, then dispatches them by kind. */
@@ -22,8 +24,6 @@ export class FrameDispatcher {
   readonly #sender: SnapshotSender;
   readonly #failpoints: Failpoints;
   readonly #onFrame: ((storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void) | undefined;
-  /** The kind of the last dropped part of a snapshot, by the store that sent it. */
-  readonly #lostParts = new Map<StoreId, number>();
 
   constructor(options: {
     readonly bytesMax: number;
@@ -44,40 +44,38 @@ export class FrameDispatcher {
     this.#failpoints = options.failpoints ?? noFailpoints;
   }
 
-  /** Drops the frame if the inbox is full. Returns whether a turn is needed. */
+  /**
+   * Returns false if the inbox is full and the frame was dropped. A snapshot frame is dispatched at once instead. If it
+   * overtakes a queued part of its stream, the stream is refused and restarts.
+   */
   enqueue(frame: InboxFrame): boolean {
     if (!this.#failpoints.take('inbox-full') && this.inbox.push(frame)) return true;
-    if (SNAPSHOT_PARTS.has(frame.kind)) this.#lostParts.set(frame.storeId, frame.kind);
-    return this.#lostParts.size > 0;
+    if (!SNAPSHOT_FRAMES.has(frame.kind)) return false;
+    this.#dispatchFrame(frame);
+    return true;
   }
 
   /** Whether the last turn left frames in the inbox. */
   get hasMore(): boolean {
-    return this.inbox.length > 0 || this.#lostParts.size > 0;
+    return this.inbox.length > 0;
   }
 
   /** Dispatches the queued frames. A malformed frame is logged and skipped. */
   dispatch(): void {
     for (let frame = this.inbox.shift(); frame !== undefined; frame = this.inbox.shift()) {
-      try {
-        this.#handle(frame);
-      } catch (cause) {
-        if (!(cause instanceof DecodeError)) throw cause;
-        const { storeId: from, kind } = frame;
-        this.#log.log('warn', 'frame-refused', { from, kind, why: cause.message });
-      }
+      this.#dispatchFrame(frame);
       if (this.#failpoints.take('inbox-of-one')) return;
     }
-    // After the queued frames, because they may include the offer of the stream.
-    if (this.#lostParts.size > 0) this.#endBrokenStreams();
   }
 
-  #endBrokenStreams(): void {
-    for (const [storeId, kind] of this.#lostParts) {
-      if (kind === FrameKind.snapshotSummaryReply) this.#sender.dropped(storeId);
-      else this.#receiver.refuseAll(storeId, 'the inbox was full');
+  #dispatchFrame(frame: InboxFrame): void {
+    try {
+      this.#handle(frame);
+    } catch (cause) {
+      if (!(cause instanceof DecodeError)) throw cause;
+      const { storeId: from, kind } = frame;
+      this.#log.log('warn', 'frame-refused', { from, kind, why: cause.message });
     }
-    this.#lostParts.clear();
   }
 
   #handle({ storeId, lane, kind, body }: InboxFrame): void {

@@ -8,7 +8,7 @@ export interface InboxFrame {
   readonly body: Uint8Array;
 }
 
-/** Frames received since the last turn. A full inbox drops frames; Raft and snapshot streams retry. */
+/** Frames received since the last turn. A full inbox drops frames, and Raft retries. */
 export class Inbox {
   readonly #queue: BoundedQueue<InboxFrame>;
   dropped = 0;

@@ -268,11 +268,6 @@ export class SnapshotReceiver {
     for (const [key, stream] of this.#streams) if (stream.storeId === storeId) this.#drop(key, stream);
   }
 
-  refuseAll(storeId: StoreId, why: string): void {
-    for (const [key, stream] of this.#streams)
-      if (stream.storeId === storeId) this.#refuse(key, stream, stream.nextChunk, why);
-  }
-
   forget(replica: Replica): void {
     for (const [key, stream] of this.#streams) if (stream.replica === replica) this.#drop(key, stream);
   }
