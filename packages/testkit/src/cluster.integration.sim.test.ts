@@ -6,11 +6,11 @@ import { faultKinds } from './world/faults.ts';
 // Runs whole clusters under load and faults with all checkers. This file takes longest in the integration suite, so
 // other simulations belong in other files.
 
-const SEEDS = process.env.FLOTILLA_SEED === undefined ? 60 : 100;
+const SEEDS = 100;
 const PER_TEST = 5;
 const SECONDS = 30;
 const STRIKES_MIN = 8;
-/** Some failpoints need conditions so specific that these short runs may miss them. */
+/** Some failpoints need conditions so specific that a hundred short runs may miss them. */
 const FAILPOINTS_MISSING_MAX = 6;
 
 describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, () => {
