@@ -37,7 +37,7 @@ export class Feed implements WatchFilter {
   floor = 0;
   renewedRevision = 0;
   renewedAt = 0;
-  /** No matching event is newer than this. After a restart or a move, it spares the readers of a quiet feed the history. */
+  /** No matching event is newer than this. After a restart or a move, readers of an idle feed need not scan the history. */
   eventsUntil: number = UNKNOWN;
   /** The revisions of all matching events after `#recentAfter`, in ascending order. Not replicated. */
   #recent: number[] | undefined = undefined;

@@ -34,7 +34,7 @@ export class FilterPool {
     return pooled;
   }
 
-  /** False if no filter matches the key. It spares most writes the search of their shard's feeds, which misses the CPU's caches. */
+  /** False if no filter matches the key. Most writes then skip the search of their shard's feeds, which causes CPU cache misses. */
   mayMatch(key: Uint8Array): boolean {
     return this.#bloom?.mayMatch(key) === true;
   }
