@@ -16,19 +16,13 @@ interface Wait {
   readonly turn: TurnRequest;
 }
 
-/** A wait counts as in flight only while it is answered, so that it cannot block writes or delay a shutdown. */
-function replied(connection: ClientConnection): void {
-  connection.inFlight++;
-  connection.replied();
-}
-
 function answer({ connection, turn }: Wait, mayContinue: boolean, token = 0): void {
   if (!connection.isOpen) return;
   const lengthAt = beginResults(connection.replies, turn.request);
   connection.replies.bool(mayContinue);
   connection.replies.u53(token);
   endResults(connection.replies, lengthAt);
-  replied(connection);
+  connection.repliedToWait();
 }
 
 /**
@@ -53,7 +47,7 @@ export class TurnService {
     const { access, replies } = connection;
     if (!access.rights.read.has(turn.key)) {
       writeBatchDenied(replies, turn.request, access.deny('turn', 'read'));
-      replied(connection);
+      connection.repliedToWait();
       return;
     }
     const wait = { connection, turn };

@@ -192,6 +192,12 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     else this.#owner.onReplies(this);
   }
 
+  /** Like `replied`, for a wait. It is not counted in flight, so that it delays neither other calls nor a shutdown. */
+  repliedToWait(): void {
+    this.inFlight++;
+    this.replied();
+  }
+
   /** Sends the buffered replies. */
   flush(): void {
     if (this.#state !== 'open' || this.#replies.length === FRAME_HEADER_BYTES) return;

@@ -212,7 +212,7 @@ export class KeyTurnService {
       connection.vouch();
       return true;
     }
-    replied(connection);
+    connection.repliedToWait();
     return false;
   }
 
@@ -249,13 +249,7 @@ export class KeyTurnService {
 
 function answer(connection: ClientConnection, request: number, what: TurnAnswer): void {
   writeTurnAnswer(connection.replies, request, what);
-  replied(connection);
-}
-
-/** A wait does not count as a request in flight, so that it delays neither the client's other calls nor a shutdown. */
-function replied(connection: ClientConnection): void {
-  connection.inFlight++;
-  connection.replied();
+  connection.repliedToWait();
 }
 
 function addTo<Key>(index: Map<Key, Set<Ticket>>, key: Key, ticket: Ticket): void {
