@@ -1,6 +1,5 @@
 import type { StoreId } from '@flotilla/base';
 import { noFailpoints, type PeerIdentity } from '@flotilla/ports';
-import { supports } from '@flotilla/wire';
 import { BackgroundScheduler } from './background/background-scheduler.ts';
 import { FreeSpace } from './disk/free-space.ts';
 import { DiskMonitor } from './disk/monitor.ts';
@@ -147,9 +146,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const sender = new SnapshotSender({
     ...streaming,
     reported: schedule,
-    isIncremental: (storeId) =>
-      tuning.incrementalSnapshots !== false &&
-      supports(peers.get(storeId)?.formats[1] ?? 1, 'incrementalSnapshots'),
+    formatOf: (storeId) => peers.get(storeId)?.formats[1] ?? 1,
   });
   const receiver: SnapshotReceiver = new SnapshotReceiver({
     ...streaming,

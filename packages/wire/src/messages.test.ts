@@ -302,7 +302,8 @@ describe('a snapshot stream', () => {
 
   test('round-trips its offer, chunks and acknowledgements', () => {
     const offer = { group, from: 1, to: 2, stream: top, term: 4, meta: utf8Encode('meta') };
-    expect(readSnapshotOffer(written((out) => writeSnapshotOffer(out, offer)))).toEqual(offer);
+    for (const each of [offer, { ...offer, hashesChunks: true as const }])
+      expect(readSnapshotOffer(written((out) => writeSnapshotOffer(out, each)))).toEqual(each);
     for (const last of [true, false]) {
       const chunk = { stream: 5, number: 0xffff_ffff, last, digest: 0xffff_fffe, items: utf8Encode('items') };
       expect(readSnapshotChunk(written((out) => writeSnapshotChunk(out, chunk)))).toEqual(chunk);

@@ -54,6 +54,8 @@ export const features = {
   pipelinedPages: 3,
   /** The policy of a new cluster sets no move rate, and leaves the number of concurrent moves to the stores. */
   unlimitedMoves: 3,
+  /** A store accepts snapshots whose digests hash whole chunks. */
+  chunkDigests: 3,
 } as const;
 export type Feature = keyof typeof features;
 

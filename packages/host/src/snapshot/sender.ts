@@ -25,6 +25,7 @@ import {
   readSnapshotAck,
   readSnapshotSummaryReply,
   SnapshotVerdict,
+  supports,
   writeSnapshotChunk,
   writeSnapshotMeta,
   writeSnapshotOffer,
@@ -64,6 +65,7 @@ interface Stream {
   /** The lane was full, so no further chunk is read until the next tick. */
   isBlocked: boolean;
   digest: number;
+  readonly hashesChunks: boolean;
   /** When the last acknowledgement arrived, for the timeout. */
   acknowledgedAt: number;
 }
@@ -85,7 +87,7 @@ export class SnapshotSender {
   readonly #log: LogSink;
   readonly #reported: (replica: Replica) => void;
   readonly #guard: (replica: Replica, work: () => void) => void;
-  readonly #isIncremental: (storeId: StoreId) => boolean;
+  readonly #formatOf: (storeId: StoreId) => number;
   readonly #now: () => number;
   readonly #failpoints: Failpoints;
   readonly #streams = new Map<number, Stream>();
@@ -103,8 +105,8 @@ export class SnapshotSender {
     readonly reported: (replica: Replica) => void;
     /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
-    /** Whether to send summaries to this store. */
-    readonly isIncremental: (storeId: StoreId) => boolean;
+    /** The highest format that a store supports. */
+    readonly formatOf: (storeId: StoreId) => number;
     readonly now: () => number;
     readonly failpoints?: Failpoints | undefined;
   }) {
@@ -115,7 +117,7 @@ export class SnapshotSender {
     this.#log = options.log;
     this.#reported = options.reported;
     this.#guard = options.guard;
-    this.#isIncremental = options.isIncremental;
+    this.#formatOf = options.formatOf;
     this.#now = options.now;
     this.#failpoints = options.failpoints ?? noFailpoints;
     this.#background = options.background;
@@ -140,6 +142,11 @@ export class SnapshotSender {
       return;
     }
     const prefix = generationPrefix(replica.group, replica.generation);
+    const format = this.#formatOf(storeId);
+    const isIncremental =
+      this.#tuning.incrementalSnapshots !== false &&
+      supports(format, 'incrementalSnapshots') &&
+      !isNewVoter(replica, message.to);
     const stream: Stream = {
       id: ++this.#lastId,
       replica,
@@ -154,9 +161,10 @@ export class SnapshotSender {
       window: new TransferWindow(WINDOW_BYTES_MAX),
       unacknowledged: [],
       readBytes: 0,
-      summarized: this.#isIncremental(storeId) ? new SummarizedChunks() : undefined,
+      summarized: isIncremental ? new SummarizedChunks() : undefined,
       isBlocked: false,
       digest: 0,
+      hashesChunks: supports(format, 'chunkDigests'),
       acknowledgedAt: this.#now(),
     };
     this.#streams.set(stream.id, stream);
@@ -306,6 +314,7 @@ export class SnapshotSender {
       stream: stream.id,
       term: stream.message.term,
       meta: metaOut.take(),
+      ...(stream.hashesChunks ? { hashesChunks: true } : {}),
     });
     return this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotOffer, out.take(), 'normal');
   }
@@ -382,8 +391,14 @@ export class SnapshotSender {
   #nextChunk(stream: Stream, from: Uint8Array): Chunk {
     const bytesMax = this.#failpoints.take('snapshot-chunk-of-one') ? 0 : limits.snapshotChunkBytes;
     const { items, next } = scanItems(stream.view, from, stream.end, bytesMax);
-    return { items, next, digest: addToDigest(this.#hasher, stream.digest, items) };
+    return { items, next, digest: addToDigest(this.#hasher, stream.digest, items, stream.hashesChunks) };
   }
+}
+
+/** Whether the member is being added and has acknowledged nothing, so that it has no state to reuse. */
+function isNewVoter({ raft, membership }: Replica, raftId: RaftId): boolean {
+  const progress = raft.status().progress.get(raftId);
+  return progress?.isLearner === true && progress.match === 0 && !membership.isReadReplica(raftId);
 }
 
 /** Reads the replica's metadata from the view; undefined if it is absent. */

@@ -28,7 +28,8 @@ export class Registrar {
   }
 
   tick(): void {
-    if (this.#isKnown()) return;
+    // Without a config, the controller cannot be found.
+    if (this.#config().number === 0 || this.#isKnown()) return;
     const format = clusterFormat(this.#config());
     // The registration promises that no older binary can open this data directory.
     if (this.#format.stored < format) return;

@@ -41,7 +41,9 @@ export class ConfigSubscriber {
   }
 
   tick(): void {
-    if (!this.#polls.takeIfDue() && !this.#failpoints.take('config-asked-again')) return;
+    // A store that has just joined missed the replies to its first polls, because it had no cluster ID yet.
+    const isDue = this.#holder.config.number === 0 || this.#polls.takeIfDue();
+    if (!isDue && !this.#failpoints.take('config-asked-again')) return;
     this.#polls.postpone();
     const peers = this.#peers();
     const peer = peers[this.#nextPeer++ % Math.max(1, peers.length)];

@@ -15,6 +15,8 @@ export interface SnapshotOffer {
   readonly term: number;
   /** `writeSnapshotMeta` bytes. */
   readonly meta: Uint8Array;
+  /** The digests of this stream hash whole chunks instead of items. Only for receivers that support `chunkDigests`. */
+  readonly hashesChunks?: true;
 }
 
 export function writeSnapshotOffer(out: Writer, offer: SnapshotOffer): void {
@@ -25,6 +27,7 @@ export function writeSnapshotOffer(out: Writer, offer: SnapshotOffer): void {
   out.u53(offer.stream);
   out.u53(offer.term);
   out.bytes32(offer.meta);
+  if (offer.hashesChunks === true) out.bool(true);
 }
 
 export function readSnapshotOffer(body: Uint8Array): SnapshotOffer {
@@ -36,6 +39,7 @@ export function readSnapshotOffer(body: Uint8Array): SnapshotOffer {
     stream: from.u53(),
     term: from.u53(),
     meta: from.bytes32(limits.snapshotChunkBytes),
+    ...(from.remaining > 0 && from.bool() ? { hashesChunks: true } : {}),
   };
 }
 
@@ -44,7 +48,7 @@ export interface SnapshotChunk {
   /** 0, 1, 2 … */
   readonly number: number;
   readonly last: boolean;
-  /** Sum mod 2^32 of the checksums of all items so far, this chunk included. */
+  /** Covers all items so far, this chunk included. */
   readonly digest: number;
   /** (key bytes16 · value bytes32)… */
   readonly items: Uint8Array;
