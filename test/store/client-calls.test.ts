@@ -103,6 +103,16 @@ test('bulk calls handle more keys than the client holds at once', async () => {
   });
 });
 
+test('a long putMany keeps its batches large', async () => {
+  using cluster = testCluster({ shards: 4, groups: 2, record: false });
+  const db = cluster.client();
+  await cluster.run(async () => {
+    await db.putMany(Array.from({ length: 30_000 }, (_, at) => [`k${at}`, ''] as const));
+    const { groups } = await db.admin.status();
+    expect(groups.slice(1).reduce((sum, { commitIndex = 0 }) => sum + commitIndex, 0)).toBeLessThan(50);
+  });
+});
+
 test('putMany takes pairs, a Map or an object, and the last value of a key wins', () =>
   withClient(async (db) => {
     await db.putMany([

@@ -40,6 +40,8 @@ export abstract class Bulk<Item extends WriteOperation | ReadOperation> {
     const { operationsMax, operationBytesMax } = this.#core.settings;
     const countMax = Math.min(WINDOW_OPERATIONS, Math.floor(operationsMax * SHARE));
     const bytesMax = Math.min(WINDOW_BYTES, operationBytesMax * SHARE);
+    // Refills half of the window at a time. Refilling after each reply makes the batches smaller and smaller.
+    if (2 * this.#open.size > countMax || 2 * this.#openBytes > bytesMax) return;
     const deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
     while (!this.#isDone && this.#next < this.#count) {
       if (this.#open.size > 0 && (this.#open.size >= countMax || this.#openBytes >= bytesMax)) return;
