@@ -4,6 +4,7 @@ import { verifyDataset } from '../compat/upgrade/dataset.ts';
 import { writeRecords } from './application-activities.ts';
 import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
+import { importFormats } from './import-formats.ts';
 
 /** What operators do, through the installed command. */
 
@@ -104,6 +105,7 @@ export async function backupAndDoubling(context: Context): Promise<void> {
 
 export const operatorActivities: Readonly<Record<string, Activity>> = {
   load,
+  'imports of other formats': importFormats,
   benchmark,
   'bulk writes and deletes': bulkChurn,
   compact,

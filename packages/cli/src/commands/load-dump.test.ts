@@ -50,6 +50,8 @@ const kvs = records.map(({ key, value }) => ({
   value: Buffer.from(value).toString('base64'),
 }));
 const etcd = { header: { cluster_id: 1, revision: 3 }, kvs, count: 2 };
+const consul = records.map(({ key }, at) => ({ key, flags: 0, value: kvs[at]?.value }));
+const consulLines = consul.map((entry) => JSON.stringify(entry)).join('\n');
 const etcdLines = kvs.map((pair) => JSON.stringify(pair)).join('\n');
 
 test.each<[string, string | Buffer, ...string[]]>([
@@ -74,6 +76,10 @@ test.each<[string, string | Buffer, ...string[]]>([
   ],
   ['an etcd response', JSON.stringify(etcd)],
   ['an indented etcd response', JSON.stringify(etcd, undefined, 2)],
+  ['a map', JSON.stringify(expected)],
+  ['an indented map', JSON.stringify(expected, undefined, 2), '--format', 'json'],
+  ['a Consul export', JSON.stringify(consul, undefined, '\t'), '--format', 'consul'],
+  ['records from Consul', consulLines, '--format', 'consul'],
   ['records from etcd', etcdLines, '--format', 'etcd'],
 ])('%s is loaded whatever the chunk size', async (_name, input, ...flags) => {
   for (const chunkBytes of [1, 7, 65_536]) {
@@ -96,6 +102,8 @@ test('a record is stored identically from an array and from JSON Lines', async (
         const { stored } = await load(lines.join('\n'));
         expect(Object.keys(stored)).toHaveLength(lines.length);
         expect((await load(`[${lines.join(' ,\n')}]`, [], chunkBytes)).stored).toEqual(stored);
+        const members = texts.map((text, at) => `"k${at}" : ${text}`);
+        expect((await load(`{${members.join(',')}}`, [], chunkBytes)).stored).toEqual(stored);
       },
     ),
     { seed: 1, numRuns: 25 },
@@ -106,6 +114,18 @@ test.each<[string | Buffer, RegExp]>([
   [etcdLines, /:1: this looks like a record from etcdctl.*--format etcd/],
   [JSON.stringify({ kvs, count: 2 }), /For etcdctl output, use --format etcd/],
   ['a,1\nb,2\n', /:1: not JSON.*use --format csv/],
+  ['{"id":1,"name":"Ada"}\n{"id":2,"name":"Alan"}', /:1: "key" is missing.*--key-field/],
+  ['{"Key":"a","Value":"b"}', /:1: "key" is missing.*--format map/],
+  ['{"key":"a","name":"b"}', /:1: "value" is missing.*--whole-record.*--format map/],
+  [JSON.stringify({ records }), /:1: "key" is missing.*found "records"/],
+  ['{"a":"1" "b":"2"}', /:1: record 1: not JSON/],
+  ['{"a":"1", 2:"b"}', /:1: record 2: not JSON/],
+  ['{"a":"1","b":', /:1: not JSON/],
+  ['{\n"a":1,\n"":2}', /:3: record 2: the key is empty/],
+  ['key,value,ttl\na,1,1.2345E+03', /:2: "ttl" is "1.2345E\+03": use a whole number/],
+  ['key,value,ttl\na,1,5.000', /:2: "ttl" is "5.000"/],
+  ['key,value,ttl\na,1,1E+20', /:2: "ttl" is "1E\+20"/],
+  ['key\tvalue\na\t"1\n', /line 2: a quote .* --quotes literal/],
   ['key,value,Key\n', /line 1: two columns are named "key"/],
   ['key,value\r\na,"1\r\n2"\r\nb,1,5\r\n', /:4: the header has 2 columns and this row has 3/],
   ['key,value\na\n', /:2: the header has 2 columns and this row has 1/],
@@ -130,7 +150,7 @@ test('a table without the columns names the flags that select them', async () =>
   expect(err).toMatch(/starts with "id,name".*--key-field and --value-field/);
 });
 
-test.each(['[{"key":"a","value":"', 'key,value\na,"'])(
+test.each(['[{"key":"a","value":"', '{\n"a":"', 'key,value\na,"'])(
   'an endless record after %j is not buffered',
   async (start) => {
     const filler = Buffer.alloc(1024 * 1024, 'x');
@@ -146,6 +166,91 @@ test.each(['[{"key":"a","value":"', 'key,value\na,"'])(
     expect(bytes).toBeLessThan(2 * LINE_BYTES_MAX);
   },
 );
+
+const bareQuotes = 'key\tvalue\na\t"x" y\nb\t{"x":"y"}\nc\t"z"\n';
+const people = 'ID;Full name;2024;\n007;"Ada ""A""";;\n';
+
+test.each<[string, string, string, Record<string, string>, RegExp]>([
+  ['a Consul export', JSON.stringify(consul), '', expected, /Consul export.*--format json/],
+  [
+    "Consul's API",
+    '[{"LockIndex":0,"Key":"a/","Flags":0,"Value":null},{"Key":"a/b","Flags":0,"Value":"YWJj"}]',
+    '',
+    { 'a/': '', 'a/b': 'abc' },
+    /Consul export/,
+  ],
+  ['flags as text', '[{"key":"a","flags":"0","value":"YQ=="}]', '', { a: 'a' }, /Consul export/],
+  ['Consul flags', '[{"key":"a","flags":7,"value":"YQ=="}]', '--format consul', { a: 'a' }, /flags are not/],
+  ['base64 as written', '[{"key":"a","flags":0,"value":"YQ=="}]', '--format json', { a: 'YQ==' }, /"flags"/],
+  ['flags beside a word', '[{"key":"a","flags":0,"value":"test"}]', '', { a: 'test' }, /--format consul/],
+  ['flags in JSON Lines', '{"key":"a","flags":0,"value":"YQ=="}', '', { a: 'YQ==' }, /--format consul/],
+  [
+    'flags beside other text',
+    '[{"key":"a","flags":0,"value":"YQ=="},{"key":"b","flags":0,"value":"b c"}]',
+    '',
+    { a: 'YQ==', b: 'b c' },
+    /^[^\n]*"flags" is ignored\n$/,
+  ],
+  ['a null value', '{"key":"a","value":null}', '', { a: 'null' }, /null value is stored as the text/],
+  ['a null in a map', '{"a":null,"ttl":5}', '', { a: 'null', ttl: '5' }, /null value is stored as the text/],
+  [
+    'a map with the names of fields',
+    '{"key":"a","value":"b"}',
+    '--format map',
+    { key: 'a', value: 'b' },
+    /^$/,
+  ],
+  ['TSV with bare quotes', bareQuotes, '', { a: '"x" y', b: '{"x":"y"}', c: '"z"' }, /kept.*--quotes csv/],
+  ['TSV with --quotes csv', bareQuotes, '--quotes csv', { a: '"x" y', b: '{"x":"y"}', c: 'z' }, /^$/],
+  ['TSV with needless quotes', 'key\tvalue\na\t"z"', '', { a: 'z' }, /removed.*--quotes literal/],
+  ['TSV with --quotes literal', 'key\tvalue\na\t"z"\nb\t"', '--quotes literal', { a: '"z"', b: '"' }, /^$/],
+  ['TSV with a quoted header', '"key"\t"value"\n"a"\t"z"', '', { a: 'z' }, /^$/],
+  ['TSV with both kinds of quotes', 'key\tvalue\na\t5"\nb\t"1\n2"', '', { a: '5"', b: '1\n2' }, /^$/],
+  [
+    'whole rows',
+    people,
+    '--key-field id',
+    { '007': '{"ID":"007","Full name":"Ada \\"A\\"","2024":""}' },
+    /^$/,
+  ],
+  ['part of each row', people, '--key-field id --ignore-fields id,full_name', { '007': '{"2024":""}' }, /^$/],
+  ['rows with a ttl', 'id,ttl\na,5', '--key-field id', { a: '{"id":"a","ttl":"5"}' }, /"ttl" has no effect/],
+  ['rows with a value', 'id,value,x\na,1,2', '--key-field id', { a: '1' }, /"x" is ignored/],
+  ['whole rows with a value', 'key,value\na,1', '--whole-record', { a: '{"key":"a","value":"1"}' }, /^$/],
+  ['whole objects', '{"id": 7, "n": 1.0}', '--key-field id --whole-record', { 7: '{"id":7,"n":1.0}' }, /^$/],
+  ['exponents in keys and values', 'key,value\n1.2E+11,1E+03', '', { '1.2E+11': '1E+03' }, /have rounded/],
+])('%s: the values and warnings', async (_name, input, flags, values, warning) => {
+  for (const chunkBytes of [1, 65_536]) {
+    const { code, err, stored } = await load(input, flags.split(' ').filter(Boolean), chunkBytes);
+    expect({ code, err, stored }).toEqual({ code: 0, err: expect.stringMatching(warning), stored: values });
+  }
+});
+
+test('an unclosed first line does not turn JSON Lines into a map', async () => {
+  expect((await load(`{"a":\n${jsonLines}}`, ['--continue-on-error'])).stored).toEqual(expected);
+});
+
+test.each<[string, string, number, (key: string, value: string) => string]>([
+  ['map', '{"key":"a"', 16_384, (key, value) => `,"${key}":"${value}"`],
+  ['Consul export', '[', 64, (key, value) => `{"key":"${key}","flags":0,"value":"${value}"},`],
+])('an endless %s is stored while it is read', async (_name, start, repeats, recordOf) => {
+  const value = 'YWJj'.repeat(repeats);
+  values.clear();
+  let bytes = 0;
+  function* untilStored() {
+    yield Buffer.from(start);
+    for (; values.size === 0 && bytes < 2 * LINE_BYTES_MAX; bytes += value.length)
+      yield Buffer.from(recordOf(`k${bytes}`, value));
+  }
+  const { err } = await runInProcess(['load', '-'], {
+    stdin: Readable.from(untilStored(), { objectMode: false }),
+  });
+  expect([err, values.size]).toEqual([
+    expect.stringContaining('truncated'),
+    expect.toSatisfy((size) => size >= 100),
+  ]);
+  expect(bytes).toBeLessThan(2 * LINE_BYTES_MAX);
+});
 
 test('quotes inside an unquoted cell are data', async () => {
   expect((await load('key\tvalue\na\t{"b":"c"}\n')).stored).toEqual({ a: '{"b":"c"}' });
@@ -182,6 +287,11 @@ describe('conditions and expiry', () => {
     const { out } = await load(['key,value,ttl,expiresAt', ...rows].join('\n'));
     expect(Object.fromEntries(ttls)).toStrictEqual({ a: 1_500, b: 604_800_000, c: undefined, d: 5_000 });
     expect(out).toContain('skipped 1 expired record');
+  });
+
+  test('a ttl may be a whole number as a spreadsheet writes it', async () => {
+    await load('key;value;ttl\na;;3.600000E+06\nb;;8,64E+07\nc;;5000.00\nd;;1e3\ne;;0.00E+00\nf;;-1.0');
+    expect([...ttls.values()]).toStrictEqual([3_600_000, 86_400_000, 5_000, 1_000, undefined, undefined]);
   });
 
   test('--ignore-fields disables a field', async () => {

@@ -72,11 +72,15 @@ function warnOnce(output: Output, file: string, beforeReport: () => void): (mess
   };
 }
 
-function formatOf(text: string | undefined): InputOptions['format'] {
-  if (text === undefined || text === 'json' || text === 'csv' || text === 'etcd') return text;
-  if (text === 'jsonl') return 'json';
-  if (text === 'tsv') return 'csv';
-  throw new CommandFailure(`--format: "${text}" is unknown: use json, jsonl, csv, tsv or etcd`);
+/** Returns the value of an option that must be one of `choices`. */
+function choiceOf<T extends string>(
+  flag: string,
+  text: string | undefined,
+  choices: readonly T[],
+): T | undefined {
+  if (text === undefined || choices.includes(text as T)) return text as T | undefined;
+  const list = `${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`;
+  throw new CommandFailure(`${flag}: "${text}" is unknown: use ${list}`);
 }
 
 function encodingOf(label: string | undefined): string {
@@ -88,13 +92,24 @@ function encodingOf(label: string | undefined): string {
 }
 
 function inputOptions(fileName: string, options: Options, warn: InputOptions['warn']): InputOptions {
-  const { format, encoding, keyField, valueField, ignoreFields } = options as Record<
-    string,
-    string | undefined
-  >;
+  const texts = options as Record<string, string | undefined>;
+  const { encoding, keyField, valueField, ignoreFields } = texts;
+  const format = choiceOf('--format', texts.format, ['json', 'jsonl', 'map', 'csv', 'tsv', 'etcd', 'consul']);
+  const isWholeRecord = options.wholeRecord === true;
+  if (isWholeRecord && valueField !== undefined)
+    throw new CommandFailure('--whole-record and --value-field both select the value: use one of them');
+  if ((format === 'map' || format === 'consul') && (keyField ?? valueField) !== undefined)
+    throw new CommandFailure(
+      `--format ${format} has no fields to select: omit --key-field and --value-field`,
+    );
+  if (isWholeRecord && (format === 'map' || format === 'consul' || format === 'etcd'))
+    throw new CommandFailure(`--whole-record does not apply to --format ${format}: omit one of them`);
   return {
     fileName,
-    format: formatOf(format),
+    format: format === 'tsv' ? 'csv' : format,
+    quotes: choiceOf('--quotes', texts.quotes, ['csv', 'literal']),
+    isWholeRecord,
+    mayLackValue: keyField !== undefined && valueField === undefined,
     encoding: encodingOf(encoding),
     keyField: keyField ?? 'key',
     valueField: valueField ?? 'value',
@@ -115,18 +130,26 @@ function summaryText({ stored, bytes, existing, expired, failed }: LoadSummary, 
 
 const load: CommandSpec = {
   usage: 'load <file>',
-  summary: 'import records from JSON Lines, JSON, CSV, TSV or etcdctl output; - is standard input',
-  examples: ['load records.jsonl', 'load users.csv.gz --key-field id --value-field name'],
+  summary: 'import records from JSON Lines, JSON, CSV, TSV, etcd or Consul; - is standard input',
+  examples: ['load records.jsonl', 'load users.csv.gz --key-field id'],
   options: (command) => {
     command
       .option(
         '--continue-on-error',
         'skip bad lines; the load still stops if the cluster is unavailable or full',
       )
-      .option('--format <name>', 'json, jsonl, csv, tsv or etcd (default: detected)')
+      .option('--format <name>', 'json, jsonl, map, csv, tsv, etcd or consul (default: detected)')
+      .option(
+        '--quotes <style>',
+        'csv: quotes enclose cells; literal: they are data (default: detected in TSV)',
+      )
       .option('--encoding <name>', 'encoding of text that is not UTF-8 or UTF-16, such as windows-1252')
       .option('--key-field <name>', 'field or column that holds the key (default: key)')
       .option('--value-field <name>', 'field or column that holds the value (default: value)')
+      .option(
+        '--whole-record',
+        'store all fields as a JSON value (default with --key-field and no value column)',
+      )
       .option('--ignore-fields <names>', 'comma-separated fields to ignore without a warning, such as ttl');
   },
   async run(context, args, options) {

@@ -7,6 +7,7 @@ import { parseOption } from '../globals.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
 import { bytesOfHex, bytesOfText } from '../text/bytes.ts';
 import { decodeInput } from '../transfer/decode.ts';
+import { childrenOf, memberText } from '../transfer/json-text.ts';
 import { readLines } from '../transfer/line-reader.ts';
 import { int64 } from './data-arguments.ts';
 
@@ -36,10 +37,21 @@ function bytesIn(fields: Fields, name: 'key' | 'value'): Uint8Array {
   throw new CommandFailure(`give either "${name}" or "${name}Hex", as a string in quotes`);
 }
 
-function checkOf(given: unknown): Check {
+/** As in `load`, a value that is not a string is stored as its JSON text. `source` is the text of the fields. */
+function valueIn(fields: Fields, source: string): Uint8Array {
+  if (fields.value === null) {
+    throw new CommandFailure(
+      '"value" is null: write "null" for that text, "type": "delete" to delete a key, or "version": 0 to check that it is absent',
+    );
+  }
+  const isJson = fields.value !== undefined && typeof fields.value !== 'string';
+  return bytesIn(isJson ? { ...fields, value: memberText(source, 'value') } : fields, 'value');
+}
+
+function checkOf(given: unknown, source: string): Check {
   const fields = fieldsOf(given, ['key', 'keyHex', 'version', 'createVersion', 'value', 'valueHex']);
   const { key: _key, keyHex: _keyHex, valueHex, ...condition } = fields;
-  const value = 'value' in fields || valueHex !== undefined ? { value: bytesIn(fields, 'value') } : {};
+  const value = 'value' in fields || valueHex !== undefined ? { value: valueIn(fields, source) } : {};
   return { ...condition, ...value, key: bytesIn(fields, 'key') } as Check;
 }
 
@@ -59,7 +71,7 @@ function numbersIn(fields: Fields, names: readonly string[], parse: (text: strin
   );
 }
 
-function writeOf(given: unknown): Write {
+function writeOf(given: unknown, source: string): Write {
   const common = ['type', 'key', 'keyHex'];
   const { type } = fieldsOf(given, [...new Set([...common, ...Object.values(writeFields).flat()])]);
   if (typeof type !== 'string' || !Object.hasOwn(writeFields, type))
@@ -68,16 +80,22 @@ function writeOf(given: unknown): Write {
   return {
     type,
     key: bytesIn(fields, 'key'),
-    ...(type === 'put' || type === 'append' ? { value: bytesIn(fields, 'value') } : {}),
+    ...(type === 'put' || type === 'append' ? { value: valueIn(fields, source) } : {}),
     ...numbersIn(fields, ['ttl', 'initialTtl'], parseDuration),
     ...numbersIn(fields, ['by', 'min', 'max'], int64),
   } as Write;
 }
 
-function listOf<T>(fields: Fields, name: string, read: (item: unknown) => T): T[] {
+function listOf<T>(
+  fields: Fields,
+  source: string,
+  name: string,
+  read: (item: unknown, source: string) => T,
+): T[] {
   const { [name]: list = [] } = fields;
   if (!Array.isArray(list)) throw new CommandFailure(`"${name}" must be an array`);
-  return list.map((item, at) => parseOption(`${name}[${at}]`, () => read(item)));
+  const items = childrenOf(memberText(source, name) ?? '[]');
+  return items.map(({ text }, at) => parseOption(`${name}[${at}]`, () => read(list[at], text)));
 }
 
 function parseTransaction(text: string): Required<AtomicRequest> {
@@ -86,7 +104,7 @@ function parseTransaction(text: string): Required<AtomicRequest> {
     parseOption('not JSON', () => JSON.parse(text)),
     ['checks', 'writes'],
   );
-  return { checks: listOf(fields, 'checks', checkOf), writes: listOf(fields, 'writes', writeOf) };
+  return { checks: listOf(fields, text, 'checks', checkOf), writes: listOf(fields, text, 'writes', writeOf) };
 }
 
 export const txnCommand: CommandSpec = {

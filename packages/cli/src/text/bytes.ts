@@ -31,6 +31,14 @@ export function bytesOfHex(text: string, what: string): Uint8Array {
   return new Uint8Array(Buffer.from(digits, 'hex'));
 }
 
+/** Returns undefined for anything but padded base64. */
+export function bytesOfBase64(text: unknown): Uint8Array | undefined {
+  if (typeof text !== 'string') return undefined;
+  // The decoder skips invalid characters, so check the round trip.
+  const bytes = Buffer.from(text, 'base64');
+  return bytes.toString('base64') === text ? plainBytes(bytes) : undefined;
+}
+
 /** Encodes as UTF-8. Rejects lone surrogates, which would silently become U+FFFD. */
 export function bytesOfText(text: string, what: string): Uint8Array {
   if (!text.isWellFormed()) {

@@ -1,8 +1,16 @@
 import { type Options, Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { CommandFailure } from '../failure.ts';
+import type { Child } from './json-text.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
-import { type FieldOptions, knownFields, type LoadRecord, quoted, recordOf } from './record.ts';
+import {
+  type FieldOptions,
+  knownFields,
+  type LoadRecord,
+  quoted,
+  recordOf,
+  wholeRecordOf,
+} from './record.ts';
 import {
   type Chunks,
   countLineBreaks,
@@ -12,6 +20,7 @@ import {
   malformedInput,
   peek,
 } from './source.ts';
+import { type Quotes, quotesOf, quotesWarning } from './tsv-quotes.ts';
 
 /** Reads CSV and TSV. The header row determines the delimiter. Cells are never converted. */
 
@@ -20,12 +29,22 @@ const DELIMITERS = [',', '\t', ';', '|'];
 const HEADER_LINES_MAX = 20;
 const HEADER_BYTES_MAX = 65_536;
 
-const BROKEN_QUOTE = 'a quote that opens a cell is not closed at its end: write a quote inside a cell as ""';
+const BROKEN_QUOTE =
+  'a quote that opens a cell is not closed at its end: write a quote inside a cell as "", or use --quotes literal';
+
+export interface TableOptions extends FieldOptions {
+  /** By default `csv`, except that it is detected in TSV. */
+  readonly quotes?: Quotes | undefined;
+  /** Rows are stored whole if the table has no value column. */
+  readonly mayLackValue?: boolean;
+}
 
 interface Header {
   readonly syntax: Options;
   /** Field names by column; empty for a column without a name. */
   readonly names: readonly string[];
+  /** The names as written. Set if rows are stored whole. */
+  readonly labels: readonly string[] | undefined;
 }
 
 /** Header names match whatever their case and word separators. */
@@ -46,17 +65,34 @@ function cellsOf(text: string, syntax: Options): string[] | undefined {
   }
 }
 
-/** Returns undefined unless the line names a key column and a value column. */
-export function headerOf(line: string, options: FieldOptions): Header | undefined {
+/** Returns undefined unless the line names a key column and, if rows are not stored whole, a value column. */
+function headerOf(line: string, options: FieldOptions, isWhole: boolean): Header | undefined {
   const layout = line.replace(/"[^"]*"/g, '""');
   for (const delimiter of DELIMITERS) {
     // Spaces around cells are data, unless the header is laid out with them too.
     const ltrim = delimiter !== '\t' && layout.includes(`${delimiter} `);
     const rtrim = ltrim && layout.includes(` ${delimiter}`);
     const syntax = { delimiter, ltrim, rtrim, record_delimiter: ['\r\n', '\n', '\r'] };
-    const names = namesOf(cellsOf(line, { ...syntax, relax_quotes: true }) ?? [], options);
+    const cells = cellsOf(line, { ...syntax, relax_quotes: true }) ?? [];
+    const names = namesOf(cells, options);
     const has = (...wanted: string[]): boolean => wanted.some((name) => names.includes(name));
-    if (has(options.keyField, 'keyHex') && has(options.valueField, 'valueHex')) return { syntax, names };
+    if (!has(options.keyField, 'keyHex')) continue;
+    if (isWhole && names.length > 1) return { syntax, names, labels: cells.map((cell) => cell.trim()) };
+    if (!isWhole && has(options.valueField, 'valueHex')) return { syntax, names, labels: undefined };
+  }
+  return undefined;
+}
+
+/** Returns the first header among the lines. One with a value column is preferred. */
+export function headerAmong(
+  lines: readonly string[],
+  options: TableOptions,
+): { header: Header; at: number } | undefined {
+  for (const isWhole of options.isWholeRecord ? [true] : options.mayLackValue ? [false, true] : [false]) {
+    for (const [at, line] of lines.entries()) {
+      const header = headerOf(line, options, isWhole);
+      if (header !== undefined) return { header, at };
+    }
   }
   return undefined;
 }
@@ -67,48 +103,61 @@ function firstLines(head: Buffer): string[] {
   return lines.slice(0, HEADER_LINES_MAX);
 }
 
-/** Returns the header, its line and the input from that line on. Returns undefined for empty input. */
-async function findHeader(
+interface Table {
+  readonly header: Header;
+  /** The line of the header. */
+  readonly line: number;
+  /** The first lines, and the input, from the header on. */
+  readonly sample: readonly string[];
+  readonly rest: Chunks;
+}
+
+/** Returns undefined for empty input. */
+async function findTable(
   chunks: Chunks,
   firstLine: number,
-  options: FieldOptions,
-): Promise<{ header: Header; line: number; rest: Chunks } | undefined> {
+  options: TableOptions,
+): Promise<Table | undefined> {
   const { head, from } = await peek(
     chunks,
     (bytes) =>
       bytes.length >= HEADER_BYTES_MAX || countLineBreaks(bytes.toString('latin1')) >= HEADER_LINES_MAX,
   );
-  let offset = 0;
-  let title: string | undefined;
-  for (const [at, bytes] of firstLines(head).entries()) {
-    const text = Buffer.from(bytes, 'latin1').toString();
-    const header = headerOf(text, options);
-    const line = firstLine + at;
-    if (header !== undefined) {
-      if (title !== undefined) options.warn(`the text above the header in line ${line} is ignored`);
-      const known = knownFields(options);
-      const twice = header.names.find(
-        (name, column) => known.includes(name) && header.names.indexOf(name) < column,
-      );
-      if (twice !== undefined) throw malformedInput(`two columns are named "${twice}": rename one`, line);
-      return { header, line, rest: from(offset) };
-    }
-    if (!/^(sep=.|[\s,;|"]*)$/i.test(text.trim())) title ??= text.trim();
-    offset += bytes.length;
+  const lines = firstLines(head);
+  const texts = lines.map((bytes) => Buffer.from(bytes, 'latin1').toString());
+  const found = headerAmong(texts, options);
+  const above = texts.slice(0, found?.at).map((text) => text.trim());
+  const title = above.find((text) => !/^(sep=.|[\s,;|"]*)$/i.test(text));
+  const offset = lines.slice(0, found?.at).join('').length;
+  if (found === undefined) {
+    if (title === undefined && offset === head.length && lines.length < HEADER_LINES_MAX) return undefined;
+    const wanted =
+      options.isWholeRecord || options.mayLackValue
+        ? `"${options.keyField}" and at least one more`
+        : `"${options.keyField}" and "${options.valueField}"`;
+    throw malformedInput(
+      `no header row names the columns ${wanted}; the table starts with ${quoted(title ?? '')}. Add a header ` +
+        'row, or select the columns with --key-field and --value-field. --key-field alone stores each row as JSON',
+    );
   }
-  if (title === undefined && offset === head.length && firstLines(head).length < HEADER_LINES_MAX)
-    return undefined;
-  throw malformedInput(
-    `no header row names the columns "${options.keyField}" and "${options.valueField}"; the table starts with ` +
-      `${quoted(title ?? '')}. Add a header row, or select the columns with --key-field and --value-field`,
-  );
+  const { header, at } = found;
+  const line = firstLine + at;
+  if (title !== undefined) options.warn(`the text above the header in line ${line} is ignored`);
+  const known = knownFields(options);
+  const isUsed = (name: string): boolean =>
+    header.labels === undefined ? known.includes(name) : name !== '' && !options.ignoredFields.includes(name);
+  const twice = header.names.find((name, column) => isUsed(name) && header.names.indexOf(name) < column);
+  if (twice !== undefined) throw malformedInput(`two columns are named "${twice}": rename one`, line);
+  return { header, line, sample: texts.slice(at), rest: from(offset) };
 }
 
-function rowRecord(cells: readonly string[], { names, syntax }: Header, options: FieldOptions): LoadRecord {
+function rowRecord(cells: readonly string[], header: Header, options: FieldOptions): LoadRecord {
+  const { names, labels, syntax } = header;
   if (cells.some((cell) => cell.includes('\ufffd'))) {
     throw new CommandFailure(`${ENCODING_ADVICE}. If the text contains U+FFFD, use JSON`);
   }
-  const isRequired = (name: string): boolean => name === options.keyField || name === options.valueField;
+  const isRequired = (name: string): boolean =>
+    labels === undefined ? name === options.keyField || name === options.valueField : name !== '';
   const isShort = names.slice(cells.length).some(isRequired);
   if (isShort || cells.slice(names.length).some((cell) => cell !== '')) {
     const advice = `${isShort ? 'separate cells with' : 'quote cells that contain'} ${quoted(syntax.delimiter)}`;
@@ -117,11 +166,20 @@ function rowRecord(cells: readonly string[], { names, syntax }: Header, options:
     );
   }
   const fields: Record<string, string> = Object.create(null);
+  const members: Child[] = [];
   for (const [column, cell] of cells.entries()) {
     const name = names[column] || `column ${column + 1}`;
-    if (cell !== '' || isRequired(name) || name === 'valueHex') fields[name] = cell;
+    if (cell === '' && !isRequired(names[column] ?? '') && name !== 'valueHex') continue;
+    fields[name] = cell;
+    if (labels !== undefined && !options.ignoredFields.includes(name))
+      members.push({ name: labels[column] || name, text: JSON.stringify(cell) });
   }
-  return recordOf(fields, options, (name) => fields[name] as string);
+  if (/^\d([.,]\d+)?E\+\d\d$/.test(fields[options.keyField] ?? ''))
+    options.warn('keys like 1.2E+11 are stored as written; a spreadsheet may have rounded them');
+  const sourceOf = (name: string): string => fields[name] as string;
+  return labels === undefined
+    ? recordOf(fields, options, sourceOf)
+    : wholeRecordOf(fields, members, options, sourceOf);
 }
 
 interface Row {
@@ -129,13 +187,18 @@ interface Row {
   readonly raw: string;
 }
 
-export async function* readCsv(chunks: Chunks, firstLine: number, options: FieldOptions): Entries {
-  const found = await findHeader(chunks, firstLine, options);
+export async function* readCsv(chunks: Chunks, firstLine: number, options: TableOptions): Entries {
+  const found = await findTable(chunks, firstLine, options);
   if (found === undefined) return;
-  const { header, line: headerLine, rest } = found;
+  const { header, line: headerLine, sample, rest } = found;
+  // A quoted header shows that the writer quotes cells.
+  const isGuess =
+    options.quotes === undefined && header.syntax.delimiter === '\t' && !/(^|\t)"/.test(sample[0] as string);
+  const quotes = isGuess ? quotesOf(sample.join('')) : (options.quotes ?? 'csv');
   const rows: Row[] = [];
   const parser = new Parser({
     ...header.syntax,
+    quote: quotes === 'csv',
     raw: true,
     // Accepts quotes inside unquoted cells, such as JSON values in TSV.
     relax_quotes: true,
@@ -162,6 +225,8 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Field
       if (nextLine > line + 1 && cellsOf(raw, header.syntax) === undefined)
         throw malformedInput(BROKEN_QUOTE, line);
       if (line === headerLine || cells.every((cell) => cell.trim() === '')) continue;
+      const warning = isGuess ? quotesWarning(raw, quotes) : undefined;
+      if (warning !== undefined) options.warn(warning);
       if (isHeader(cells, header)) options.warn('rows that repeat the header are ignored');
       else yield { line, nextLine, parse: () => rowRecord(cells, header, options) };
     }

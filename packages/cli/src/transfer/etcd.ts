@@ -1,17 +1,11 @@
 import { CommandFailure } from '../failure.ts';
+import { bytesOfBase64 } from '../text/bytes.ts';
 import type { FieldOptions } from './record.ts';
 import { checkSizes, type Fields, type LoadRecord, warnOfUnknownFields } from './record.ts';
 
 /** The key-value pairs that `etcdctl get -w json` prints. Their keys and values are in base64. */
 
 const ETCD_FIELDS = ['key', 'value', 'create_revision', 'mod_revision', 'version', 'lease'];
-
-function bytesOfBase64(text: unknown): Uint8Array | undefined {
-  if (typeof text !== 'string') return undefined;
-  // The decoder skips invalid characters, so check the round trip.
-  const bytes = Buffer.from(text, 'base64');
-  return bytes.toString('base64') === text ? new Uint8Array(bytes) : undefined;
-}
 
 export function looksLikeEtcd(fields: Fields): boolean {
   if (fields.create_revision === undefined || fields.mod_revision === undefined) return false;

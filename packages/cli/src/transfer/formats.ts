@@ -1,6 +1,7 @@
 import { CommandFailure } from '../failure.ts';
-import { headerOf, readCsv } from './csv.ts';
+import { headerAmong, readCsv, type TableOptions } from './csv.ts';
 import { decodeInput } from './decode.ts';
+import { examineJson } from './json-dialect.ts';
 import { readJsonDocument } from './json-document.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
 import { type Line, NOT_UTF8, readLinesByChunk } from './line-reader.ts';
@@ -9,10 +10,10 @@ import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry
 
 /** Detects the format of the input and reads its records. */
 
-export interface InputOptions extends FieldOptions {
+export interface InputOptions extends TableOptions {
   /** The extension marks a table whose first line is not its header. */
   readonly fileName: string;
-  readonly format: 'json' | 'csv' | 'etcd' | undefined;
+  readonly format: 'json' | 'jsonl' | 'csv' | 'map' | 'etcd' | 'consul' | undefined;
   readonly encoding: string | undefined;
 }
 
@@ -21,8 +22,10 @@ const HEAD_BYTES_MAX = 65_536;
 /** What `npm run` prints to standard output before the output of the script. */
 const NPM_BANNER = /^\s*> \S+@\S+ \S+\r?\n> [^\n]*\n/;
 
-/** An array, an indented object or an etcd response, as opposed to one object per line. */
-const JSON_DOCUMENT = /^(\[(?!\w)|\{\s*[\r\n]|\{\s*("count":\s*\d+,\s*)?"header":\s*\{\s*"cluster_id")/;
+const ETCD_RESPONSE = /^\{\s*("count":\s*\d+,\s*)?"header":\s*\{\s*"cluster_id"/;
+
+/** An array or an indented object, as opposed to one object per line. */
+const JSON_DOCUMENT = /^(\[(?!\w)|\{\s*[\r\n])/;
 
 /** The first line must suffice, because a pipe may stay idle after it. */
 function hasFirstLine(head: Buffer): boolean {
@@ -42,7 +45,8 @@ async function* readJsonLines(
     const line = firstLine + number - 1;
     const parse: Entry['parse'] = () => {
       if (text !== undefined) return parseJsonRecord(text, dialect, options);
-      throw new CommandFailure(fault === NOT_UTF8 ? ENCODING_ADVICE : fault);
+      if (fault === NOT_UTF8) throw new CommandFailure(ENCODING_ADVICE);
+      throw new CommandFailure(number === 1 ? `${fault}. For a JSON map, use --format map` : fault);
     };
     return { line, nextLine: line + 1, parse };
   };
@@ -54,7 +58,29 @@ function isTable(start: string, options: InputOptions): boolean {
   if (options.format !== undefined) return options.format === 'csv';
   if (/^[{[]/.test(start)) return false;
   if (/\.(csv|tsv)(\.gz)?$/i.test(options.fileName) || /^"?sep=/i.test(start)) return true;
-  return headerOf(start.split(/[\r\n]/, 1)[0] as string, options) !== undefined;
+  return headerAmong(start.split(/[\r\n]/, 1), options) !== undefined;
+}
+
+/** Returns the dialect of JSON input, and the input. `start` is its first text. */
+async function dialectOf(input: Chunks, start: string, options: InputOptions): Promise<[Dialect, Chunks]> {
+  const { format, fileName, warn } = options;
+  if (format === 'etcd' || format === 'consul' || format === 'map') return [format, input];
+  const fallback = format === undefined ? 'unknown' : 'plain';
+  const selectsFields = options.keyField !== 'key' || options.valueField !== 'value' || options.isWholeRecord;
+  if (format === 'jsonl' || selectsFields || ETCD_RESPONSE.test(start)) return [fallback, input];
+  const { finding, input: again } = await examineJson(input);
+  if (finding === 'map' && !/\.(jsonl|ndjson)(\.gz)?$/i.test(fileName)) return ['map', again];
+  if (format === undefined && finding === 'consul') {
+    warn(
+      'this is a Consul export, so its values are decoded from base64; --format json stores them as written',
+    );
+    return ['consul', again];
+  }
+  if (format === undefined && finding === 'maybe-consul')
+    warn(
+      'values are stored as written; if these records are from Consul, --format consul decodes their base64',
+    );
+  return [fallback, again];
 }
 
 export async function* readEntries(chunks: Chunks, options: InputOptions): Entries {
@@ -63,9 +89,9 @@ export async function* readEntries(chunks: Chunks, options: InputOptions): Entri
   if (banner !== '') options.warn('the npm banner at the start is ignored; npm run --silent omits it');
   const start = head.toString('utf8', banner.length, HEAD_BYTES_MAX).trimStart();
   const [rest, firstLine] = [from(banner.length), 1 + countLineBreaks(banner)];
-  const dialect = options.format === undefined ? 'unknown' : options.format === 'etcd' ? 'etcd' : 'plain';
-  if (isTable(start, options)) yield* readCsv(rest, firstLine, options);
-  else if (dialect === 'etcd' || JSON_DOCUMENT.test(start))
-    yield* readJsonDocument(rest, firstLine, dialect, options);
-  else yield* readJsonLines(rest, firstLine, dialect, options);
+  if (isTable(start, options)) return yield* readCsv(rest, firstLine, options);
+  const [dialect, input] = await dialectOf(rest, start, options);
+  if (dialect === 'etcd' || dialect === 'map' || JSON_DOCUMENT.test(start) || ETCD_RESPONSE.test(start))
+    yield* readJsonDocument(input, firstLine, dialect, options);
+  else yield* readJsonLines(input, firstLine, dialect, options);
 }

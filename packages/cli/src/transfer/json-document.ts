@@ -13,8 +13,8 @@ import {
 } from './source.ts';
 
 /**
- * Reads a sequence of JSON values, each an array of records, an etcd response or a single record. The
- * tokenizer only locates the records. They are parsed from their source text, as in JSON Lines.
+ * Reads a sequence of JSON values, each an array of records, an etcd response, a map or a single
+ * record. The tokenizer only locates the records. They are parsed from their source text, as in JSON Lines.
  */
 
 class Splitter {
@@ -28,7 +28,7 @@ class Splitter {
   #line: number;
   #lastTokenOffset = 0;
   #depth = 0;
-  /** The depth of the open list of records: 1 for an array, 2 for the `kvs` of an etcd response. */
+  /** The depth of the open list of records: 1 for an array or a map, 2 for the `kvs` of an etcd response. */
   #listDepth: number | undefined;
   /** The last string at depth 1 of a top-level object, which precedes the value of that member. */
   #member: unknown;
@@ -75,14 +75,17 @@ class Splitter {
     this.#lastTokenOffset = offset;
     const opens = token === TokenType.LEFT_BRACE || token === TokenType.LEFT_BRACKET;
     const closes = token === TokenType.RIGHT_BRACE || token === TokenType.RIGHT_BRACKET;
+    const isMap = this.#dialect === 'map';
     if (this.#depth === 0) {
       if (!opens) throw new Error(`Unexpected ${JSON.stringify(value)} outside an array or object`);
       this.#isResponse = false;
       this.#member = undefined;
-      if (token === TokenType.LEFT_BRACKET) this.#openList(offset);
+      if (isMap && token === TokenType.LEFT_BRACKET) throw new Error('Unexpected "[": a map starts with "{"');
+      if (isMap || token === TokenType.LEFT_BRACKET) this.#openList(offset);
       else this.#take(offset);
     } else if (this.#depth === this.#listDepth) {
-      if (token === TokenType.RIGHT_BRACE) throw new Error('Unexpected "}" in an array');
+      if (token === (isMap ? TokenType.RIGHT_BRACKET : TokenType.RIGHT_BRACE))
+        throw new Error(`Unexpected "${value}" in ${isMap ? 'a map' : 'an array'}`);
       if (token === TokenType.COMMA || closes) {
         this.#emit(offset);
         this.#take(offset + 1);

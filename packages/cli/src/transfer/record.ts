@@ -2,12 +2,14 @@ import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
+import type { Child } from './json-text.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
 
 const KEY_BYTES_MAX = 1024;
 const VALUE_BYTES_MAX = 1_048_576;
 const NAMES_SHOWN_MAX = 10;
+const SETTINGS = ['ttl', 'expiresAt', 'ifAbsent'];
 
 export interface LoadRecord {
   readonly key: Uint8Array;
@@ -22,6 +24,8 @@ export interface LoadRecord {
 export interface FieldOptions {
   readonly keyField: string;
   readonly valueField: string;
+  /** The value is the whole record as JSON, instead of one field. */
+  readonly isWholeRecord?: boolean;
   readonly ignoredFields: readonly string[];
   /** May be called repeatedly with the same message. */
   readonly warn: (message: string) => void;
@@ -30,7 +34,7 @@ export interface FieldOptions {
 export type Fields = Readonly<Record<string, unknown>>;
 
 export function knownFields({ keyField, valueField }: FieldOptions): string[] {
-  return [keyField, valueField, 'keyHex', 'valueHex', 'ttl', 'expiresAt', 'ifAbsent'];
+  return [keyField, valueField, 'keyHex', 'valueHex', ...SETTINGS];
 }
 
 /** Quotes text from the input for a message. */
@@ -59,32 +63,60 @@ function checkSize(what: string, bytes: number, max: number): void {
   if (bytes > max) throw new CommandFailure(`the ${what} has ${bytes} bytes: the limit is ${max}`);
 }
 
-/** `sourceOf` returns the JSON text of a field that is not a string. */
-export function recordOf(
+/** Returns the JSON text of a field that is not a string. */
+type SourceOf = (name: string) => string;
+
+function bytesOf(
+  what: 'key' | 'value',
   fields: Fields,
   options: FieldOptions,
-  sourceOf: (name: string) => string,
+  sourceOf: SourceOf,
+): Uint8Array {
+  const name = what === 'key' ? options.keyField : options.valueField;
+  const given = Object.hasOwn(fields, name) ? fields[name] : undefined;
+  const hex = what === 'key' ? fields.keyHex : fields.valueHex;
+  // A table may have both columns, and fill one of them in each row.
+  if ((given === '' || given === null) && typeof hex === 'string' && hex !== '') {
+    return bytesOfHex(hex, `"${what}Hex"`);
+  }
+  if (typeof given === 'string') return bytesOfText(given, `the ${what}`);
+  if (given === undefined) {
+    if (typeof hex === 'string') return bytesOfHex(hex, `"${what}Hex"`);
+    throw missingField(what, name, fields);
+  }
+  // A field chosen as the key is often a numeric ID.
+  if (what === 'key' && (name === 'key' || typeof given !== 'number')) {
+    throw new CommandFailure(`"${name}" is not a string`);
+  }
+  if (given === null) options.warn('a null value is stored as the text "null"; it does not delete its key');
+  return bytesOfText(sourceOf(name), `the ${what}`);
+}
+
+/** The value is a JSON object of `members`. All of them are data, whatever their names. */
+export function wholeRecordOf(
+  fields: Fields,
+  members: readonly Child[],
+  options: FieldOptions,
+  sourceOf: SourceOf,
 ): LoadRecord {
-  const bytesOf = (what: 'key' | 'value', name: string): Uint8Array => {
-    const [given, hex] = [Object.hasOwn(fields, name) ? fields[name] : undefined, fields[`${what}Hex`]];
-    // A table may have both columns, and fill one of them in each row.
-    if ((given === '' || given === null) && typeof hex === 'string' && hex !== '') {
-      return bytesOfHex(hex, `"${what}Hex"`);
-    }
-    if (typeof given === 'string') return bytesOfText(given, `the ${what}`);
-    if (given === undefined) {
-      if (typeof hex === 'string') return bytesOfHex(hex, `"${what}Hex"`);
-      throw missingField(what, name, fields);
-    }
-    // A field chosen as the key is often a numeric ID.
-    if (what === 'key' && (name === 'key' || typeof given !== 'number')) {
-      throw new CommandFailure(`"${name}" is not a string`);
-    }
-    return bytesOfText(sourceOf(name), `the ${what}`);
-  };
-  const key = bytesOf('key', options.keyField);
-  const value = bytesOf('value', options.valueField);
+  const key = bytesOf('key', fields, options, sourceOf);
+  const kept = members.filter(({ name = '' }) => !options.ignoredFields.includes(name));
+  const json = `{${kept.map(({ name, text }) => `${JSON.stringify(name)}:${text}`).join(',')}}`;
+  const value = bytesOfText(json, 'the value');
   checkSizes(key, value);
+  for (const name of SETTINGS) {
+    if (fields[name] !== undefined && name !== options.keyField && !options.ignoredFields.includes(name))
+      options.warn(`"${name}" has no effect, because whole records are stored as values`);
+  }
+  return { key, value };
+}
+
+export function recordOf(fields: Fields, options: FieldOptions, sourceOf: SourceOf): LoadRecord {
+  const key = bytesOf('key', fields, options, sourceOf);
+  const value = bytesOf('value', fields, options, sourceOf);
+  checkSizes(key, value);
+  // Fast path: the key and the value came from the only two fields.
+  if (Object.keys(fields).length === 2 && options.keyField !== options.valueField) return { key, value };
   warnOfUnknownFields(fields, knownFields(options), options);
   const setting = (name: string): unknown => {
     const isData = name === options.keyField || name === options.valueField;
@@ -104,23 +136,36 @@ export function recordOf(
 
 function missingField(what: string, name: string, fields: Fields): CommandFailure {
   const names = Object.keys(fields).slice(0, NAMES_SHOWN_MAX).map(quoted).join(', ');
+  const whole = what === 'value' ? ', --whole-record stores all fields as the value' : '';
   return new CommandFailure(
     `"${name}" is missing: expected {"key": "…", "value": …}, found ${names || 'no fields'}. ` +
       (Array.isArray(fields.kvs)
         ? 'For etcdctl output, use --format etcd'
-        : `--${what}-field selects another field`),
+        : `--${what}-field selects another field${whole}, and --format map stores each field under its name`),
   );
+}
+
+/** Rewrites a whole number from a spreadsheet or data frame, like 3.6E+06 or 5000.0. Returns other text unchanged. */
+function plainInteger(text: string): string {
+  // A comma without an exponent may separate thousands.
+  const match = /^(-?\d+)(?:(?:\.|,(?=\d+e))(\d+))?(?:e\+?(\d{1,2}))?$/i.exec(text);
+  if (match === null) return text;
+  const [, whole, fraction = '', exponent = '0'] = match;
+  const places = Number(exponent);
+  // 5.000 is five thousand in many locales.
+  const isGrouped = match[3] === undefined && fraction.length === 3;
+  if (isGrouped || /[1-9]/.test(fraction.slice(places))) return text;
+  return BigInt(whole + fraction.slice(0, places).padEnd(places, '0')).toString();
 }
 
 function ttlOf(given: unknown, { warn }: FieldOptions): number | undefined {
   if (given === undefined) return undefined;
-  // Data frames write whole numbers as 5000.0.
-  const text = (typeof given === 'string' ? given : JSON.stringify(given)).replace(/^(-?\d+)\.0$/, '$1');
+  const text = plainInteger(typeof given === 'string' ? given : JSON.stringify(given));
   // Exports from other stores use these for a key without an expiry.
   if (text === '0' || text === '-1') return undefined;
-  const hasUnit = !/^\d+$/.test(text);
+  const hasUnit = !/^-?\d[\d.,]*(e[+-]?\d+)?$/i.test(text);
   const ms = hasUnit ? parseOption('"ttl"', () => parseDuration(text)) : Number(text);
-  if (!Number.isSafeInteger(ms) || ms < 1) {
+  if (!Number.isSafeInteger(ms) || ms < 1 || !(hasUnit || /^\d+$/.test(text))) {
     throw new CommandFailure(`"ttl" is ${quoted(given)}: use a whole number of milliseconds, at least 1`);
   }
   if (!hasUnit) warn('a "ttl" without a unit is read as milliseconds; for seconds, write "30s"');

@@ -31,21 +31,29 @@ export function malformedInput(why: string, line?: number): CommandFailure {
 
 export const ENCODING_ADVICE = 'not UTF-8: name the encoding, like --encoding windows-1252';
 
+/** Readers hold the records of one chunk at a time. */
+const CHUNK_BYTES_MAX = 256 * 1024;
+
 /** Reads until `isEnough` holds or the stream ends. Returns those bytes, and the stream including them. */
 export async function peek(
   chunks: Chunks,
   isEnough: (head: Buffer) => boolean,
 ): Promise<{ readonly head: Buffer; readonly from: (offset: number) => Chunks }> {
   const iterator = chunks[Symbol.asyncIterator]();
-  let head = Buffer.alloc(0);
+  let space = Buffer.alloc(0);
+  let head = space;
   while (!isEnough(head)) {
     const next = await iterator.next();
     if (next.done) break;
-    head = Buffer.concat([head, next.value]);
+    const length = head.length + next.value.length;
+    if (length > space.length) space = Buffer.concat([head], Math.max(length, 2 * space.length));
+    space.set(next.value, head.length);
+    head = space.subarray(0, length);
   }
   async function* from(offset: number): AsyncGenerator<Uint8Array> {
     try {
-      yield head.subarray(offset);
+      for (let at = offset; at < head.length; at += CHUNK_BYTES_MAX)
+        yield head.subarray(at, at + CHUNK_BYTES_MAX);
       yield* { [Symbol.asyncIterator]: () => iterator };
     } finally {
       await iterator.return?.();

@@ -1,0 +1,38 @@
+import type { AtomicRequest, Db } from '@flotilla/client';
+import { afterEach, expect, test, vi } from 'vitest';
+import { connector } from '../connect.ts';
+import { inputOf, runInProcess } from '../testing/run-in-process.ts';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** Returns the values of the checks and writes that were sent. */
+async function txn(input: string) {
+  const values: string[] = [];
+  const atomic = async ({ checks = [], writes = [] }: AtomicRequest): Promise<void> => {
+    for (const item of [...checks, ...writes])
+      if ('value' in item) values.push(Buffer.from(item.value as Uint8Array).toString());
+  };
+  vi.spyOn(connector, 'open').mockResolvedValue({ atomic, close: async () => {} } as unknown as Db);
+  return { ...(await runInProcess(['txn'], { stdin: inputOf([input]) })), values };
+}
+
+test('a value that is not a string is its JSON text, with every digit and in the written order', async () => {
+  const { code, values } = await txn(`{
+    "writes": [
+      {"type": "delete", "key": "a"},
+      {"type": "put", "key": "b", "value": {"n": 12345678901234567890, "1": [1.0, " ] "]}},
+      {"type": "put", "key": "c", "value": "{ }"},
+      {"type": "append", "key": "d", "value": false}
+    ],
+    "checks": [{"key": "b", "value": [ ]}]
+  }`);
+  expect([code, values]).toEqual([0, ['[]', '{"n":12345678901234567890,"1":[1.0," ] "]}', '{ }', 'false']]);
+});
+
+test.each([
+  ['{"writes":[{"type":"put","key":"a","value":null}]}', /writes\[0\]: "value" is null.*"delete"/],
+  ['{"checks":[{"key":"a","value":null}]}', /checks\[0\]: "value" is null.*"version": 0/],
+  ['{"writes":[{"type":"put","key":"a","value":1,"valueHex":"00"}]}', /either "value" or "valueHex"/],
+])('%s names its cause and sends nothing', async (input, cause) => {
+  expect(await txn(input)).toMatchObject({ code: 1, err: expect.stringMatching(cause), values: [] });
+});

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import type { Context } from './context.ts';
+
+const PREFIX = 'soak/imported/';
+
+interface Row {
+  readonly id: string;
+  readonly name: string;
+}
+
+/** Each file stores every row as JSON under its `id`. */
+const files: readonly { name: string; flags: readonly string[]; textOf: (rows: readonly Row[]) => string }[] =
+  [
+    {
+      name: 'map.json',
+      flags: [],
+      textOf: (rows) => JSON.stringify(Object.fromEntries(rows.map((row) => [row.id, row]))),
+    },
+    {
+      name: 'consul.json',
+      flags: [],
+      textOf: (rows) =>
+        JSON.stringify(
+          rows.map((row) => ({ key: row.id, flags: 0, value: btoa(JSON.stringify(row)) })),
+          undefined,
+          '\t',
+        ),
+    },
+    {
+      name: 'rows.csv',
+      flags: ['--key-field', 'id'],
+      textOf: (rows) => ['id,name', ...rows.map(({ id, name }) => `${id},${name}`)].join('\r\n'),
+    },
+    {
+      name: 'values.tsv',
+      flags: [],
+      textOf: (rows) => ['key\tvalue', ...rows.map((row) => `${row.id}\t${JSON.stringify(row)}`)].join('\n'),
+    },
+  ];
+
+/** Loads new values for the same keys from a file in each format, and reads them back. */
+export async function importFormats({ deployment, db, random, scale }: Context): Promise<void> {
+  for (const { name, flags, textOf } of files) {
+    const rows = Array.from({ length: 200 * scale }, (_, at) => ({
+      id: PREFIX + at,
+      name: `name ${random.below(1_000_000)}`,
+    }));
+    writeFileSync(deployment.pathOf(name), textOf(rows));
+    await deployment.flotilla('load', name, ...flags);
+    const found = await db.getMany(rows.map(({ id }) => id));
+    assert.deepEqual(
+      found.map((record) => record?.json()),
+      rows,
+      name,
+    );
+  }
+}
