@@ -66,7 +66,7 @@ export async function loadEntries(
   target: LoadTarget,
   options: LoadOptions,
 ): Promise<LoadSummary> {
-  const writesMax = options.writesMax ?? 2_048;
+  const writesMax = options.writesMax ?? 4_096;
   const bytesMax = options.bytesMax ?? 16 * 1024 * 1024;
   const keysInFlight = new Set<string>();
   let bytesInFlight = 0;
@@ -141,9 +141,7 @@ export async function loadEntries(
   };
 
   const mustWait = (name: string, { key, value }: LoadRecord): boolean =>
-    keysInFlight.size >= writesMax ||
-    keysInFlight.has(name) ||
-    (bytesInFlight > 0 && bytesInFlight + key.length + value.length > bytesMax);
+    keysInFlight.has(name) || (bytesInFlight > 0 && bytesInFlight + key.length + value.length > bytesMax);
 
   const writeAll = async (part: Iterable<Entry>): Promise<void> => {
     for (const entry of part) {
@@ -158,6 +156,9 @@ export async function loadEntries(
       }
       const name = binaryText(record.key);
       // Backpressure: the input is not read while a write waits.
+      // A full window is refilled by halves, which keeps the batches large.
+      if (keysInFlight.size >= writesMax)
+        while (!mustStop() && 2 * keysInFlight.size > writesMax) await nextChange();
       while (!mustStop() && mustWait(name, record)) await nextChange();
       if (mustStop()) return;
       void write(name, entry.line, record);
