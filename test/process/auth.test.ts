@@ -29,7 +29,10 @@ const statuses: Record<Route | '/console', readonly number[]> = {
   '/api/status': [401, 401, 403, 200],
   '/console': [401, 401, 403, 200],
   '/console/live': [401, 401, 403, 101],
+  '/console/traffic': [401, 401, 403, 404],
   '/client': [401, 401, 101, 101],
+  '/client/keys': [401, 401, 403, 400],
+  '/client/value': [401, 401, 403, 400],
 };
 
 afterAll(async () => {
@@ -86,10 +89,11 @@ test('access control is set up, enforced, audited and recovered on a store with 
     expect(code, err).toBe(0);
     return out;
   };
-  const request = (path: string, name?: string) => {
+  const request = (path: string, name?: string, query?: string) => {
     const isSocket = path === '/client' || path === '/console/live';
     const headers = {
       ...(isSocket && UPGRADE),
+      ...(query !== undefined && { 'flotilla-query': query }),
       ...(name !== undefined && { authorization: `Bearer ${text(name)}` }),
     };
     const options = { ca, headers, agent: false, checkServerIdentity: () => undefined };
@@ -102,8 +106,8 @@ test('access control is set up, enforced, audited and recovered on a store with 
         .on('error', reject);
     });
   };
-  const statusOf = async (path: string, name?: string) => {
-    const { statusCode, socket } = await request(path, name);
+  const statusOf = async (...args: Parameters<typeof request>) => {
+    const { statusCode, socket } = await request(...args);
     socket.destroy();
     return statusCode;
   };
@@ -137,6 +141,21 @@ test('access control is set up, enforced, audited and recovered on a store with 
     expect(found, path).toEqual(expected);
   }
   await ok(container, 'user grant shop --role monitor');
+  // The monitor role opens the key browser, but adds no keys to those of the user's other roles.
+  await ok(token('root'), 'put other v');
+  for (const [path, parameter, key, expected] of [
+    ['/client/keys', 'prefix', 'shop/', [200, 200]],
+    ['/client/keys', 'prefix', '', [403, 200]],
+    ['/client/keys', 'prefix', 'flotilla/lock/', [403, 200]],
+    ['/client/value', 'key', 'shop/k', [200, 200]],
+    ['/client/value', 'key', 'other', [403, 200]],
+    ['/client/value', 'key', 'absent', [403, 404]],
+    ['/client/value', 'key', 'k'.repeat(1_025), [400, 400]],
+  ] as const) {
+    const query = `${parameter}=${Buffer.from(key).toString('hex')}`;
+    const found = await Promise.all(['shop', 'root'].map((name) => statusOf(path, name, query)));
+    expect(found, `${path} ${key}`).toEqual(expected);
+  }
   const { socket: browser } = await request('/console/live', 'shop');
   let view = '';
   browser.on('data', (chunk) => {
@@ -154,6 +173,12 @@ test('access control is set up, enforced, audited and recovered on a store with 
     { identity: 'user root', action: 'auth.enable', result: 'ok' },
     { identity: 'certificate of store s1', action: 'auth.grantUser', result: 'ok' },
     { identity: 'user shop', action: '/api/status', result: 'denied' },
+    {
+      identity: 'user shop',
+      action: 'scan',
+      result: 'denied',
+      from: expect.stringMatching(/^127\.0\.0\.1:/),
+    },
   ]) {
     expect(records).toContainEqual(expect.objectContaining({ ...record, time: expect.any(String) }));
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease, Mirror } from '@flotilla/client';
 import { type Context, RECORDS } from './context.ts';
+import { checkKeyBrowser } from './key-browser.ts';
 
 /** The store sends a view every second. */
 const CONSOLE_SILENCE_MS_MAX = 15_000;
@@ -40,10 +41,11 @@ export class Observers {
       writes: [{ type: 'put', key: 'soak/holder', value: 'x' }],
     });
     assert(performance.now() - this.#viewAtMs < CONSOLE_SILENCE_MS_MAX, 'the console receives no views');
-    for (const path of ['console', 'metrics']) {
+    for (const path of ['console', 'console/traffic?store=s2', 'metrics']) {
       const response = await fetch(`http://${deployment.addressOf('s1')}/${path}`, { signal });
       assert.equal(response.status, 200, `/${path}: ${await response.text()}`);
     }
+    await checkKeyBrowser(this.#context, signal);
   }
 
   async close(): Promise<void> {

@@ -2,6 +2,7 @@ import type { Host } from '@flotilla/host';
 import type { Clock, DiskSpace } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
 import type { PeerMesh } from '@flotilla/transport';
+import type { ConsoleRoutes } from './console/routes.ts';
 import type { HttpHandlers, StaticPages } from './http.ts';
 import { CachedPage } from './metrics/cached-page.ts';
 import { expose } from './metrics/metric.ts';
@@ -18,6 +19,7 @@ export interface HttpHandlerOptions {
   readonly disk: DiskSpace;
   readonly fabric: PeerMesh;
   readonly node: StoreNode;
+  readonly console: ConsoleRoutes;
   readonly pages: StaticPages;
   /** Wall-clock expiry time; undefined without TLS. */
   readonly certificateEndsAtMs: () => number | undefined;
@@ -35,6 +37,7 @@ export function httpHandlers(options: HttpHandlerOptions): HttpHandlers {
     readiness: () => node.readiness(),
     metrics: () => metrics.get(),
     status: () => statusOf(options),
+    console: options.console,
     pages: options.pages,
   };
 }

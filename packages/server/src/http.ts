@@ -2,6 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { SocketPath } from '@flotilla/ports';
 import type { Authenticator } from './access/authenticator.ts';
 import type { Route } from './access/route-rules.ts';
+import type { ConsoleRoutes } from './console/routes.ts';
+import { HttpError } from './http-error.ts';
 
 /** The data behind the HTTP endpoints: probes, metrics, status and the console. */
 
@@ -13,6 +15,7 @@ export interface HttpHandlers {
   /** In the Prometheus text format. */
   metrics(): Promise<string>;
   status(): unknown;
+  readonly console: ConsoleRoutes;
   /** Console files by path; may be empty. */
   readonly pages: StaticPages;
 }
@@ -24,7 +27,7 @@ export interface StaticPage {
   readonly body: Uint8Array;
 }
 
-type Handler = (handlers: HttpHandlers) => Promise<Reply> | Reply;
+type Handler = (handlers: HttpHandlers, request: IncomingMessage) => Promise<Reply> | Reply;
 
 interface Reply {
   readonly code: number;
@@ -54,7 +57,14 @@ const routes: Readonly<Record<string, Handler>> = {
     contentType: JSON_TYPE,
     body: `${JSON.stringify(handlers.status(), undefined, 2)}\n`,
   }),
+  '/console/traffic': async (handlers, request) => json(await handlers.console.traffic(request)),
+  '/client/keys': async (handlers, request) => json(await handlers.console.keys(request)),
+  '/client/value': async (handlers, request) => json(await handlers.console.value(request)),
 } satisfies Record<Exclude<Route, SocketPath>, Handler>;
+
+function json(value: unknown): Reply {
+  return { code: 200, contentType: JSON_TYPE, body: JSON.stringify(value) };
+}
 
 /** The status code is for probes, and the body is for operators. */
 function probe(good: string, bad: string, reasons: readonly string[]): Reply {
@@ -75,7 +85,7 @@ export function serveHttp(
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       return { code: 405, contentType: TEXT, body: 'only GET and HEAD are allowed\n' };
     }
-    // Query strings such as `?verbose` are ignored; responses are always verbose.
+    // Probes ignore query strings such as `?verbose`; their responses are always verbose.
     const [path = ''] = (request.url ?? '').split('?');
     const refusal = authenticator.refusal(request);
     if (refusal !== undefined) {
@@ -92,13 +102,17 @@ export function serveHttp(
     }
     if (handler === undefined) {
       const documents = [...handlers.pages].filter(([, each]) => each.contentType.startsWith('text/html'));
-      const paths = [...Object.keys(routes), ...documents.map(([name]) => name)];
+      // The routes below /console and /client belong to the console's page.
+      const own = Object.keys(routes).filter((name) => !/^\/(console|client)\//.test(name));
+      const paths = [...own, ...documents.map(([name]) => name)];
       return { code: 404, contentType: TEXT, body: `not found; available paths: ${paths.join(' ')}\n` };
     }
-    return handler(handlers);
+    return handler(handlers, request);
   })();
   reply
     .catch((error: Error): Reply => {
+      if (error instanceof HttpError)
+        return { code: error.status, contentType: TEXT, body: `${error.message}\n` };
       failed(error);
       return { code: 500, contentType: TEXT, body: 'internal error; see the store log\n' };
     })

@@ -24,7 +24,9 @@ import { defaultMemoryBytes } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
+import { KeyBrowser } from './console/key-browser.ts';
 import { processUsage } from './console/process-usage.ts';
+import { consoleRoutes } from './console/routes.ts';
 import { LineageFile } from './datadir/lineage-file.ts';
 import { LoadHistoryFile } from './datadir/load-history-file.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
@@ -267,7 +269,15 @@ async function compose(
     timers,
     overview: (done) => node.overview(done),
     configs: (from, done) => node.history(from, done),
+    traffic: (done) => node.traffic(done),
     electionsSince: (ms) => electionsSince(node.host.replicas(), ms),
+  });
+  const browser = new KeyBrowser(node, {
+    timers,
+    clock,
+    hasher,
+    random: new NodeRandom(),
+    coldCodec: new MsgpackControlCodec(),
   });
   handlers.accessOf = (client) => node.accessOf(client);
   handlers.storeCount = () => node.config.stores.length;
@@ -287,6 +297,13 @@ async function compose(
     disk,
     fabric: mesh,
     node,
+    console: consoleRoutes({
+      node,
+      browser,
+      hosts: { hasTls: secrets.identity !== undefined, address, origins: config.origins },
+      clock,
+      credentialOf: (request) => authenticator.credentialOf(request),
+    }),
     pages,
     certificateEndsAtMs,
   });
@@ -305,6 +322,7 @@ async function compose(
     const drained = new Promise<void>((resolve) => node.drain(config.drainTimeout, resolve));
     await Promise.race([drained, skipDrain.promise]);
     feed.stop();
+    browser.stop();
     node.stop();
     mesh.stop();
     await new Promise<void>((resolve) => listener.close(resolve));

@@ -1,4 +1,4 @@
-import type { GroupName } from '@flotilla/base';
+import type { GroupName, StoreId } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import { type GroupMachine, Host } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
@@ -11,6 +11,7 @@ import {
   isAllowedOnFullDisk,
   isClientBatch,
   type MoveProgress,
+  type TrafficHistory,
 } from '@flotilla/wire';
 import type { Access } from './auth/access.ts';
 import { ConfigHolder } from './config/holder.ts';
@@ -84,6 +85,11 @@ export class StoreNode {
   /** Builds an overview of the cluster from the stores that respond. */
   overview(done: (overview: ClusterOverview) => void): void {
     this.#components.admin.overview(done);
+  }
+
+  /** Collects the last hour of traffic from each store, or `only` from one. */
+  traffic(done: (histories: ReadonlyMap<StoreId, TrafficHistory>) => void, only?: StoreId): void {
+    this.#components.admin.traffic(done, only);
   }
 
   /** Fetches config change summaries starting at `from`; empty if the controller is unavailable. */

@@ -2,6 +2,7 @@ export * from './admin/cluster-view.ts';
 export * from './admin/compaction.ts';
 export * from './admin/contention.ts';
 export * from './admin/envelope.ts';
+export * from './admin/key-browser.ts';
 export type { KeySample } from './admin/key-sample.ts';
 export * from './admin/load-history.ts';
 export {
@@ -31,6 +32,7 @@ export {
   type PlannedShard,
 } from './admin/results.ts';
 export * from './admin/status.ts';
+export * from './admin/traffic-history.ts';
 export * from './admin/transitions.ts';
 export * from './admin/upgrade-status.ts';
 export * from './admin/verify.ts';

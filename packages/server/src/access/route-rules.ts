@@ -9,7 +9,11 @@ const routeRules = {
   '/metrics': 'open',
   '/api/status': 'monitor',
   '/console/live': 'monitor',
+  '/console/traffic': 'monitor',
   '/client': 'user',
+  // These also need read permission. A proxy that exposes only /console and /api exposes no keys.
+  '/client/keys': 'monitor',
+  '/client/value': 'monitor',
 } as const;
 
 export type Route = keyof typeof routeRules;

@@ -27,6 +27,7 @@ beforeEach(() => {
       done({ status, owners: [1], operations: [5], bytes: [9], moves: [] });
     },
     configs: (from, done) => done([{ number: 1, cause: `from ${from}`, author: 'a', atMs: 7 }]),
+    traffic: (done) => done(new Map()),
     electionsSince: (ms) =>
       ms > 0 ? [] : [{ atMs: 5, kind: 'election', what: 's1 leads group 1 in term 2' }],
   };
@@ -71,6 +72,27 @@ test('a browser receives the history once, and a slow one catches up with the ne
   time.advance(1_000);
   expect(first.views[1]).toMatchObject({ storeId: 's1', operations: [5], events: [] });
   expect(first.views[1]?.loads).toHaveLength(1);
+});
+
+test('the first view has the traffic that the stores recorded, and a later browser adds only what is missing', () => {
+  const zero = { writes: 0, notLeader: 0, overloaded: 0, expired: 0, cpuMs: 0, memoryBytes: 0 };
+  const samples = Array.from({ length: 361 }, (_, at) => ({
+    counters: { ...zero, atMs: at * 10_000, reads: at * 70 },
+    readMs: 0,
+    writeMs: 0,
+    bandCount: 1,
+    loads: [],
+  }));
+  feed = new ConsoleFeed({
+    ...options,
+    traffic: (done) => done(new Map([['s1', { nowMs: 3_600_000, samples }]])),
+  });
+  time.advance(7_200_000);
+  const first = open();
+  expect(first.views[0]?.loads.map(({ traffic }) => traffic?.reads)).toEqual(Array(360).fill(7));
+  first.handler?.onClose('gone');
+  time.advance(60_000);
+  expect(open().views[0]?.loads).toHaveLength(366);
 });
 
 test('views do not wait for an unavailable controller', () => {

@@ -1,6 +1,15 @@
 import type { Clock, Socket, SocketHandler, TimerId, Timers } from '@flotilla/ports';
-import type { ClusterEvent, ClusterOverview, ClusterView, ConfigSummary, MoveProgress } from '@flotilla/wire';
+import type {
+  ClusterEvent,
+  ClusterOverview,
+  ClusterView,
+  ConfigSummary,
+  LoadColumn,
+  MoveProgress,
+  TrafficHistory,
+} from '@flotilla/wire';
 import { isOpen, MoveTracker } from './move-tracker.ts';
+import { recordedColumns } from './recorded-columns.ts';
 import { Timeline } from './timeline.ts';
 
 const PERIOD_MS = 1_000;
@@ -17,6 +26,7 @@ export interface FeedOptions {
   readonly overview: (done: (overview: ClusterOverview) => void) => void;
   /** Fetches config summaries starting at `from`; empty if the controller is unreachable. */
   readonly configs: (from: number, done: (summaries: readonly ConfigSummary[]) => void) => void;
+  readonly traffic: (done: (histories: ReadonlyMap<string, TrafficHistory>) => void) => void;
   /** Limited to the history that this store retains. */
   readonly electionsSince: (ms: number) => readonly ClusterEvent[];
 }
@@ -28,6 +38,15 @@ function activeMoves(moves: readonly MoveProgress[]): readonly MoveProgress[] {
   const open = moves.filter(isOpen);
   const waits = ({ state }: MoveProgress): number => Number(state === 'waiting');
   return open.sort((one, other) => waits(one) - waits(other)).slice(0, MOVES_MAX);
+}
+
+/** The page shows only the latest CPU time of each store. An hour of it would grow with the number of stores. */
+function withLatestCpu(columns: readonly LoadColumn[]): readonly LoadColumn[] {
+  return columns.map((column, at) =>
+    column.traffic === undefined || at === columns.length - 1
+      ? column
+      : { ...column, traffic: { ...column.traffic, cpu: [] } },
+  );
 }
 
 /** A connected browser. */
@@ -51,6 +70,7 @@ export class ConsoleFeed {
   readonly #text = new TextEncoder();
   #timer: TimerId | undefined;
   #isPolling = false;
+  #lacksTraffic = false;
   #isFetchingConfigs = false;
 
   constructor(options: FeedOptions) {
@@ -66,6 +86,7 @@ export class ConsoleFeed {
         this.#subscribers.add(subscriber);
         if (this.#timer !== undefined) return;
         this.#timeline.resume(this.#options.electionsSince(this.#timeline.seenMs));
+        this.#lacksTraffic = true;
         this.#poll();
       },
       onMessage: () => {},
@@ -80,7 +101,7 @@ export class ConsoleFeed {
   }
 
   #poll(): void {
-    const { timers, overview } = this.#options;
+    const { timers, overview, traffic, clock } = this.#options;
     this.#timer = timers.set(PERIOD_MS, () => {
       this.#timer = undefined;
       if (this.#subscribers.size > 0) this.#poll();
@@ -88,10 +109,21 @@ export class ConsoleFeed {
     // An unresponsive store can make a poll outlast the interval.
     if (this.#isPolling) return;
     this.#isPolling = true;
-    overview((next) => {
+    const onOverview = (next: ClusterOverview): void => {
       this.#isPolling = false;
       this.#fetchConfigs(next.status.configNumber);
       this.#broadcast(next);
+    };
+    if (!this.#lacksTraffic) {
+      overview(onOverview);
+      return;
+    }
+    this.#lacksTraffic = false;
+    const askedAtMs = clock.wallMs();
+    traffic((histories) => {
+      this.#timeline.resumeLoads(recordedColumns(histories, askedAtMs));
+      if (this.#subscribers.size > 0) overview(onOverview);
+      else this.#isPolling = false;
     });
   }
 
@@ -122,7 +154,7 @@ export class ConsoleFeed {
       const view: ClusterView = {
         ...common,
         events: events.since(subscriber.events),
-        loads: loads.since(subscriber.loads),
+        loads: withLatestCpu(loads.since(subscriber.loads)),
       };
       subscriber.events = events.count;
       subscriber.loads = loads.count;

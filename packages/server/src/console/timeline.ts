@@ -1,7 +1,15 @@
-import type { ClusterEvent, ClusterOverview, ConfigSummary, LoadColumn, MoveProgress } from '@flotilla/wire';
+import {
+  type ClusterEvent,
+  type ClusterOverview,
+  type ConfigSummary,
+  type LoadColumn,
+  loadBands,
+  type MoveProgress,
+} from '@flotilla/wire';
 import { electionText } from './elections.ts';
 import { isOpen } from './move-tracker.ts';
 import { Recent } from './recent.ts';
+import { HISTORY_MS } from './recorded-columns.ts';
 import { trafficBetween } from './traffic.ts';
 
 /** Derives events and load history from successive cluster overviews. */
@@ -9,12 +17,11 @@ import { trafficBetween } from './traffic.ts';
 const EVENTS_MAX = 200;
 /** Limits backfilled elections so that they do not evict config events. */
 const MISSED_MAX = 80;
-/** Matches the interval at which stores measure load. The history covers ten minutes. */
+/** Matches the interval at which stores measure load. */
 const COLUMN_MS = 5_000;
 /** Tolerates timer jitter, so that a column does not slip to the next poll. */
 const EARLY_MS = 250;
-const COLUMNS_MAX = 120;
-const BANDS_MAX = 256;
+const COLUMNS_MAX = HISTORY_MS / COLUMN_MS;
 
 export class Timeline {
   readonly events: Recent<ClusterEvent> = new Recent(EVENTS_MAX);
@@ -34,6 +41,14 @@ export class Timeline {
   /** Backfills events from the time when no browser was connected. */
   resume(missed: readonly ClusterEvent[]): void {
     this.#missed = missed.slice(-MISSED_MAX);
+  }
+
+  /** Backfills the load from the time when no browser was connected. */
+  resumeLoads(recorded: readonly LoadColumn[]): void {
+    const lastMs = this.loads.last?.atMs ?? 0;
+    const missed = recorded.filter(({ atMs }) => atMs - lastMs >= COLUMN_MS);
+    for (const column of missed) this.loads.push(column);
+    if (missed.length > 0) this.#sampled = undefined;
   }
 
   /** Records an overview. The first one is only a baseline. */
@@ -87,16 +102,13 @@ export class Timeline {
   }
 
   #load(atMs: number, overview: ClusterOverview): void {
-    const { operations } = overview;
     const sinceMs = atMs - (this.loads.last?.atMs ?? 0);
     // Negative if the clock was set back.
-    if (sinceMs >= 0 && sinceMs < COLUMN_MS - EARLY_MS) return;
-    const count = Math.min(operations.length, BANDS_MAX);
-    const bands = new Array<number>(count).fill(0);
-    operations.forEach((load, shard) => {
-      const band = Math.floor((shard * count) / operations.length);
-      bands[band] = (bands[band] as number) + load;
-    });
+    if (sinceMs >= 0 && sinceMs < COLUMN_MS - EARLY_MS) {
+      this.#sampled ??= overview;
+      return;
+    }
+    const bands = loadBands(overview.operations);
     this.loads.push({ atMs, bands, traffic: trafficBetween(this.#sampled, overview) });
     this.#sampled = overview;
   }

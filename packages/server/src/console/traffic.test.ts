@@ -36,6 +36,7 @@ test('rates are summed over the stores, and latency is that of the slowest', () 
       { storeId: 's1', percent: 50 },
       { storeId: 's2', percent: 150 },
     ],
+    memoryBytes: 2,
   });
 });
 

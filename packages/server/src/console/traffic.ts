@@ -1,4 +1,9 @@
-import type { ClusterOverview, StoreCounters, Traffic } from '@flotilla/wire';
+import type { ClusterOverview, StoreCounters, StoreStatus, Traffic } from '@flotilla/wire';
+
+/** The parts of an overview from which traffic is derived. */
+export interface TrafficSource extends Pick<ClusterOverview, 'counters' | 'operations'> {
+  readonly status: { readonly stores: readonly Pick<StoreStatus, 'up' | 'readMs' | 'writeMs'>[] };
+}
 
 /** Counters older than this are no baseline: nobody was watching, and the average would hide what happened. */
 const INTERVAL_MS_MAX = 15_000;
@@ -7,7 +12,7 @@ const counterNames = ['reads', 'writes', 'notLeader', 'overloaded', 'expired', '
 type Rates = Record<(typeof counterNames)[number], number>;
 
 /** Returns the traffic between two overviews. A store that is missing from either contributes no rates. */
-export function trafficBetween(earlier: ClusterOverview | undefined, later: ClusterOverview): Traffic {
+export function trafficBetween(earlier: TrafficSource | undefined, later: TrafficSource): Traffic {
   const baselines = new Map(earlier?.counters?.map((counters) => [counters.storeId, counters]));
   const measured = (later.counters ?? []).flatMap((counters) => {
     const rates = ratesBetween(baselines.get(counters.storeId), counters);
@@ -31,6 +36,7 @@ export function trafficBetween(earlier: ClusterOverview | undefined, later: Clus
     overloaded: total('overloaded'),
     expired: total('expired'),
     cpu: measured.map(({ storeId, cpuMs }) => ({ storeId, percent: Math.round(cpuMs / 10) })),
+    memoryBytes: (later.counters ?? []).reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
   };
 }
 

@@ -23,6 +23,7 @@ import {
   parseAdminResult,
   readContention,
   readDigestRequest,
+  type TrafficHistory,
   UnknownMethodError,
 } from '@flotilla/wire';
 import type { Access } from '../auth/access.ts';
@@ -33,6 +34,7 @@ import { CompactionAdmin } from '../compaction/compaction-admin.ts';
 import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { KeySampler } from '../doubling/key-sampler.ts';
 import type { Health } from '../health.ts';
+import { decodeTrafficHistory } from '../history/traffic-recorder.ts';
 import type { Integrity } from '../integrity/integrity.ts';
 import { type ContentionLog, mostContended } from '../transactions/contention-log.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
@@ -80,6 +82,8 @@ export interface AdminRouterOptions {
   readonly clusterId: () => string;
   readonly vitals: () => Vitals;
   readonly usage: () => Usage;
+  /** This store's encoded traffic history. */
+  readonly traffic: () => Uint8Array;
   /** Open and recently ended moves into groups that this store leads. */
   readonly moves: () => readonly MoveProgress[];
   readonly loads: LoadMeter;
@@ -175,6 +179,7 @@ export class AdminRouter {
         value.internal === 'moves' ||
         value.internal === 'formats' ||
         value.internal === 'auth' ||
+        value.internal === 'traffic' ||
         value.internal === 'contention' ||
         value.internal === 'compaction';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
@@ -195,6 +200,8 @@ export class AdminRouter {
         reply(this.auth.report());
       } else if (value.internal === 'contention') {
         reply(success({ report: codec.encode({ keys: this.#options.contention.keys() }) }));
+      } else if (value.internal === 'traffic') {
+        reply(success({ report: this.#options.traffic() }));
       } else if (value.internal === 'digests') {
         reply(this.#options.integrity.digests(readDigestRequest(value)));
       } else if (value.internal === 'command') {
@@ -241,6 +248,24 @@ export class AdminRouter {
         done(makeOverview({ ...survey, status, moves }));
       });
     });
+  }
+
+  /** Collects the traffic history of each store in the config, or `only` that of one. */
+  traffic(done: (histories: ReadonlyMap<StoreId, TrafficHistory>) => void, only?: StoreId): void {
+    const { config, traffic } = this.#options;
+    const collected = (reports: ReadonlyMap<StoreId, TrafficHistory>): void => {
+      const stores = config().stores.filter(({ storeId }) => storeId === (only ?? storeId));
+      done(
+        new Map(stores.map(({ storeId }) => [storeId, reports.get(storeId) ?? { nowMs: 0, samples: [] }])),
+      );
+    };
+    this.#survey.ask(
+      { internal: 'traffic' },
+      decodeTrafficHistory(traffic()),
+      decodeTrafficHistory,
+      collected,
+      only,
+    );
   }
 
   /** Returns config change summaries starting at `from`; empty if the controller is unavailable. */

@@ -42,18 +42,19 @@ export class Survey {
     this.#options = options;
   }
 
-  /** `own` is this store's report. Late and undecodable responses are omitted. */
+  /** `own` is this store's report. Late and undecodable responses are omitted. `only` limits it to one store. */
   ask<T>(
     request: SurveyRequest,
     own: T,
     decode: (report: Uint8Array, fields: ReplyFields) => T,
     done: (reports: ReadonlyMap<StoreId, T>) => void,
+    only?: StoreId,
   ): void {
     const { storeId, links, config } = this.#options;
     const reports = new Map<StoreId, T>([[storeId, own]]);
     const others = config()
       .stores.map((store) => store.storeId)
-      .filter((id) => id !== storeId);
+      .filter((id) => id !== storeId && id === (only ?? id));
     const direct = others.filter((id) => links.isUp(id)).map((id) => ({ about: id, through: id }));
     const take = ({ about }: Route, payload: Uint8Array): void => {
       const report = this.#read(payload, decode);

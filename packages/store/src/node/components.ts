@@ -1,5 +1,6 @@
 import { hostTuning } from '@flotilla/host';
 import type { Socket, SocketHandler } from '@flotilla/ports';
+import type { StoreCounters } from '@flotilla/wire';
 import { restoreConditions } from '../admin/findings/restore.ts';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
@@ -7,7 +8,7 @@ import { AdminRouter } from '../admin/router.ts';
 import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
 import { diskConditions } from '../admin/status/disk-conditions.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
-import { collectUsage } from '../admin/status/usage.ts';
+import { collectCounters, collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Authorizer } from '../auth/authorizer.ts';
 import { ImageLimiter } from '../backup/image-limiter.ts';
@@ -26,6 +27,7 @@ import { WaitingReads } from '../expiry/waiting-reads.ts';
 import { Health } from '../health.ts';
 import { LoadRecorder } from '../history/load-recorder.ts';
 import { SpikeDetector } from '../history/spikes.ts';
+import { TrafficRecorder } from '../history/traffic-recorder.ts';
 import { Integrity } from '../integrity/integrity.ts';
 import { integrityTuning } from '../integrity/tuning.ts';
 import { lineageConditions } from '../lineage/conflicts.ts';
@@ -234,6 +236,15 @@ export class StoreComponents {
         ],
       }),
     );
+    const counters = (): StoreCounters =>
+      collectCounters({ stats: this.service.stats, nowMs: now(), process: options.processUsage?.() });
+    const traffic = register(
+      new TrafficRecorder({
+        now,
+        counters,
+        measure: () => ({ ...vitals.latencies(), operations: this.loads.operations(config().shards.length) }),
+      }),
+    );
     register(
       new AutoRebalance({
         now,
@@ -258,8 +269,8 @@ export class StoreComponents {
       watch: this.moveStalls,
       moves: () => this.moves.progress(),
       vitals: () => vitals.collect(),
-      usage: () =>
-        collectUsage({ host, stats: this.service.stats, nowMs: now(), process: options.processUsage?.() }),
+      usage: () => collectUsage(host, counters()),
+      traffic: () => traffic.encode(),
     });
   }
 }

@@ -4,7 +4,7 @@ import type { AddressInfo, Socket as NetSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Listener, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ServerOptions, WebSocketServer } from 'ws';
-import { formatAddress, parseAddress, senderOf } from '../address.ts';
+import { formatAddress, isRebindable, parseAddress, senderOf } from '../address.ts';
 import { ConnectionLimits } from '../admission/connection-limits.ts';
 import { Credit } from '../admission/credit.ts';
 import { LoopTurns } from '../admission/loop-turns.ts';
@@ -22,8 +22,6 @@ import { payloadBytesMax, SUBPROTOCOL, type WsTuning } from './tuning.ts';
 const FREE_BYTES = 16 * 1024;
 /** A peer's hello includes its address book: about 90 bytes for each of up to 1,024 stores. */
 const PEER_FREE_BYTES = 128 * 1024;
-/** Hosts that are not resolved through DNS: localhost and IP literals. */
-const NON_DNS_HOST = /^(([\w-]+\.)*localhost|[\d.]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
 export interface ListenRequest
   extends Pick<
@@ -169,7 +167,7 @@ class WsListener implements Listener {
   /** Any site can point a name of its own at its visitor's loopback address (DNS rebinding). With TLS the browser notices. */
   #mayBeRebound({ socket, headers }: IncomingMessage): boolean {
     const isLoopback = senderOf(socket.localAddress ?? '') === undefined;
-    return isLoopback && this.#request.identity === undefined && !NON_DNS_HOST.test(headers.host ?? '');
+    return isLoopback && this.#request.identity === undefined && isRebindable(headers.host ?? '');
   }
 
   /** Requires mutual TLS between stores. The peer handshake then checks the store ID. */

@@ -42,6 +42,8 @@ export interface Traffic {
   readonly expired: number | null;
   /** 100 percent is one core. */
   readonly cpu: readonly { readonly storeId: StoreId; readonly percent: number }[];
+  /** The resident memory of the stores that report it. */
+  readonly memoryBytes?: number;
 }
 
 /** The combined progress of the shard moves that are under way. */
@@ -64,6 +66,8 @@ export interface LoadColumn {
   /** Operations per second for equally sized ranges of shards, in shard order. */
   readonly bands: readonly number[];
   readonly traffic?: Traffic;
+  /** The column comes from the histories of the stores, and some had none for this time. */
+  readonly isPartial?: boolean;
 }
 
 /** One sample of the cluster's state. Per-shard arrays are indexed by shard. */
@@ -80,6 +84,8 @@ export interface ClusterOverview {
   readonly counters?: readonly (StoreCounters & { readonly storeId: StoreId })[];
   /** Open and recently finished moves. */
   readonly moves: readonly MoveProgress[];
+  /** The backup that completed last, and the time of its data. */
+  readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
 }
 
 export interface ClusterView extends ClusterOverview {

@@ -94,6 +94,16 @@ export class LoadMeter {
     };
   }
 
+  /** Reads and writes per second by shard. Until a doubling ends, a new shard counts towards the one that it split from. */
+  operations(shardCount: number): number[] {
+    const rates = new Array<number>(shardCount).fill(0);
+    for (const { operationRates } of this.#samples.values()) {
+      for (const [shard, rate] of operationRates)
+        rates[shard % shardCount] = (rates[shard % shardCount] ?? 0) + rate;
+    }
+    return rates;
+  }
+
   /** The groups with the most operations, the busiest first; idle ones are left out. */
   busiest(countMax: number): readonly GroupRate[] {
     const rates = [...this.#samples].map(([replica, sample]) => ({

@@ -40,5 +40,14 @@ export function makeOverview({ config, reports, status, moves }: OverviewInputs)
   const counters = [...reports].flatMap(([storeId, { usage }]) =>
     usage === undefined ? [] : [{ storeId, ...usage.counters }],
   );
-  return { status, owners, operations, bytes, keys, counters, moves };
+  return {
+    status,
+    owners,
+    operations,
+    bytes,
+    keys,
+    counters,
+    moves,
+    lastBackup: config.extensions?.lastBackup,
+  };
 }

@@ -26,15 +26,14 @@ export interface Usage {
   readonly shards: readonly ShardSize[];
 }
 
-interface UsageSources {
-  readonly host: Pick<Host, 'replicas'>;
+interface CounterSources {
   readonly stats: Pick<ServiceStats, 'reads' | 'writes' | 'refused'>;
   readonly nowMs: number;
   /** Undefined in a simulation. */
   readonly process: ProcessUsage | undefined;
 }
 
-export function collectUsage({ host, stats, nowMs, process }: UsageSources): Usage {
+export function collectUsage(host: Pick<Host, 'replicas'>, counters: StoreCounters): Usage {
   const shards: ShardSize[] = [];
   for (const { isLeader, machine } of [...host.replicas()].filter(isDataReplica)) {
     if (!isLeader) continue;
@@ -43,8 +42,12 @@ export function collectUsage({ host, stats, nowMs, process }: UsageSources): Usa
         shards.push({ shard, keys: recordCount, bytes: recordBytes });
     }
   }
+  return { counters, shards };
+}
+
+export function collectCounters({ stats, nowMs, process }: CounterSources): StoreCounters {
   const { 'not-leader': notLeader, 'no-group': noGroup, expired, ...shortages } = stats.refused;
-  const counters = {
+  return {
     atMs: nowMs,
     reads: stats.reads,
     writes: stats.writes,
@@ -54,15 +57,13 @@ export function collectUsage({ host, stats, nowMs, process }: UsageSources): Usa
     cpuMs: process?.cpuMs ?? 0,
     memoryBytes: process?.memoryBytes ?? 0,
   };
-  return { counters, shards };
 }
 
 const SHARD_BYTES = 18;
 /** A deposed leader may still list a shard that another local group has received. */
 const SHARDS_MAX = 2 * limits.shardCountMax;
 
-export function encodeUsage({ counters, shards }: Usage): Uint8Array {
-  const out = new Writer(1024);
+export function writeCounters(out: Writer, counters: StoreCounters): void {
   out.f64(counters.atMs);
   out.u53(counters.reads);
   out.u53(counters.writes);
@@ -71,6 +72,11 @@ export function encodeUsage({ counters, shards }: Usage): Uint8Array {
   out.u53(counters.expired);
   out.f64(counters.cpuMs);
   out.u53(counters.memoryBytes);
+}
+
+export function encodeUsage({ counters, shards }: Usage): Uint8Array {
+  const out = new Writer(1024);
+  writeCounters(out, counters);
   out.u32(shards.length);
   for (const { shard, keys, bytes } of shards) {
     out.u16(shard);
@@ -80,10 +86,8 @@ export function encodeUsage({ counters, shards }: Usage): Uint8Array {
   return out.take();
 }
 
-/** Ignores trailing bytes, so that a later version can append stats. */
-export function decodeUsage(bytes: Uint8Array): Usage {
-  const from = new Reader(bytes);
-  const counters = {
+export function readCounters(from: Reader): StoreCounters {
+  return {
     atMs: from.f64(),
     reads: from.u53(),
     writes: from.u53(),
@@ -93,6 +97,12 @@ export function decodeUsage(bytes: Uint8Array): Usage {
     cpuMs: from.f64(),
     memoryBytes: from.u53(),
   };
+}
+
+/** Ignores trailing bytes, so that a later version can append stats. */
+export function decodeUsage(bytes: Uint8Array): Usage {
+  const from = new Reader(bytes);
+  const counters = readCounters(from);
   const shards: ShardSize[] = [];
   for (let left = from.count(SHARDS_MAX, SHARD_BYTES); left > 0; left--)
     shards.push({ shard: from.u16(), keys: from.u53(), bytes: from.u53() });

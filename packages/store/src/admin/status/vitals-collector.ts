@@ -37,6 +37,10 @@ export class VitalsCollector {
     this.#readLatency.tick();
   }
 
+  latencies(): { readonly readMs: number; readonly writeMs: number } {
+    return { readMs: this.#readLatency.p99Ms, writeMs: this.#writeLatency.p99Ms };
+  }
+
   collect(): Vitals {
     const { host, ports, options } = this.#context;
     const { slowCopies } = this.#sources.copies;

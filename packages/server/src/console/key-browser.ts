@@ -1,0 +1,109 @@
+import { EMPTY_BYTES, FlotillaError, hexEncode } from '@flotilla/base';
+import {
+  type ClientPorts,
+  connectOver,
+  type Db,
+  InvalidArgumentError,
+  type KeyInfo,
+  PermissionDeniedError,
+} from '@flotilla/client';
+import type { Credential } from '@flotilla/ports';
+import type { StoreNode } from '@flotilla/store';
+import { MemoryNetworkHub } from '@flotilla/transport';
+import { type BrowsedKey, type BrowsedPage, type BrowsedRecord, shardOf } from '@flotilla/wire';
+import { HttpError } from '../http-error.ts';
+
+const PAGE_KEYS = 50;
+const REQUESTS_MAX = 8;
+const TIMEOUT_MS = 5_000;
+/** The name of this store in a request's network. */
+const OWN_ADDRESS = 'this-store:1';
+
+export interface KeyCaller {
+  readonly credential: Credential;
+  readonly remoteAddress: string;
+}
+
+/**
+ * Reads keys for the console. Each request is an ordinary client with the caller's credential and address, so the
+ * stores check and audit it like any other. The client connects in memory to this store, which relays it to the others.
+ */
+export class KeyBrowser {
+  readonly #node: Pick<StoreNode, 'acceptClient' | 'config'>;
+  readonly #ports: Omit<ClientPorts, 'network'>;
+  /** For each open request, a function that cuts it off from the store. */
+  readonly #open = new Set<() => void>();
+
+  constructor(node: Pick<StoreNode, 'acceptClient' | 'config'>, ports: Omit<ClientPorts, 'network'>) {
+    this.#node = node;
+    this.#ports = ports;
+  }
+
+  page(caller: KeyCaller, prefix: Uint8Array = EMPTY_BYTES, after?: Uint8Array): Promise<BrowsedPage> {
+    return this.#asClient(caller, async (db) => {
+      // A scan's own timeout applies to each of its reads, and expired records can require many.
+      const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
+      const range = { prefix, ...(after === undefined ? {} : { after }) };
+      const keys: BrowsedKey[] = [];
+      for await (const info of db.keys({ ...range, limit: PAGE_KEYS + 1, withTtl: true, signal }))
+        keys.push(this.#describe(info, info.ttl));
+      return { keys: keys.slice(0, PAGE_KEYS), hasMore: keys.length > PAGE_KEYS };
+    });
+  }
+
+  record(caller: KeyCaller, key: Uint8Array = EMPTY_BYTES): Promise<BrowsedRecord> {
+    return this.#asClient(caller, async (db) => {
+      const record = await db.get(key);
+      const ttl = record && (await db.ttl(key));
+      if (record === undefined || ttl === undefined) throw new HttpError(404, 'the key does not exist');
+      const value = Buffer.from(record.value).toString('base64');
+      return { ...this.#describe(record, ttl), createVersion: record.createVersion, value };
+    });
+  }
+
+  /** Delivers no further requests to the store. */
+  stop(): void {
+    for (const disconnect of this.#open) disconnect();
+  }
+
+  #describe({ keyBytes, version }: KeyInfo, ttl = Number.POSITIVE_INFINITY): BrowsedKey {
+    const { shards } = this.#node.config;
+    const shard = shardOf(keyBytes, shards.length, this.#ports.hasher);
+    const ttlMs = Number.isFinite(ttl) ? ttl : null;
+    return { key: hexEncode(keyBytes), version, ttlMs, shard, gid: shards[shard]?.owner ?? 0 };
+  }
+
+  async #asClient<T>({ credential, remoteAddress }: KeyCaller, read: (db: Db) => Promise<T>): Promise<T> {
+    if (this.#open.size >= REQUESTS_MAX)
+      throw new HttpError(429, `the store is already serving ${REQUESTS_MAX} key requests: try again`);
+    const hub = new MemoryNetworkHub({ timers: this.#ports.timers });
+    hub.credentials.set(remoteAddress, credential);
+    // A node without a listener refuses at once, so the client asks for a relay without waiting.
+    for (const { address } of this.#node.config.stores) hub.network(address);
+    const own = hub.network(OWN_ADDRESS);
+    own.listen(
+      OWN_ADDRESS,
+      (socket) => this.#node.acceptClient(socket),
+      () => {},
+    );
+    const disconnect = (): void => own.stop();
+    this.#open.add(disconnect);
+    try {
+      await using db = await connectOver(
+        { ...this.#ports, network: hub.network(remoteAddress) },
+        { endpoints: [OWN_ADDRESS], timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS },
+      );
+      return await read(db);
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      throw new HttpError(statusOf(error), error.message);
+    } finally {
+      this.#open.delete(disconnect);
+    }
+  }
+}
+
+function statusOf(error: FlotillaError): number {
+  if (error instanceof PermissionDeniedError) return 403;
+  return error instanceof InvalidArgumentError ? 400 : 503;
+}

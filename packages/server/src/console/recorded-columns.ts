@@ -1,0 +1,58 @@
+import type { StoreId } from '@flotilla/base';
+import { type LoadColumn, TRAFFIC_SAMPLE_MS, type TrafficHistory, type TrafficSample } from '@flotilla/wire';
+import { type TrafficSource, trafficBetween } from './traffic.ts';
+
+export const HISTORY_MS = 3_600_000;
+
+type StoreSample = TrafficSample & { readonly storeId: StoreId };
+
+/**
+ * Combines the histories of stores into columns that end at `nowMs`, oldest first. Samples are matched by their age,
+ * so the clocks of the stores need not agree.
+ */
+export function recordedColumns(
+  histories: ReadonlyMap<StoreId, TrafficHistory>,
+  nowMs: number,
+): LoadColumn[] {
+  const columns: LoadColumn[] = [];
+  for (let ageMs = HISTORY_MS - TRAFFIC_SAMPLE_MS; ageMs >= 0; ageMs -= TRAFFIC_SAMPLE_MS) {
+    const earlier: StoreSample[] = [];
+    const later: StoreSample[] = [];
+    for (const [storeId, history] of histories) {
+      const pair = samplesAround(history, ageMs + TRAFFIC_SAMPLE_MS / 2);
+      if (pair === undefined) continue;
+      earlier.push({ storeId, ...pair[0] });
+      later.push({ storeId, ...pair[1] });
+    }
+    if (later.length === 0) continue;
+    const source = sourceOf(later);
+    columns.push({
+      atMs: nowMs - ageMs,
+      bands: source.operations,
+      traffic: trafficBetween(sourceOf(earlier), source),
+      ...(later.length < histories.size ? { isPartial: true } : {}),
+    });
+  }
+  return columns;
+}
+
+/** The last two samples also stand for the time since. */
+function samplesAround(
+  { nowMs, samples }: TrafficHistory,
+  ageMs: number,
+): readonly [TrafficSample, TrafficSample] | undefined {
+  const next = samples.findIndex(({ counters }) => counters.atMs >= nowMs - ageMs);
+  const at = next < 0 ? samples.length - 1 : next;
+  const [before, after] = [samples[at - 1], samples[at]];
+  return before && after && [before, after];
+}
+
+function sourceOf(samples: readonly StoreSample[]): TrafficSource {
+  const bands = new Array<number>(Math.max(...samples.map(({ bandCount }) => bandCount))).fill(0);
+  for (const { loads } of samples) for (const [band, load] of loads) bands[band] = (bands[band] ?? 0) + load;
+  return {
+    status: { stores: samples.map(({ readMs, writeMs }) => ({ up: true, readMs, writeMs })) },
+    counters: samples.map(({ storeId, counters }) => ({ storeId, ...counters })),
+    operations: bands,
+  };
+}
