@@ -1,11 +1,15 @@
+import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { connect } from '@flotilla/client';
 import type { ClusterView } from '@flotilla/wire';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findChromium, launchChromium } from './harness/browser.ts';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories } from './harness/resources.ts';
+import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 
 // Tests the console in a real browser against a real cluster: healthy, during moves, and with stores down.
@@ -73,7 +77,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     for (const key of ['ArrowRight', 'ArrowRight', 'ArrowLeft']) await page.keyboard.press(key);
     expect(await page.locator('#shard').textContent()).toMatch(/^shard 0 · group \d/);
     await page.keyboard.press('?');
-    await page.locator('#keys[open]').waitFor();
+    await page.locator('#shortcuts[open]').waitFor();
     await page.keyboard.press('Escape');
     // The table is rebuilt whenever its data changes, and must preserve keyboard focus.
     const group = page.locator('#fleet button', { hasText: '1' }).first();
@@ -103,18 +107,116 @@ describe.skipIf(executablePath === undefined)('the console', () => {
   });
 
   test('charts the traffic and shows the resources of each store', async () => {
-    const rate = page.locator('#throughput .legend', { hasText: /^reads 0\/swrites (?!0\/s)\d/ });
-    const latency = page.locator('#latency .legend', { hasText: /writes \d/ });
+    const rate = page.locator('#charts [data-chart=throughput] .legend', {
+      hasText: /^reads 0\/swrites (?!0\/s)\d/,
+    });
+    const latency = page.locator('#charts [data-chart=latency] .legend', { hasText: /writes \d/ });
     while ((await rate.count()) + (await latency.count()) < 2) {
       expect((await cluster.run(['put', 'k0', 'x'])).code).toBe(0);
     }
-    for (const line of ['#throughput .series-1', '#latency .series-1', '#errors .series-0']) {
+    for (const line of [
+      '#charts [data-chart=throughput] .series-1',
+      '#charts [data-chart=latency] .series-1',
+      '#charts [data-chart=errors] .series-0',
+    ]) {
       expect(await page.locator(`${line}[d]`).getAttribute('d')).toMatch(/^M\d/);
     }
     await page.locator('#fleet tr', { hasText: /^CPU(\d+ %){3}$/ }).waitFor();
     await page.locator('#fleet tr', { hasText: /^Memory([\d.]+ [MG]iB){3}$/ }).waitFor();
     expect(await page.locator('#ramp-labels').textContent()).toMatch(/^0\/s([\d,.]+\/s){2}$/);
     expect(await page.locator('#older').isHidden()).toBe(true);
+  });
+
+  test('shows the history of a store that served no console, and the last backup', async () => {
+    expect(await page.locator('#backup').textContent()).toBe('No backup has been recorded.');
+    const [backup] = await cluster.json(['backup', 'create', join(temporaryDirectory(), 'backups')]);
+    await page.locator('#backup', { hasText: `ago (${backup?.id})` }).waitFor();
+    await page.locator('#fleet a', { hasText: 's2' }).press('Enter');
+    await page.locator('#store-charts [data-chart=memory] .legend', { hasText: /[MG]iB$/ }).waitFor();
+    expect(await page.locator('#store-facts').textContent()).toContain(cluster.store('s2').address);
+    expect(await page.locator('#store-replicas tr').count()).toBe(4);
+    await screenshot('store');
+    await page.goBack();
+    const socket = new WebSocket(`ws://${cluster.store('s2').address}/console/live`, 'flotilla.v1');
+    const [{ data }] = await once(socket, 'message');
+    socket.close();
+    const { loads } = JSON.parse(await data.text()) as ClusterView;
+    expect(loads[0]?.traffic?.writes).toBeTypeOf('number');
+  });
+
+  test('browses keys by keyboard in a narrow window, and shows them as text', async () => {
+    await using db = await connect({ endpoints: cluster.endpoints });
+    const key = `<u>${'x'.repeat(1_000)}`;
+    const { version } = await db.put(key, '{"id":12345678901234567890,"a":"<u>"}', {
+      ttl: 172_800_000 + 1_800_000,
+    });
+    await db.put(Uint8Array.of(0, 255), new Uint8Array(2 ** 20).fill(255));
+    await page.setViewportSize({ width: 390, height: 800 });
+    const list = async (prefix: string, status: string): Promise<void> => {
+      await page.keyboard.press('/');
+      await page.locator('#prefix:focus').fill(prefix);
+      await page.keyboard.press('Enter');
+      await page.locator('#keys-status', { hasText: status }).waitFor();
+    };
+    const firstKey = page.locator('#key-rows button').first();
+
+    await list('k1', 'Page 1 · 50 keys');
+    const expected = Array.from({ length: 3_000 }, (_, at) => `k${at}`)
+      .filter((each) => each.startsWith('k1'))
+      .sort();
+    await page.locator('#next').press('Enter');
+    await page.locator('#keys-status', { hasText: 'Page 2' }).waitFor();
+    expect(await page.locator('#key-rows button').allTextContents()).toEqual(expected.slice(50, 100));
+    await page.locator('#previous').press('Enter');
+    await page.locator('#keys-status', { hasText: 'Page 1' }).waitFor();
+    expect(await firstKey.textContent()).toBe('k1');
+
+    await list('<', '1 key');
+    const { shard } = await db.admin.where(key);
+    expect(await page.locator('#key-rows td').allTextContents()).toEqual([
+      key,
+      `${version}`,
+      '2 d 0 h',
+      `${shard}`,
+    ]);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+    await firstKey.press('Enter');
+    expect(await page.locator('#value:visible').textContent()).toBe(
+      '{\n  "id": 12345678901234567890,\n  "a": "<u>"\n}',
+    );
+    expect(await page.locator('u').count()).toBe(0);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+    await screenshot('record');
+    await page.keyboard.press('Escape');
+    expect(await page.locator('#key-rows button:focus').count()).toBe(1);
+
+    await list('\\x00', '1 key');
+    expect(await firstKey.textContent()).toBe('\\x00\\xff');
+    await firstKey.press('Enter');
+    expect(await page.locator('#value:visible').textContent()).toMatch(/^00000 {2}ff ff /);
+    expect(await page.locator('#value-shown').textContent()).toBe('The first 16 KiB of 1.0 MiB.');
+    await page.locator('#overview-link').click();
+    await page.setViewportSize({ width: 1_280, height: 900 });
+  });
+
+  test('serves no keys to a page of another origin', async () => {
+    await using site = createServer((_, response) => response.end('another site')).listen(0, '127.0.0.1');
+    await once(site, 'listening');
+    await using other = await browser.newPage();
+    await other.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}`);
+    const url = `http://${cluster.endpoints[0]}/client/keys`;
+    const send = (mode: 'cors' | 'no-cors') =>
+      other.evaluate(
+        (request) =>
+          fetch(request.url, request).then(
+            ({ type }) => type,
+            () => 'blocked',
+          ),
+        { url, mode, headers: { 'flotilla-query': 'prefix=' } },
+      );
+    // Without a preflight, the browser sends the request but drops the header.
+    const [response, ...results] = await Promise.all([other.waitForResponse(url), send('no-cors')]);
+    expect([response.status(), ...results, await send('cors')]).toEqual([400, 'opaque', 'blocked']);
   });
 
   /** Opens a second page that receives only this view. */
@@ -157,6 +259,8 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     const problem = page.locator('.problem', { hasText: /^Store s3 \S+ does not answer/ });
     expect(await problem.locator('code').textContent()).toContain('flotilla store --id s3');
     await screenshot('lost');
+    const headers = { 'flotilla-query': 'prefix=' };
+    expect((await fetch(`http://${cluster.endpoints[0]}/client/keys`, { headers })).status).toBe(200);
   });
 
   test('logs no browser messages or page errors', () => {

@@ -1,28 +1,34 @@
-/** @import { ClusterView, LoadColumn, Traffic } from '@flotilla/wire' */
+/** @import { LoadColumn, Traffic } from '@flotilla/wire' */
 /** @import { History } from './history.js' */
-import { byId, make, renderIfChanged, setText } from './dom.js';
+import { roundMax, showTimeAxis } from './axis.js';
+import { make, renderIfChanged, setText } from './dom.js';
 import { columnAt, pointedMs, shareOf, startOf } from './history.js';
-import { latencyText, NO_VALUE, rateText, timeText } from './text.js';
+import { latencyText, NO_VALUE, rateText, shortRateText, sizeText, timeText } from './text.js';
 
-/** Line charts of throughput, latency and errors. Their legends show the latest values, or those under the pointer. */
+/** Line charts. Their legends show the latest values, or those at the cursor, which the pointer or the arrow keys move. */
 
 /**
- * @typedef {Exclude<keyof Traffic, 'cpu'>} Figure
+ * @typedef {keyof Traffic} Figure
  * @typedef {object} Chart
  * @property {string} title
  * @property {string} subtitle
  * @property {(value: number) => string} format
+ * @property {(value: number) => string} [axisFormat] default: `format`
+ * @property {(value: number) => number} [axisMax] default: `roundMax`
  * @property {readonly (readonly [Figure, string])[]} series each figure and its label
  */
 
 const SVG = 'http://www.w3.org/2000/svg';
+/** Key presses that move the cursor across a chart. */
+const CURSOR_STEPS = 60;
 
-/** @type {Readonly<Record<string, Chart>>} */
+/** @satisfies {Readonly<Record<string, Chart>>} */
 const charts = {
   throughput: {
     title: 'Throughput',
     subtitle: 'operations',
     format: rateText,
+    axisFormat: shortRateText,
     series: [
       ['reads', 'reads'],
       ['writes', 'writes'],
@@ -31,7 +37,7 @@ const charts = {
   },
   latency: {
     title: 'Latency',
-    subtitle: 'p99 of the slowest store',
+    subtitle: 'highest p99',
     format: latencyText,
     series: [
       ['readMs', 'reads'],
@@ -42,102 +48,125 @@ const charts = {
     title: 'Errors',
     subtitle: 'rejected write batches',
     format: rateText,
+    axisFormat: shortRateText,
     series: [
       ['notLeader', 'not leader'],
       ['overloaded', 'overloaded'],
       ['expired', 'expired'],
     ],
   },
+  cpu: {
+    title: 'CPU',
+    subtitle: '100 % is one core',
+    format: (percent) => `${percent} %`,
+    series: [['cpu', 'all threads']],
+  },
+  memory: {
+    title: 'Memory',
+    subtitle: 'of the process',
+    format: sizeText,
+    axisMax: (bytes) => 2 ** Math.ceil(Math.log2(Math.max(2 ** 20, bytes))),
+    series: [['memoryBytes', 'resident']],
+  },
 };
 
-/** @type {History | undefined} */
-let shown;
-/**
- * The time under the pointer.
- * @type {number | undefined}
- */
-let pointerMs;
+/** Charts that share a history and a cursor. */
+export class Charts {
+  /** @type {History | undefined} */
+  #history;
+  /** @type {number | undefined} */
+  #cursorMs;
+  #cards;
 
-const cards = Object.entries(charts).map(([id, chart]) => makeCard(id, chart));
+  /**
+   * @param {HTMLElement} container
+   * @param {readonly (keyof typeof charts)[]} names
+   */
+  constructor(container, names) {
+    this.#cards = names.map((name) => this.#addCard(container, name));
+  }
 
-/**
- * @param {History} history
- * @param {ClusterView} view
- */
-export function showCharts(history, { status, counters = [] }) {
-  shown = history;
-  draw();
-  const reporting = new Set(counters.map(({ storeId }) => storeId));
-  const older = status.stores.filter(({ storeId, up }) => up && !reporting.has(storeId));
-  const names = older.map(({ storeId }) => storeId).join(', ');
-  byId('older').hidden = older.length === 0;
-  setText(byId('older'), `Stores of an older version report no errors, key counts, CPU or memory: ${names}.`);
-}
+  /** @param {History} history */
+  show(history) {
+    this.#history = history;
+    const { columns, nowMs } = history;
+    const cursorMs = this.#cursorMs;
+    const selected = columnAt(history, cursorMs ?? nowMs);
+    for (const { chart, plot, values, times, cursorTime, legend } of this.#cards) {
+      const { series, format, axisFormat = format, axisMax = roundMax } = chart;
+      const all = series.flatMap(([figure]) => columns.map((column) => figureOf(column, figure) ?? 0));
+      const max = axisMax(Math.max(0, ...all));
+      renderIfChanged(values, max, () =>
+        [max, max / 2, 0].map((value) => make('span', {}, axisFormat(value))),
+      );
+      showTimeAxis(times, history);
+      plot.replaceChildren(
+        pathOf('grid', 'M0 0H100M0 50H100M0 100H100'),
+        ...series.map(([figure], at) => pathOf(`series-${at}`, lineOf(history, figure, max))),
+      );
+      if (cursorMs !== undefined)
+        plot.append(pathOf('pointer', `M${100 * shareOf(history, cursorMs)} 0V100`));
+      setText(cursorTime, cursorMs === undefined ? '' : timeText(cursorMs));
+      showLegend(legend, chart, selected);
+    }
+  }
 
-/**
- * @param {string} id
- * @param {Chart} chart
- */
-function makeCard(id, chart) {
-  const { title, subtitle } = chart;
-  const plot = document.createElementNS(SVG, 'svg');
-  plot.setAttribute('class', 'plot');
-  plot.setAttribute('viewBox', '0 0 100 100');
-  plot.setAttribute('preserveAspectRatio', 'none');
-  plot.role = 'img';
-  plot.ariaLabel = `${title} over time`;
-  plot.addEventListener('pointermove', ({ clientX }) => {
-    pointerMs = shown && pointedMs(shown, plot, clientX);
-    draw();
-  });
-  plot.addEventListener('pointerleave', () => {
-    pointerMs = undefined;
-    draw();
-  });
-  const [top, begin, end] = [make('span'), make('span'), make('span')];
-  const legend = make('p', { class: 'legend' });
-  const card = make(
-    'section',
-    { class: 'card' },
-    make('h2', {}, title, ' ', make('span', { class: 'quiet' }, subtitle)),
-    make('p', { class: 'axis quiet' }, top),
-    plot,
-    make('p', { class: 'axis quiet' }, begin, end),
-    legend,
-  );
-  card.id = id;
-  byId('charts').append(card);
-  return { chart, plot, top, begin, end, legend };
-}
+  /** @param {(history: History) => number | undefined} timeOf */
+  #moveCursor(timeOf) {
+    const history = this.#history;
+    if (history === undefined) return;
+    const atMs = timeOf(history);
+    this.#cursorMs = atMs && Math.max(history.nowMs - history.spanMs, Math.min(history.nowMs, atMs));
+    this.show(history);
+  }
 
-function draw() {
-  const history = shown;
-  if (history === undefined) return;
-  const { columns, nowMs, spanMs } = history;
-  const selected = columnAt(history, pointerMs ?? nowMs);
-  for (const { chart, plot, top, begin, end, legend } of cards) {
-    const values = chart.series.flatMap(([figure]) => columns.map((column) => figureOf(column, figure) ?? 0));
-    const max = axisMax(Math.max(...values));
-    setText(top, chart.format(max));
-    setText(begin, timeText(nowMs - spanMs));
-    setText(end, timeText(nowMs));
-    const lines = chart.series.map(([figure], at) => {
-      const path = document.createElementNS(SVG, 'path');
-      path.setAttribute('class', `series-${at}`);
-      path.setAttribute('d', lineOf(history, figure, max));
-      return path;
-    });
-    if (pointerMs !== undefined) lines.push(cursorAt(100 * shareOf(history, pointerMs)));
-    plot.replaceChildren(...lines);
-    showLegend(legend, chart, selected);
+  /**
+   * @param {HTMLElement} container
+   * @param {keyof typeof charts} name
+   */
+  #addCard(container, name) {
+    /** @type {Chart} */
+    const chart = charts[name];
+    const plot = document.createElementNS(SVG, 'svg');
+    plot.setAttribute('class', 'plot');
+    plot.setAttribute('viewBox', '0 0 100 100');
+    plot.setAttribute('preserveAspectRatio', 'none');
+    plot.role = 'img';
+    plot.ariaLabel = `${chart.title} over time`;
+    plot.tabIndex = 0;
+    plot.onpointermove = ({ clientX }) => this.#moveCursor((history) => pointedMs(history, plot, clientX));
+    plot.onpointerleave = () => this.#moveCursor(() => undefined);
+    plot.onblur = () => this.#moveCursor(() => undefined);
+    plot.onkeydown = ({ key }) => {
+      const steps = { ArrowLeft: -1, ArrowRight: 1 }[key];
+      if (steps === undefined) return;
+      this.#moveCursor(({ nowMs, spanMs }) => (this.#cursorMs ?? nowMs) + (steps * spanMs) / CURSOR_STEPS);
+    };
+    const values = make('p', { class: 'values' });
+    const times = make('p', { class: 'axis' });
+    const cursorTime = make('span', { class: 'quiet cursor-time' });
+    const legend = make('p', { class: 'legend' });
+    container.append(
+      make(
+        'section',
+        { class: 'card', data: { chart: name } },
+        make('h2', {}, chart.title, ' ', make('span', { class: 'quiet' }, chart.subtitle), cursorTime),
+        make('div', { class: 'with-axes' }, values, plot, times),
+        legend,
+      ),
+    );
+    return { chart, plot, values, times, cursorTime, legend };
   }
 }
 
-/** @param {number} x */
-function cursorAt(x) {
+/**
+ * @param {string} className
+ * @param {string} data
+ */
+function pathOf(className, data) {
   const path = document.createElementNS(SVG, 'path');
-  path.setAttribute('class', 'pointer');
-  path.setAttribute('d', `M${x} 0V100`);
+  path.setAttribute('class', className);
+  path.setAttribute('d', data);
   return path;
 }
 
@@ -166,17 +195,8 @@ function showLegend(legend, { series, format }, column) {
  * @param {Figure} figure
  */
 function figureOf(column, figure) {
+  if (figure === 'cpu') return column?.traffic?.cpu[0]?.percent ?? null;
   return column?.traffic?.[figure] ?? null;
-}
-
-/**
- * Rounds up to 1, 2.5 or 5 times a power of ten, and to at least 1.
- * @param {number} value
- */
-function axisMax(value) {
-  if (value <= 1) return 1;
-  const power = 10 ** Math.floor(Math.log10(value));
-  return power * ([1, 2.5, 5].find((step) => step * power >= value) ?? 10);
 }
 
 /**

@@ -52,8 +52,18 @@ export function setText(element, text) {
 }
 
 /**
+ * Returns the items of a description list.
+ * @param {Record<string, string>} facts
+ */
+export function factsOf(facts) {
+  return Object.entries(facts).map(([name, text]) =>
+    make('div', {}, make('dt', {}, name), make('dd', {}, text)),
+  );
+}
+
+/**
  * Re-renders a list only if its inputs changed, which preserves scroll position and text selection. Restores
- * button focus.
+ * the focus of buttons and links.
  * @param {HTMLElement} list
  * @param {unknown} inputs the data that the content depends on
  * @param {() => readonly Node[]} items
@@ -63,9 +73,10 @@ export function renderIfChanged(list, inputs, items) {
   if (shown.get(list) === name) return;
   shown.set(list, name);
   const focus = document.activeElement;
-  const focused = Array.from(list.querySelectorAll('button'), (button) => button === focus).indexOf(true);
+  const controls = () => /** @type {HTMLElement[]} */ ([...list.querySelectorAll('button, a')]);
+  const focused = controls().indexOf(/** @type {HTMLElement} */ (focus));
   list.replaceChildren(...items());
-  list.querySelectorAll('button')[focused]?.focus();
+  controls()[focused]?.focus();
 }
 
 /** @type {WeakMap<HTMLElement, string>} */

@@ -70,8 +70,16 @@ function markOf({ role, match }, commitIndex) {
 }
 
 /** @param {StoreStatus} store */
-function storeHead({ storeId, up, address, region, zone }) {
-  const head = make('th', { class: up ? '' : 'down' }, up ? storeId : `${storeId} (down)`);
+export function storeLink({ storeId, up }) {
+  const link = make('a', { class: up ? '' : 'down' }, up ? storeId : `${storeId} (down)`);
+  link.href = `#${new URLSearchParams({ store: storeId })}`;
+  return link;
+}
+
+/** @param {StoreStatus} store */
+function storeHead(store) {
+  const { address, region, zone } = store;
+  const head = make('th', {}, storeLink(store));
   head.append(make('small', {}, address), make('small', {}, [region, zone].filter(Boolean).join(' / ')));
   head.scope = 'col';
   return head;

@@ -10,12 +10,12 @@
  */
 
 const COLUMN_MS = 5_000;
-/** Columns further apart than this have a gap between them, in which no console was open. */
+/** Columns further apart than this have a gap between them, for which no store has a history. */
 const GAP_MS = 3 * COLUMN_MS;
 const MINUTE_MS = 60_000;
 /** The axis grows with the available history, up to the store's retention. */
-const spans = [1, 2, 5, 10].map((minutes) => minutes * MINUTE_MS);
-const SPAN_MS_MAX = 10 * MINUTE_MS;
+const spans = [1, 2, 5, 10, 15, 30, 60].map((minutes) => minutes * MINUTE_MS);
+const SPAN_MS_MAX = 60 * MINUTE_MS;
 const EVENTS_MAX = 100;
 
 /**
@@ -32,7 +32,21 @@ export function extendHistory(history, view) {
   const events = [...(history?.events ?? []), ...view.events]
     .sort((one, other) => one.atMs - other.atMs)
     .slice(-EVENTS_MAX);
-  const spanMs = spans.find((span) => span > nowMs - (columns[0]?.atMs ?? nowMs)) ?? SPAN_MS_MAX;
+  return historyOf(columns, events, nowMs, SPAN_MS_MAX);
+}
+
+/**
+ * Returns the part of a history that fits on an axis of at most `spanMsMax`.
+ * @param {readonly LoadColumn[]} all
+ * @param {readonly ClusterEvent[]} events
+ * @param {number} viewMs
+ * @param {number} spanMsMax
+ * @returns {History}
+ */
+export function historyOf(all, events, viewMs, spanMsMax) {
+  const nowMs = Math.max(viewMs, all.at(-1)?.atMs ?? 0);
+  const columns = all.filter(({ atMs }) => atMs > nowMs - spanMsMax);
+  const spanMs = spans.find((span) => span > nowMs - (columns[0]?.atMs ?? nowMs)) ?? spanMsMax;
   return { columns, events, nowMs, spanMs };
 }
 
@@ -74,6 +88,6 @@ export function startOf(columns, at) {
  */
 export function columnAt({ columns }, atMs) {
   const at = columns.findIndex((column) => column.atMs >= atMs);
-  if (at < 0) return columns.at(-1);
+  if (at < 0) return atMs - (columns.at(-1)?.atMs ?? 0) > GAP_MS ? undefined : columns.at(-1);
   return startOf(columns, at) <= atMs ? columns[at] : undefined;
 }

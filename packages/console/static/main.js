@@ -1,35 +1,74 @@
 /** @import { ClusterView } from '@flotilla/wire' */
 /** @import { History } from './history.js' */
-import { showCharts } from './charts.js';
+import { Charts } from './charts.js';
 import { connect } from './connection.js';
 import { byId } from './dom.js';
 import { showFleet } from './fleet.js';
-import { extendHistory } from './history.js';
+import { extendHistory, historyOf } from './history.js';
+import { showKeys } from './key-list.js';
 import { showOffline, showOnline } from './offline.js';
 import { showShards } from './shards.js';
-import { showState } from './state.js';
+import { showOmissions, showState } from './state.js';
+import { showStore } from './store.js';
 import { showTime } from './time.js';
 
-/** The page is rendered from the latest view, the recent history and the selected group. */
+/**
+ * The page is rendered from the latest view, the recent history and the URL fragment, which is empty or one of
+ * `#group=GID`, `#store=ID` and `#keys=PREFIX`.
+ */
 
 /** @type {ClusterView | undefined} */
 let view;
 /** @type {History | undefined} */
 let past;
-/** Stored in the URL fragment, so that links preserve the selection. */
-let chosen = Number(/^#group=(\d+)$/.exec(location.hash)?.[1]) || undefined;
+
+const charts = new Charts(byId('charts'), ['throughput', 'latency', 'errors']);
+const span = /** @type {HTMLSelectElement} */ (byId('span'));
+
+function fragment() {
+  return new URLSearchParams(location.hash.slice(1));
+}
+
+function currentPage() {
+  return ['store', 'keys'].find((name) => fragment().has(name)) ?? 'overview';
+}
 
 function draw() {
-  if (view === undefined) return;
-  showFleet(view, past?.columns.at(-1)?.traffic, { chosen, choose });
+  const page = currentPage();
+  for (const name of ['overview', 'store', 'keys']) {
+    byId(`${name}-page`).hidden = name !== page;
+    byId(`${name}-link`).ariaCurrent = name === page ? 'page' : null;
+  }
+  byId('summary').hidden = page === 'keys';
+  if (page === 'keys') showKeys(fragment().get('keys') ?? '');
+  if (view === undefined || past === undefined) return;
+  const spanMs = Number(span.value);
+  if (page === 'store') showStore(view, fragment().get('store') || view.storeId, spanMs);
+  if (page !== 'overview') return;
+  const shown = historyOf(past.columns, past.events, past.nowMs, spanMs);
+  const chosen = Number(fragment().get('group')) || undefined;
+  charts.show(shown);
+  showOmissions(view, shown);
+  showTime(shown, view.owners.length);
+  showFleet(view, past.columns.at(-1)?.traffic, { chosen, choose });
   showShards(view, chosen);
 }
 
 /** @param {number} gid */
 function choose(gid) {
-  chosen = chosen === gid ? undefined : gid;
-  history.replaceState(null, '', chosen === undefined ? location.pathname : `#group=${chosen}`);
+  const isChosen = fragment().get('group') === `${gid}`;
+  history.replaceState(null, '', isChosen ? location.pathname : `#group=${gid}`);
   draw();
+}
+
+/**
+ * @param {string} page
+ * @param {string} id
+ */
+function focusOn(page, id) {
+  if (currentPage() !== page) byId(`${page}-link`).click();
+  draw();
+  byId(id).focus();
 }
 
 connect((next, isFirst) => {
@@ -37,17 +76,25 @@ connect((next, isFirst) => {
   past = extendHistory(isFirst ? undefined : past, next);
   showOnline(next);
   showState(next);
-  showCharts(past, next);
-  showTime(past, next.owners.length);
   draw();
 }, showOffline);
 
-const keys = /** @type {HTMLDialogElement} */ (byId('keys'));
-byId('help').addEventListener('click', () => keys.showModal());
+draw();
+addEventListener('hashchange', draw);
+addEventListener('resize', draw);
+span.addEventListener('change', draw);
 
-document.addEventListener('keydown', ({ key, ctrlKey, metaKey, altKey }) => {
-  if (ctrlKey || metaKey || altKey || keys.open) return;
-  if (key === '?') keys.showModal();
-  else if (key === 's') byId('shards').focus();
-  else if (/^[1-9]$/.test(key)) choose(Number(key));
+const shortcuts = /** @type {HTMLDialogElement} */ (byId('shortcuts'));
+byId('help').addEventListener('click', () => shortcuts.showModal());
+
+document.addEventListener('keydown', (event) => {
+  const { key, ctrlKey, metaKey, altKey, target } = event;
+  const isTyping = target instanceof HTMLInputElement || target instanceof HTMLSelectElement;
+  if (ctrlKey || metaKey || altKey || isTyping || shortcuts.open) return;
+  if (key === '?') shortcuts.showModal();
+  else if (key === 's') focusOn('overview', 'shards');
+  else if (key === '/') focusOn('keys', 'prefix');
+  else if (/^[1-9]$/.test(key) && currentPage() === 'overview') choose(Number(key));
+  else return;
+  event.preventDefault();
 });

@@ -1,13 +1,14 @@
 /** @import { ClusterView, OverallProgress, StatusProblem } from '@flotilla/wire' */
+/** @import { History } from './history.js' */
 import { byId, make, renderIfChanged, setText } from './dom.js';
 import { groupAttributes } from './palette.js';
 import { shareOf } from './shards.js';
-import { durationText, pluralText, sentence, sizeText } from './text.js';
+import { durationText, pluralText, sentence, sizeText, timeText } from './text.js';
 
 /** Renders the health summary, problems and active moves. */
 
 /** @param {ClusterView} view */
-export function showState({ status, storeId, moves, progress }) {
+export function showState({ status, storeId, moves, progress, lastBackup, atMs }) {
   const { health, headline, clusterId, configNumber, problems } = status;
   byId('state').dataset.health = health;
   setText(byId('headline'), headline);
@@ -19,6 +20,37 @@ export function showState({ status, storeId, moves, progress }) {
     moves.length === 0 ? [make('li', { class: 'empty' }, 'No moves in progress.')] : moves.map(moveLine),
   );
   showProgress(progress);
+  setText(byId('backup'), backupText(lastBackup, atMs));
+}
+
+/**
+ * @param {ClusterView['lastBackup']} backup
+ * @param {number} nowMs
+ */
+function backupText(backup, nowMs) {
+  if (backup === undefined) return 'No backup has been recorded.';
+  const minutes = Math.floor((nowMs - backup.timeMs) / 60_000);
+  return `Last backup: ${minutes < 1 ? 'less than a minute' : durationText(minutes * 60_000)} ago (${backup.id})`;
+}
+
+/**
+ * Says what the charts lack.
+ * @param {ClusterView} view
+ * @param {History} history
+ */
+export function showOmissions({ status, counters = [] }, { columns }) {
+  const reporting = new Set(counters.map(({ storeId }) => storeId));
+  const older = status.stores.filter(({ storeId, up }) => up && !reporting.has(storeId));
+  const names = older.map(({ storeId }) => storeId).join(', ');
+  byId('older').hidden = older.length === 0;
+  setText(byId('older'), `Stores of an older version report no errors, key counts, CPU or memory: ${names}.`);
+  // The stores of a new cluster start at slightly different times.
+  const partial = columns.slice(1).findLast(({ isPartial }) => isPartial);
+  const cause = 'a store has no history because it started later, is down or runs an older version';
+  setText(
+    byId('partial'),
+    partial ? `Until ${timeText(partial.atMs)}, totals may be too low: ${cause}.` : '',
+  );
 }
 
 /** @param {OverallProgress | undefined} progress */

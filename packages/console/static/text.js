@@ -4,6 +4,7 @@
 export const NO_VALUE = '–';
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
+const compact = new Intl.NumberFormat('en', { notation: 'compact' });
 const clock = new Intl.DateTimeFormat('en', {
   hour: '2-digit',
   minute: '2-digit',
@@ -12,13 +13,18 @@ const clock = new Intl.DateTimeFormat('en', {
 });
 
 /** @param {number} value */
-function countText(value) {
+export function countText(value) {
   return whole.format(value);
 }
 
 /** @param {number} perSecond */
 export function rateText(perSecond) {
   return `${perSecond > 0 && Number(perSecond.toFixed(1)) < 10 ? perSecond.toFixed(1) : whole.format(perSecond)}/s`;
+}
+
+/** @param {number} perSecond */
+export function shortRateText(perSecond) {
+  return `${compact.format(perSecond)}/s`;
 }
 
 /** @param {number} bytes */
@@ -48,7 +54,15 @@ export function durationText(ms) {
   if (seconds < 60) return `${seconds} s`;
   const minutes = Math.floor(seconds / 60);
   if (minutes < 60) return seconds % 60 === 0 ? `${minutes} min` : `${minutes} min ${seconds % 60} s`;
-  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  const hours = Math.floor(minutes / 60);
+  return hours < 48
+    ? `${hours} h ${minutes % 60} min`
+    : `${countText(Math.floor(hours / 24))} d ${hours % 24} h`;
+}
+
+/** @param {number | null} ms */
+export function ttlText(ms) {
+  return ms === null ? 'none' : durationText(Math.max(1_000, ms));
 }
 
 /** @param {number} ms */

@@ -1,4 +1,5 @@
 /** @import { History } from './history.js' */
+import { showTimeAxis } from './axis.js';
 import { byId, make, renderIfChanged, setText } from './dom.js';
 import { columnAt, pointedMs, shareOf, startOf } from './history.js';
 import { heatRamp } from './palette.js';
@@ -7,7 +8,7 @@ import { rateText, timeText } from './text.js';
 /** The load heat map and the event timeline, on a shared time axis. */
 
 /** In pixels. CSS scales the canvas. */
-const WIDTH = 600;
+const WIDTH = 1_440;
 const HEIGHT_MIN = 180;
 
 const canvas = /** @type {HTMLCanvasElement} */ (byId('heat'));
@@ -17,6 +18,7 @@ const dark = matchMedia('(prefers-color-scheme: dark)');
 
 /** @type {History | undefined} */
 let shown;
+let drawn = '';
 
 /**
  * @param {History} history
@@ -26,8 +28,15 @@ export function showTime(history, shardCount) {
   shown = history;
   const perRow = Math.round(shardCount / (history.columns.at(-1)?.bands.length || 1));
   const rows = perRow > 1 ? `about ${perRow} shards per row` : 'one shard per row';
-  setText(byId('load-rows'), `operations per second, ${rows}, shard 0 at the top`);
-  draw(history);
+  setText(byId('load-rows'), `operations per second, ${rows}`);
+  // An hour can have 180,000 cells, so they are drawn only when a column arrives.
+  const next = `${history.columns.at(-1)?.atMs} ${history.spanMs}`;
+  if (next !== drawn) draw(history);
+  drawn = next;
+  const shards = [0, Math.floor(shardCount / 2), Math.max(0, shardCount - 1)];
+  renderIfChanged(byId('heat-shards'), shards, () =>
+    shards.map((shard) => make('span', {}, `shard ${shard}`)),
+  );
   showAxis(history);
   showEvents(history);
 }
@@ -47,10 +56,13 @@ function draw(history) {
     const left = Math.round(WIDTH * shareOf(history, startOf(columns, at)));
     // The newest column lasts until the next one arrives.
     const right = at === columns.length - 1 ? WIDTH : Math.round(WIDTH * shareOf(history, column.atMs));
+    // A column from before a doubling has fewer bands.
+    const height = canvas.height / column.bands.length;
     column.bands.forEach((load, y) => {
+      if (load === 0) return;
       // A square-root scale keeps light load visible next to heavy load.
       context.fillStyle = ramp[Math.round(255 * Math.sqrt(load / most))] ?? '';
-      context.fillRect(left, y, right - left, 1);
+      context.fillRect(left, y * height, right - left, height);
     });
   });
   drawScale(ramp, most);
@@ -74,8 +86,7 @@ function drawScale(ramp, most) {
 /** @param {History} history */
 function showAxis(history) {
   const { nowMs, spanMs, events } = history;
-  for (const [at, label] of [...byId('axis').children].entries())
-    setText(label, timeText(nowMs - spanMs * (1 - at / 2)));
+  showTimeAxis(byId('axis'), history);
   const seen = events.filter(({ atMs }) => atMs > nowMs - spanMs);
   byId('lanes').replaceChildren(
     ...seen.map(({ atMs, kind, what }) => {
