@@ -15,6 +15,7 @@ import {
   ZstdCompressor,
 } from '@flotilla/transport';
 import { entryFormats } from '@flotilla/wire';
+import { accessFlagsOf } from './access/access-flags.ts';
 import { Authenticator, type AuthenticatorOptions } from './access/authenticator.ts';
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
@@ -220,6 +221,7 @@ async function compose(
       zone,
       region,
       node: config.node,
+      accessFlags: (otherId) => accessFlagsOf(config, otherId),
       version,
       clusterId,
       bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,

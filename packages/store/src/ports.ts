@@ -29,6 +29,8 @@ export interface StoreOptions {
   readonly region?: string | undefined;
   /** The machine that the store runs on. Reported in its status, but not part of the config. */
   readonly node?: string | undefined;
+  /** The TLS and token flags with which another store probably runs, for the command that restarts it. */
+  readonly accessFlags?: AccessFlags | undefined;
   /** The software version, for display. */
   readonly version: string;
   /** Undefined until the store has bootstrapped or joined a cluster. */
@@ -61,3 +63,5 @@ export interface StoreOptions {
   /** Notifies observers, such as the simulator, of each applied entry. */
   readonly onApplied?: HostOptions['onApplied'];
 }
+
+export type AccessFlags = (storeId: StoreId) => readonly string[];

@@ -36,6 +36,7 @@ import type { KeySampler } from '../doubling/key-sampler.ts';
 import type { Health } from '../health.ts';
 import { decodeTrafficHistory } from '../history/traffic-recorder.ts';
 import type { Integrity } from '../integrity/integrity.ts';
+import type { AccessFlags } from '../ports.ts';
 import { type ContentionLog, mostContended } from '../transactions/contention-log.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeAdmin } from '../upgrade/upgrade-admin.ts';
@@ -88,6 +89,7 @@ export interface AdminRouterOptions {
   readonly moves: () => readonly MoveProgress[];
   readonly loads: LoadMeter;
   readonly loadHistory: () => LoadHistory;
+  readonly accessFlags?: AccessFlags | undefined;
   readonly hasSpike: () => boolean;
   readonly oldClients: () => readonly string[];
   readonly log: LogSink;
@@ -238,12 +240,12 @@ export class AdminRouter {
 
   /** Builds the console's cluster overview from one survey of groups and one of moves. */
   overview(done: (overview: ClusterOverview) => void): void {
-    const { clusterId, config } = this.#options;
+    const { clusterId, config, accessFlags } = this.#options;
     const request = { internal: 'report', usage: true };
     this.#survey.ask(request, this.#ownReport(request), decodeReport, (reports) => {
       this.#allMoves(true, (moveReports) => {
         const survey = { config: config(), reports };
-        const status = wholeStatus({ ...survey, clusterId: clusterId() });
+        const status = wholeStatus({ ...survey, clusterId: clusterId(), accessFlags });
         const moves = listMoves({ config: survey.config, reports: moveReports, all: true });
         done(makeOverview({ ...survey, status, moves }));
       });
@@ -399,14 +401,14 @@ export class AdminRouter {
   }
 
   #status(after: string, reply: Respond): void {
-    const { clusterId, config, now } = this.#options;
+    const { clusterId, config, accessFlags, now } = this.#options;
     const last = this.#lastStatus;
     if (after !== '' && last !== undefined && now() - last.atMs < PAGING_MS) {
       reply(success(makeStatus({ ...last, after })));
       return;
     }
     this.reports((reports) => {
-      this.#lastStatus = { clusterId: clusterId(), config: config(), reports, atMs: now() };
+      this.#lastStatus = { clusterId: clusterId(), config: config(), reports, accessFlags, atMs: now() };
       reply(success(makeStatus({ ...this.#lastStatus, after })));
     });
   }

@@ -262,6 +262,7 @@ export class StoreComponents {
       health: this.health,
       loads: this.loads,
       loadHistory: () => loadRecorder.history(),
+      accessFlags: options.accessFlags,
       hasSpike: () => spikes.hasSpike,
       oldClients: () => this.service.oldClients(),
       keys: this.service.keys,

@@ -34,12 +34,17 @@ test.each(['', 'a b', "it's", '"', '$HOME', '$(echo)', '`echo`', 'a;b', '*', '~'
 );
 
 test('the start command does not run until the data directory is supplied', () => {
-  const command = startCommand(configOf({ 'eu-1.a': '[::1]:7401', s2: "a;b'$(c):7402" }), 'eu-1.a');
+  const config = configOf({ 'eu-1.a': '[::1]:7401', s2: "a;b'$(c):7402" });
+  const command = startCommand(
+    { config, accessFlags: (id) => ['--tls-key', `/my $keys/${id}.key`] },
+    'eu-1.a',
+  );
   expect(argumentsOf(command)).toBeUndefined();
   expect(argumentsOf(command, { DATA_OF_eu_1_a: '' })).toBeUndefined();
   expect(argumentsOf(command, { DATA_OF_eu_1_a: '/my data' })).toEqual([
     ...['store', '--id', 'eu-1.a', '--listen', '[::1]:7401'],
     ...['--data', '/my data', '--join', "a;b'$(c):7402"],
+    ...['--tls-key', '/my $keys/eu-1.a.key'],
   ]);
 });
 

@@ -1,5 +1,6 @@
-import { formatList, type StoreId, shell } from '@flotilla/base';
+import { formatList, type StoreId, shell, shellWord } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus, StatusProblem } from '@flotilla/wire';
+import type { AccessFlags } from '../../ports.ts';
 import type { StoreReport } from '../status/report.ts';
 
 /** The input to findings: the desired state and the reports of the stores that responded. */
@@ -7,6 +8,7 @@ export interface FindingContext {
   readonly config: ClusterConfig;
   readonly groups: readonly GroupStatus[];
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
+  readonly accessFlags?: AccessFlags | undefined;
   readonly addProblem: (problem: StatusProblem) => void;
 }
 
@@ -27,7 +29,10 @@ export function formatGroups(gids: readonly number[]): string {
  * would start an empty store, so the command takes it from a variable and fails while that is unset.
  * Kubernetes restarts pods itself, so for a pod the command shows why it is not starting.
  */
-export function startCommand({ stores }: ClusterConfig, storeId: StoreId): string {
+export function startCommand(
+  { config: { stores }, accessFlags }: Pick<FindingContext, 'config' | 'accessFlags'>,
+  storeId: StoreId,
+): string {
   const address = stores.find((store) => store.storeId === storeId)?.address;
   if (address === undefined) return '';
   const [, pod, namespace] = /^(\w[\w-]*)\.[^.:]+\.(\w[\w-]*)\.svc[.:]/.exec(address) ?? [];
@@ -40,5 +45,5 @@ export function startCommand({ stores }: ClusterConfig, storeId: StoreId): strin
   ];
   const others = stores.filter((store) => store.storeId !== storeId).slice(0, 3);
   if (others.length > 0) words.push(shell`--join ${others.map((store) => store.address).join(',')}`);
-  return words.join(' ');
+  return [...words, ...(accessFlags?.(storeId) ?? []).map(shellWord)].join(' ');
 }

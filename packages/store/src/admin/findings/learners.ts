@@ -13,17 +13,13 @@ export function findInLearners(context: FindingContext): void {
   }
 }
 
-function unreachable(
-  { config, addProblem }: FindingContext,
-  storeId: StoreId,
-  gids: readonly number[],
-): void {
-  addProblem({
+function unreachable(context: FindingContext, storeId: StoreId, gids: readonly number[]): void {
+  context.addProblem({
     severity: 'warning',
     what: `the read replicas on ${storeId} are unreachable`,
     evidence: `it holds read replicas of ${formatGroups(gids)}; writes do not depend on them`,
     next: 'check the network to its site or restart it; drain it if it will not return',
-    command: startCommand(config, storeId),
+    command: startCommand(context, storeId),
   });
 }
 

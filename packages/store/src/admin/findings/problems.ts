@@ -1,5 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import { type ClusterConfig, type GroupStatus, type StatusProblem, severities } from '@flotilla/wire';
+import type { AccessFlags } from '../../ports.ts';
 import type { StoreReport } from '../status/report.ts';
 import { findAdvice } from './advice.ts';
 import { findInGroups } from './groups.ts';
@@ -18,12 +19,14 @@ export function findProblems(
   config: ClusterConfig,
   groups: readonly GroupStatus[],
   reports: ReadonlyMap<StoreId, StoreReport>,
+  accessFlags?: AccessFlags,
 ): StatusProblem[] {
   const problems: StatusProblem[] = [];
   const context = {
     config,
     groups,
     reports,
+    accessFlags,
     addProblem: (problem: StatusProblem) => void problems.push(clipped(problem)),
   };
   findInGroups(context);

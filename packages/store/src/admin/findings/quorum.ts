@@ -64,7 +64,7 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, context: Finding
   }
   if (missing > 0) {
     const some = missing === down.length ? '' : `at least ${missing === 1 ? 'one' : missing} of `;
-    const command = startCommand(config, down[0] ?? '');
+    const command = startCommand(context, down[0] ?? '');
     return {
       severity,
       what,

@@ -59,7 +59,7 @@ function unresponsive(storeId: StoreId, context: FindingContext): void {
     what: `store ${storeId} (${address}) ${how}`,
     evidence: facts.join('; '),
     next,
-    command: startCommand(config, storeId),
+    command: startCommand(context, storeId),
   });
 }
 

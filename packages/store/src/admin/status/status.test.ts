@@ -221,6 +221,8 @@ test('suggests kubectl describe instead of a start command for a pod that is dow
   const [first, second] = config.stores;
   const address = 'flotilla-1.flotilla-peers.shop.svc:7401';
   const stores = [first, { ...second, address }] as ClusterConfig['stores'];
-  expect(startCommand({ ...config, stores }, 's2')).toBe('kubectl --namespace shop describe pod flotilla-1');
-  expect(startCommand(config, 's2')).toMatch(/^flotilla store --id s2 --listen h:1 --data /);
+  expect(startCommand({ config: { ...config, stores } }, 's2')).toBe(
+    'kubectl --namespace shop describe pod flotilla-1',
+  );
+  expect(startCommand({ config }, 's2')).toMatch(/^flotilla store --id s2 --listen h:1 --data /);
 });

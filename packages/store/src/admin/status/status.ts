@@ -15,6 +15,7 @@ import {
   type StoreRecord,
   type StoreStatus,
 } from '@flotilla/wire';
+import type { AccessFlags } from '../../ports.ts';
 import { findProblems } from '../findings/problems.ts';
 import { shardReports } from '../moves/move-plan.ts';
 import { summarizeHealth } from './health-summary.ts';
@@ -32,14 +33,20 @@ export interface StatusSurvey {
   readonly clusterId: string;
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
+  readonly accessFlags?: AccessFlags | undefined;
 }
 
 /** Builds the cluster status by comparing the stores' reports with the config. */
-export function wholeStatus({ clusterId, config, reports }: StatusSurvey): Omit<StatusPage, 'next'> {
+export function wholeStatus({
+  clusterId,
+  config,
+  reports,
+  accessFlags,
+}: StatusSurvey): Omit<StatusPage, 'next'> {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
   const groups = records.map((record) => groupStatus(record, config, reports));
   const stores = config.stores.map((store) => storeStatus(store, groups, reports.get(store.storeId)));
-  const problems = findProblems(config, groups, reports);
+  const problems = findProblems(config, groups, reports, accessFlags);
   return {
     ...summarizeHealth({ config, groups, stores, problems }),
     clusterId,

@@ -1,0 +1,29 @@
+import { resolve } from 'node:path';
+import type { StoreConfig } from '../config/settings.ts';
+
+const files = {
+  '--tls-ca': 'tlsCa',
+  '--tls-cert': 'tlsCert',
+  '--tls-key': 'tlsKey',
+  '--token-file': 'tokenFile',
+  '--recovery-token-file': 'recoveryTokenFile',
+} as const;
+
+type AccessConfig = Pick<
+  StoreConfig,
+  (typeof files)[keyof typeof files] | 'id' | 'insecure' | 'tlsPostQuantum'
+>;
+
+/**
+ * Returns this store's TLS and token flags for another store, whose own flags are unknown while it is down. A file or
+ * directory that is named after this store takes the other's name. A store does not start if a file is missing.
+ */
+export function accessFlagsOf(config: AccessConfig, otherId: string): string[] {
+  const ownName = new RegExp(`(?<![A-Za-z0-9])${config.id.replaceAll('.', '\\.')}(?![A-Za-z0-9])`, 'g');
+  const flags = Object.entries(files).flatMap(([flag, setting]) => {
+    const path = config[setting];
+    return path === undefined ? [] : [flag, resolve(path).replace(ownName, () => otherId)];
+  });
+  if (config.tlsPostQuantum !== undefined) flags.push('--tls-post-quantum', config.tlsPostQuantum);
+  return config.insecure ? [...flags, '--insecure'] : flags;
+}
