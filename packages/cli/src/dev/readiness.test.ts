@@ -1,4 +1,4 @@
-import type { Db } from '@flotilla/client';
+import { type Db, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CommandFailure } from '../failure.ts';
 import { planDev } from './plan.ts';
@@ -49,4 +49,18 @@ test('an upgrade that stays blocked does not keep the cluster from being ready',
 
 test('readiness stops waiting for a store that never registers', async () => {
   expect(await readyMs(Number.POSITIVE_INFINITY)).toBe(10_000);
+});
+
+test('connection errors are shown only after the stores have had a minute to start', async () => {
+  const begin = performance.now();
+  const seconds = (): number => Math.floor((performance.now() - begin) / 1_000);
+  const notes: string[] = [];
+  const plan = planDev({ directory: 'dev', stores: 1, port: 7401, groups: 1, shards: 1 });
+  const ready = makeReady(() => Promise.reject(new UnavailableError('connect ECONNREFUSED')), plan, {
+    shouldContinue: () => seconds() < 70,
+    onSlow: (why) => notes.push(`${seconds()} s: ${why}`),
+  });
+  await vi.runAllTimersAsync();
+  await ready;
+  expect(notes).toEqual(['5 s: the stores are starting', '60 s: connect ECONNREFUSED']);
 });

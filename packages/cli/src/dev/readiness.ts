@@ -10,6 +10,9 @@ const PAUSE_MS = 50;
  * enough.
  */
 const REPORT_INTERVAL_MS = 5_000;
+/** Until this time, it is normal that the stores do not answer. Afterwards the error is shown. */
+const STARTING_MS = 60_000;
+const UNREACHABLE = ['FLOTILLA_UNAVAILABLE', 'FLOTILLA_DEADLINE'];
 /** How long to wait for a healthy status once shards are served. It normally takes a few heartbeats. */
 const HEALTH_MS = 3_000;
 /** How long to wait for stores without replicas to register, since the user's next command may name them. */
@@ -35,6 +38,7 @@ export interface Readiness {
 
 class Waiter {
   readonly #watch: ReadinessWatch;
+  readonly #startedAtMs = performance.now();
   #reportedAtMs = performance.now();
   #lastReason = '';
 
@@ -48,7 +52,9 @@ class Waiter {
       try {
         return await attempt();
       } catch (error) {
-        const why = failureOf(error).report.message;
+        const { code, message } = failureOf(error).report;
+        const isStarting = UNREACHABLE.includes(code) && performance.now() - this.#startedAtMs < STARTING_MS;
+        const why = isStarting ? 'the stores are starting' : message;
         if (performance.now() - this.#reportedAtMs > REPORT_INTERVAL_MS && why !== this.#lastReason) {
           this.#reportedAtMs = performance.now();
           this.#lastReason = why;
