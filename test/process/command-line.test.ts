@@ -67,6 +67,18 @@ describe('a usage error', () => {
   test.each([
     [['sttaus'], /unknown command 'sttaus' \(Did you mean status\?\)/],
     [['get', 'a', '--jsno'], /unknown option '--jsno' \(Did you mean --json\?\)/],
+    [['set', 'a', 'b'], /unknown command 'set' \(Did you mean put\?\)/],
+    [['GET', 'a'], /unknown command 'GET' \(Did you mean get\?\)/],
+    [['version'], /unknown command 'version' \(Did you mean --version\?\)/],
+    [
+      ['lock', 'a b', '--try', 'ls', '-l'],
+      /Put -- before the command to run: flotilla lock 'a b' --try -- ls -l$/,
+    ],
+    [
+      ['lock', 'a', '--tll', '5s', 'ls'],
+      /unknown option '--tll' \(Did you mean --ttl\?\). See flotilla lock --help/,
+    ],
+    [['completion', 'csh'], /unknown shell "csh": use bash, zsh or fish/],
     [['get'], /missing required argument 'key'/],
     [['put', 'a'], /the value is missing: pass it after the key, or use --file FILE/],
     [['put', 'a', 'b', '--file', '-'], /a value and --file are mutually exclusive/],

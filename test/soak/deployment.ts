@@ -85,6 +85,12 @@ export class Deployment {
     return this.#application.run(FLOTILLA, ...args);
   }
 
+  /** Pipes lines into the installed shell, and rejects unless it exits with 0. */
+  shell(lines: readonly string[], ...args: readonly string[]): Promise<string> {
+    this.#application.write('commands.txt', lines.join('\n'));
+    return this.#application.run('sh', '-c', 'exec "$@" < commands.txt', 'sh', FLOTILLA, 'shell', ...args);
+  }
+
   runExample(name: (typeof EXAMPLES)[number], ...args: readonly string[]): Promise<string> {
     return outputOf(this.#application.start(process.execPath, [`${name}.mts`, ...args]));
   }

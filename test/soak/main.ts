@@ -20,6 +20,7 @@ import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { ResourceSamples } from './resources.ts';
+import { shellActivities } from './shell-activities.ts';
 import { watchActivities } from './watch-activities.ts';
 
 /** Generous, because the machine may be running other tests. */
@@ -80,6 +81,7 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
       ...applicationActivities,
       ...lockActivities,
       ...watchActivities,
+      ...shellActivities,
       ...operatorActivities,
     });
     while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {

@@ -16,7 +16,9 @@ export interface Context {
   readonly io: Io;
   readonly output: Output;
   readonly globals: Globals;
-  /** Connects to the cluster; closed when the command ends. */
+  /** The command runs in `flotilla shell`, which owns standard input. */
+  readonly inShell?: boolean;
+  /** Connects to the cluster; released when the command ends. */
   database(timeoutMs?: number): Promise<Db>;
 }
 
@@ -26,10 +28,18 @@ export interface CommandSpec {
   readonly summary: string;
   /** Working argument lines, printed at the end of `--help`. */
   readonly examples: readonly [string, string];
+  /** The values of the first argument, for completion. */
+  readonly choices?: readonly string[];
   readonly options?: (command: Command) => void;
   /** Adds options that are slow to load. Called only for the selected command. */
   readonly prepare?: (command: Command) => Promise<void>;
   readonly run: (context: Context, args: readonly string[], options: Options) => Promise<void>;
+}
+
+/** Commands that the help lists together. */
+export interface Section {
+  readonly heading: string;
+  readonly commands: readonly CommandSpec[];
 }
 
 export type Options = Readonly<Record<string, unknown>>;

@@ -5,7 +5,7 @@ import {
   parsePostQuantum,
   parseSecretPath,
 } from '@flotilla/server/texts';
-import type { Command } from 'commander';
+import { Command } from 'commander';
 import { CommandFailure } from './failure.ts';
 
 /** Options that every command takes, before or after its name. */
@@ -68,6 +68,17 @@ export function addGlobals(program: Command): void {
       '--token-file <file>',
       'auth tokens, one per line; a client sends the first, a store accepts all (FLOTILLA_TOKEN_FILE)',
     );
+}
+
+/** Turns the global options that were given back into arguments. */
+export function globalArguments(options: Readonly<Record<string, unknown>>): string[] {
+  const program = new Command();
+  addGlobals(program);
+  return program.options.flatMap((option) => {
+    const value = options[option.attributeName()];
+    if (value === undefined) return [];
+    return typeof value === 'string' ? `${option.long}=${value}` : `${option.long}`;
+  });
 }
 
 /** Prefixes a parse error with the flag or variable that caused it. */

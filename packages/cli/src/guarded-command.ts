@@ -10,6 +10,7 @@ const GROUP_POLL_MS = 20;
 
 export interface Guard {
   readonly env: NodeJS.ProcessEnv;
+  readonly stdin?: 'inherit' | 'ignore';
   /** Stops the command, as a signal to this process does. */
   readonly stop: AbortSignal;
   /** The time between SIGTERM and SIGKILL. */
@@ -23,7 +24,7 @@ export interface Guard {
  */
 export async function runGuarded(
   [file = '', ...args]: readonly string[],
-  { env, stop, graceMs }: Guard,
+  { env, stdin = 'inherit', stop, graceMs }: Guard,
 ): Promise<number> {
   const detached = process.platform !== 'win32';
   let pid: number | undefined;
@@ -61,7 +62,12 @@ export async function runGuarded(
   stop.addEventListener('abort', terminate);
   try {
     // After the listeners: a signal in between would leave the command running without this process.
-    const child = spawn(file, args, { stdio: 'inherit', detached, env, cwd: resolvePath('.') });
+    const child = spawn(file, args, {
+      stdio: [stdin, 'inherit', 'inherit'],
+      detached,
+      env,
+      cwd: resolvePath('.'),
+    });
     pid = child.pid;
     if (stop.aborted) terminate();
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];

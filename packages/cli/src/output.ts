@@ -50,18 +50,27 @@ export class Output {
   readonly json: boolean;
   readonly #stdout: OutputOptions['stdout'];
   readonly #stderr: OutputOptions['stderr'];
+  readonly #onStdoutError = (error: Error): void => this.#end(error);
+  readonly #onStderrError = (): void => {};
   #parts: (string | Uint8Array)[] = [];
   #pendingBytes = 0;
   #closed = false;
   #failure: Error | undefined;
+  #interruption: Error | undefined;
   #lastNote: Promise<void> = Promise.resolve();
 
   constructor(options: OutputOptions) {
     this.json = options.json;
     this.#stdout = options.stdout;
     this.#stderr = options.stderr;
-    this.#stdout.on('error', (error) => this.#end(error));
-    this.#stderr.on('error', () => {});
+    this.#stdout.on('error', this.#onStdoutError);
+    this.#stderr.on('error', this.#onStderrError);
+  }
+
+  /** Removes the listeners from streams that another `Output` continues to use. */
+  detach(): void {
+    this.#stdout.off('error', this.#onStdoutError);
+    this.#stderr.off('error', this.#onStderrError);
   }
 
   /** Whether further output is discarded. */
@@ -103,7 +112,16 @@ export class Output {
     if (this.#closed) return;
     this.#parts.push(part);
     this.#pendingBytes += part.length;
-    if (this.#pendingBytes >= CHUNK_BYTES) await this.flush();
+    if (this.#pendingBytes < CHUNK_BYTES) return;
+    await this.flush();
+    // Writes to a terminal are synchronous, and signal handlers run only between turns of the event loop.
+    if (this.#stdout.isTTY === true) await new Promise((resolve) => setImmediate(resolve));
+    if (this.#interruption !== undefined) throw this.#interruption;
+  }
+
+  /** Ends a long output: the write that completes the next chunk throws this error. */
+  interrupt(error: Error): void {
+    this.#interruption = error;
   }
 
   line(text: string): Promise<void> {

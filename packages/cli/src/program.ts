@@ -1,34 +1,8 @@
 import type { Db } from '@flotilla/client';
-import { Command, CommanderError } from 'commander';
+import { type Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
-import { adviseCommand } from './commands/advise.ts';
-import { authCommands } from './commands/auth.ts';
-import { backupCommand } from './commands/backup.ts';
-import { benchCommand } from './commands/bench.ts';
-import { certCommand } from './commands/cert.ts';
-import { checkCommand } from './commands/check.ts';
-import { clusterCommands } from './commands/cluster.ts';
-import { compactCommand } from './commands/compact.ts';
-import { dataCommands } from './commands/data.ts';
-import { debugCommand } from './commands/debug.ts';
-import { devCommand } from './commands/dev.ts';
-import { gatewayCommand } from './commands/gateway.ts';
-import { healthCommands } from './commands/health.ts';
-import { inspectCommand } from './commands/inspect.ts';
-import { transferCommands } from './commands/load-dump.ts';
-import { lockCommands } from './commands/locks.ts';
-import { memberCommands } from './commands/members.ts';
-import { moveCommands } from './commands/moves.ts';
-import { recoverCommand } from './commands/recover.ts';
-import { restoreCommand } from './commands/restore.ts';
-import { shardsCommand } from './commands/shards.ts';
-import { simCommand } from './commands/sim.ts';
-import { storeCommand } from './commands/store.ts';
-import { txnCommand } from './commands/txn.ts';
-import { upgradeCommand } from './commands/upgrade.ts';
-import { verifyCommand } from './commands/verify.ts';
-import { watchCommand } from './commands/watch.ts';
-import { connector } from './connect.ts';
+import { commandTree } from './command-tree.ts';
+import { type Connections, ownConnections } from './connections.ts';
 import {
   CommandFailure,
   ExitCode,
@@ -38,67 +12,33 @@ import {
   outputFailure,
   QuietExit,
 } from './failure.ts';
-import { addGlobals, readGlobals } from './globals.ts';
+import { readGlobals } from './globals.ts';
 import { invokedAs } from './invoked-as.ts';
 import { Output } from './output.ts';
-import { version } from './version.ts';
+import { usageMessage } from './suggestions.ts';
 
-/** Command registration, dispatch and error reporting. */
-
-const EXIT_CODES =
-  'Exit codes: 0 success, 1 usage error or request rejected, 2 cluster degraded, 3 unavailable.';
+/** Command dispatch and error reporting. */
 
 /** Commands that run unattended. Their supervisor may never read stderr, so exit must not block on it. */
-const SERVICES: readonly (string | undefined)[] = ['store', 'dev', 'gateway'];
+export const SERVICES: readonly (string | undefined)[] = ['store', 'dev', 'gateway'];
 const SERVICE_NOTES_WAIT_MS = 1_000;
 
-const specs: readonly CommandSpec[] = [
-  devCommand,
-  storeCommand,
-  gatewayCommand,
-  certCommand,
-  ...dataCommands,
-  watchCommand,
-  txnCommand,
-  ...lockCommands,
-  ...transferCommands,
-  backupCommand,
-  restoreCommand,
-  ...healthCommands,
-  adviseCommand,
-  verifyCommand,
-  compactCommand,
-  ...clusterCommands,
-  shardsCommand,
-  ...moveCommands,
-  ...memberCommands,
-  ...authCommands,
-  upgradeCommand,
-  recoverCommand,
-  inspectCommand,
-  debugCommand,
-  benchCommand,
-  simCommand,
-  checkCommand,
-];
+/** What a command runs in. */
+export interface Surroundings extends Pick<Context, 'io' | 'output' | 'inShell'> {
+  readonly connections: Connections;
+}
 
 /** Runs one command; resolves to its exit code after everything was printed. */
 export async function run(argv: readonly string[], io: Io): Promise<number> {
-  const json = wantsJson(argv);
-  const output = new Output({ json, stdout: io.stdout, stderr: io.stderr });
-  let exitCode: number = ExitCode.done;
-  let program: Command | undefined;
-  try {
-    program = await build(argv, io, output);
-    await program.parseAsync([...argv], { from: 'user' });
-  } catch (error) {
-    exitCode = report(error, output, invokedAs(io.environment));
-  }
-  await output.flush();
-  if (output.failure !== undefined && exitCode === ExitCode.done)
-    exitCode = printFailure(failureOf(outputFailure(output.failure)), output);
+  const output = outputFor(argv, io);
+  let name: string | undefined;
+  const exitCode = await reported(output, () =>
+    dispatch(argv, { io, output, connections: ownConnections }, (named) => {
+      name = named;
+    }),
+  );
   const flushed = output.notesFlushed();
-  await (SERVICES.includes(program?.args[0]) ? atMost(SERVICE_NOTES_WAIT_MS, flushed) : flushed);
+  await (SERVICES.includes(name) ? atMost(SERVICE_NOTES_WAIT_MS, flushed) : flushed);
   return exitCode;
 }
 
@@ -112,20 +52,23 @@ function atMost(ms: number, work: Promise<void>): Promise<void> {
   });
 }
 
-/** Checked before parsing, because parse errors must honour --json too. */
-function wantsJson(argv: readonly string[]): boolean {
+/** Looks for --json before parsing, because parse errors must honour it too. */
+export function outputFor(argv: readonly string[], { stdout, stderr }: Io): Output {
   const end = argv.indexOf('--');
-  return (end === -1 ? argv : argv.slice(0, end)).includes('--json');
+  return new Output({ json: (end === -1 ? argv : argv.slice(0, end)).includes('--json'), stdout, stderr });
 }
 
-function report(error: unknown, output: Output, invoked: string): number {
-  if (error instanceof QuietExit) return error.exitCode;
-  if (error instanceof CommanderError) {
-    if (error.exitCode === 0 || error.code === 'commander.help') return error.exitCode;
-    const message = error.message.replace(/^error: /, '').replace('\n', ' ');
-    return printFailure(failureOf(new CommandFailure(`${message}. See ${invoked} --help.`)), output);
+/** Runs the work, prints its error and flushes its output. Resolves to the exit code. */
+export async function reported(output: Output, work: () => Promise<void>): Promise<number> {
+  let exitCode: number = ExitCode.done;
+  try {
+    await work();
+  } catch (error) {
+    exitCode = error instanceof QuietExit ? error.exitCode : printFailure(failureOf(error), output);
   }
-  return printFailure(failureOf(error), output);
+  await output.flush();
+  if (output.failure === undefined || exitCode !== ExitCode.done) return exitCode;
+  return printFailure(failureOf(outputFailure(output.failure)), output);
 }
 
 function printFailure(failure: Failure, output: Output): number {
@@ -133,58 +76,45 @@ function printFailure(failure: Failure, output: Output): number {
   return failure.exitCode;
 }
 
-/** Builds the command tree, with all options of the named commands, without running anything. */
-export function describeCommands(names: readonly string[]): Promise<Command> {
-  const { stdin, stdout, stderr } = process;
-  const output = new Output({ json: false, stdout, stderr });
-  return build(names, { stdin, stdout, stderr, environment: {} }, output);
-}
-
-async function build(argv: readonly string[], io: Io, output: Output): Promise<Command> {
+/** Parses the arguments and runs their command. */
+export async function dispatch(
+  argv: readonly string[],
+  surroundings: Surroundings,
+  onNamed?: (name: string) => void,
+): Promise<void> {
+  const { io, output } = surroundings;
   const invoked = invokedAs(io.environment);
-  const program = new Command('flotilla');
-  program
-    .description(
-      'Flotilla: a sharded multi-Raft key-value store.\n\n' +
-        'Keys are hashed to shards. Each shard belongs to a data group (a Raft group, identified by its gid), ' +
-        'whose replicas run on stores (server processes). Group 0, the controller, holds the cluster config.',
-    )
-    .version(version, '--version', 'print the version')
-    .exitOverride()
-    .configureHelp({ showGlobalOptions: true })
-    .configureOutput({
+  const { program, specs } = await commandTree(argv, invoked);
+  for (const command of [program, ...program.commands]) {
+    command.exitOverride().configureOutput({
       writeOut: (text) => void output.write(text),
       writeErr: (text) => output.draw(text),
-      // `report` prints the error in the requested format.
+      // `reported` prints the error in the requested format.
       outputError: () => {},
-    })
-    .addHelpText('after', `\nExamples:\n  ${invoked} dev\n  ${invoked} put greeting hello\n\n${EXIT_CODES}`);
-  addGlobals(program);
-  for (const spec of specs) {
-    const command = program.command(spec.usage).summary(spec.summary).description(spec.summary);
-    spec.options?.(command);
-    if (argv.includes(command.name())) await spec.prepare?.(command);
-    const examples = spec.examples.map((example) => `  ${invoked} ${example}`).join('\n');
-    command.addHelpText('after', `\nExamples:\n${examples}\n\n${EXIT_CODES}`);
-    command.action(async () => {
-      const globals = readGlobals(program.opts(), io.environment);
-      await runSpec(spec, { io, output, globals }, command);
     });
   }
-  return program;
+  program.hook('preSubcommand', (_, command) => onNamed?.(command.name()));
+  for (const [command, spec] of specs) command.action(() => runSpec(spec, command, surroundings));
+  try {
+    await program.parseAsync([...argv], { from: 'user' });
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.exitCode === 0) return;
+    if (error.code === 'commander.help') throw new QuietExit(ExitCode.refused);
+    throw new CommandFailure(usageMessage(error, program, argv, invoked));
+  }
 }
 
-async function runSpec(spec: CommandSpec, base: Omit<Context, 'database'>, command: Command): Promise<void> {
+async function runSpec(spec: CommandSpec, command: Command, surroundings: Surroundings): Promise<void> {
+  const { connections, ...base } = surroundings;
+  const options = command.optsWithGlobals();
+  const globals = readGlobals(options, base.io.environment);
   const open: Db[] = [];
   const context: Context = {
     ...base,
-    async database(timeoutMs = base.globals.timeoutMs) {
-      const database = await connector.open(
-        base.globals.endpoints,
-        timeoutMs,
-        base.globals.access,
-        base.globals.region,
-      );
+    globals,
+    async database(timeoutMs = globals.timeoutMs) {
+      const database = await connections.open(globals, timeoutMs);
       open.push(database);
       return database;
     },
@@ -192,8 +122,8 @@ async function runSpec(spec: CommandSpec, base: Omit<Context, 'database'>, comma
   try {
     // A variadic argument (`<gids...>`) arrives as an array.
     const args = command.processedArgs.flat().filter((argument) => argument !== undefined);
-    await spec.run(context, args.map(String), command.optsWithGlobals());
+    await spec.run(context, args.map(String), options);
   } finally {
-    for (const database of open) await database.close();
+    for (const database of open) await connections.release(database);
   }
 }

@@ -4,7 +4,7 @@ import { CommandFailure } from '../failure.ts';
 
 /** Arguments that `user` and `role` share. */
 
-const actions = ['list', 'add', 'grant', 'revoke', 'remove'] as const;
+export const actions = ['list', 'add', 'grant', 'revoke', 'remove'] as const;
 type Action = (typeof actions)[number];
 
 /** Collects a repeatable option. */

@@ -6,7 +6,7 @@ import { bytesOf } from '../commands/data-arguments.ts';
 import { CommandFailure } from '../failure.ts';
 import { jsonField, printable } from '../text/bytes.ts';
 import { tableLines } from '../text/table.ts';
-import { actionOf, repeated } from './arguments.ts';
+import { actionOf, actions, repeated } from './arguments.ts';
 
 function grantsOf(options: Options): RoleGrants {
   const { access = 'read-write', prefix = [] } = options as { access?: string; prefix?: string[] };
@@ -45,6 +45,7 @@ export const roleCommand: CommandSpec = {
   usage: 'role <action> [name]',
   summary: 'list, add or remove roles; grant or revoke their access to key prefixes',
   examples: ['role add orders --prefix orders/', 'role grant orders --prefix catalog/ --access read'],
+  choices: actions,
   options: (command) => {
     command
       .option('--prefix <prefix>', 'the keys, locks and elections that start with this; repeatable', repeated)

@@ -3,7 +3,7 @@ import type { CommandSpec, Context } from '../command-spec.ts';
 import { printChange } from '../commands/change.ts';
 import { CommandFailure } from '../failure.ts';
 import { tableLines } from '../text/table.ts';
-import { actionOf, repeated } from './arguments.ts';
+import { actionOf, actions, repeated } from './arguments.ts';
 import { readTokens, withNewToken } from './token-files.ts';
 
 interface UserOptions {
@@ -47,6 +47,7 @@ export const userCommand: CommandSpec = {
   usage: 'user <action> [name]',
   summary: 'list, add or remove users; grant or revoke their roles, certificates and tokens',
   examples: ['user add root --role admin --new-token root.token', 'user list'],
+  choices: actions,
   options: (command) => {
     command
       .option('--role <name>', 'admin, monitor or a role of your own; repeatable', repeated)

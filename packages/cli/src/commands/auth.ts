@@ -19,6 +19,7 @@ const authCommand: CommandSpec = {
   usage: 'auth <action>',
   summary: "enable or disable access control; status shows its state and this client's user",
   examples: ['auth status', 'auth enable --token-file root.token'],
+  choices: ['status', 'enable', 'disable'],
   async run(context, [action]) {
     if (action === 'status') return showStatus(context);
     if (action !== 'enable' && action !== 'disable')

@@ -34,6 +34,7 @@ export const backupCommand: CommandSpec = {
     'backup create s3://backups/flotilla --incremental',
     'backup prune /mnt/backups --keep 7 --plan',
   ],
+  choices: Object.keys(optionsByAction),
   options: (command) => {
     command
       .option('--incremental', 'create: store only the values changed since the latest backup, if possible')

@@ -92,6 +92,7 @@ export const certCommand: CommandSpec = {
   usage: 'cert <action> [names...]',
   summary: 'create certificates and keys; the actions are ca, store, client, renew and backup-key',
   examples: ['cert ca --cluster shop', 'cert store s1 s2 s3 --hosts localhost'],
+  choices: Object.keys(optionsByAction),
   options: (command) => {
     command
       .option('--dir <directory>', 'directory of the CA and the new files', 'certs')

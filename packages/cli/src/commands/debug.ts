@@ -22,6 +22,7 @@ export const debugCommand: CommandSpec = {
   usage: 'debug <what>',
   summary: 'bundle: collect diagnostics into one file, without keys, values or secrets',
   examples: ['debug bundle', 'debug bundle --out trouble.json.gz'],
+  choices: ['bundle'],
   options: (command) => {
     command.option(
       '--out <file>',

@@ -123,6 +123,7 @@ export const inspectCommand: CommandSpec = {
   usage: 'inspect <what> <dir> [gid]',
   summary: 'show the log or state of a stopped store, read-only; exits 2 on corruption',
   examples: ['inspect log ./s1', 'inspect log ./s1 1 --from 100 --json'],
+  choices: ['log', 'state'],
   options: (command: Command) => {
     command
       .option('--from <index>', 'first entry to list (with log and a group ID)', '0')

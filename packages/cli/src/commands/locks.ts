@@ -74,6 +74,7 @@ const lock: CommandSpec = {
         );
       const code = await runGuarded(command, {
         env: { ...context.io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) },
+        stdin: context.inShell === true ? 'ignore' : 'inherit',
         stop: AbortSignal.any([signal, lease.signal]),
         graceMs: KILL_AFTER * terms.ttl,
       });

@@ -8,6 +8,7 @@ export const shardsCommand: CommandSpec = {
   usage: 'shards <action>',
   summary: 'double the shard count while the cluster serves (irreversible)',
   examples: ['shards double --plan', 'shards double --from 64'],
+  choices: ['double'],
   options: (command) => {
     command
       .option('--from <n>', 'double only this shard count, which makes the command safe to repeat')

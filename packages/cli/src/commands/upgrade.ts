@@ -38,6 +38,7 @@ export const upgradeCommand: CommandSpec = {
   usage: 'upgrade <action> [dir]',
   summary: 'status of a rolling upgrade; finalize it (irreversible); rollback of a stopped store in dir',
   examples: ['upgrade status', 'upgrade finalize'],
+  choices: ['status', 'finalize', 'rollback'],
   async run(context, [action, directory]) {
     if (action === 'rollback') {
       if (directory === undefined)

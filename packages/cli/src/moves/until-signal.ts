@@ -3,6 +3,13 @@ import { CommandFailure, ExitCode } from '../failure.ts';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
+let running = 0;
+
+/** Whether a signal would now reach work that ends by itself. */
+export function isAwaitingSignal(): boolean {
+  return running > 0;
+}
+
 /** Runs interruptible work. The first signal aborts it; a later one terminates the process. */
 export async function untilSignal<T>(
   work: (signal: AbortSignal) => Promise<T>,
@@ -14,9 +21,11 @@ export async function untilSignal<T>(
   };
   for (const signal of signals) process.on(signal, onSignal);
   stop.signal.addEventListener('abort', () => setTimeout(release, SAME_SIGNAL_MS).unref());
+  running++;
   try {
     return await work(stop.signal);
   } finally {
+    running--;
     if (!stop.signal.aborted) release();
   }
 }
