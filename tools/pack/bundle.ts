@@ -1,5 +1,6 @@
 // Bundles workspace sources with Rolldown. All entry points of one format share their chunks, and so their classes.
 import { writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { build, type InputOptions, type Plugin } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
@@ -21,6 +22,17 @@ export interface Bundle {
 /** Native accelerators that `ws` uses if they are installed. */
 const OPTIONAL = ['bufferutil', 'utf-8-validate'];
 
+/**
+ * Each holds a module and all that it imports. Automatic splitting would spread what `flotilla get` needs over some 30
+ * files, and Node resolves, reads and links each of them.
+ */
+const startupChunks = [
+  // Apart from the client, which the stores' worker threads do not need.
+  { name: 'base', test: /packages[\\/]base[\\/]src[\\/]/, priority: 3 },
+  { name: 'connect', test: /packages[\\/]client[\\/]src[\\/]connect\.ts$/, priority: 2 },
+  { name: 'command', test: /packages[\\/]cli[\\/]src[\\/]program\.ts$/, priority: 1 },
+];
+
 /** Rewrites the two forms of run-time resolution that the sources use, which a bundler does not follow. */
 const staticResolution: Plugin = {
   name: 'static-resolution',
@@ -31,6 +43,25 @@ const staticResolution: Plugin = {
         .replaceAll('createRequire(import.meta.url)(', 'require(')
         // Every workspace package ends up in the same directory.
         .replaceAll(/import\.meta\.resolve\('@flotilla\/[^']+'\)/g, 'import.meta.url'),
+  },
+};
+
+/**
+ * Loads Node's own modules into the startup chunks without imports. An import evaluates every export, and some of them
+ * load further modules that we never use, such as Web Crypto.
+ */
+const builtinsWithoutImports: Plugin = {
+  name: 'builtins-without-imports',
+  renderChunk(code, chunk) {
+    if (!startupChunks.some(({ name }) => name === chunk.name)) return undefined;
+    const imports = /^import ([\w$]+)?(?:, )?(\{[^}]*\})? from "([^"]+)";$/gm;
+    return code.replaceAll(imports, (statement, whole?: string, members?: string, specifier = '') => {
+      if (!isBuiltin(specifier)) return statement;
+      // A chunk can have its own variable `process`.
+      const load = `globalThis.process.getBuiltinModule("${specifier}")`;
+      const targets = [whole, members?.replaceAll(' as ', ': ')].filter((target) => target !== undefined);
+      return targets.map((target) => `const ${target} = ${load};`).join(' ');
+    });
   },
 };
 
@@ -84,10 +115,11 @@ async function writeDeclarations(bundle: Bundle): Promise<void> {
 /** Writes the directories `esm` and `cjs`. Returns the paths of the bundled source files. */
 export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
   const { directory, libraries, programs } = bundle;
+  const groups = 'main' in programs ? startupChunks : [];
   const { output } = await build({
     ...inputOptions({ ...libraries, ...programs }, bundle),
-    plugins: [staticResolution],
-    output: { dir: join(directory, 'esm'), keepNames: true },
+    plugins: [staticResolution, builtinsWithoutImports],
+    output: { dir: join(directory, 'esm'), keepNames: true, codeSplitting: { groups } },
   });
   await build({
     ...inputOptions(libraries, bundle),

@@ -1,12 +1,12 @@
 #!/usr/bin/env node
 import nodeModule from 'node:module';
-import { CommandFailure, failureOf, failureText } from './failure.ts';
 
-/** The entry point. Checks the Node version before loading the rest. */
+/** The entry point. Checks the Node version and enables the compile cache, so it imports all other code dynamically. */
 
 const wantedMajor = 24;
 const major = Number(process.versions.node.split('.')[0]);
 if (major < wantedMajor) {
+  const { CommandFailure, failureOf, failureText } = await import('./failure.ts');
   const message =
     `flotilla runs on Node ${wantedMajor} or newer, and this is Node ${process.versions.node}. ` +
     `Start it with: npx --yes node@${wantedMajor} ${process.argv.slice(1).join(' ')}`;
