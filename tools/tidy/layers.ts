@@ -33,7 +33,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   host: pure('base', 'ports', 'raft', 'wire'),
   store: pure(...core, 'host'),
   // The client core has a stricter row below: only the promise facade may import a transport.
-  client: impure(['base', 'ports', 'wire', 'transport'], []),
+  client: impure(['base', 'ports', 'wire', 'transport'], ['@opentelemetry/api']),
   server: impure(stores, ['pino', 'prom-client', 'zod', 'yaml']),
   gateway: impure(['client'], []),
   console: impure(['wire'], []),

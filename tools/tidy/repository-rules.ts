@@ -14,13 +14,17 @@ export interface Manifest {
 
 const exactVersion = /^\d+\.\d+\.\d+(?:-[\w.]+)?$/;
 
-/** Versions are exact everywhere; packages of this repository come from the workspace. */
+/**
+ * Versions are exact; packages of this repository come from the workspace. A peer may be a caret range, because the
+ * application chooses its version.
+ */
 export function checkVersions(file: string, manifest: Manifest): readonly Violation[] {
   const kinds = ['dependencies', 'devDependencies', 'peerDependencies', 'optionalDependencies'] as const;
   return kinds.flatMap((kind) =>
     Object.entries(manifest[kind] ?? {}).flatMap(([name, version]): Violation[] => {
       const own = name.startsWith('@flotilla/');
-      if (own ? version === 'workspace:*' : exactVersion.test(version)) return [];
+      const least = kind === 'peerDependencies' ? version.replace(/^\^/, '') : version;
+      if (own ? version === 'workspace:*' : exactVersion.test(least)) return [];
       const rule = `${kind} has ${name} ${version}`;
       return [{ file, rule, advice: own ? 'Write workspace:*' : 'Write one exact version, like 1.2.3' }];
     }),
