@@ -21,6 +21,7 @@ export default {
     '{*.config.ts,test/process/harness/bundle.ts}': ['exports'],
     // Applications import the published libraries.
     'packages/{client,testkit}/src/index.ts': ['exports', 'types'],
+    'packages/client/src/otel.ts': ['types'],
     // Knip resolves imports of these to the compiler's output, and finds sources only under src/.
     'packages/*/contract/{index,deprecated}.ts': ['exports', 'types'],
   },

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { connect, type Db } from '@flotilla/client';
+import { connect, type Db, type JsonView } from '@flotilla/client';
 
 /** A bank whose accounts are spread over all shards. Each transfer checks a risk limit and leaves an audit record. */
 
@@ -17,32 +17,38 @@ export interface Transfer {
 
 export type Verdict = 'done' | 'no such account' | 'insufficient funds' | 'over the daily limit';
 
+/** The balance of each account, in cents. */
+function accountsOf(db: Db): JsonView<number> {
+  return db.json<number>('account/');
+}
+
 export function transfer(db: Db, request: Transfer): Promise<Verdict> {
   const { id, from, to, cents, day } = request;
   if (from === to || !Number.isSafeInteger(cents) || cents <= 0)
     throw new RangeError('a transfer needs two accounts and a positive amount');
-  // The hash tag keeps an account's audit records in one shard, so the scan below reads only that shard.
-  const audits = `audit/{${from}}/${day}/`;
   return db.transaction(async (tx) => {
-    const [source, target, earlier] = await tx.getMany([`account/${from}`, `account/${to}`, audits + id]);
+    const accounts = accountsOf(db).in(tx);
+    // The hash tag keeps an account's audit records in one shard, so the scan below reads only that shard.
+    const audits = db.json<Transfer>(`audit/{${from}}/${day}/`).in(tx);
+    const [[source, target], earlier] = await Promise.all([accounts.getMany([from, to]), audits.get(id)]);
     if (earlier !== undefined) return 'done';
     if (source === undefined || target === undefined) return 'no such account';
-    if (source.json<number>() < cents) return 'insufficient funds';
+    if (source.value < cents) return 'insufficient funds';
     let sent = 0;
-    for await (const audit of tx.scan({ prefix: audits })) sent += audit.json<Transfer>().cents;
+    for await (const audit of audits.scan()) sent += audit.value.cents;
     if (sent + cents > DAILY_LIMIT) return 'over the daily limit';
-    tx.put(source.key, `${source.json<number>() - cents}`);
-    tx.put(target.key, `${target.json<number>() + cents}`);
-    tx.put(audits + id, JSON.stringify(request));
+    accounts.put(from, source.value - cents);
+    accounts.put(to, target.value + cents);
+    audits.put(id, request);
     return 'done';
   });
 }
 
 /** The sum of all accounts at one instant. */
 export function total(db: Db): Promise<number> {
-  return db.transaction(async (tx) => {
+  return accountsOf(db).transaction(async (tx) => {
     let cents = 0;
-    for await (const account of tx.scan({ prefix: 'account/' })) cents += account.json<number>();
+    for await (const account of tx.scan()) cents += account.value;
     return cents;
   });
 }
@@ -50,7 +56,7 @@ export function total(db: Db): Promise<number> {
 if (import.meta.main) {
   await using db = await connect(process.env.FLOTILLA_ENDPOINTS ?? '127.0.0.1:7401');
   const bank = db.namespace(`examples/bank/${randomUUID()}/`);
-  await bank.putMany({ 'account/checking': '100000', 'account/savings': '0' });
+  await accountsOf(bank).putMany({ checking: 100_000, savings: 0 });
   const requests = ['t1', 't2', 't3'].map((id) => ({
     id,
     from: 'checking',

@@ -1,4 +1,4 @@
-import { connect, type Db, type Mirror } from '@flotilla/client';
+import { connect, type Db, type JsonMirror } from '@flotilla/client';
 
 /**
  * Settings that reload while the program runs. They are one record, so a reader never sees half of a change. Reading them
@@ -10,22 +10,23 @@ export interface Settings {
   readonly requestsPerSecond: number;
 }
 
-const KEY = 'settings/web';
+const PREFIX = 'settings/';
+const KEY = 'web';
 export const DEFAULTS: Settings = { greeting: 'hello', requestsPerSecond: 100 };
 
 /** Changes some settings. Concurrent changes to the others are kept. */
 export function update(db: Db, change: Partial<Settings>): Promise<void> {
-  return db.transaction(async (tx) => {
-    tx.put(KEY, JSON.stringify({ ...(await tx.get(KEY))?.json<Settings>(), ...change }));
+  return db.json<Partial<Settings>>(PREFIX).transaction(async (tx) => {
+    tx.put(KEY, { ...(await tx.get(KEY))?.value, ...change });
   });
 }
 
-export function follow(db: Db): Promise<Mirror> {
-  return db.mirror({ prefix: KEY });
+export function follow(db: Db): Promise<JsonMirror<Partial<Settings>>> {
+  return db.json<Partial<Settings>>(PREFIX).mirror({ prefix: KEY });
 }
 
-export function current(mirror: Mirror): Settings {
-  return { ...DEFAULTS, ...mirror.get(KEY)?.json<Partial<Settings>>() };
+export function current(mirror: JsonMirror<Partial<Settings>>): Settings {
+  return { ...DEFAULTS, ...mirror.get(KEY)?.value };
 }
 
 if (import.meta.main) {

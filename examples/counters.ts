@@ -7,7 +7,7 @@ export async function placeOrder(db: Db, id: string, items: Record<string, numbe
   try {
     await db.transaction(async (tx) => {
       tx.check({ key: `order/${id}`, version: 0 });
-      tx.put(`order/${id}`, JSON.stringify(items));
+      db.json<typeof items>('order/').in(tx).put(id, items);
       for (const [item, count] of Object.entries(items)) tx.increment(`stock/${item}`, -count, { min: 0 });
     });
     return true;

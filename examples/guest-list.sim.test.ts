@@ -27,8 +27,8 @@ async function evening(cluster: TestCluster, ask: Invite): Promise<{ promised: s
     const doors = [door('north'), door('south')];
     cluster.restart('s2');
     await Promise.all(doors);
-    const list = await cluster.client().get('opening');
-    return { promised, seated: JSON.parse(list?.text() ?? '[]') as string[] };
+    const list = await cluster.client().json<string[]>('guests/').get('opening');
+    return { promised, seated: list?.value ?? [] };
   });
 }
 

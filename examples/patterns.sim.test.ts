@@ -35,10 +35,13 @@ test('concurrent moves never overdraw an account or lose money', async () => {
   using cluster = testCluster({ seed: 6 });
   const db = cluster.client();
   await cluster.run(async () => {
-    await db.put('a', '1000');
+    await db.put('account/a', '1000');
     const moved = await Promise.all([1, 2, 3].map(() => move(db, 'a', 'b', 400)));
     expect(moved.sort()).toEqual([false, true, true]);
-    expect((await db.getMany(['a', 'b'])).map((record) => record?.text())).toEqual(['200', '800']);
+    expect((await db.getMany(['account/a', 'account/b'])).map((record) => record?.text())).toEqual([
+      '200',
+      '800',
+    ]);
   });
 });
 

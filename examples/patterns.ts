@@ -27,12 +27,12 @@ export async function withdraw(db: Db, account: string, cents: number): Promise<
 
 /** Moves money between two different accounts. Returns false if the balance is too low. */
 export function move(db: Db, from: string, to: string, cents: number): Promise<boolean> {
-  return db.transaction(async (tx) => {
+  return db.json<number>('account/').transaction(async (tx) => {
     const [source, target] = await tx.getMany([from, to]);
-    const balance = Number(source?.text() ?? 0);
+    const balance = source?.value ?? 0;
     if (balance < cents) return false;
-    tx.put(from, `${balance - cents}`);
-    tx.put(to, `${Number(target?.text() ?? 0) + cents}`);
+    tx.put(from, balance - cents);
+    tx.put(to, (target?.value ?? 0) + cents);
     return true;
   });
 }

@@ -15,18 +15,17 @@ export interface WorkerOptions {
 }
 
 export async function runWorker(db: Db, { name, invoices, work }: WorkerOptions): Promise<void> {
+  const numbers = db.json<number>('');
   for (;;) {
     await using lease = await db.election('invoicing').campaign(name, { ttl: 3_000 });
     try {
-      for (let last = (await db.get('last-invoice'))?.json<number>() ?? 0; last < invoices; last++) {
+      for (let last = (await numbers.get('last-invoice'))?.value ?? 0; last < invoices; last++) {
         lease.signal.throwIfAborted();
         await work(last + 1);
-        await db.atomic({
-          checks: [lease.check],
-          writes: [
-            { type: 'put', key: 'last-invoice', value: `${last + 1}` },
-            { type: 'put', key: `invoice/${last + 1}`, value: `${lease.token}` },
-          ],
+        await numbers.transaction(async (tx) => {
+          tx.raw.check(lease.check);
+          tx.put('last-invoice', last + 1);
+          tx.put(`invoice/${last + 1}`, lease.token);
         });
       }
       return;
@@ -41,7 +40,8 @@ if (import.meta.main) {
   await using db = await connect(process.env.FLOTILLA_ENDPOINTS ?? '127.0.0.1:7401');
   const billing = db.namespace('examples/billing/');
   const name = process.argv[2] ?? `worker ${process.pid}`;
-  const invoices = ((await billing.get('last-invoice'))?.json<number>() ?? 0) + Number(process.argv[3] ?? 30);
+  const last = await billing.json<number>('').get('last-invoice');
+  const invoices = (last?.value ?? 0) + Number(process.argv[3] ?? 30);
   const work = (number: number): Promise<void> => {
     console.log(`${name} issues invoice ${number}`);
     return sleep(500);

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { readManifest } from '../../tools/pack/manifests.ts';
@@ -15,6 +15,7 @@ import { hasS3Server, startS3Server } from './harness/s3-server.ts';
 
 const FLOTILLA = 'node_modules/.bin/flotilla';
 const { version, devDependencies } = readManifest(root);
+const zod = [join(root, 'examples', 'node_modules', 'zod', 'index.d.cts')];
 
 let port: number;
 let env: Readonly<Record<string, string>>;
@@ -116,10 +117,33 @@ test('each example of the guides compiles by itself against the installed packag
     },
     types: ['node'],
     typeRoots: [join(modules, '@types')],
-    paths: { vitest: [join(modules, 'vitest', 'dist', 'index.d.ts')] },
+    paths: { vitest: [join(modules, 'vitest', 'dist', 'index.d.ts')], zod },
   };
   full.write('guides.json', JSON.stringify({ compilerOptions, files }));
   await full.run(process.execPath, join(modules, 'typescript', 'bin', 'tsc'), '--project', 'guides.json');
+});
+
+test('the examples compile with --strict against the installed client', async () => {
+  const files = [...filesOf(full, 'flotilla')]
+    .filter(([path]) => /^examples\/[\w-]+\.ts$/.test(path))
+    .map(([path, text]) => {
+      const name = path.replace('/', '-').replace(/ts$/, 'mts');
+      clientOnly.write(name, text);
+      return name;
+    });
+  expect(files).toContain('examples-users.mts');
+  const modules = join(root, 'node_modules');
+  const compilerOptions = {
+    ...{ module: 'nodenext', target: 'es2022', strict: true, noEmit: true, skipLibCheck: true },
+    ...{ types: ['node'], typeRoots: [join(modules, '@types')], paths: { zod } },
+  };
+  clientOnly.write('examples.json', JSON.stringify({ compilerOptions, files }));
+  await clientOnly.run(
+    process.execPath,
+    join(modules, 'typescript', 'bin', 'tsc'),
+    '--project',
+    'examples.json',
+  );
 });
 
 test('a failed download of the pinned Node says what to do', async () => {
@@ -198,6 +222,59 @@ describe('with a cluster from the tarball', () => {
       for await (const event of watch) { console.log(event.type, event.key); break; }
       await db.close();`;
     expect(await clientOnly.run('node', '--input-type=module', '--eval', script)).toBe('put fenced');
+  });
+
+  test.each([
+    ['flotilla/client', 'flotilla/otel'],
+    ['@flotilla/client', '@flotilla/client/otel'],
+  ])('%s reports to the optional OpenTelemetry API of the application', async (client, otel) => {
+    const application = client === 'flotilla/client' ? full : clientOnly;
+    const scope = join(application.directory, 'node_modules', '@opentelemetry');
+    expect(existsSync(join(scope, 'api'))).toBe(false);
+    cpSync(realpathSync(join(root, 'test', 'node_modules', '@opentelemetry', 'api')), join(scope, 'api'), {
+      recursive: true,
+    });
+    onTestFinished(() => rmSync(scope, { recursive: true }));
+    await compile(
+      application,
+      `import { trace } from '@opentelemetry/api';
+      import { connect } from '${client}';
+      import { instrument } from '${otel}';
+      async function main() {
+        const tracer = trace.getTracer('application');
+        // Both tracers are proxies of one class only if the API was not bundled.
+        const proxy = Object.getPrototypeOf(tracer), start = proxy.startSpan;
+        proxy.startSpan = (name: string) => (console.log(name), start.call(tracer, name));
+        instrument({ recordKeys: false });
+        // @ts-expect-error The declarations must not degrade to any.
+        void (() => instrument({ tracerProvider: 1 }));
+        await using db = await connect('127.0.0.1:${port}');
+        await db.get('absent');
+      }
+      void main();`,
+    );
+    await expectOutputEverywhere(application, `get 127.0.0.1:${port}`);
+  });
+
+  test('the stack of a failed call names the caller on every supported Node', async () => {
+    await compile(
+      clientOnly,
+      `import { connect } from '@flotilla/client';
+      async function caller() {
+        await using db = await connect({ endpoints: '127.0.0.1:${port}', timeout: 30_000 });
+        await db.json<number>('typed/').put('absent', 1, { ifPresent: true });
+      }
+      caller().catch((error) => console.log(String(/at async caller /.test(error.stack))));`,
+    );
+    await expectOutputEverywhere(clientOnly, 'true');
+  });
+
+  test('the timeout of connect is the default of its calls', async () => {
+    const script = `const { connect } = await import('@flotilla/client');
+      const db = await connect({ endpoints: process.env.FLOTILLA_ENDPOINTS, timeout: 1, connectTimeoutMs: 30000 });
+      await db.transaction(() => new Promise((done) => setTimeout(done, 20))).catch(({ code }) => console.log(code));
+      await db.close();`;
+    expect(await clientOnly.run('node', '--input-type=module', '--eval', script)).toBe('FLOTILLA_DEADLINE');
   });
 
   test('the gateway serves Redis clients', async () => {

@@ -21,6 +21,7 @@ import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { ResourceSamples } from './resources.ts';
 import { shellActivities } from './shell-activities.ts';
+import { typedActivities } from './typed-activities.ts';
 import { watchActivities } from './watch-activities.ts';
 
 /** Generous, because the machine may be running other tests. */
@@ -82,6 +83,7 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
       ...lockActivities,
       ...watchActivities,
       ...shellActivities,
+      ...typedActivities,
       ...operatorActivities,
     });
     while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {

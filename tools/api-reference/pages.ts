@@ -26,11 +26,12 @@ const pages: readonly Page[] = [
   {
     file: 'data',
     title: 'Connections and data',
-    introduction: '`connect` and its options, reads, writes, transactions, watches and locks.',
+    introduction: '`connect` and its options, reads, writes, typed views, transactions, watches and locks.',
     sections: {
       Connecting: /client\/src\/connect\.ts$/,
       'The client': /client\/src\/db\.ts$/,
       'Records, options and results': /client\/src\/(values|promise-operations|options\/|calls\/)/,
+      'Typed views': /client\/src\/json\//,
       Transactions: /client\/src\/transactions\//,
       'Watches and mirrors': /client\/src\/watch\//,
       'Locks, leases and elections': /client\/src\/leases\//,

@@ -33,6 +33,11 @@ const startupChunks = [
   { name: 'command', test: /packages[\\/]cli[\\/]src[\\/]program\.ts$/, priority: 1 },
 ];
 
+/** The client uses the application's copy. The server's metrics library needs one too, which is bundled. */
+function isPeer(id: string, importer: string | undefined): boolean {
+  return id === '@opentelemetry/api' && importer?.startsWith(join(root, 'packages', 'client')) === true;
+}
+
 /** Rewrites the two forms of run-time resolution that the sources use, which a bundler does not follow. */
 const staticResolution: Plugin = {
   name: 'static-resolution',
@@ -83,7 +88,8 @@ function inputOptions(input: Entries, { dependencies }: Bundle): InputOptions {
     cwd: root,
     input,
     platform: 'node',
-    external: (id) => external.some((name) => id === name || id.startsWith(`${name}/`)),
+    external: (id, importer) =>
+      isPeer(id, importer) || external.some((name) => id === name || id.startsWith(`${name}/`)),
     resolve: { conditionNames: ['flotilla-source', 'node', 'default'] },
     transform: { target: 'node20' },
     // hdr-histogram-js looks for zlib with eval, and falls back to its own implementation.

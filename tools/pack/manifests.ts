@@ -46,7 +46,7 @@ export function flotillaManifest(): Manifest {
 }
 
 export function clientManifest(): Manifest {
-  const { version, engines, exports = {} } = readManifest(root);
+  const { version, engines, exports = {}, peerDependencies, peerDependenciesMeta } = readManifest(root);
   const { name, description, license, type } = readManifest(join(root, 'packages', 'client'));
   return {
     name,
@@ -57,8 +57,11 @@ export function clientManifest(): Manifest {
     engines,
     // For TypeScript's `node10` resolution, which ignores `exports`.
     types: './dist/bundle/cjs/client.d.cts',
-    exports: { '.': exports['./client'] ?? {} },
+    typesVersions: { '*': { otel: ['dist/bundle/cjs/otel.d.cts'] } },
+    exports: { '.': exports['./client'] ?? {}, './otel': exports['./otel'] ?? {} },
     files: ['dist/bundle'],
     dependencies: Object.fromEntries(thirdPartyDependencies('client')),
+    peerDependencies,
+    peerDependenciesMeta,
   };
 }

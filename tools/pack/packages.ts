@@ -8,10 +8,11 @@ import { thirdPartyLicenses } from './licenses.ts';
 import { clientManifest, flotillaManifest, type Manifest, root } from './manifests.ts';
 
 const client = 'packages/client/src/index.ts';
+const otel = 'packages/client/src/otel.ts';
 const testkit = 'packages/testkit/src/index.ts';
 
 /** The sources of the libraries of the package `flotilla`, by the name of their entry point. */
-export const libraries: Entries = { client, testkit };
+export const libraries: Entries = { client, otel, testkit };
 
 /** Apart from the launcher, these keep the names of their sources, by which the code finds them. */
 const programs = {
@@ -37,7 +38,7 @@ export async function bundleFlotilla(packageDirectory: string): Promise<void> {
 async function bundleClient(packageDirectory: string): Promise<void> {
   const directory = join(packageDirectory, 'dist', 'bundle');
   const dependencies = Object.keys(clientManifest().dependencies ?? {});
-  await writeBundle({ directory, libraries: { client }, programs: {}, dependencies });
+  await writeBundle({ directory, libraries: { client, otel }, programs: {}, dependencies });
 }
 
 async function writeTarball(

@@ -1,5 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from './connect.ts';
 import { InvalidArgumentError, UnavailableError } from './errors.ts';
@@ -59,4 +59,23 @@ test('a failed connection is published on the event channel', async () => {
   await expect(connect('127.0.0.1:1')).rejects.toThrow();
   unsubscribe(EVENT_CHANNEL, listen);
   expect(events[0]).toMatchObject({ event: 'disconnected', address: '127.0.0.1:1' });
+});
+
+test('timeout limits connect, and the error names the caller', async () => {
+  const sockets: Socket[] = [];
+  const silent = createServer((socket) => sockets.push(socket.on('error', () => {})));
+  await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    silent.close();
+  });
+  const endpoints = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  async function caller(): Promise<void> {
+    await connect({ endpoints, timeout: 70 });
+  }
+  await expect(caller()).rejects.toMatchObject({
+    message: expect.stringContaining('70 ms'),
+    stack: expect.stringMatching(/at (async )?caller /),
+  });
+  await expect(connect({ endpoints, timeout: 0 })).rejects.toThrow('timeout must be a whole number');
 });

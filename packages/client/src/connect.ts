@@ -13,6 +13,8 @@ import { Db } from './db.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
 import { checkOptions } from './options/check.ts';
 import { connectRules, tlsRules } from './options/rules.ts';
+import { timeoutOf } from './promise-operations.ts';
+import { rejection } from './rejection.ts';
 import { sharedHasher } from './shared-hasher.ts';
 import { publishEvent } from './telemetry.ts';
 
@@ -35,6 +37,11 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
    * discovers the others.
    */
   readonly endpoints: string | readonly string[];
+  /**
+   * The timeout in ms of `connect` itself, and of each call without its own. `connectTimeoutMs` and `timeoutMs` override
+   * it for one of the two.
+   */
+  readonly timeout?: number;
   /** Enables TLS. A function is called for each new connection, which allows certificate rotation. */
   readonly tls?: TlsOptions | (() => TlsOptions);
   /** The authentication token. A function is called for each new connection. */
@@ -74,6 +81,11 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
   const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
   checkOptions('connect', options, connectRules);
   const { tls, token } = options;
+  const timeout = timeoutOf(options);
+  const timeouts =
+    timeout === undefined
+      ? {}
+      : { timeoutMs: options.timeoutMs ?? timeout, connectTimeoutMs: options.connectTimeoutMs ?? timeout };
   const network = new WsNetwork({
     ...(tls === undefined ? {} : { identity: identityProvider(tls) }),
     ...(token === undefined ? {} : { token: tokenProvider(token) }),
@@ -87,7 +99,7 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
     hasher: await sharedHasher(),
     coldCodec: new MsgpackControlCodec(),
   };
-  return connectOver(ports, { ...options, endpoints });
+  return connectOver(ports, { ...options, ...timeouts, endpoints });
 }
 
 /** Returns a provider of the TLS identity, which is rebuilt only when the PEM contents change. */
@@ -129,7 +141,7 @@ function pemText(pem: string | Uint8Array | undefined): string | undefined {
  * @internal
  */
 export function connectOver(ports: ClientPorts, options: ClientOptions): Promise<Db> {
-  return new Promise((resolve, reject) => {
+  return new Promise((resolve) => {
     checkSettings(options);
     const core = new ClientCore({ observe: publishEvent, ...ports }, options);
     core.start((failed) => {
@@ -138,7 +150,7 @@ export function connectOver(ports: ClientPorts, options: ClientOptions): Promise
         return;
       }
       core.close();
-      reject(errorOf(failed));
+      resolve(rejection(errorOf(failed)));
     });
   });
 }

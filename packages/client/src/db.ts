@@ -7,6 +7,8 @@ import { count, deleteRange, type ScanRange, scan, scanKeys, ttlOf } from './cal
 import type { Scope } from './calls/scope.ts';
 import { get, write } from './calls/single-key.ts';
 import type { ClientCore } from './core/index.ts';
+import type { JsonOptions } from './json/types.ts';
+import { JsonView } from './json/view.ts';
 import { KeySpace } from './key-space.ts';
 import { Election } from './leases/election.ts';
 import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
@@ -15,10 +17,17 @@ import { Registration } from './leases/registration.ts';
 import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
-import { traced } from './telemetry.ts';
+import { traced, tracedScan } from './telemetry.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
 import type { AtomicRequest, OpenTx, Tx } from './transactions/types.ts';
-import { type Bytes, type KeyInfo, type KeyRecord, type RangeOptions, wholeNumber } from './values.ts';
+import {
+  type Bytes,
+  bytesOf,
+  type KeyInfo,
+  type KeyRecord,
+  type RangeOptions,
+  wholeNumber,
+} from './values.ts';
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
 import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
 
@@ -61,36 +70,47 @@ export class Db implements AsyncDisposable {
     return view;
   }
 
+  /** Returns a typed view of the keys that start with `prefix`, whose values are JSON. The schema determines the types. */
+  json<T, Input = T>(prefix: Bytes, options: JsonOptions<T, Input>): JsonView<T, Input>;
+  /** Returns a typed view that reads and writes values of the given type. */
+  json<T = unknown>(prefix: Bytes, options?: JsonOptions<T, unknown>): JsonView<T>;
+  json<T>(prefix: Bytes, options: JsonOptions<T, unknown> = {}): JsonView<T> {
+    const raw = this.namespace(bytesOf(prefix, 'a prefix', ': use json(prefix, { schema })'));
+    return new JsonView(this, raw, raw.#scope, options);
+  }
+
   /** Returns the user that this client's token or certificate identifies. It needs no role. */
   whoami(options: CallOptions = {}): Promise<Identity> {
     return adminCall(this.#scope.core, 'whoami', {}, options);
   }
 
-  /** Sets the value of a key. Throws `ConflictError` if a condition in `options` does not hold. */
+  /** Sets the value of a key. Throws `ConflictError` if a condition in `options` does not hold. For objects, use `json`. */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
-    return traced('put', write(this.#scope, Op.put, key, value, options));
+    return traced(this.#scope, 'put', write(this.#scope, Op.put, key, value, options), key);
   }
 
   /** Sets many keys, in no particular order. Not atomic: after an error, some may be written. */
   putMany(entries: Entries, options: PutManyOptions = {}): Promise<void> {
-    return traced('putMany', putMany(this.#scope, entries, options));
+    return traced(this.#scope, 'putMany', putMany(this.#scope, entries, options), entries);
   }
 
   /** Atomically appends to the value of a key. An absent key is treated as empty. */
   append(key: Bytes, value: Bytes, options?: WriteOptions & UpdateOptions): Promise<WriteResult> {
-    return traced('append', write(this.#scope, Op.append, key, value, options));
+    return traced(this.#scope, 'append', write(this.#scope, Op.append, key, value, options), key);
   }
 
   /** Deletes a key. Succeeds if the key is absent. */
   delete(key: Bytes, options?: Omit<WriteOptions, 'ttl' | 'keepTtl'>): Promise<WriteResult> {
-    return traced('delete', write(this.#scope, Op.delete, key, EMPTY_BYTES, options));
+    return traced(this.#scope, 'delete', write(this.#scope, Op.delete, key, EMPTY_BYTES, options), key);
   }
 
   /** Deletes many keys and counts those that existed. Not atomic: after an error, some may be deleted. */
   deleteMany(keys: Iterable<Bytes>, options: CallOptions = {}): Promise<DeletedRange> {
     return traced(
+      this.#scope,
       'deleteMany',
       deleteMany(this.#scope, keys, options).then((deleted) => ({ deleted })),
+      keys,
     );
   }
 
@@ -100,46 +120,57 @@ export class Db implements AsyncDisposable {
     by: number | bigint = 1,
     options?: WriteOptions & UpdateOptions & IncrementBounds,
   ): Promise<IncrementResult> {
-    return traced('increment', write<IncrementResult>(this.#scope, Op.increment, key, by, options));
+    return traced(
+      this.#scope,
+      'increment',
+      write<IncrementResult>(this.#scope, Op.increment, key, by, options),
+      key,
+    );
   }
 
   /** Sets the time to live of a key in ms, which changes its version. Returns false if the key is absent. */
   expire(key: Bytes, ttl: number, options: ExpireOptions = {}): Promise<boolean> {
     return traced(
+      this.#scope,
       'expire',
       this.#setTtl(key, options, () => ({ ...options, ttl: wholeNumber(ttl, 'ttl', 1) })),
+      key,
     );
   }
 
   /** Removes the expiry of a key, which changes its version. Returns false if the key is absent. */
   persist(key: Bytes, options: ExpireOptions = {}): Promise<boolean> {
     return traced(
+      this.#scope,
       'persist',
       this.#setTtl(key, options, () => options),
+      key,
     );
   }
 
   /** Returns the remaining time to live in ms: `Infinity` without an expiry, undefined if the key is absent. */
   ttl(key: Bytes, options: ReadOptions = {}): Promise<number | undefined> {
-    return traced('ttl', ttlOf(this.#scope, key, options));
+    return traced(this.#scope, 'ttl', ttlOf(this.#scope, key, options), key);
   }
 
   /** Returns the record of a key, or undefined if it is absent. */
   get(key: Bytes, options?: ReadOptions): Promise<KeyRecord | undefined> {
-    return traced('get', get(this.#scope, key, options));
+    return traced(this.#scope, 'get', get(this.#scope, key, options), key);
   }
 
   /** Returns whether a key exists. */
   exists(key: Bytes, options?: ReadOptions): Promise<boolean> {
     return traced(
+      this.#scope,
       'exists',
       get(this.#scope, key, options).then((record) => record !== undefined),
+      key,
     );
   }
 
   /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */
   getMany(keys: Iterable<Bytes>, options: ReadOptions = {}): Promise<(KeyRecord | undefined)[]> {
-    return traced('getMany', getMany(this.#scope, keys, options));
+    return traced(this.#scope, 'getMany', getMany(this.#scope, keys, options), keys);
   }
 
   /**
@@ -147,17 +178,17 @@ export class Db implements AsyncDisposable {
    * `timeout`. Leaving the loop ends the scan. Not a snapshot.
    */
   scan(options: ScanRange = {}): AsyncGenerator<KeyRecord, void, undefined> {
-    return scan(this.#scope, options);
+    return tracedScan(this.#scope, 'scan', scan(this.#scope, options), options?.prefix);
   }
 
   /** Like `scan`, without transferring the values. */
   keys(options: ScanRange = {}): AsyncGenerator<KeyInfo, void, undefined> {
-    return scanKeys(this.#scope, options);
+    return tracedScan(this.#scope, 'keys', scanKeys(this.#scope, options), options?.prefix);
   }
 
   /** Counts the keys in a range by scanning them. Not a snapshot. */
   count(options: ScanRange = {}): Promise<number> {
-    return traced('count', count(this.#scope, options));
+    return traced(this.#scope, 'count', count(this.#scope, options), options?.prefix);
   }
 
   /**
@@ -166,8 +197,10 @@ export class Db implements AsyncDisposable {
    */
   deleteRange(options: RangeOptions & CallOptions): Promise<DeletedRange> {
     return traced(
+      this.#scope,
       'deleteRange',
       deleteRange(this.#scope, options).then((deleted) => ({ deleted })),
+      options?.prefix,
     );
   }
 
@@ -177,7 +210,7 @@ export class Db implements AsyncDisposable {
    * side effects. `timeout` covers all runs.
    */
   transaction<T>(body: (tx: Tx) => Promise<T>, options: CallOptions = {}): Promise<T> {
-    return traced('transaction', runTransaction(this.#scope, body, options));
+    return traced(this.#scope, 'transaction', runTransaction(this.#scope, body, options));
   }
 
   /** Starts a transaction that the caller commits. It takes no locks before then. */
@@ -187,7 +220,7 @@ export class Db implements AsyncDisposable {
 
   /** Applies all writes if all checks hold, and otherwise throws `ConflictError`. */
   atomic(request: AtomicRequest, options: CallOptions = {}): Promise<void> {
-    return traced('atomic', runAtomic(this.#scope, request, options));
+    return traced(this.#scope, 'atomic', runAtomic(this.#scope, request, options));
   }
 
   /**
@@ -200,13 +233,13 @@ export class Db implements AsyncDisposable {
 
   /** Loads the keys with a prefix into memory and keeps them current, until the mirror is closed. */
   mirror(options: MirrorOptions): Promise<Mirror> {
-    return Mirror.open(this.#scope, options);
+    return traced(this.#scope, 'mirror', Mirror.open(this.#scope, options), options?.prefix);
   }
 
   /** Creates a record that this client renews until the lease is released. Throws `ConflictError` if the key exists. */
   async lease(key: Bytes, value: Bytes, options: LeaseOptions): Promise<Lease> {
     checkLeaseOptions('a lease', options);
-    return acquire(this.#scope, key, value, options);
+    return traced(this.#scope, 'lease', acquire(this.#scope, key, value, options), key);
   }
 
   /**
@@ -214,7 +247,7 @@ export class Db implements AsyncDisposable {
    * not for mutual exclusion.
    */
   register(key: Bytes, value: Bytes, options: LeaseOptions): Promise<Registration> {
-    return Registration.open(this.#scope, key, value, options);
+    return traced(this.#scope, 'register', Registration.open(this.#scope, key, value, options), key);
   }
 
   /**
@@ -222,12 +255,14 @@ export class Db implements AsyncDisposable {
    * indefinitely, unless the options have a `timeout`.
    */
   async lock(name: Bytes, options: LeaseOptions): Promise<Lease> {
-    return new NamedLock(this.#scope, 'lock', name).wait(EMPTY_BYTES, options);
+    const lock = new NamedLock(this.#scope, 'lock', name);
+    return traced(this.#scope, 'lock', lock.wait(EMPTY_BYTES, options), name);
   }
 
   /** Like `lock`, but returns undefined at once if the lock is held or has waiters. */
   async tryLock(name: Bytes, options: LeaseOptions): Promise<Lease | undefined> {
-    return new NamedLock(this.#scope, 'lock', name).attempt(options);
+    const lock = new NamedLock(this.#scope, 'lock', name);
+    return traced(this.#scope, 'tryLock', lock.attempt(options), name);
   }
 
   /** Returns the election with this name, whose key is `flotilla/election/NAME`. It sends no request. */

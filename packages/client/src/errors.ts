@@ -105,6 +105,41 @@ export class NotJsonError extends ClientError {
   override readonly retry = 'never';
 }
 
+/** One reason why a value is invalid. */
+export interface ValueIssue {
+  /** The property names and indexes that lead to the invalid part; empty for the whole value. */
+  readonly path: readonly PropertyKey[];
+  /** What is wrong with that part. */
+  readonly message: string;
+}
+
+/**
+ * A value that a typed view reads or writes is not JSON, or fails the view's schema. Correct the value, or replace or
+ * delete the stored record.
+ */
+export class InvalidValueError extends ClientError {
+  override readonly code = 'FLOTILLA_INVALID_VALUE';
+  override readonly retry = 'never';
+  /** The key, without the prefix of the view. */
+  readonly key: string;
+  /** The version of the invalid record, or 0 if it is not known. Undefined if the value was rejected by a write. */
+  readonly version: number | undefined;
+  /** All reasons. The message has the first five. */
+  readonly issues: readonly ValueIssue[];
+  constructor(
+    message: string,
+    key: string,
+    version: number | undefined,
+    issues: readonly ValueIssue[],
+    cause?: unknown,
+  ) {
+    super(message, { details: { key }, cause });
+    this.key = key;
+    this.version = version;
+    this.issues = issues;
+  }
+}
+
 /** The result of `increment` would not fit in a signed 64-bit integer. Reset the counter, or add less. */
 export class OverflowError extends ClientError {
   override readonly code = 'FLOTILLA_OVERFLOW';

@@ -75,6 +75,7 @@ export {
   DeadlineError,
   type Expectation,
   InvalidArgumentError,
+  InvalidValueError,
   LeaseLostError,
   MirrorFullError,
   NotANumberError,
@@ -88,8 +89,21 @@ export {
   SessionExpiredError,
   UnavailableError,
   UnsupportedError,
+  type ValueIssue,
   ValueTooLargeError,
 } from './errors.ts';
+export type { JsonChange, JsonMirror, JsonMirrorOptions } from './json/mirror.ts';
+export type { SchemaResult, StandardSchema } from './json/schema.ts';
+export type { JsonTx } from './json/transaction.ts';
+export type {
+  JsonOptions,
+  JsonRecord,
+  JsonScanRange,
+  JsonWriteOptions,
+  JsonWriteResult,
+} from './json/types.ts';
+export type { JsonView } from './json/view.ts';
+export type { JsonEvent, JsonWatch, JsonWatchOptions } from './json/watch.ts';
 export type { Election, Leader } from './leases/election.ts';
 export type { Lease, LeaseOptions } from './leases/lease.ts';
 export type { Registration, RegistrationEvents } from './leases/registration.ts';

@@ -1,8 +1,8 @@
-import { compareBytes, concatBytes, EMPTY_BYTES, keyAfter } from '@flotilla/base';
+import { compareBytes, concatBytes, EMPTY_BYTES, keyAfter, startsWithBytes } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import type { KeyRange } from './core/index.ts';
 import { InvalidArgumentError } from './errors.ts';
-import { type Bytes, bytesOf, keyOf, type RangeOptions, rangeOf } from './values.ts';
+import { type Bytes, bytesOf, keyOf, type RangeOptions, rangeOf, textOf } from './values.ts';
 
 /** Maps the keys of a namespace to stored keys and back. */
 export class KeySpace {
@@ -19,6 +19,18 @@ export class KeySpace {
     throw new InvalidArgumentError(
       `a namespace of ${whole.length} bytes leaves no space for a key of at most ${limits.keyBytes}: use a shorter one`,
     );
+  }
+
+  /** Returns the space that maps this one's keys to those of `outer`, or undefined if `outer` does not contain them. */
+  within(outer: KeySpace): KeySpace | undefined {
+    return startsWithBytes(this.#prefix, outer.#prefix)
+      ? new KeySpace(outer.visible(this.#prefix))
+      : undefined;
+  }
+
+  /** Returns the stored key as text, even if it is not a valid key. */
+  describe(key: Bytes): string {
+    return textOf(this.#prefix) + (typeof key === 'string' ? key : textOf(key));
   }
 
   stored(key: Bytes): Uint8Array {

@@ -9,6 +9,7 @@ import {
 } from './core/index.ts';
 import { ConflictError, type Expectation, errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
 import type { KeySpace } from './key-space.ts';
+import { rejection } from './rejection.ts';
 import { updateError } from './update-errors.ts';
 import { type Bytes, KeyRecord, textOf, wholeNumber } from './values.ts';
 
@@ -25,7 +26,7 @@ export type ReadName = 'linearizable' | 'follower' | 'stale';
 export interface CallOptions {
   /** Aborts the call. A write that was sent may still be applied: see the error's `outcome`. */
   readonly signal?: AbortSignal;
-  /** The timeout in ms, including retries. Default: the client's `timeoutMs`. */
+  /** The timeout in ms, including retries. Default: the `timeout` of `connect`. */
   readonly timeout?: number;
 }
 
@@ -92,12 +93,11 @@ function noop(): void {}
 export function runToEnd<
   Work extends Cancellable & { readonly failure: ClientFailure | undefined; start(): void },
 >(signal: AbortSignal | undefined, create: (done: () => void) => Work): Promise<Work> {
-  return new Promise((resolve, reject) => {
+  return new Promise((resolve) => {
     checkSignal(signal);
     const work = create(() => {
       unwatch();
-      if (work.failure === undefined) resolve(work);
-      else reject(errorOf(work.failure));
+      resolve(work.failure === undefined ? work : rejection(errorOf(work.failure)));
     });
     const unwatch = watchSignal(signal, work);
     work.start();
@@ -128,7 +128,6 @@ function unexpectedStatus(result: Result | undefined): ProtocolError {
 
 export class PromisedWrite extends WriteOperation implements Cancellable {
   resolve!: (result: never) => void;
-  reject!: (error: Error) => void;
   /** The condition to report in a `ConflictError`. */
   expectation: Expectation = 'value';
   unwatch: () => void = noop;
@@ -154,7 +153,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
       if (this.op === Op.increment) this.#resolveNumber(result.version, result.value);
       else this.resolve({ version: result.version } as never);
     } else {
-      this.reject(this.#error(result));
+      this.resolve(rejection(this.#error(result)) as never);
     }
   }
 
@@ -185,8 +184,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
 }
 
 export class PromisedGet extends ReadOperation implements Cancellable {
-  resolve!: (record: KeyRecord | undefined) => void;
-  reject!: (error: Error) => void;
+  resolve!: (record: KeyRecord | undefined | PromiseLike<never>) => void;
   unwatch: () => void = noop;
   /** The original key, if the caller passed a string. */
   readonly #name: string | undefined;
@@ -208,11 +206,11 @@ export class PromisedGet extends ReadOperation implements Cancellable {
   settled(): void {
     this.unwatch();
     const { result } = this;
-    if (this.failure !== undefined) this.reject(errorOf(this.failure));
+    if (this.failure !== undefined) this.resolve(rejection(errorOf(this.failure)));
     else if (result?.status === Status.absent) this.resolve(undefined);
     else if (result?.status === Status.record)
       this.resolve(recordOf(this.#keys.visible(this.key), this.#name, result));
-    else this.reject(unexpectedStatus(result));
+    else this.resolve(rejection(unexpectedStatus(result)));
   }
 }
 

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, expect, test } from 'vitest';
-import { OPERATION_CHANNEL, type OperationMessage, traced } from './telemetry.ts';
+import { OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
+import { FacadeHarness } from './testing/facade-harness.ts';
 
 const messages: OperationMessage[] = [];
 const listen = (message: unknown): void => void messages.push(message as OperationMessage);
@@ -10,21 +11,23 @@ afterEach(() => {
   messages.length = 0;
 });
 
-test('completed calls are published with their errors and returned unchanged', async () => {
+test('completed calls are published with their errors, and keep their results', async () => {
+  const harness = new FacadeHarness();
+  const db = (await harness.connect()).namespace('app/');
   subscribe(OPERATION_CHANNEL, listen);
-  const lost = new Error('lost the race');
-  const call = Promise.resolve(1);
-  expect(traced('get', call)).toBe(call);
-  await call;
-  await expect(traced('put', Promise.reject(lost))).rejects.toBe(lost);
+  expect(await harness.run(db.getMany(new Set(['a', 'b'])))).toEqual([undefined, undefined]);
+  const error = await harness.failureOf(db.put('a', '1', { ttl: -1 }));
+  const common = { endpoint: 's1.test:1', durationMs: expect.any(Number) };
   expect(messages).toEqual([
-    { operation: 'get', durationMs: expect.any(Number), error: undefined },
-    { operation: 'put', durationMs: expect.any(Number), error: lost },
+    { ...common, operation: 'getMany', batchSize: 2, error: undefined },
+    { ...common, operation: 'put', key: 'app/a', error },
   ]);
 });
 
 test('calls are not published without subscribers', async () => {
-  await traced('get', Promise.resolve());
+  const harness = new FacadeHarness();
+  const call = (await harness.connect()).get('a');
   subscribe(OPERATION_CHANNEL, listen);
+  await harness.run(call);
   expect(messages).toEqual([]);
 });

@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel';
+import type { Scope } from './calls/scope.ts';
 import type { ClientEvent } from './core/index.ts';
 
 /** The `node:diagnostics_channel` channel that publishes each completed call. */
@@ -26,8 +27,22 @@ export interface OperationMessage {
     | 'expire'
     | 'persist'
     | 'transaction'
-    | 'atomic';
-  /** The duration of the call, including all retries. */
+    | 'atomic'
+    | 'commit'
+    | 'scan'
+    | 'keys'
+    | 'mirror'
+    | 'lease'
+    | 'register'
+    | 'lock'
+    | 'tryLock';
+  /** The first of the client's endpoints, which identifies the cluster. Another store may have served the call. */
+  readonly endpoint: string;
+  /** The key, prefix or lock name, including the namespace, if the call has one. */
+  readonly key?: string;
+  /** The number of keys of `getMany`, `putMany` and `deleteMany`, unless they came from an iterator. */
+  readonly batchSize?: number;
+  /** The duration of the call, including all retries. That of a scan includes the time that its loop takes. */
   readonly durationMs: number;
   /** The error that the caller receives; undefined on success. */
   readonly error: unknown;
@@ -41,20 +56,74 @@ export function publishEvent(event: ClientEvent): void {
   if (events.hasSubscribers) queueMicrotask(() => events.publish(event));
 }
 
-/** Publishes the completion of `call`. Costs one field read if there are no subscribers. */
-export function traced<T>(operation: OperationMessage['operation'], call: Promise<T>): Promise<T> {
-  if (operations.hasSubscribers) publishOnSettle(operation, call);
-  return call;
+type Operation = OperationMessage['operation'];
+
+/**
+ * Publishes the completion of `call`. Costs one field read if there are no subscribers. `subject` is the caller's key, or
+ * its collection of keys.
+ */
+export function traced<T>(
+  scope: Scope,
+  operation: Operation,
+  call: Promise<T>,
+  subject?: unknown,
+): Promise<T> {
+  if (!operations.hasSubscribers) return call;
+  const publish = begin(scope, operation, subject);
+  // A second handler beside the caller's would hide an unhandled rejection, and the caller's stack.
+  return call.then(
+    (result) => {
+      publish(undefined);
+      return result;
+    },
+    (error) => {
+      publish(error);
+      throw error;
+    },
+  );
 }
 
-function publishOnSettle(operation: OperationMessage['operation'], call: Promise<unknown>): void {
+type Scan<T> = AsyncGenerator<T, void, undefined>;
+
+/** Publishes the end of a scan, also if the caller leaves it early. */
+export function tracedScan<T>(scope: Scope, operation: Operation, scan: Scan<T>, prefix: unknown): Scan<T> {
+  return operations.hasSubscribers ? publishAtEnd(scan, () => begin(scope, operation, prefix)) : scan;
+}
+
+async function* publishAtEnd<T>(scan: Scan<T>, start: () => (error: unknown) => void): Scan<T> {
+  const publish = start();
+  let failure: unknown;
+  try {
+    yield* scan;
+  } catch (error) {
+    failure = error;
+    throw error;
+  } finally {
+    publish(failure);
+  }
+}
+
+/** Returns the function that publishes the end of the call. */
+function begin(scope: Scope, operation: Operation, subject: unknown): (error: unknown) => void {
   const startedAt = performance.now();
-  const publish = (error: unknown): void => {
+  const call = {
+    operation,
+    endpoint: scope.core.settings.endpoints[0] as string,
+    ...describe(scope, subject),
+  };
+  return (error) =>
     operations.publish({
-      operation,
+      ...call,
       durationMs: performance.now() - startedAt,
       error,
     } satisfies OperationMessage);
-  };
-  call.then(() => publish(undefined), publish);
+}
+
+/** The subject has not been validated, and an iterator must not be consumed. */
+function describe({ keys }: Scope, subject: unknown): Pick<OperationMessage, 'key' | 'batchSize'> {
+  if (typeof subject === 'string' || subject instanceof Uint8Array) return { key: keys.describe(subject) };
+  if (Array.isArray(subject)) return { batchSize: subject.length };
+  if (subject instanceof Map || subject instanceof Set) return { batchSize: subject.size };
+  const isRecord = typeof subject === 'object' && subject !== null && !(Symbol.iterator in subject);
+  return isRecord ? { batchSize: Object.keys(subject).length } : {};
 }

@@ -1,6 +1,7 @@
 import { limits } from '@flotilla/wire';
 import { boundedRange, type KeyRange, prefixRange } from './core/index.ts';
 import { InvalidArgumentError, NotJsonError } from './errors.ts';
+import { printable } from './printable.ts';
 
 /** Conversion and validation of keys and values. */
 
@@ -36,10 +37,10 @@ function encodeAny(text: string): Uint8Array {
   );
 }
 
-export function bytesOf(given: Bytes, what: string): Uint8Array {
+export function bytesOf(given: Bytes, what: string, advice = ''): Uint8Array {
   if (typeof given === 'string') return encode(given);
   if (given instanceof Uint8Array) return given;
-  throw new InvalidArgumentError(`${what} must be a string or a Uint8Array, not ${typeof given}`);
+  throw new InvalidArgumentError(`${what} must be a string or a Uint8Array, not ${typeof given}${advice}`);
 }
 
 /** Short ASCII bypasses the decoder, which would first move the array off the V8 heap. */
@@ -66,7 +67,7 @@ export function keyOf(given: Bytes): Uint8Array {
 }
 
 export function valueBytes(given: Bytes, what = 'a value'): Uint8Array {
-  const value = bytesOf(given, what);
+  const value = bytesOf(given, what, ': to store other values as JSON, use db.json(prefix).put(key, value)');
   if (value.length > limits.valueBytes) {
     const advice = 'split it over several keys';
     throw new InvalidArgumentError(
@@ -161,6 +162,10 @@ export class KeyRecord {
   /** From a scan with `withTtl`: the remaining time to live in ms, or `Infinity`. */
   declare readonly ttl?: number;
 
+  static {
+    printable(KeyRecord.prototype);
+  }
+
   constructor(key: string, keyBytes: Uint8Array, value: Uint8Array, version: number, createVersion: number) {
     this.key = key;
     this.keyBytes = keyBytes;
@@ -176,12 +181,14 @@ export class KeyRecord {
 
   /** The value parsed as JSON. Throws `NotJsonError` if it is not JSON. */
   json<T = unknown>(): T {
-    try {
-      return JSON.parse(this.text()) as T;
-    } catch (cause) {
-      throw new NotJsonError(`the value of "${this.key}" is not JSON: read it with text() or value`, {
-        cause,
-      });
-    }
+    return jsonOf(this.key, this.value) as T;
+  }
+}
+
+export function jsonOf(key: string, value: Uint8Array): unknown {
+  try {
+    return JSON.parse(decoder.decode(value));
+  } catch (cause) {
+    throw new NotJsonError(`the value of "${key}" is not JSON: read it with text() or value`, { cause });
   }
 }

@@ -3,6 +3,7 @@ import type { BackupPage, BackupPageResult } from '@flotilla/wire';
 import { type Answer, type ClientCore, Cut } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
+import { rejection } from '../rejection.ts';
 import type { BackupCut } from './ports.ts';
 
 export interface CutOptions {
@@ -34,9 +35,9 @@ export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Pr
   const cut = new Cut(core, () => onOpened());
   const unwatch = watchSignal(signal, cut);
   const close = (completed?: { readonly id: string }): Promise<void> =>
-    new Promise((resolve, reject) => {
+    new Promise((resolve) => {
       unwatch();
-      cut.close(completed?.id, (failure) => (failure === undefined ? resolve() : reject(errorOf(failure))));
+      cut.close(completed?.id, (failure) => resolve(failure && rejection(errorOf(failure))));
     });
   cut.start();
   await opened;

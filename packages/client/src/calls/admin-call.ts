@@ -4,6 +4,7 @@ import { errorOf } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { adminChangeRules, adminPlanRules, adminReadRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
+import { rejection } from '../rejection.ts';
 
 export function adminCall<M extends AdminMethod>(
   core: ClientCore,
@@ -11,7 +12,7 @@ export function adminCall<M extends AdminMethod>(
   params: AdminParams[M],
   options: CallOptions,
 ): Promise<AdminResults[M]> {
-  return new Promise((resolve, reject) => {
+  return new Promise((resolve) => {
     const isChange = 'requestId' in params || method === 'finalizeUpgrade';
     checkOptions(
       `admin.${method}`,
@@ -25,7 +26,7 @@ export function adminCall<M extends AdminMethod>(
     const call = core.admin(method, params, deadlineMs, (ended) => {
       isDone = true;
       unwatch?.();
-      if (ended.failure !== undefined) reject(errorOf(ended.failure));
+      if (ended.failure !== undefined) resolve(rejection(errorOf(ended.failure)));
       else resolve(ended.result as AdminResults[M]);
     });
     if (!isDone) unwatch = watchSignal(options.signal, call);

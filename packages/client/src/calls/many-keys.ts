@@ -40,7 +40,9 @@ export function listOf(call: string, keys: Iterable<Bytes>): Bytes[] {
   );
 }
 
-function pairsOf(entries: Entries): (readonly [Bytes, Bytes])[] {
+export function pairsOf<V>(
+  entries: Iterable<readonly [Bytes, V]> | Readonly<Record<string, V>>,
+): (readonly [Bytes, V])[] {
   const isRecord =
     typeName(entries) === 'an object' && [Object.prototype, null].includes(Object.getPrototypeOf(entries));
   const pairs: unknown[] | undefined = isIterable(entries)
@@ -48,8 +50,7 @@ function pairsOf(entries: Entries): (readonly [Bytes, Bytes])[] {
     : isRecord
       ? Object.entries(entries)
       : undefined;
-  if (pairs?.every((pair) => Array.isArray(pair) && pair.length === 2) === true)
-    return pairs as [Bytes, Bytes][];
+  if (pairs?.every((pair) => Array.isArray(pair) && pair.length === 2) === true) return pairs as [Bytes, V][];
   throw new InvalidArgumentError(
     'putMany needs pairs, a Map or a plain object: use putMany([[key, value], ...])',
   );

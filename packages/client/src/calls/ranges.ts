@@ -4,6 +4,7 @@ import { boundedRange, DeleteRange, ScanCursor, type ScanOptions } from '../core
 import { errorOf, InvalidArgumentError } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { deleteRangeRules, readRules, scanRules } from '../options/rules.ts';
+import { printable } from '../printable.ts';
 import {
   type CallOptions,
   checkSignal,
@@ -104,7 +105,7 @@ export function scanKeys(scope: Scope, options: ScanRange): AsyncGenerator<KeyIn
     ({ key, version, createVersion, ttl }) => {
       const keyBytes = scope.keys.visible(key).slice();
       const info = { key: textOf(keyBytes), keyBytes, version, createVersion };
-      return options.withTtl === true && ttl !== undefined ? { ...info, ttl } : info;
+      return printable(options.withTtl === true && ttl !== undefined ? { ...info, ttl } : info);
     },
   );
 }

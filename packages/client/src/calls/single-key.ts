@@ -30,10 +30,9 @@ export function get(
   key: Bytes,
   options: ReadOptions | undefined,
 ): Promise<KeyRecord | undefined> {
-  return new Promise((resolve, reject) => {
+  return new Promise((resolve) => {
     const read = new PromisedGet(core, keys, key);
     read.resolve = resolve;
-    read.reject = reject;
     let timeoutMs: number | undefined;
     if (options !== undefined) {
       checkOptions('a read', options, readRules);
@@ -71,10 +70,9 @@ function submit<R>(
   value: Operand,
   options: AnyWriteOptions | undefined,
 ): Promise<R> {
-  return new Promise((resolve, reject) => {
+  return new Promise((resolve) => {
     const operation = new PromisedWrite(core, keys, op, key);
     operation.resolve = resolve as (result: never) => void;
-    operation.reject = reject;
     operation.value =
       op === Op.increment
         ? boundedIncrementOf(value as number | bigint, options ?? {})

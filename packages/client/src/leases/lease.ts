@@ -8,6 +8,7 @@ import { ConflictError, DeadlineError, errorOf, InvalidArgumentError, LeaseLostE
 import { checkOptions } from '../options/check.ts';
 import { leaseRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, watchSignal } from '../promise-operations.ts';
+import { rejection } from '../rejection.ts';
 import type { Check } from '../transactions/types.ts';
 import { type Bytes, keyOf, textOf, valueBytes, wholeNumber } from '../values.ts';
 
@@ -173,7 +174,7 @@ function awaitGrant(
   const { timers } = core.ports;
   return new Promise((resolve, reject) => {
     const giveUp = (code: FailureCode, message: string, cause?: unknown): void => {
-      reject(errorOf(failure(code, message, 'unknown', {}, cause)));
+      resolve(rejection(errorOf(failure(code, message, 'unknown', {}, cause))));
       granting.then((lease) => lease[Symbol.asyncDispose]()).catch(() => {});
     };
     const late = (): void => giveUp('deadline', 'the lease was not granted in time: increase the timeout');

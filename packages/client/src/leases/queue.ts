@@ -2,6 +2,7 @@ import type { Scope } from '../calls/scope.ts';
 import { type FailureCode, failure, LockWaiter } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
+import { rejection } from '../rejection.ts';
 import { textOf } from '../values.ts';
 import { hold, type Lease, type Terms, TIMER_MS_MAX } from './lease.ts';
 
@@ -26,7 +27,7 @@ export async function waitInQueue(
   const { core, keys } = scope;
   const { timers } = core.ports;
   const stored = { ...terms, key: keys.stored(terms.key) };
-  const [token, sentAtMs] = await new Promise<[number, number]>((resolve, reject) => {
+  const [token, sentAtMs] = await new Promise<[number, number]>((resolve) => {
     let isQueued = false;
     const stopListening = (): void => {
       unwatch();
@@ -37,7 +38,9 @@ export async function waitInQueue(
       stopListening();
       const end = (isComplete: boolean): void => {
         timers.clear(limit);
-        reject(errorOf(failure(code, message, isComplete ? 'not-applied' : 'unknown', {}, cause)));
+        resolve(
+          rejection(errorOf(failure(code, message, isComplete ? 'not-applied' : 'unknown', {}, cause))),
+        );
       };
       const limit = timers.set(WITHDRAW_MS, () => end(false));
       waiter.withdraw(end);
@@ -52,7 +55,7 @@ export async function waitInQueue(
       },
       onFailure: (reason) => {
         stopListening();
-        reject(errorOf(reason));
+        resolve(rejection(errorOf(reason)));
       },
     });
     const late = (): void =>

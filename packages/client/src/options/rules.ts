@@ -144,6 +144,16 @@ export const mirrorRules: OptionRules = {
   suggest: () => 'use { prefix }',
 };
 
+export const jsonRules: OptionRules = {
+  names: ['schema'],
+  essential: ['schema'],
+  harmful: adviceByName({
+    'use "schema" with a Standard Schema validator': 'validate validator parse parser type codec',
+    'pass it to each write': 'ttl',
+  }),
+  suggest: () => 'use json(prefix, { schema })',
+};
+
 export const adminReadRules: OptionRules = {
   names: [...call, 'all', 'gid', 'onProgress'],
   booleans: ['all'],
@@ -225,6 +235,7 @@ export const connectRules: OptionRules = {
     'token',
     'clusterId',
     'region',
+    'timeout',
     'timeoutMs',
     'connectTimeoutMs',
     'batchBytesMax',

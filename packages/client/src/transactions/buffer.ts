@@ -6,6 +6,7 @@ import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
 import { type Contender, type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
+import type { KeySpace } from '../key-space.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { txAppendRules, txIncrementRules, txPutRules, txScanRules } from '../options/rules.ts';
 import {
@@ -34,6 +35,8 @@ export class TransactionBuffer implements Tx {
   readonly reads: ReadSet = new ReadSet();
   /** The caller's own checks. */
   readonly explicit: PlacedCheck[] = [];
+  /** Asynchronous validations of written values, which must succeed before the commit. */
+  readonly validations: Promise<unknown>[] = [];
   isOpen = true;
   /** By key, in order. A key has several only if one is an increment or an append. */
   readonly #writes = new Map<string, TransactionWrite[]>();
@@ -51,6 +54,17 @@ export class TransactionBuffer implements Tx {
 
   get writes(): TransactionWrite[] {
     return [...this.#writes.values()].flat();
+  }
+
+  /** Returns the space that maps the keys of `scope` to those of this transaction, if it can reach them. */
+  locate({ core, keys }: Scope): KeySpace | undefined {
+    return core === this.#scope.core ? keys.within(this.#scope.keys) : undefined;
+  }
+
+  require(validation: Promise<unknown>): void {
+    // The transaction may end without a commit.
+    validation.catch(() => {});
+    this.validations.push(validation);
   }
 
   async get(key: Bytes): Promise<KeyRecord | undefined> {
@@ -78,10 +92,15 @@ export class TransactionBuffer implements Tx {
     );
   }
 
-  async *scan(options: TxRange = {}): AsyncGenerator<KeyRecord, void, undefined> {
+  scan(options: TxRange = {}): AsyncGenerator<KeyRecord, void, undefined> {
+    return this.scanOf(this.#scope.keys, options);
+  }
+
+  /** Scans a range of `keys`, which lie within those of the transaction. The records have the transaction's keys. */
+  async *scanOf(keys: KeySpace, options: TxRange): AsyncGenerator<KeyRecord, void, undefined> {
     this.#checkOpen();
     checkOptions('a scan in a transaction', options, txScanRules);
-    const range = this.#scope.keys.range(options);
+    const range = keys.range(options);
     const reverse = options.reverse === true;
     let left =
       options.limit === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.limit, 'limit', 0);

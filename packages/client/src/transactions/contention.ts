@@ -3,6 +3,7 @@ import type { Scope } from '../calls/scope.ts';
 import type { ClientFailure, Contender } from '../core/index.ts';
 import { DeadlineError, errorOf } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
+import { rejection } from '../rejection.ts';
 import { textOf } from '../values.ts';
 
 /** Resolves when a wait of the contender ends. */
@@ -11,13 +12,12 @@ export function waitOf(
   signal: AbortSignal | undefined,
   start: (done: (failure: ClientFailure | undefined) => void) => void,
 ): Promise<void> {
-  return new Promise((resolve, reject) => {
+  return new Promise((resolve) => {
     checkSignal(signal);
     const unwatch = watchSignal(signal, contender);
     start((failure) => {
       unwatch();
-      if (failure === undefined) resolve();
-      else reject(errorOf(failure));
+      resolve(failure && rejection(errorOf(failure)));
     });
   });
 }

@@ -6,6 +6,7 @@ import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { transactionRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
+import { traced } from '../telemetry.ts';
 import { TransactionBuffer } from './buffer.ts';
 import { commit, conflictError, validate } from './commit.ts';
 import { waitOf, withContendedKey } from './contention.ts';
@@ -82,6 +83,8 @@ async function runUntilValid<T>(
     let end: { readonly value: T } | { readonly thrown: unknown };
     try {
       end = { value: await body(tx) };
+      tx.isOpen = false;
+      for (const validation of tx.validations) await validation;
     } catch (thrown) {
       end = { thrown };
     }
@@ -117,9 +120,15 @@ export class OpenTransaction extends TransactionBuffer implements OpenTx {
     this.#priority = newPriority(scope.core);
   }
 
-  async commit(): Promise<void> {
+  commit(): Promise<void> {
+    return traced(this.#scope, 'commit', this.apply());
+  }
+
+  /** Commits without publishing a call. */
+  async apply(): Promise<void> {
     if (!this.isOpen) throw new InvalidArgumentError('the transaction has already ended: begin a new one');
     this.isOpen = false;
+    for (const validation of this.validations) await validation;
     const scope = this.#scope;
     const run = footprintOf(this);
     const contender = new Contender(scope.core, this.#options.timeout, this.#priority);
@@ -180,5 +189,5 @@ export async function runAtomic(scope: Scope, request: AtomicRequest, options: C
   const tx = new OpenTransaction(scope, options);
   for (const check of checks) tx.check(check);
   for (const write of writes) addWrite(tx, write);
-  await tx.commit();
+  await tx.apply();
 }

@@ -6,6 +6,7 @@ import { failure, type StreamEvent, WatchStream } from '../core/index.ts';
 import { ClosedError, CursorExpiredError, errorOf, InvalidArgumentError } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { mirrorRules } from '../options/rules.ts';
+import { printable } from '../printable.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { type Bytes, KeyRecord, keyOf, textOf, wholeNumber } from '../values.ts';
 import { Emitter } from './emitter.ts';
@@ -49,6 +50,9 @@ export interface MirrorEvents {
   readonly close: Error | undefined;
 }
 
+/** Sees each record before the mirror has it. The mirror waits for a promise, and stops after an error. */
+type Prepare = (record: KeyRecord) => void | Promise<void>;
+
 /**
  * A local copy of the keys with a prefix, which a watch keeps current. Created by `db.mirror`. It emits two events:
  *
@@ -60,6 +64,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
   readonly #filter: WatchFilter;
   readonly #prefix: Uint8Array;
   readonly #limits: MirrorLimits;
+  readonly #prepare: Prepare | undefined;
   readonly #stop = new AbortController();
   readonly #unwatch: () => void;
   #table: MirrorTable;
@@ -69,13 +74,13 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
   #error: Error | undefined;
 
   /** @internal */
-  static async open(scope: Scope, options: MirrorOptions): Promise<Mirror> {
+  static async open(scope: Scope, options: MirrorOptions, prepare?: Prepare): Promise<Mirror> {
     checkOptions('a mirror', options, mirrorRules);
     checkSignal(options.signal);
     if (options.prefix === undefined) {
       throw new InvalidArgumentError("a mirror needs a prefix; prefix: '' mirrors everything");
     }
-    const mirror = new Mirror(scope, options);
+    const mirror = new Mirror(scope, options, prepare);
     try {
       void mirror.#run(await mirror.#load());
     } catch (error) {
@@ -88,9 +93,11 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
   private constructor(
     scope: Scope,
     { prefix, maxKeys = KEYS_MAX, maxBytes = BYTES_MAX, signal }: MirrorOptions,
+    prepare: Prepare | undefined,
   ) {
     super();
     this.#scope = scope;
+    this.#prepare = prepare;
     this.#filter = prefixFilter(scope.keys, prefix);
     this.#prefix = scope.keys.visible(this.#filter.key);
     this.#limits = {
@@ -180,12 +187,15 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
     while (stream.startCursor === undefined) await this.#changeOf(stream);
     const table = new MirrorTable(this.#limits);
     for await (const record of scan(this.#scope, { prefix: this.#prefix, signal: this.#stop.signal })) {
+      if (this.#prepare !== undefined) await this.#prepare(record);
       table.set(record.keyBytes, record);
     }
     // Polling begins only now, so any confirmation is later than the scan.
     for (let deadlineMs = core.deadlineMs(undefined); ; ) {
       for (let event = takeVisible(stream, keys); event !== undefined; event = takeVisible(stream, keys)) {
-        table.set(event.key, recordOf(event));
+        const record = recordOf(event);
+        if (record !== undefined && this.#prepare !== undefined) await this.#prepare(record);
+        table.set(event.key, record);
         deadlineMs = core.deadlineMs(undefined);
       }
       if (stream.confirmedAtMs > Number.NEGATIVE_INFINITY) break;
@@ -219,6 +229,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
     for (;;) {
       for (let event = takeVisible(stream, keys); event !== undefined; event = takeVisible(stream, keys)) {
         const record = recordOf(event);
+        if (record !== undefined && this.#prepare !== undefined) await this.#prepare(record);
         this.#report(record, this.#table.set(event.key, record));
       }
       this.#checkOpen();
@@ -230,7 +241,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
   #report(record: KeyRecord | undefined, previous: KeyRecord | undefined): void {
     const known = record ?? previous;
     if (known === undefined || this.#error !== undefined) return;
-    this.emit('change', { key: known.key, keyBytes: known.keyBytes, record, previous });
+    this.emit('change', printable({ key: known.key, keyBytes: known.keyBytes, record, previous }));
   }
 
   async #changeOf(stream: WatchStream): Promise<void> {

@@ -6,8 +6,10 @@ import { errorOf, InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { watchRules } from '../options/rules.ts';
+import { printable } from '../printable.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
-import { type Bytes, textOf } from '../values.ts';
+import { rejection } from '../rejection.ts';
+import { type Bytes, jsonOf, textOf } from '../values.ts';
 
 /** The options of `watch`: either a `prefix` or a `key`. The empty prefix matches every key. */
 export type WatchOptions = ({ readonly prefix: Bytes } | { readonly key: Bytes }) & {
@@ -19,7 +21,7 @@ export type WatchOptions = ({ readonly prefix: Bytes } | { readonly key: Bytes }
   readonly signal?: AbortSignal;
 };
 
-/** A change of one key. A `put` has the new `value`. */
+/** A change of one key. A `put` has the new `value`, with `text()` and `json()` as on a record. For a `delete`, they return undefined. */
 export type WatchEvent = {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
@@ -32,8 +34,8 @@ export type WatchEvent = {
   /** Resumes the watch after this event. It is computed when it is read. */
   readonly cursor: string;
 } & (
-  | { readonly type: 'put'; readonly value: Uint8Array }
-  | { readonly type: 'delete'; readonly value: undefined }
+  | { readonly type: 'put'; readonly value: Uint8Array; text(): string; json<T = unknown>(): T }
+  | { readonly type: 'delete'; readonly value: undefined; text(): undefined; json<_T = unknown>(): undefined }
 );
 
 /** The changes of a key or prefix. It can be iterated once; leaving the loop ends it. */
@@ -70,8 +72,22 @@ export function takeVisible(stream: WatchStream, keys: KeySpace): StreamEvent | 
   return undefined;
 }
 
+/** Not enumerable, so that an event remains plain data for comparisons and `structuredClone`. */
+const eventMethods: PropertyDescriptorMap = {
+  text: {
+    value(this: WatchEvent) {
+      return this.value && textOf(this.value);
+    },
+  },
+  json: {
+    value(this: WatchEvent) {
+      return this.value && jsonOf(this.key, this.value);
+    },
+  },
+};
+
 function eventOf({ key, value, previous, revision, createVersion, cursor }: StreamEvent): WatchEvent {
-  return {
+  const event = {
     ...(createVersion === 0 ? { type: 'delete', value: undefined } : { type: 'put', value }),
     key: textOf(key),
     keyBytes: key,
@@ -81,6 +97,7 @@ function eventOf({ key, value, previous, revision, createVersion, cursor }: Stre
       return cursor();
     },
   };
+  return printable(Object.defineProperties(event, eventMethods)) as WatchEvent;
 }
 
 /** Not a generator, whose `return` could neither interrupt a pending `next` nor clean up before the first one. */
@@ -93,18 +110,20 @@ class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
 
   constructor({ core, keys }: Scope, filter: WatchFilter, { cursor, signal }: WatchOptions) {
     // Node.js 20 cannot create a promise together with its resolvers.
-    let ready!: { readonly resolve: (cursor: string) => void; readonly reject: (error: Error) => void };
-    this.ready = new Promise((resolve, reject) => {
-      ready = { resolve, reject };
+    let resolveReady!: (cursor: string | PromiseLike<never>) => void;
+    this.ready = new Promise<string>((resolve) => {
+      resolveReady = resolve;
+    }).catch((error) => {
+      // The caller may only iterate, which reports the same failure. An earlier handler would hide the caller's stack.
+      this.ready.catch(() => {});
+      throw error;
     });
-    // The caller may only iterate, which reports the same failure.
-    this.ready.catch(() => {});
     this.#keys = keys;
     this.#stream = new WatchStream(core, { filter, cursor }, () => {
       const { startCursor, failure } = this.#stream;
       if (failure !== undefined) unwatch();
-      if (startCursor !== undefined) ready.resolve(startCursor);
-      else if (failure !== undefined) ready.reject(errorOf(failure));
+      if (startCursor !== undefined) resolveReady(startCursor);
+      else if (failure !== undefined) resolveReady(rejection(errorOf(failure)));
       for (const wake of this.#waiters.splice(0)) wake();
     });
     const unwatch = watchSignal(signal, this.#stream);

@@ -1,0 +1,140 @@
+import { InvalidArgumentError, InvalidValueError, type ValueIssue } from '../errors.ts';
+import type { KeySpace } from '../key-space.ts';
+import { checkOptions, typeName } from '../options/check.ts';
+import { jsonRules } from '../options/rules.ts';
+import { printable } from '../printable.ts';
+import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
+import type { SchemaResult, StandardSchema } from './schema.ts';
+import type { JsonOptions, JsonRecord } from './types.ts';
+
+/** Stays synchronous unless the schema is asynchronous. */
+export type MaybePromise<T> = T | Promise<T>;
+
+export function andThen<A, B>(given: MaybePromise<A>, next: (value: A) => B): MaybePromise<B> {
+  return given instanceof Promise ? given.then(next) : next(given);
+}
+
+export function orThrow<T>(result: T | InvalidValueError): T {
+  if (result instanceof InvalidValueError) throw result;
+  return result;
+}
+
+type Parsed<T> = { readonly value: T } | InvalidValueError;
+
+const ISSUES_SHOWN_MAX = 5;
+
+function describe(issues: readonly ValueIssue[]): string {
+  const texts = issues
+    .slice(0, ISSUES_SHOWN_MAX)
+    .map(({ path, message }) => (path.length === 0 ? message : `${path.map(String).join('.')}: ${message}`));
+  if (issues.length > texts.length) texts.push(`and ${issues.length - texts.length} more`);
+  return texts.join('; ');
+}
+
+/** `JSON.stringify` would silently write these as `null` or `{}`, or as an object with a property for each byte. */
+function rejectLossy(name: string, value: unknown): unknown {
+  const isLossy =
+    typeof value === 'number'
+      ? !Number.isFinite(value)
+      : [Map, Set, Promise, ArrayBuffer].some((type) => value instanceof type) || ArrayBuffer.isView(value);
+  if (!isLossy) return value;
+  const what = typeof value === 'number' ? value : `the ${(value as object).constructor.name}`;
+  throw new TypeError(`JSON cannot represent ${what}${name === '' ? '' : ` in "${name}"`}`);
+}
+
+function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}
+
+function schemaOf<T>(options: JsonOptions<T, unknown>): StandardSchema<unknown, T> | undefined {
+  if ('~standard' in Object(options))
+    throw new InvalidArgumentError('a schema is an option of json: use json(prefix, { schema })');
+  checkOptions('json', options, jsonRules);
+  const { schema } = options;
+  if (schema === undefined || typeof schema?.['~standard']?.validate === 'function') return schema;
+  throw new InvalidArgumentError(
+    'schema must implement Standard Schema: use a validator such as Zod 3.24 or later, Valibot or ArkType',
+  );
+}
+
+/** Converts between the values of a typed view and stored JSON. */
+export class JsonCodec<T> {
+  readonly #keys: KeySpace;
+  readonly #schema: StandardSchema<unknown, T> | undefined;
+
+  constructor(keys: KeySpace, options: JsonOptions<T, unknown>) {
+    this.#keys = keys;
+    this.#schema = schemaOf(options);
+  }
+
+  /**
+   * Returns the JSON text, and throws or rejects through `validation` if it is invalid. The schema sees the parsed text,
+   * as it will on a read, so a view cannot write what it cannot read.
+   */
+  encode(
+    key: Bytes,
+    value: unknown,
+  ): { readonly text: string; readonly validation: Promise<unknown> | undefined } {
+    const name = textOf(keyOf(key));
+    let text: string | undefined;
+    try {
+      text = JSON.stringify(value, rejectLossy);
+      if (text === undefined) throw new TypeError(`JSON cannot represent ${typeName(value)}`);
+    } catch (cause) {
+      throw this.#error(name, undefined, [{ path: [], message: messageOf(cause) }], cause);
+    }
+    const result = this.#schema && andThen(this.parse(name, text, undefined), orThrow);
+    return { text, validation: result instanceof Promise ? result : undefined };
+  }
+
+  /** Never throws. `version` is that of the stored record, or undefined for a value that is about to be written. */
+  parse(key: string, text: string, version: number | undefined): MaybePromise<Parsed<T>> {
+    let value: unknown;
+    try {
+      value = JSON.parse(text);
+    } catch (cause) {
+      return this.#error(key, version, [{ path: [], message: 'it is not JSON' }], cause);
+    }
+    if (this.#schema === undefined) return { value: value as T };
+    const onThrown = (cause: unknown): InvalidValueError =>
+      this.#error(key, version, [{ path: [], message: `the schema threw: ${messageOf(cause)}` }], cause);
+    const onResult = (result: SchemaResult<T>): Parsed<T> => {
+      if (!result.issues) return { value: result.value };
+      // The lists of some validators are subclasses of Array, which `map` would keep.
+      const issues = Array.from(result.issues, ({ message, path = [] }) => ({
+        path: Array.from(path, (step) => (typeof step === 'object' ? step.key : step)),
+        message,
+      }));
+      return this.#error(key, version, issues);
+    };
+    try {
+      const result = this.#schema['~standard'].validate(value);
+      return 'then' in result ? Promise.resolve(result).then(onResult).catch(onThrown) : onResult(result);
+    } catch (cause) {
+      return onThrown(cause);
+    }
+  }
+
+  /** Never throws. `keyBytes` is the record's key within the view. */
+  decode(
+    record: KeyRecord,
+    keyBytes: Uint8Array = record.keyBytes,
+  ): MaybePromise<JsonRecord<T> | InvalidValueError> {
+    const { version, createVersion, ttl } = record;
+    const key = keyBytes === record.keyBytes ? record.key : textOf(keyBytes);
+    return andThen(this.parse(key, record.text(), version), (parsed) => {
+      if (parsed instanceof InvalidValueError) return parsed;
+      const typed = { key, keyBytes, value: parsed.value, version, createVersion };
+      return printable(ttl === undefined ? typed : { ...typed, ttl });
+    });
+  }
+
+  #error(key: string, version: number | undefined, issues: ValueIssue[], cause?: unknown): InvalidValueError {
+    const stored = this.#keys.describe(key);
+    const message =
+      version === undefined
+        ? `the value for "${stored}" is invalid (${describe(issues)}): nothing was written; correct the value`
+        : `the stored value of "${stored}" is invalid (${describe(issues)}): replace or delete it, or change the schema`;
+    return new InvalidValueError(message, key, version, issues, cause);
+  }
+}

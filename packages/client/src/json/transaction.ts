@@ -1,0 +1,83 @@
+import { listOf } from '../calls/many-keys.ts';
+import type { Scope } from '../calls/scope.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import type { KeySpace } from '../key-space.ts';
+import type { WriteOptions } from '../options/write.ts';
+import { TransactionBuffer } from '../transactions/buffer.ts';
+import type { Tx, TxRange } from '../transactions/types.ts';
+import type { Bytes, KeyRecord } from '../values.ts';
+import { type JsonCodec, orThrow } from './codec.ts';
+import type { JsonRecord } from './types.ts';
+
+/** The keys of a typed view in a running transaction. Reads throw `InvalidValueError` for an invalid record. */
+export class JsonTx<T, Input = T> {
+  readonly #tx: TransactionBuffer;
+  readonly #keys: KeySpace;
+  /** Maps the view's keys to those of the transaction. */
+  readonly #inner: KeySpace;
+  readonly #codec: JsonCodec<T>;
+
+  /** @internal */
+  constructor(tx: Tx, scope: Scope, codec: JsonCodec<T>) {
+    if (!(tx instanceof TransactionBuffer)) {
+      throw new InvalidArgumentError(
+        'in() needs a transaction from db.transaction() or db.begin(); for that of another view, pass tx.raw',
+      );
+    }
+    const inner = tx.locate(scope);
+    if (inner === undefined) {
+      throw new InvalidArgumentError(
+        "the view is outside the transaction's client or namespace: create both from the same db",
+      );
+    }
+    this.#tx = tx;
+    this.#keys = scope.keys;
+    this.#inner = inner;
+    this.#codec = codec;
+  }
+
+  /** The whole transaction, without the view's prefix: for other views, counters and the check of a lease. */
+  get raw(): Tx {
+    return this.#tx;
+  }
+
+  /** Returns the record of a key, or undefined if it is absent. */
+  async get(key: Bytes): Promise<JsonRecord<T> | undefined> {
+    const record = await this.#tx.get(this.#inner.stored(key));
+    return record && this.#decode(record);
+  }
+
+  /** Returns the records in the order of `keys`. */
+  async getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]> {
+    const records = await this.#tx.getMany(listOf('getMany', keys).map((key) => this.#inner.stored(key)));
+    return Promise.all(records.map(async (record) => record && (await this.#decode(record))));
+  }
+
+  /** Iterates over a range in key order; by default, over the whole view. */
+  async *scan(range: TxRange = {}): AsyncGenerator<JsonRecord<T>, void, undefined> {
+    for await (const record of this.#tx.scanOf(this.#keys, range)) yield await this.#decode(record);
+  }
+
+  /** Sets the value of a key. An invalid value throws at once, or fails the commit if the schema is asynchronous. */
+  put(key: Bytes, value: Input, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void {
+    const { text, validation } = this.#codec.encode(key, value);
+    if (validation !== undefined) this.#tx.require(validation);
+    this.#tx.put(this.#inner.stored(key), text, options);
+  }
+
+  /** Deletes a key. */
+  delete(key: Bytes): void {
+    this.#tx.delete(this.#inner.stored(key));
+  }
+
+  /** Adds a condition on a key of the view. The commit fails with `ConflictError` unless it holds. */
+  check(
+    check: { readonly key: Bytes } & ({ readonly version: number } | { readonly createVersion: number }),
+  ): void {
+    this.#tx.check({ ...check, key: this.#inner.stored(check?.key) });
+  }
+
+  async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
+    return orThrow(await this.#codec.decode(record, this.#inner.visible(record.keyBytes)));
+  }
+}

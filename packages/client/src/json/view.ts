@@ -1,0 +1,140 @@
+import { type PutManyOptions, pairsOf } from '../calls/many-keys.ts';
+import type { Scope } from '../calls/scope.ts';
+import type { Db } from '../db.ts';
+import { InvalidArgumentError, InvalidValueError } from '../errors.ts';
+import { typeName } from '../options/check.ts';
+import type { CallOptions, ReadOptions, WriteResult } from '../promise-operations.ts';
+import type { Tx } from '../transactions/types.ts';
+import type { Bytes, KeyRecord } from '../values.ts';
+import type { WatchOptions } from '../watch/watch.ts';
+import { JsonCodec, orThrow } from './codec.ts';
+import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
+import { JsonTx } from './transaction.ts';
+import type { JsonOptions, JsonRecord, JsonScanRange, JsonWriteOptions, JsonWriteResult } from './types.ts';
+import { type JsonWatch, type JsonWatchOptions, typedWatch } from './watch.ts';
+
+type OnInvalid = ((error: InvalidValueError) => void) | undefined;
+
+// These helpers pass on options that are not an object, for the untyped call to reject.
+
+function splitHandler<O extends { readonly onInvalid?: OnInvalid }>(
+  options: O,
+): [OnInvalid, Omit<O, 'onInvalid'>] {
+  if (typeName(options) !== 'an object') return [undefined, options];
+  const { onInvalid, ...rest } = options;
+  if (onInvalid === undefined || typeof onInvalid === 'function') return [onInvalid, rest];
+  throw new InvalidArgumentError(`onInvalid must be a function, not ${typeName(onInvalid)}`);
+}
+
+/** A `key` or `prefix` that is undefined stays an error. */
+function orWholeView<O extends object>(options: O): O & { readonly prefix: Bytes } {
+  const isWhole = typeName(options) === 'an object' && !('key' in options);
+  return (isWhole ? { prefix: '', ...options } : options) as O & { readonly prefix: Bytes };
+}
+
+function checkCondition(options: JsonWriteOptions | undefined): void {
+  if ('ifValue' in Object(options))
+    throw new InvalidArgumentError('equal values can differ as JSON text: use ifVersion instead of ifValue');
+}
+
+/**
+ * The keys with a prefix, whose values are JSON of the type `T`. Created by `db.json`. Like a namespace, it adds the
+ * prefix to the keys that it is given and removes it from those that it returns. A value that is not JSON or fails the
+ * schema causes an `InvalidValueError`. `Input` differs from `T` if the schema has defaults or transforms values.
+ */
+export class JsonView<T, Input = T> {
+  /** The same keys without conversion: for `count`, `keys`, `expire`, `deleteRange` and reading invalid records. */
+  readonly raw: Db;
+  readonly #parent: Db;
+  readonly #scope: Scope;
+  readonly #codec: JsonCodec<T>;
+
+  /** @internal */
+  constructor(parent: Db, raw: Db, scope: Scope, options: JsonOptions<T, unknown>) {
+    this.raw = raw;
+    this.#parent = parent;
+    this.#scope = scope;
+    this.#codec = new JsonCodec(scope.keys, options);
+  }
+
+  /** Returns the record of a key, or undefined if it is absent. */
+  async get(key: Bytes, options?: ReadOptions): Promise<JsonRecord<T> | undefined> {
+    const record = await this.raw.get(key, options);
+    return record && orThrow(await this.#codec.decode(record));
+  }
+
+  /** Returns the records in the order of `keys`. Not a snapshot. */
+  async getMany(keys: Iterable<Bytes>, options?: ReadOptions): Promise<(JsonRecord<T> | undefined)[]> {
+    const records = await this.raw.getMany(keys, options);
+    const decode = async (record: KeyRecord | undefined) =>
+      record && orThrow(await this.#codec.decode(record));
+    return Promise.all(records.map(decode));
+  }
+
+  /** Validates a value and stores it as given, not as the schema's output. */
+  async put(key: Bytes, value: Input, options?: JsonWriteOptions): Promise<JsonWriteResult<T>> {
+    checkCondition(options);
+    const { text, validation } = this.#codec.encode(key, value);
+    if (validation !== undefined) await validation;
+    return this.#resultOf(await this.raw.put(key, text, options));
+  }
+
+  /** Validates all values, and then sets the keys in no particular order. Not atomic. */
+  async putMany(
+    entries: Iterable<readonly [Bytes, Input]> | Readonly<Record<string, Input>>,
+    options?: PutManyOptions,
+  ): Promise<void> {
+    const encode = async ([key, value]: readonly [Bytes, Input]): Promise<[Bytes, string]> => {
+      const { text, validation } = this.#codec.encode(key, value);
+      await validation;
+      return [key, text];
+    };
+    await this.raw.putMany(await Promise.all(pairsOf(entries).map(encode)), options);
+  }
+
+  /** Deletes a key. Succeeds if the key is absent or its value is invalid. */
+  async delete(key: Bytes, options?: Omit<JsonWriteOptions, 'ttl' | 'keepTtl'>): Promise<JsonWriteResult<T>> {
+    checkCondition(options);
+    return this.#resultOf(await this.raw.delete(key, options));
+  }
+
+  /** Iterates over a range in key order; by default, over the whole view. Not a snapshot. */
+  async *scan(options: JsonScanRange = {}): AsyncGenerator<JsonRecord<T>, void, undefined> {
+    const [onInvalid, range] = splitHandler(options);
+    for await (const record of this.raw.scan(range)) {
+      const decoded = await this.#codec.decode(record);
+      if (decoded instanceof InvalidValueError && onInvalid !== undefined) onInvalid(decoded);
+      else yield orThrow(decoded);
+    }
+  }
+
+  /** Short for `db.transaction((tx) => body(view.in(tx)))`. The key of a `ConflictError` includes the view's prefix. */
+  transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options?: CallOptions): Promise<R> {
+    return this.#parent.transaction(typeof body === 'function' ? (tx) => body(this.in(tx)) : body, options);
+  }
+
+  /** Returns this view within a transaction of `db.transaction` or `db.begin`, which may span several views. */
+  in(tx: Tx): JsonTx<T, Input> {
+    return new JsonTx(tx, this.#scope, this.#codec);
+  }
+
+  /** Delivers every change once, like `db.watch`. */
+  watch(options: JsonWatchOptions = {}): JsonWatch<T> {
+    return typedWatch(this.raw.watch(orWholeView(options) as WatchOptions), this.#codec);
+  }
+
+  /** Loads the records into memory and keeps them current, like `db.mirror`. */
+  async mirror(options: JsonMirrorOptions = {}): Promise<JsonMirror<T>> {
+    const [onInvalid, rest] = splitHandler(options);
+    return await JsonMirror.open(this.#scope, this.#codec, orWholeView(rest), onInvalid);
+  }
+
+  /** The write was applied, so an invalid previous record must not look like a failure. */
+  async #resultOf({ version, previous }: WriteResult): Promise<JsonWriteResult<T>> {
+    if (previous === undefined) return { version };
+    const decoded = await this.#codec.decode(previous);
+    return decoded instanceof InvalidValueError
+      ? { version, previousError: decoded }
+      : { version, previous: decoded };
+  }
+}

@@ -1,0 +1,206 @@
+import { ConflictError, InvalidValueError, type JsonView, type StandardSchema } from '@flotilla/client';
+import { describe, expect, expectTypeOf, test, vi } from 'vitest';
+import { z } from 'zod';
+import { take, withClient } from './fixture.ts';
+
+const Item = z.object({ count: z.int() });
+const bad = { count: 0.5 };
+const invalid = (key: string) => expect.objectContaining({ code: 'FLOTILLA_INVALID_VALUE', key });
+
+describe.each([
+  ['a synchronous', Item],
+  ['an asynchronous', Item.refine(async () => true)],
+])('with %s schema', (_, schema) => {
+  test('writes are validated, and stored as JSON under the prefix', () =>
+    withClient(async (db) => {
+      const items = db.namespace('app/').json('items/', { schema });
+      const { version } = await items.put('a', { count: 1 }, { ifAbsent: true });
+      expect((await db.get('app/items/a'))?.text()).toBe('{"count":1}');
+      expect(await items.getMany(['a', 'b'])).toMatchObject([
+        { key: 'a', value: { count: 1 }, version },
+        undefined,
+      ]);
+      await expect(items.put('a', bad)).rejects.toMatchObject({
+        ...{
+          code: 'FLOTILLA_INVALID_VALUE',
+          retry: 'never',
+          outcome: 'not-applied',
+          key: 'a',
+          version: undefined,
+        },
+        issues: [{ path: ['count'] }],
+        message: expect.stringContaining('"app/items/a" is invalid (count: '),
+      });
+      await expect(items.putMany({ b: { count: 2 }, c: bad })).rejects.toEqual(invalid('c'));
+      expect(await Array.fromAsync(items.scan({ withTtl: true }))).toMatchObject([
+        { version, ttl: Infinity },
+      ]);
+    }));
+
+  test('reads name an invalid record, which can be skipped and replaced', () =>
+    withClient(async (db) => {
+      const items = db.json('items/', { schema });
+      await items.raw.putMany({ a: '{"count":"1"}', b: 'text', c: '{"count":3}' });
+      const version = (await items.raw.get('a'))?.version;
+      await expect(items.get('a')).rejects.toMatchObject({
+        key: 'a',
+        version,
+        issues: [{ path: ['count'] }],
+      });
+      await expect(items.getMany(['c', 'b'])).rejects.toEqual(invalid('b'));
+      await expect(Array.fromAsync(items.scan())).rejects.toEqual(invalid('a'));
+      await expect(items.transaction((tx) => tx.get('b'))).rejects.toEqual(invalid('b'));
+      const onInvalid = vi.fn();
+      expect(await Array.fromAsync(items.scan({ onInvalid }))).toMatchObject([{ key: 'c' }]);
+      expect(onInvalid.mock.calls).toEqual([[invalid('a')], [invalid('b')]]);
+      expect(await items.put('a', { count: 1 }, { previous: true })).toMatchObject({
+        previousError: invalid('a'),
+      });
+      expect((await items.delete('a', { previous: true })).previous?.value).toEqual({ count: 1 });
+    }));
+
+  test('a transaction spans views, and an invalid value applies none of its writes', () =>
+    withClient(async (db) => {
+      const app = db.namespace('app/');
+      const [items, names] = [app.json('items/', { schema }), app.json<string>('names/')];
+      await app.putMany({ 'items/a': '{"count":1}', 'items/z': '{"count":9}', j: 'outside' });
+      const seen = await items.transaction(async (tx) => {
+        tx.put('b', { count: 2 });
+        tx.delete('z');
+        names.in(tx.raw).put('b', 'bolt');
+        return [...(await Array.fromAsync(tx.scan())), ...(await Array.fromAsync(tx.scan({ from: 'b' })))];
+      });
+      expect(seen.map(({ key, value }) => `${key}${value.count}`)).toEqual(['a1', 'b2', 'b2']);
+      const failing = db.transaction(async (tx) => {
+        names.in(tx).put('b', 'nut');
+        items.in(tx).put('b', bad);
+      });
+      await expect(failing).rejects.toEqual(invalid('b'));
+      const open = async () => {
+        await using tx = db.begin();
+        items.in(tx).put('b', bad);
+        await tx.commit();
+      };
+      await expect(open()).rejects.toEqual(invalid('b'));
+      await expect(items.transaction(async (tx) => tx.check({ key: 'b', version: 0 }))).rejects.toThrow(
+        ConflictError,
+      );
+      expect([(await names.get('b'))?.value, (await items.get('b'))?.value]).toEqual(['bolt', { count: 2 }]);
+    }));
+
+  test('a watch delivers an invalid record as an event, and resumes after it', () =>
+    withClient(async (db) => {
+      const items = db.json('items/', { schema });
+      const watch = items.watch({ previous: true });
+      await watch.ready;
+      for (const text of ['{"count":1}', '', '{"count":2}']) await items.raw.put('a', text);
+      await items.delete('a');
+      const events = await take(watch, 4);
+      expect(events).toMatchObject([
+        { type: 'put', key: 'a', value: { count: 1 } },
+        { type: 'invalid', error: invalid('a'), previous: { count: 1 } },
+        { type: 'put', value: { count: 2 }, previousError: invalid('a') },
+        { type: 'delete', value: undefined, previous: { count: 2 } },
+      ]);
+      const resumed = items.watch({ previous: true, cursor: events[1]?.cursor });
+      expect(await take(resumed, 1)).toMatchObject([{ value: { count: 2 } }]);
+    }));
+
+  test('a mirror reports invalid records, and keeps following all keys', () =>
+    withClient(async (db, cluster) => {
+      using warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+      const items = db.json('items/', { schema });
+      await items.raw.putMany({ a: 'text', b: '{"count":1}' });
+      using mirror = await items.mirror();
+      const changes: unknown[] = [];
+      mirror.on('change', (change) => changes.push(change));
+      expect(() => mirror.get('a')).toThrow(InvalidValueError);
+      expect([[...mirror], mirror.errors, mirror.size]).toMatchObject([[{ key: 'b' }], [invalid('a')], 2]);
+      await items.raw.put('b', 'null');
+      await items.put('a', { count: 2 });
+      await cluster.advance(100);
+      expect(changes).toMatchObject([
+        { key: 'b', record: undefined, previous: { value: { count: 1 } }, error: invalid('b') },
+        { key: 'a', record: { value: { count: 2 } }, previous: undefined },
+      ]);
+      expect([mirror.get('a')?.value, mirror.errors]).toEqual([{ count: 2 }, [invalid('b')]]);
+      expect(warning.mock.calls).toEqual([[expect.stringContaining('"items/a"'), expect.anything()]]);
+      const onInvalid = (error: Error): never => {
+        throw error;
+      };
+      await expect(items.mirror({ onInvalid })).rejects.toEqual(invalid('b'));
+    }));
+});
+
+test('a mirror keeps the order of changes under a slow schema, and survives one that throws', () =>
+  withClient(async (db, cluster) => {
+    const validate = async (value: unknown) => {
+      await cluster.advance(Number(value));
+      if (value === 20) throw new Error('broken');
+      return { value: value as number };
+    };
+    const schema: StandardSchema<number> = { '~standard': { version: 1, validate } };
+    const delays = db.json('', { schema });
+    using mirror = await delays.mirror({ onInvalid: () => {} });
+    const seen: unknown[] = [];
+    mirror.on('change', ({ record, error }) => seen.push(record?.value ?? error?.issues[0]?.message));
+    for (const text of ['300', '20', '1']) await db.put('a', text);
+    await cluster.advance(1_000);
+    expect([seen, mirror.get('a')?.value]).toEqual([[300, 'the schema threw: broken', 1], 1]);
+  }));
+
+test('the schema gives the types, and transforms values on each read', () =>
+  withClient(async (db) => {
+    const schema = z.object({
+      at: z.string().transform((text) => new Date(text)),
+      tag: z.string().default('new'),
+    });
+    const events = db.json('events/', { schema });
+    expectTypeOf(events).toEqualTypeOf<JsonView<z.output<typeof schema>, z.input<typeof schema>>>();
+    expectTypeOf(db.json<z.output<typeof schema>>('', { schema }).put)
+      .parameter(1)
+      .toEqualTypeOf<z.output<typeof schema>>();
+    expectTypeOf(db.json('')).toEqualTypeOf<JsonView<unknown>>();
+    await events.put('a', { at: '1970-01-01' });
+    expect((await events.get('a'))?.value).toEqual({ at: new Date(0), tag: 'new' });
+    // A date would be read as a string, which this schema rejects.
+    await expect(db.json('', { schema: z.date() }).put('b', new Date(0))).rejects.toEqual(invalid('b'));
+  }));
+
+test('values that JSON would lose are rejected, and falsy ones are kept', () =>
+  withClient(async (db) => {
+    const view = db.json('');
+    const cycle: unknown[] = [];
+    cycle.push(cycle);
+    for (const value of [
+      undefined,
+      [Number.NaN],
+      1n,
+      { a: new Map() },
+      new Uint8Array(1),
+      Promise.resolve(),
+      cycle,
+    ])
+      await expect(view.put('a', value)).rejects.toEqual(invalid('a'));
+    for (const value of [null, 0, false, '', '\ud800']) {
+      await view.put('a', value);
+      expect((await view.get('a'))?.value).toBe(value);
+    }
+  }));
+
+test('mistaken arguments are rejected with advice', () =>
+  withClient(async (db, cluster) => {
+    const view = db.json('items/');
+    await expect(db.put('a', {} as never)).rejects.toThrow('use db.json(prefix).put(key, value)');
+    expect(() => db.json({ schema: Item } as never)).toThrow('use json(prefix, { schema })');
+    expect(() => db.json('', Item as never)).toThrow('use json(prefix, { schema })');
+    expect(() => db.json('', { shema: Item } as never)).toThrow('did you mean "schema"?');
+    for (const schema of [null, { type: 'object' }])
+      expect(() => db.json('', { schema } as never)).toThrow('Standard Schema');
+    await expect(view.put('a', 1, { ifValue: '1' } as never)).rejects.toThrow('use ifVersion');
+    await expect(view.transaction(async (tx) => tx.put('', 1))).rejects.toThrow('must not be empty');
+    for (const options of [{ key: undefined }, { prefix: undefined }])
+      expect(() => view.watch(options as never)).toThrow('either a key or a prefix');
+    for (const other of [db.namespace('other/'), cluster.client()])
+      expect(() => view.in(other.begin())).toThrow('outside the transaction');
+  }));

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { z } from 'zod';
+import { type Activity, type Context, together } from './context.ts';
+
+const CALLERS = 20;
+const Cart = z
+  .object({ items: z.array(z.int()) })
+  .refine(async ({ items }) => new Set(items).size === items.length);
+
+/** Transactions on one key with an asynchronous schema, followed by a watch and a mirror across an invalid record. */
+async function typedViews({ db, random }: Context, signal: AbortSignal): Promise<void> {
+  await db.deleteRange({ prefix: 'soak/carts/' });
+  const carts = db.json('soak/carts/', { schema: Cart });
+  const [shared, broken] = [`shared-${random.below(1e9)}`, `broken-${random.below(1e9)}`];
+  using mirror = await carts.mirror({ signal, onInvalid: () => {} });
+  const watch = carts.watch({ signal });
+  await watch.ready;
+  await carts.raw.put(broken, '{"items":[1,1]}');
+  await assert.rejects(carts.put(shared, { items: [0.5] }), { code: 'FLOTILLA_INVALID_VALUE', key: shared });
+  await together(CALLERS, (caller) =>
+    carts.transaction(
+      async (tx) => tx.put(shared, { items: [...((await tx.get(shared))?.value.items ?? []), caller] }),
+      { timeout: 60_000, signal },
+    ),
+  );
+  let [puts, invalid] = [0, 0];
+  for await (const event of watch) {
+    if (event.type === 'put' && event.key === shared) assert.equal(event.value.items.length, ++puts);
+    if (event.type === 'invalid' && event.key === broken) invalid++;
+    if (puts === CALLERS && invalid === 1) break;
+  }
+  while (mirror.get(shared)?.value.items.length !== CALLERS || mirror.size !== 2)
+    await sleep(20, undefined, { signal });
+  assert.deepEqual(
+    mirror.errors.map(({ key }) => key),
+    [broken],
+  );
+}
+
+export const typedActivities: Readonly<Record<string, Activity>> = { 'typed views': typedViews };
