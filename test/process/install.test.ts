@@ -231,6 +231,9 @@ describe('with a cluster from the tarball', () => {
     const application = client === 'flotilla/client' ? full : clientOnly;
     const scope = join(application.directory, 'node_modules', '@opentelemetry');
     expect(existsSync(join(scope, 'api'))).toBe(false);
+    await expect(application.run('node', '--eval', `require('${otel}')`)).rejects.toThrow(
+      /Cannot find \w+ '@opentelemetry\/api'/,
+    );
     cpSync(realpathSync(join(root, 'test', 'node_modules', '@opentelemetry', 'api')), join(scope, 'api'), {
       recursive: true,
     });
@@ -241,11 +244,10 @@ describe('with a cluster from the tarball', () => {
       import { connect } from '${client}';
       import { instrument } from '${otel}';
       async function main() {
-        const tracer = trace.getTracer('application');
-        // Both tracers are proxies of one class only if the API was not bundled.
-        const proxy = Object.getPrototypeOf(tracer), start = proxy.startSpan;
-        proxy.startSpan = (name: string) => (console.log(name), start.call(tracer, name));
+        const noop = trace.getTracer('noop').startSpan('noop');
         instrument({ recordKeys: false });
+        const startSpan = (name: string) => (console.log(name), noop);
+        trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan, startActiveSpan: () => undefined }) });
         // @ts-expect-error The declarations must not degrade to any.
         void (() => instrument({ tracerProvider: 1 }));
         await using db = await connect('127.0.0.1:${port}');

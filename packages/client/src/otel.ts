@@ -33,7 +33,6 @@ export interface Instrumentation {
 }
 
 interface Instruments {
-  readonly provider: MeterProvider;
   readonly duration: Histogram;
   readonly retries: Counter;
   readonly disconnects: Counter;
@@ -45,7 +44,6 @@ const SYSTEM = { 'db.system.name': 'flotilla' };
 function instrumentsOf(provider: MeterProvider): Instruments {
   const meter = provider.getMeter(SCOPE);
   return {
-    provider,
     duration: meter.createHistogram('db.client.operation.duration', {
       description: 'Duration of database client operations.',
       unit: 's',
@@ -59,6 +57,19 @@ function instrumentsOf(provider: MeterProvider): Instruments {
       description: 'Connections to stores that were lost or could not be made.',
       unit: '{connection}',
     }),
+  };
+}
+
+/**
+ * Follows a global provider that is registered later. The API does so only for tracers, and only within one of its
+ * copies, of which a program that mixes `import` and `require` has two.
+ */
+function following<Provider, T>(current: () => Provider, create: (provider: Provider) => T): () => T {
+  let last: { readonly provider: Provider; readonly created: T } | undefined;
+  return () => {
+    const provider = current();
+    if (last === undefined || last.provider !== provider) last = { provider, created: create(provider) };
+    return last.created;
   };
 }
 
@@ -96,14 +107,11 @@ function recordSpan(tracer: Tracer, call: OperationMessage, common: Attributes, 
 
 /** Reports the calls of all clients in this thread as OpenTelemetry spans and metrics. Call it once. */
 export function instrument(options: InstrumentOptions = {}): Instrumentation {
-  const tracer = (options.tracerProvider ?? trace).getTracer(SCOPE);
-  let instruments: Instruments | undefined;
-  // Unlike a tracer, a meter does not follow a global provider that is registered later.
-  const current = (): Instruments => {
-    const provider = options.meterProvider ?? metrics.getMeterProvider();
-    if (instruments?.provider !== provider) instruments = instrumentsOf(provider);
-    return instruments;
-  };
+  const tracer = following(
+    () => options.tracerProvider ?? trace.getTracerProvider(),
+    (provider) => provider.getTracer(SCOPE),
+  );
+  const instruments = following(() => options.meterProvider ?? metrics.getMeterProvider(), instrumentsOf);
   const onOperation = (message: unknown): void => {
     const call = message as OperationMessage;
     const attributes = {
@@ -112,15 +120,15 @@ export function instrument(options: InstrumentOptions = {}): Instrumentation {
       ...serverAttributes(call.endpoint),
       ...errorAttributes(call.error),
     };
-    recordSpan(tracer, call, attributes, options.recordKeys === true);
-    current().duration.record(call.durationMs / 1000, attributes);
+    recordSpan(tracer(), call, attributes, options.recordKeys === true);
+    instruments().duration.record(call.durationMs / 1000, attributes);
   };
   const onEvent = (message: unknown): void => {
     const event = message as ClientEvent;
     if (event.event === 'retry')
-      current().retries.add(1, { ...SYSTEM, 'flotilla.retry.reason': event.reason });
+      instruments().retries.add(1, { ...SYSTEM, 'flotilla.retry.reason': event.reason });
     if (event.event === 'disconnected')
-      current().disconnects.add(1, { ...SYSTEM, ...serverAttributes(event.address) });
+      instruments().disconnects.add(1, { ...SYSTEM, ...serverAttributes(event.address) });
   };
   subscribe(OPERATION_CHANNEL, onOperation);
   subscribe(EVENT_CHANNEL, onEvent);
