@@ -40,8 +40,8 @@ describe.each([
   test('reads name an invalid record, which can be skipped and replaced', () =>
     withClient(async (db) => {
       const items = db.json('items/', { schema });
-      await items.raw.putMany({ a: '{"count":"1"}', b: 'text', c: '{"count":3}' });
-      const version = (await items.raw.get('a'))?.version;
+      await db.namespace('items/').putMany({ a: '{"count":"1"}', b: 'text', c: '{"count":3}' });
+      const version = (await db.namespace('items/').get('a'))?.version;
       await expect(items.get('a')).rejects.toMatchObject({
         key: 'a',
         version,
@@ -93,7 +93,7 @@ describe.each([
       const items = db.json('items/', { schema });
       const watch = items.watch({ previous: true });
       await watch.ready;
-      for (const text of ['{"count":1}', '', '{"count":2}']) await items.raw.put('a', text);
+      for (const text of ['{"count":1}', '', '{"count":2}']) await db.namespace('items/').put('a', text);
       await items.delete('a');
       const events = await take(watch, 4);
       expect(events).toMatchObject([
@@ -110,13 +110,13 @@ describe.each([
     withClient(async (db, cluster) => {
       using warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       const items = db.json('items/', { schema });
-      await items.raw.putMany({ a: 'text', b: '{"count":1}' });
+      await db.namespace('items/').putMany({ a: 'text', b: '{"count":1}' });
       using mirror = await items.mirror();
       const changes: unknown[] = [];
       mirror.on('change', (change) => changes.push(change));
       expect(() => mirror.get('a')).toThrow(InvalidValueError);
       expect([[...mirror], mirror.errors, mirror.size]).toMatchObject([[{ key: 'b' }], [invalid('a')], 2]);
-      await items.raw.put('b', 'null');
+      await db.namespace('items/').put('b', 'null');
       await items.put('a', { count: 2 });
       await cluster.advance(100);
       expect(changes).toMatchObject([

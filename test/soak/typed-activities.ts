@@ -16,7 +16,7 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
   using mirror = await carts.mirror({ signal, onInvalid: () => {} });
   const watch = carts.watch({ signal });
   await watch.ready;
-  await carts.raw.put(broken, '{"items":[1,1]}');
+  await db.put(`soak/carts/${broken}`, '{"items":[1,1]}');
   await assert.rejects(carts.put(shared, { items: [0.5] }), { code: 'FLOTILLA_INVALID_VALUE', key: shared });
   await together(CALLERS, (caller) =>
     carts.transaction(

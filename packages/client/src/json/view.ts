@@ -1,17 +1,30 @@
-import { type PutManyOptions, pairsOf } from '../calls/many-keys.ts';
+import { type Entries, type PutManyOptions, pairsOf } from '../calls/many-keys.ts';
+import type { ScanRange } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
-import type { Db } from '../db.ts';
 import { InvalidArgumentError, InvalidValueError } from '../errors.ts';
 import { typeName } from '../options/check.ts';
+import type { WriteOptions } from '../options/write.ts';
 import type { CallOptions, ReadOptions, WriteResult } from '../promise-operations.ts';
 import type { Tx } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
-import type { WatchOptions } from '../watch/watch.ts';
+import type { Watch, WatchOptions } from '../watch/watch.ts';
 import { JsonCodec, orThrow } from './codec.ts';
 import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
 import { JsonTx } from './transaction.ts';
 import type { JsonOptions, JsonRecord, JsonScanRange, JsonWriteOptions, JsonWriteResult } from './types.ts';
 import { type JsonWatch, type JsonWatchOptions, typedWatch } from './watch.ts';
+
+/** The methods of `Db` that a view builds on. */
+interface UntypedCalls {
+  get(key: Bytes, options?: ReadOptions): Promise<KeyRecord | undefined>;
+  getMany(keys: Iterable<Bytes>, options?: ReadOptions): Promise<(KeyRecord | undefined)[]>;
+  put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult>;
+  putMany(entries: Entries, options?: PutManyOptions): Promise<void>;
+  delete(key: Bytes, options?: WriteOptions): Promise<WriteResult>;
+  scan(options: ScanRange): AsyncIterable<KeyRecord>;
+  transaction<R>(body: (tx: Tx) => Promise<R>, options?: CallOptions): Promise<R>;
+  watch(options: WatchOptions): Watch;
+}
 
 type OnInvalid = ((error: InvalidValueError) => void) | undefined;
 
@@ -41,17 +54,17 @@ function checkCondition(options: JsonWriteOptions | undefined): void {
  * The keys with a prefix, whose values are JSON of the type `T`. Created by `db.json`. Like a namespace, it adds the
  * prefix to the keys that it is given and removes it from those that it returns. A value that is not JSON or fails the
  * schema causes an `InvalidValueError`. `Input` differs from `T` if the schema has defaults or transforms values.
+ * For other calls, such as `count` and `expire`, use `db.namespace` with the same prefix.
  */
 export class JsonView<T, Input = T> {
-  /** The same keys without conversion: for `count`, `keys`, `expire`, `deleteRange` and reading invalid records. */
-  readonly raw: Db;
-  readonly #parent: Db;
+  readonly #raw: UntypedCalls;
+  readonly #parent: UntypedCalls;
   readonly #scope: Scope;
   readonly #codec: JsonCodec<T>;
 
   /** @internal */
-  constructor(parent: Db, raw: Db, scope: Scope, options: JsonOptions<T, unknown>) {
-    this.raw = raw;
+  constructor(parent: UntypedCalls, raw: UntypedCalls, scope: Scope, options: JsonOptions<T, unknown>) {
+    this.#raw = raw;
     this.#parent = parent;
     this.#scope = scope;
     this.#codec = new JsonCodec(scope.keys, options);
@@ -59,13 +72,13 @@ export class JsonView<T, Input = T> {
 
   /** Returns the record of a key, or undefined if it is absent. */
   async get(key: Bytes, options?: ReadOptions): Promise<JsonRecord<T> | undefined> {
-    const record = await this.raw.get(key, options);
+    const record = await this.#raw.get(key, options);
     return record && orThrow(await this.#codec.decode(record));
   }
 
   /** Returns the records in the order of `keys`. Not a snapshot. */
   async getMany(keys: Iterable<Bytes>, options?: ReadOptions): Promise<(JsonRecord<T> | undefined)[]> {
-    const records = await this.raw.getMany(keys, options);
+    const records = await this.#raw.getMany(keys, options);
     const decode = async (record: KeyRecord | undefined) =>
       record && orThrow(await this.#codec.decode(record));
     return Promise.all(records.map(decode));
@@ -76,7 +89,7 @@ export class JsonView<T, Input = T> {
     checkCondition(options);
     const { text, validation } = this.#codec.encode(key, value);
     if (validation !== undefined) await validation;
-    return this.#resultOf(await this.raw.put(key, text, options));
+    return this.#resultOf(await this.#raw.put(key, text, options));
   }
 
   /** Validates all values, and then sets the keys in no particular order. Not atomic. */
@@ -89,19 +102,19 @@ export class JsonView<T, Input = T> {
       await validation;
       return [key, text];
     };
-    await this.raw.putMany(await Promise.all(pairsOf(entries).map(encode)), options);
+    await this.#raw.putMany(await Promise.all(pairsOf(entries).map(encode)), options);
   }
 
   /** Deletes a key. Succeeds if the key is absent or its value is invalid. */
   async delete(key: Bytes, options?: Omit<JsonWriteOptions, 'ttl' | 'keepTtl'>): Promise<JsonWriteResult<T>> {
     checkCondition(options);
-    return this.#resultOf(await this.raw.delete(key, options));
+    return this.#resultOf(await this.#raw.delete(key, options));
   }
 
   /** Iterates over a range in key order; by default, over the whole view. Not a snapshot. */
   async *scan(options: JsonScanRange = {}): AsyncGenerator<JsonRecord<T>, void, undefined> {
     const [onInvalid, range] = splitHandler(options);
-    for await (const record of this.raw.scan(range)) {
+    for await (const record of this.#raw.scan(range)) {
       const decoded = await this.#codec.decode(record);
       if (decoded instanceof InvalidValueError && onInvalid !== undefined) onInvalid(decoded);
       else yield orThrow(decoded);
@@ -120,7 +133,7 @@ export class JsonView<T, Input = T> {
 
   /** Delivers every change once, like `db.watch`. */
   watch(options: JsonWatchOptions = {}): JsonWatch<T> {
-    return typedWatch(this.raw.watch(orWholeView(options) as WatchOptions), this.#codec);
+    return typedWatch(this.#raw.watch(orWholeView(options) as WatchOptions), this.#codec);
   }
 
   /** Loads the records into memory and keeps them current, like `db.mirror`. */
