@@ -13,7 +13,6 @@ import { generationPrefix, machinePrefix } from '../../packages/host/src/replica
 import type { Replica } from '../../packages/host/src/replica/replica.ts';
 import { addToDigest, scanItems } from '../../packages/host/src/snapshot/chunks.ts';
 import { SnapshotReceiver } from '../../packages/host/src/snapshot/receiver.ts';
-import { splitIntoSegments } from '../../packages/host/src/snapshot/segments.ts';
 import { SnapshotStaging } from '../../packages/host/src/snapshot/staging.ts';
 import { hostTuning } from '../../packages/host/src/tuning.ts';
 import { DataGroup, moveEntry, ShardState, splitEntry, upgradeEntry } from '../../packages/kv/src/index.ts';
@@ -225,25 +224,21 @@ async function copy(source: Store, target: Store): Promise<void> {
   });
   const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const meta = encoded(wire.writeSnapshotMeta, { index: 1, term: 1, confState, data: EMPTY_BYTES });
-  const offer = { group: GROUP, from: 1, to: 2, stream: 1, term: 1, meta };
+  const offer = { group: GROUP, from: 1, to: 2, stream: 1, term: 1, meta, hashesChunks: true as const };
   receiver.onOffer('s1', encoded(wire.writeSnapshotOffer, offer));
   const view = must(source.state.snapshot(), 'a view');
   const prefix = generationPrefix(GROUP, 1);
   let digest = 0;
   const read = (from: Uint8Array, number: number) => {
     const { items, next } = scanItems(view, from, prefixEnd(prefix), wire.limits.snapshotChunkBytes);
-    digest = addToDigest(hasher, digest, items);
-    const segments = splitIntoSegments(hasher, items);
-    const summary = encoded(wire.writeSnapshotSummary, { stream: 1, number, segments });
+    digest = addToDigest(hasher, digest, items, true);
     const chunk = encoded(wire.writeSnapshotChunk, { stream: 1, number, last: false, digest, items });
-    return { summary, chunk, next };
+    return { chunk, next };
   };
   let cursor: Uint8Array | undefined = prefix;
   for (let number = 0; cursor !== undefined; number++) {
     const from: Uint8Array = cursor;
-    const { summary, chunk, next } = timed('source', () => read(from, number));
-    receiver.onSummary('s1', summary);
-    receiver.turn();
+    const { chunk, next } = timed('source', () => read(from, number));
     receiver.onChunk('s1', chunk);
     cursor = next;
     await target.pause();
