@@ -289,6 +289,7 @@ describe('with a cluster from the tarball', () => {
     await gateway.line(/^gateway is ready/);
     using client = new RespClient(listen);
     expect(await client.send('SET visits 1', 'INCR visits')).toEqual(['+OK', ':2']);
+    expect(await client.call(['EVAL', "return redis.call('incr', KEYS[1])", '1', 'visits'])).toBe(':3');
     expect(await gateway.stop()).toEqual({ code: 0, signal: undefined });
   });
 

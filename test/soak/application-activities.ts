@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
 import { contentionActivities } from './contention.ts';
 import { type Activity, type Context, RECORDS, together } from './context.ts';
+import { scriptActivities } from './redis-scripts.ts';
 
 /** What applications do. Each uses a bounded set of keys, so the data does not grow. */
 
@@ -146,5 +147,6 @@ export const applicationActivities: Readonly<Record<string, Activity>> = {
   locks,
   watches,
   redis,
+  ...scriptActivities,
   examples,
 };

@@ -11,7 +11,7 @@ function operation(words: string[]): Operation {
   const call = lookUp(words as [string, ...string[]]);
   if (call instanceof ReplyError || !('apply' in call.command))
     throw new Error(`not a key command: ${words[0]}`);
-  return operationOf(call.command, call.args);
+  return operationOf(call.command, call.args, 0);
 }
 
 test('while all disks are full, commands and pipelines on several keys can read and delete, but not set', () =>

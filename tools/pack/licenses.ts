@@ -7,7 +7,7 @@ const PACKAGE_DIRECTORY = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/;
 function notice(directory: string): string {
   const { name, version, license } = readManifest(directory);
   const texts = readdirSync(directory)
-    .filter((file) => /^(licen[cs]e|notice)/i.test(file))
+    .filter((file) => /^(licen[cs]e|(third_party_)?notice)/i.test(file))
     .map((file) => readFileSync(join(directory, file), 'utf8').trim());
   return [`===== ${name} ${version} (${license})`, ...texts].join('\n\n');
 }

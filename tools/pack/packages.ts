@@ -19,6 +19,7 @@ const programs = {
   flotilla: 'tools/pack/launcher.ts',
   main: 'packages/cli/src/main.ts',
   'state-worker': 'packages/storage/src/lsm/jobs/state-worker.ts',
+  'script-worker': 'packages/gateway/src/scripts/script-worker.ts',
   'sim-main': 'packages/testkit/src/sim-main.ts',
   'sim-worker': 'packages/testkit/src/sim-worker.ts',
 };
@@ -29,6 +30,10 @@ export async function bundleFlotilla(packageDirectory: string): Promise<void> {
   const dependencies = Object.keys(flotillaManifest().dependencies ?? {});
   const files = await writeBundle({ directory, libraries, programs, dependencies });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
+  // The Lua runtime looks for these files beside the module that contains it.
+  const lua = join(root, 'packages', 'gateway', 'node_modules', 'lua-redis-wasm', 'dist');
+  for (const file of ['redis_lua.mjs', 'redis_lua.wasm'])
+    cpSync(join(lua, file), join(directory, 'esm', file));
   cpSync(join(root, 'packages', 'console', 'static'), join(directory, 'static'), {
     recursive: true,
     filter: (path) => !path.endsWith('tsconfig.json'),

@@ -35,7 +35,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   // The client core has a stricter row below: only the promise facade may import a transport.
   client: impure(['base', 'ports', 'wire', 'transport'], ['@opentelemetry/api']),
   server: impure(stores, ['pino', 'prom-client', 'zod', 'yaml']),
-  gateway: impure(['client'], []),
+  gateway: impure(['client'], ['lua-redis-wasm']),
   console: impure(['wire'], []),
   cli: impure(
     ['base', 'client', 'server', 'gateway', 'console', 'testkit'],

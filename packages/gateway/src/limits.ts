@@ -25,6 +25,17 @@ export const limits = {
   connecting: 16,
   cursors: 65_536,
   scanCount: 1000,
+  databases: 16,
+  scriptBytes: 262_144,
+  /** The scripts of one credential. */
+  scriptCacheBytes: 1_048_576,
+  /** The reply and the writes of a script together, and each reply that it receives. */
+  scriptResultBytes: 16_777_216,
+  scriptReplyDepth: 100,
+  scriptMs: 2000,
+  scriptWorkers: 4,
+  /** Operations of several connections that share a commit with scripts, which run one after another. */
+  scriptGroup: 128,
 } as const;
 
 /** Counted for each argument or reply element in addition to its contents. */

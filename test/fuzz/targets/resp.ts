@@ -28,7 +28,7 @@ function execute(request: Request, data: WorkingSet): Reply {
   const call = lookUp(request);
   if (call instanceof ReplyError) return call;
   try {
-    if ('apply' in call.command) return operationOf(call.command, call.args).apply(data);
+    if ('apply' in call.command) return operationOf(call.command, call.args, 0).apply(data);
     return call.args.filter((pattern) => new Glob(pattern).matches('user:1'));
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;

@@ -7,6 +7,7 @@ import { hasRedis, startGateway, startRedis } from '../harness/redis.ts';
 import { removeDirectories } from '../harness/resources.ts';
 import { endAll } from '../harness/running.ts';
 import { type RawReply, RespClient } from './resp-client.ts';
+import { scriptCases } from './script-cases.ts';
 import { Workload } from './workload.ts';
 
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
@@ -30,6 +31,11 @@ function isSame(name: string, actual: RawReply, expected: RawReply, queued: read
     const difference = Math.abs(Number(actual.slice(1)) - Number(expected.slice(1)));
     return difference <= TOLERANCE_SECONDS * (name.startsWith('P') ? 1000 : 1);
   }
+  // The gateway does not know the line of `return redis.call(...)`.
+  if (name.startsWith('EVAL') && expected === `${actual}, on @user_script:1.`) return true;
+  // Redis converts the Lua number 2^63 to an integer in a way that depends on the processor.
+  if (name.startsWith('EVAL') && actual === ':9223372036854775807')
+    return expected === actual || expected === ':-9223372036854775808';
   return isDeepStrictEqual(actual, expected);
 }
 
@@ -47,7 +53,10 @@ async function compare(gateway: RespClient, redis: RespClient, pipeline: readonl
 
 test.skipIf(!hasRedis)(`100,000 commands get the replies of Redis (FLOTILLA_SEED=${seed})`, async () => {
   const cluster = await Cluster.start({ stores: 1, args: ['--groups', '2', '--shards', '4'] });
-  const [ours, theirs] = await Promise.all([startGateway(cluster.endpoints, '--timeout=60s'), startRedis()]);
+  const [ours, theirs] = await Promise.all([
+    startGateway(cluster.endpoints, '--timeout=60s', '--script-timeout=60s'),
+    startRedis(),
+  ]);
   const used = new Set<string | undefined>();
   const converse = async (_: unknown, number: number): Promise<void> => {
     using gateway = new RespClient(ours.port);
@@ -70,6 +79,7 @@ test.skipIf(!hasRedis)(`100,000 commands get the replies of Redis (FLOTILLA_SEED
 
   using gateway = new RespClient(ours.port);
   using redis = new RespClient(theirs.port);
+  await compare(gateway, redis, scriptCases);
   // Redis counts expired keys until a command such as SCAN has visited them.
   const keys = new Set(await redis.scan());
   expect(new Set(await gateway.scan('TYPE', 'string'))).toEqual(keys);

@@ -118,6 +118,25 @@ test('a user can neither read nor change keys outside its prefixes', async () =>
   expect(await client.scan('MATCH', 'orders/*', 'COUNT', '1')).toEqual(['$orders/1']);
 });
 
+test('scripts and other databases have the permissions of the user', async () => {
+  using client = open();
+  await client.call(`AUTH shop ${tokenOf('shop')}`);
+  const run = async (body: string) => String(await client.call(['EVAL', body, '0'])).split(' ')[0];
+  const write = "redis.call('set', 'orders/script', 1)";
+  expect(await run(`${write} return redis.pcall('get', 'secret')`)).toBe('-NOPERM');
+  expect(await run(`${write} return redis.pcall('incr', 'catalog/1')`)).toBe('-NOPERM');
+  expect(await root.get('orders/script')).toBeUndefined();
+  expect(await run(`${write} return redis.call('get', 'catalog/1')`)).toBe('$7');
+  await root.delete('orders/script');
+
+  const inFirst = ['SELECT 1', 'SET orders/1 x', 'KEYS orders/*', 'FLUSHDB', 'SELECT 2', 'GET orders/1'];
+  expect(await codes(client, ...inFirst)).toBe('+OK -NOPERM -NOPERM -NOPERM +OK -NOPERM');
+  const first = ['~redis-db.5f0c2e9a71d4/1/'];
+  await root.admin.auth.addRole('first', { read: first, write: first });
+  await root.admin.auth.addUser('tenant', { roles: ['first'], tokens: [tokenOf('tenant')] });
+  expect(await codes(client, `AUTH ${tokenOf('tenant')}`, ...inFirst)).toBe('+OK +OK +OK * +OK +OK -NOPERM');
+});
+
 test('commands that are combined keep their own permissions', async () => {
   using client = open();
   await client.call(`AUTH ${tokenOf('shop')}`);

@@ -30,12 +30,18 @@ const ONE_KEY =
   GETRANGE key index index, SUBSTR key index index, SETRANGE key index value, INCR key, DECR key, INCRBY key integer,
   DECRBY key integer, INCRBYFLOAT sum float, EXPIRE key ex conditions, PEXPIRE key px conditions,
   EXPIREAT key exat conditions, PEXPIREAT key pxat conditions, PERSIST key, TTL key, PTTL key, EXPIRETIME key,
-  PEXPIRETIME key, TYPE key, DEL key, EXISTS key, PING, PING value, ECHO value, SELECT index, UNWATCH`.split(
+  PEXPIRETIME key, TYPE key, DEL key, EXISTS key, PING, PING value, ECHO value, SELECT database, UNWATCH`.split(
     /,\s+/,
   );
 const MANY_KEYS =
   `MGET keys, MSET pairs, MSETNX pairs, DEL keys, UNLINK keys, EXISTS keys, TOUCH keys, RENAME key key,
-  RENAMENX key key, COPY key key, COPY key key DB 0 REPLACE, COPY key key DB index`.split(/,\s+/);
+  RENAMENX key key, COPY key key, COPY key key DB 0 REPLACE, COPY key key DB database`.split(/,\s+/);
+const SCRIPTS = [
+  "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0",
+  "redis.call('set', KEYS[1], 0, 'PX', 7200000000000, 'NX') return redis.pcall('incrby', KEYS[1], ARGV[1])",
+  "return math.floor(redis.call('pttl', KEYS[1]) / 3600000 + 0.5)",
+  "local a, b = unpack(redis.call('mget', unpack(KEYS))) return a and b and redis.call('mset', KEYS[1], b, KEYS[2], a)",
+];
 const INVALID =
   `GET, SET key, TTL key key, MSET key value key, PING A B, COPY key key DB, EXEC, DISCARD`.split(/,\s+/);
 const SESSION =
@@ -56,6 +62,7 @@ export class Workload {
     float: () => this.#pick(FLOATS),
     integer: () => this.#pick(this.#random.chance(0.85) ? INTEGERS : NOT_INTEGERS),
     index: () => (this.#random.chance(0.95) ? String(this.#random.below(24) - 10) : 'x'),
+    database: () => this.#pick(this.#random.chance(0.8) ? ['0'] : ['1', '1', '15', '16', '-1', 'x']),
     value: () =>
       this.#random.chance(0.5)
         ? this.#expand('integer')
@@ -118,6 +125,21 @@ export class Workload {
   }
 
   #command(): string[] {
+    return this.#random.chance(0.02) ? this.#script() : this.#plainCommand();
+  }
+
+  /** A typical script, or one that runs any command on declared or undeclared keys. */
+  #script(): string[] {
+    const command = this.#plainCommand();
+    const keys = this.#expand('key key');
+    if (this.#random.chance(0.3) || /TTL|TIME|UNWATCH/.test(command[0] as string))
+      return ['EVAL', this.#pick(SCRIPTS), '2', ...keys, ...this.#expand('value')];
+    const name = this.#random.chance(0.2) ? 'EVAL_RO' : 'EVAL';
+    const declared = this.#random.chance(0.5) ? ['1', command[1] ?? ''] : ['0'];
+    return [name, `return redis.${this.#pick(['call', 'pcall'])}(unpack(ARGV))`, ...declared, ...command];
+  }
+
+  #plainCommand(): string[] {
     return this.#expand(this.#pick(this.#random.chance(0.08) ? MANY_KEYS : ONE_KEY));
   }
 

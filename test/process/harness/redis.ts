@@ -33,7 +33,7 @@ export async function startGateway(endpoints: readonly string[], ...args: string
 
 export async function startRedis(): Promise<RespServer> {
   const port = await freePorts(1);
-  const args = ['--bind', HOST, '--port', String(port), '--save', '', '--databases', '1'];
+  const args = ['--bind', HOST, '--port', String(port), '--save', ''];
   const process = new Running(args, { file: 'redis-server', cwd: temporaryDirectory() });
   await process.line(/Ready to accept connections/);
   return { port, process };

@@ -5,6 +5,7 @@ import {
   type HostPort,
   isLoopback,
   parseAddress,
+  parseDuration,
   parseSecretPath,
 } from '@flotilla/server/texts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
@@ -25,6 +26,13 @@ function listenAddress(options: Options): HostPort {
     `--listen ${text} is not a loopback address, so data and tokens would cross the network in clear text: ` +
       'set --listen-cert and --listen-key, or --insecure on a trusted network',
   );
+}
+
+function scriptTimeout(options: Options): number {
+  const text = String(options.scriptTimeout);
+  const ms = parseOption('--script-timeout', () => parseDuration(text));
+  if (ms >= 10 && ms <= 3_600_000) return ms;
+  throw new CommandFailure(`--script-timeout: "${text}" is out of range: use 10ms to 1h`);
 }
 
 function listenerTls(options: Options, access: Access, secrets: GatewaySecrets): GatewayOptions['tls'] {
@@ -72,11 +80,13 @@ export const gatewayCommand: CommandSpec = {
       .option('--listen-key <file>', 'private key for --listen-cert')
       .option('--insecure', 'allow an address other than loopback without TLS')
       .option('--share-credentials', 'give connections without AUTH the rights of --token-file or --tls-cert')
-      .option('--max-connections <n>', 'refuse connections beyond this number', '10000');
+      .option('--max-connections <n>', 'refuse connections beyond this number', '10000')
+      .option('--script-timeout <duration>', 'stop a Lua script that runs for longer', '2s');
   },
   async run(context, _args, options) {
     const { globals, output } = context;
     let address = listenAddress(options);
+    const scriptTimeoutMs = scriptTimeout(options);
     const { GatewaySecrets } = await import('../gateway/secrets.ts');
     const { withIpv4Fallback } = await import('@flotilla/server/endpoint');
     const { Gateway } = await import('@flotilla/gateway');
@@ -87,6 +97,7 @@ export const gatewayCommand: CommandSpec = {
       tls,
       connect: connector(context, shares, secrets),
       timeoutMs: globals.timeoutMs,
+      scriptTimeoutMs,
       maxConnections: integerOption(options, 'maxConnections', 1, 1_000_000),
       certificateExpiresAtMs: () => secrets.expiresAtMs,
       warn: (message: string) => output.note(message),

@@ -1,3 +1,4 @@
+import { limits } from '../limits.ts';
 import { ReplyError } from '../resp/reply.ts';
 
 /** Parsers of arguments, with the error messages of Redis. */
@@ -8,6 +9,10 @@ export function syntaxError(): ReplyError {
 
 export function arityError(name: string): ReplyError {
   return new ReplyError(`ERR wrong number of arguments for '${name}' command`);
+}
+
+export function hasArity(arity: number, words: number): boolean {
+  return arity < 0 ? words >= -arity : words === arity;
 }
 
 /** Shortens input that a message repeats. */
@@ -25,8 +30,10 @@ export function int64(text: string): bigint {
   throw new ReplyError('ERR value is not an integer or out of range');
 }
 
-export function checkDatabase(index: string): void {
-  if (int64(index) !== 0n) throw new ReplyError('ERR DB index is out of range');
+export function databaseIndex(text: string): number {
+  const index = Number(int64(text));
+  if (index >= 0 && index < limits.databases) return index;
+  throw new ReplyError('ERR DB index is out of range');
 }
 
 export type TimeUnit = 'ex' | 'px' | 'exat' | 'pxat';

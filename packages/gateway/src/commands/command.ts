@@ -1,4 +1,5 @@
-import { Access, type Operation, type WorkingSet } from '../execution/working-set.ts';
+import { storedKey } from '../databases.ts';
+import { Access, type KeyOperation, type Operation, type WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { type Reply, ReplyError } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
@@ -11,13 +12,20 @@ interface BaseCommand {
   readonly arity: number;
 }
 
-/** A function of the keys that it names. It can be batched, and queued by MULTI. */
+/** A function of the keys that it names, which it receives as stored keys. It can be batched, and queued by MULTI. */
 export interface KeyCommand extends BaseCommand {
   /** How many leading arguments are keys; or all of them; or every other one. */
   readonly keys: 0 | 1 | 2 | 'all' | 'pairs';
   readonly access: number | ((args: Args) => number);
   /** May throw a `ReplyError`, but only before it changes `data`. */
   readonly apply: (data: WorkingSet, args: Args) => Reply;
+  /** The database of the second key, if the arguments name one. */
+  readonly targetDatabase?: (args: Args) => number | undefined;
+}
+
+/** Like a key command, but its operation depends on the connection. A `ReplyError` of `prepare` becomes its reply. */
+export interface PreparedCommand extends BaseCommand {
+  readonly prepare: (session: Session, args: Args) => Operation;
 }
 
 /** Runs alone on its connection: after all earlier commands, and before all later ones. */
@@ -29,7 +37,8 @@ interface SessionCommand extends BaseCommand {
   readonly run: (session: Session, args: Args) => Reply | Promise<Reply>;
 }
 
-export type Command = KeyCommand | SessionCommand;
+export type Command = KeyCommand | PreparedCommand | SessionCommand;
+export type KeyCommands = Readonly<Record<string, KeyCommand>>;
 export type Commands = Readonly<Record<string, Command>>;
 
 export const UPDATE: number = Access.value | Access.write;
@@ -39,34 +48,54 @@ export function keyless(arity: number, reply: (args: Args) => Reply): KeyCommand
   return { arity, keys: 0, access: 0, apply: (_, args) => reply(args) };
 }
 
-/** Validates keys and removes duplicates. */
+/** Removes duplicates, and checks the number of keys. */
 export function distinctKeys(keys: readonly string[]): readonly string[] {
-  for (const { length } of keys) {
-    if (length === 0 || length > limits.keyBytes)
-      throw new ReplyError(`ERR a key must have 1 to ${limits.keyBytes} bytes, not ${length}`);
-  }
   const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
   if (distinct.length > limits.transactionKeys)
     throw new ReplyError(`ERR a command or transaction can use at most ${limits.transactionKeys} keys`);
   return distinct;
 }
 
-function keysOf({ keys }: KeyCommand, args: Args): readonly string[] {
-  if (keys === 'all') return args;
-  return keys === 'pairs' ? args.filter((_, at) => at % 2 === 0) : args.slice(0, keys);
+function isKey({ keys }: KeyCommand, at: number): boolean {
+  return keys === 'all' || (keys === 'pairs' ? at % 2 === 0 : at < keys);
 }
 
-export function operationOf(command: KeyCommand, args: Args): Operation {
+function replyOf(error: unknown): ReplyError {
+  if (error instanceof ReplyError) return error;
+  throw error;
+}
+
+export function operationOf(command: KeyCommand, given: Args, database: number): KeyOperation {
+  const target = command.targetDatabase?.(given) ?? database;
+  const keys: string[] = [];
+  const args = given.map((word, at) => {
+    if (!isKey(command, at)) return word;
+    const key = storedKey(at === 1 ? target : database, word);
+    keys.push(key);
+    return key;
+  }) as readonly string[] as Args;
   return {
-    keys: distinctKeys(keysOf(command, args)),
+    keys: distinctKeys(keys),
     access: typeof command.access === 'number' ? command.access : command.access(args),
     apply(data) {
       try {
         return command.apply(data, args);
       } catch (error) {
-        if (error instanceof ReplyError) return error;
-        throw error;
+        return replyOf(error);
       }
     },
   };
+}
+
+export function constantOperation(reply: Reply): Operation {
+  return { keys: [], access: 0, apply: () => reply };
+}
+
+export function prepare(command: KeyCommand | PreparedCommand, args: Args, session: Session): Operation {
+  if ('apply' in command) return operationOf(command, args, session.nextDatabase);
+  try {
+    return command.prepare(session, args);
+  } catch (error) {
+    return constantOperation(replyOf(error));
+  }
 }

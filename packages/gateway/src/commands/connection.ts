@@ -1,7 +1,8 @@
+import type { Operation } from '../execution/working-set.ts';
 import { OK, type Reply, ReplyError, status } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
-import { arityError, checkDatabase, excerpt, syntaxError } from './arguments.ts';
-import { type Args, type Commands, keyless } from './command.ts';
+import { databaseIndex, excerpt, syntaxError } from './arguments.ts';
+import { type Args, type Commands, constantOperation, keyless } from './command.ts';
 import { REDIS_VERSION } from './server.ts';
 
 function checkedName(name: string): string {
@@ -49,14 +50,10 @@ async function hello(
   };
 }
 
-function ping(args: readonly string[]): Reply {
-  if (args.length > 1) throw arityError('ping');
-  return args[0] ?? status('PONG');
-}
-
-function select([index]: Args): Reply {
-  checkDatabase(index);
-  return OK;
+function select(session: Session, [index]: Args): Operation {
+  const { transaction } = session;
+  (transaction.isOpen ? transaction : session).database = databaseIndex(index);
+  return constantOperation(OK);
 }
 
 function quit(session: Session): Reply {
@@ -74,8 +71,11 @@ function setName(session: Session, [name]: Args): Reply {
   return OK;
 }
 
-function describe({ id, name, login, protocol }: Session): Reply {
-  return { type: 'verbatim', text: `id=${id} name=${name} db=0 user=${login.user} resp=${protocol}\n` };
+function describe({ id, name, database, login, protocol }: Session): Reply {
+  return {
+    type: 'verbatim',
+    text: `id=${id} name=${name} db=${database} user=${login.user} resp=${protocol}\n`,
+  };
 }
 
 export const connectionCommands: Commands = {
@@ -83,9 +83,7 @@ export const connectionCommands: Commands = {
   hello: { arity: -1, beforeAuth: true, run: hello },
   quit: { arity: -1, beforeAuth: true, inMulti: 'run', run: quit },
   reset: { arity: 1, beforeAuth: true, inMulti: 'run', run: reset },
-  ping: keyless(-1, ping),
-  echo: keyless(2, ([text]) => text),
-  select: keyless(2, select),
+  select: { arity: 2, prepare: select },
   'client|id': { arity: 2, run: ({ id }) => id },
   'client|getname': { arity: 2, run: ({ name }) => name || null },
   'client|setname': { arity: 3, run: setName },

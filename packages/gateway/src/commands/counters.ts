@@ -1,7 +1,7 @@
 import type { WorkingSet } from '../execution/working-set.ts';
 import { type Reply, ReplyError } from '../resp/reply.ts';
 import { int64, isInt64 } from './arguments.ts';
-import { type Args, type Commands, UPDATE } from './command.ts';
+import { type Args, type KeyCommands, UPDATE } from './command.ts';
 
 /** Redis prints this many decimal places of a `long double`. With a double, 0.1 + 0.2 would not be 0.3. */
 const PLACES = 17;
@@ -41,7 +41,7 @@ function incrbyfloat(data: WorkingSet, [key, amount]: Args): Reply {
   return text;
 }
 
-export const counterCommands: Commands = {
+export const counterCommands: KeyCommands = {
   incr: { arity: 2, keys: 1, access: UPDATE, apply: (data, [key]) => add(data, key, 1n) },
   decr: { arity: 2, keys: 1, access: UPDATE, apply: (data, [key]) => add(data, key, -1n) },
   incrby: { arity: 3, keys: 1, access: UPDATE, apply: (data, [key, by]) => add(data, key, int64(by)) },

@@ -1,7 +1,7 @@
 import { Access, NEVER, type WorkingSet } from '../execution/working-set.ts';
 import { type Reply, ReplyError } from '../resp/reply.ts';
 import { excerpt, expiryTime, type TimeUnit } from './arguments.ts';
-import { type Args, type Commands, type KeyCommand, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
+import { type Args, type KeyCommand, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
 
 type Condition = 'nx' | 'xx' | 'gt' | 'lt';
 
@@ -56,7 +56,7 @@ function persist(data: WorkingSet, [key]: Args): Reply {
   return 1;
 }
 
-export const expiryCommands: Commands = {
+export const expiryCommands: KeyCommands = {
   expire: expire('expire', 'ex'),
   pexpire: expire('pexpire', 'px'),
   expireat: expire('expireat', 'exat'),

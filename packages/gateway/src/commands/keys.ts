@@ -1,7 +1,7 @@
 import { Access, type WorkingSet } from '../execution/working-set.ts';
 import { OK, type Reply, ReplyError, status } from '../resp/reply.ts';
-import { checkDatabase, syntaxError } from './arguments.ts';
-import { type Args, type Commands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
+import { databaseIndex, syntaxError } from './arguments.ts';
+import { type Args, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
 
 function del(data: WorkingSet, keys: Args): Reply {
   const present = new Set(keys.filter((key) => data.has(key)));
@@ -33,7 +33,7 @@ function copy(data: WorkingSet, [source, target, ...words]: Args): Reply {
   for (let at = 0; at < words.length; at++) {
     const word = words[at]?.toLowerCase();
     if (word === 'replace') replaces = true;
-    else if (word === 'db' && at + 1 < words.length) checkDatabase(words[++at] as string);
+    else if (word === 'db' && at + 1 < words.length) databaseIndex(words[++at] as string);
     else throw syntaxError();
   }
   if (source === target) throw new ReplyError('ERR source and destination objects are the same');
@@ -43,7 +43,14 @@ function copy(data: WorkingSet, [source, target, ...words]: Args): Reply {
   return 1;
 }
 
-export const keyCommands: Commands = {
+/** An invalid option is left to `copy`. */
+function copyTarget(args: Args): number | undefined {
+  const at = args.findLastIndex((word, index) => index > 1 && /^db$/i.test(word));
+  const index = at < 0 ? '' : (args[at + 1] ?? '');
+  return /^\d\d?$/.test(index) ? Number(index) : undefined;
+}
+
+export const keyCommands: KeyCommands = {
   del: { arity: -2, keys: 'all', access: UPDATE, apply: del },
   unlink: { arity: -2, keys: 'all', access: UPDATE, apply: del },
   exists: { arity: -2, keys: 'all', access: Access.value, apply: exists },
@@ -56,5 +63,5 @@ export const keyCommands: Commands = {
   },
   rename: { arity: 3, keys: 2, access: UPDATE_WITH_EXPIRY, apply: rename },
   renamenx: { arity: 3, keys: 2, access: UPDATE_WITH_EXPIRY, apply: renamenx },
-  copy: { arity: -3, keys: 2, access: UPDATE_WITH_EXPIRY, apply: copy },
+  copy: { arity: -3, keys: 2, access: UPDATE_WITH_EXPIRY, apply: copy, targetDatabase: copyTarget },
 };

@@ -1,4 +1,6 @@
+import type { Db, RangeOptions } from '@flotilla/client';
 import { toBinary, toBytes } from '../binary.ts';
+import { type StoredRange, storedKey, storedRanges, visibleKey } from '../databases.ts';
 import { Claim } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
 import { checkResultSize, OK, type Reply, sizeOf } from '../resp/reply.ts';
@@ -23,31 +25,50 @@ function parseScanOptions(words: readonly string[]): { glob: Glob; limit: number
   return { glob: new Glob(pattern), limit: Math.min(count, limits.scanCount), type };
 }
 
-async function scan({ login, shared: { cursors } }: Session, [cursor, ...words]: Args): Promise<Reply> {
-  const position = cursor === '0' ? {} : { after: toBytes(cursors.resume(login.id, cursor)) };
+function bytesOf(range: StoredRange): RangeOptions {
+  return Object.fromEntries(Object.entries(range).map(([name, bound]) => [name, toBytes(bound)]));
+}
+
+/** The keys of the connection's database that start with `prefix`, in order. */
+async function* keysOf(
+  { db, database, signal }: Session,
+  prefix: string,
+  limit?: number,
+  after?: string,
+): AsyncGenerator<string> {
+  const position = after === undefined ? {} : { after: toBytes(storedKey(database, after)) };
+  let count = 0;
+  for (const range of storedRanges(database, prefix)) {
+    if (count === limit) return;
+    const rest = limit === undefined ? {} : { limit: limit - count };
+    for await (const { keyBytes } of db.keys({ ...bytesOf(range), ...position, ...rest, signal })) {
+      count++;
+      yield visibleKey(database, toBinary(keyBytes));
+    }
+  }
+}
+
+async function scan(session: Session, [cursor, ...words]: Args): Promise<Reply> {
+  const { cursors } = session.shared;
+  const owner = `${session.database} ${session.login.id}`;
+  const after = cursor === '0' ? undefined : cursors.resume(owner, cursor);
   const { glob, limit, type } = parseScanOptions(words);
   if (type !== 'string') return ['0', []];
   const page: string[] = [];
-  for await (const { keyBytes } of login.executor.db.keys({
-    prefix: toBytes(glob.prefix),
-    limit,
-    ...position,
-  }))
-    page.push(toBinary(keyBytes));
+  for await (const key of keysOf(session, glob.prefix, limit, after)) page.push(key);
   const last = page[limit - 1];
   return [
-    last === undefined ? '0' : cursors.add(login.id, last, cursor),
+    last === undefined ? '0' : cursors.add(owner, last, cursor),
     page.filter((key) => glob.matches(key)),
   ];
 }
 
-async function keys({ db, signal, shared }: Session, [pattern]: Args): Promise<Reply> {
+async function keys(session: Session, [pattern]: Args): Promise<Reply> {
   const glob = new Glob(pattern);
   const found: string[] = [];
-  using claim = new Claim(shared.values);
+  using claim = new Claim(session.shared.values);
   let bytes = 0;
-  for await (const { keyBytes } of db.keys({ prefix: toBytes(glob.prefix), signal })) {
-    const key = toBinary(keyBytes);
+  for await (const key of keysOf(session, glob.prefix)) {
     if (!glob.matches(key)) continue;
     bytes += sizeOf(key);
     checkResultSize(bytes);
@@ -57,16 +78,32 @@ async function keys({ db, signal, shared }: Session, [pattern]: Args): Promise<R
   return found;
 }
 
-async function flush({ db }: Session, args: Args): Promise<Reply> {
+async function dbsize({ db, database, signal }: Session): Promise<Reply> {
+  let size = 0;
+  for (const range of storedRanges(database, '')) size += await db.count({ ...bytesOf(range), signal });
+  return size;
+}
+
+async function flush(db: Db, ranges: readonly StoredRange[], args: Args): Promise<Reply> {
   if (args.length > 1 || !args.every((mode) => /^a?sync$/i.test(mode))) throw syntaxError();
-  await db.deleteRange({ prefix: '' });
+  let deleted = 0;
+  try {
+    for (const range of ranges) deleted += (await db.deleteRange(bytesOf(range))).deleted;
+  } catch (error) {
+    // The outcome that the error states is only that of the last range.
+    throw deleted === 0 ? error : new Error((error as Error).message);
+  }
   return OK;
 }
 
 export const rangeCommands: Commands = {
   scan: { arity: -2, run: scan },
   keys: { arity: 2, run: keys },
-  dbsize: { arity: 1, run: ({ db, signal }) => db.count({ signal }) },
-  flushdb: { arity: -1, writes: true, run: flush },
-  flushall: { arity: -1, writes: true, run: flush },
+  dbsize: { arity: 1, run: dbsize },
+  flushdb: {
+    arity: -1,
+    writes: true,
+    run: ({ db, database }, args) => flush(db, storedRanges(database, ''), args),
+  },
+  flushall: { arity: -1, writes: true, run: ({ db }, args) => flush(db, [{ prefix: '' }], args) },
 };

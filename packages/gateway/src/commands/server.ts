@@ -1,6 +1,7 @@
+import { limits } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
-import { type Args, type Commands, keyless } from './command.ts';
+import type { Args, Commands } from './command.ts';
 import { Glob } from './glob.ts';
 
 /** The version whose commands and messages the gateway follows. Clients select features by it. */
@@ -10,7 +11,7 @@ export const REDIS_VERSION = '7.0.15';
 const SETTINGS = {
   appendfsync: 'always',
   appendonly: 'yes',
-  databases: '1',
+  databases: String(limits.databases),
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
   save: '',
@@ -62,13 +63,7 @@ function getConfig(_: Session, patterns: Args): Reply {
   return { type: 'map', fields };
 }
 
-function time(): Reply {
-  const now = Date.now();
-  return [String(Math.floor(now / 1000)), String((now % 1000) * 1000)];
-}
-
 export const serverCommands: Commands = {
   info: { arity: -1, run: info },
-  time: keyless(1, time),
   'config|get': { arity: -3, run: getConfig },
 };

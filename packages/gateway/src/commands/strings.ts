@@ -3,7 +3,7 @@ import { Access, NEVER, type WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { OK, type Reply, ReplyError } from '../resp/reply.ts';
 import { arityError, int64, positiveExpiryTime, syntaxError, type TimeUnit } from './arguments.ts';
-import { type Args, type Commands, type KeyCommand, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
+import { type Args, type KeyCommand, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
 
 interface SetOptions {
   condition?: 'nx' | 'xx';
@@ -132,7 +132,7 @@ function setrange(data: WorkingSet, [key, from, part]: Args): Reply {
   return value.length;
 }
 
-export const stringCommands: Commands = {
+export const stringCommands: KeyCommands = {
   get: { arity: 2, keys: 1, access: Access.value, apply: (data, [key]) => data.get(key) ?? null },
   set: {
     arity: -3,

@@ -1,15 +1,13 @@
 import { Access } from '../execution/working-set.ts';
 import type { Request } from '../resp/parser.ts';
 import { type Reply, ReplyError, status } from '../resp/reply.ts';
-import { arityError, excerpt } from './arguments.ts';
+import { arityError, excerpt, hasArity } from './arguments.ts';
 import type { Args, Command, Commands } from './command.ts';
 import { connectionCommands } from './connection.ts';
-import { counterCommands } from './counters.ts';
-import { expiryCommands } from './expiry.ts';
-import { keyCommands } from './keys.ts';
+import { dataCommands } from './data-commands.ts';
 import { rangeCommands } from './ranges.ts';
+import { scriptCommands } from './scripts.ts';
 import { serverCommands } from './server.ts';
-import { stringCommands } from './strings.ts';
 import { transactionCommands } from './transactions.ts';
 
 const introspectionCommands: Commands = {
@@ -25,10 +23,8 @@ const introspectionCommands: Commands = {
 /** Every supported command by its name in lower case. As in Redis, a subcommand is `command|subcommand`. */
 export const commands: ReadonlyMap<string, Command> = new Map(
   Object.entries({
-    ...stringCommands,
-    ...counterCommands,
-    ...expiryCommands,
-    ...keyCommands,
+    ...dataCommands,
+    ...scriptCommands,
     ...rangeCommands,
     ...transactionCommands,
     ...connectionCommands,
@@ -70,11 +66,10 @@ export function lookUp(request: Request): Call | ReplyError {
     const what =
       second === undefined ? `command '${excerpt(request[0])}'` : `subcommand '${excerpt(second)}'`;
     return new ReplyError(
-      `ERR unknown ${what}: the Flotilla gateway has no data types but strings, no scripts and no Pub/Sub; COMMAND LIST shows what it supports`,
+      `ERR unknown ${what}: the Flotilla gateway has no data types but strings and no Pub/Sub; COMMAND LIST shows what it supports`,
     );
   }
-  if (command.arity < 0 ? request.length < -command.arity : request.length !== command.arity)
-    return arityError(name);
+  if (!hasArity(command.arity, request.length)) return arityError(name);
   const args: readonly string[] = request.slice(second === undefined ? 1 : 2);
   return { command, args: args as Args };
 }

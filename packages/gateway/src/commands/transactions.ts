@@ -1,6 +1,7 @@
+import { storedKey } from '../databases.ts';
 import { readEach } from '../execution/commit.ts';
 import { Claim } from '../execution/value-budget.ts';
-import { Access, type Operation, WorkingSet } from '../execution/working-set.ts';
+import { Access, needsCommit, type Operation, WorkingSet } from '../execution/working-set.ts';
 import { checkResultSize, OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
 import { type Args, type Commands, distinctKeys, keyless } from './command.ts';
@@ -15,28 +16,34 @@ function combine(queued: readonly Operation[], watched: ReadonlyMap<string, numb
   return {
     keys: distinctKeys([...watched.keys(), ...queued.flatMap(({ keys }) => keys)]),
     access: queued.reduce<number>((bits, { access }) => bits | access, watched.size > 0 ? Access.value : 0),
-    apply(data) {
+    isScript: queued.some(({ isScript }) => isScript),
+    async apply(data) {
       for (const [key, version] of watched) if (!data.hasVersion(key, version)) return { type: 'null-array' };
       let bytes = 0;
-      return queued.map((operation) => {
-        const reply = operation.apply(data);
+      const replies: Reply[] = [];
+      for (const operation of queued) {
+        const reply = await operation.apply(data);
         bytes += sizeOf(reply);
         checkResultSize(bytes);
         data.checkSize();
-        return reply;
-      });
+        replies.push(reply);
+      }
+      return replies;
     },
   };
 }
 
 async function exec(session: Session): Promise<Reply> {
-  const { isOpen, hasFailed, queued, watched } = session.transaction;
+  const { isOpen, hasFailed, queued, watched, database } = session.transaction;
   if (!isOpen) throw new ReplyError('ERR EXEC without MULTI');
   session.endTransaction();
   if (hasFailed) throw new ReplyError('EXECABORT Transaction discarded because of previous errors.');
   const operation = combine(queued, watched);
-  if (operation.keys.length === 0) return operation.apply(new WorkingSet());
-  return (await session.login.executor.run([operation]))[0] as Reply;
+  const reply = needsCommit(operation)
+    ? ((await session.login.executor.run([operation]))[0] as Reply)
+    : await operation.apply(new WorkingSet());
+  if (Array.isArray(reply)) session.database = database ?? session.database;
+  return reply;
 }
 
 function discard(session: Session): Reply {
@@ -44,10 +51,12 @@ function discard(session: Session): Reply {
   return unwatch(session);
 }
 
-async function watch({ db, transaction, shared }: Session, args: Args): Promise<Reply> {
+async function watch({ db, database, transaction, shared }: Session, args: Args): Promise<Reply> {
   if (transaction.isOpen) throw new ReplyError('ERR WATCH inside MULTI is not allowed');
   try {
-    const added = distinctKeys(args).filter((key) => !transaction.watched.has(key));
+    const added = distinctKeys(args.map((key) => storedKey(database, key))).filter(
+      (key) => !transaction.watched.has(key),
+    );
     using claim = new Claim(shared.values);
     await readEach(db, added, claim, (key, record) => transaction.watch(key, record?.version ?? 0));
   } catch (error) {

@@ -10,7 +10,7 @@ import { toBinary, toBytes } from '../binary.ts';
 import { limits } from '../limits.ts';
 import { checkResultSize, type Reply, sizeOf } from '../resp/reply.ts';
 import { Claim, type ValueBudget } from './value-budget.ts';
-import { Access, type Entry, NEVER, type Operation, WorkingSet } from './working-set.ts';
+import { Access, type Entry, NEVER, NeedsTransaction, type Operation, WorkingSet } from './working-set.ts';
 
 /** After this many conflicts, a single key is written by a transaction, which can reserve it. */
 const CONDITIONAL_ATTEMPTS = 2;
@@ -25,7 +25,7 @@ export async function commit(
   const uses = new Map<string, number>();
   for (const { keys, access } of operations)
     for (const key of keys) uses.set(key, (uses.get(key) ?? 0) | access);
-  const [only] = uses.size === 1 ? uses : [];
+  let [only] = uses.size === 1 ? uses : [];
   using claim = new Claim(budget);
   // Unconditional writes hold only the values of their requests, which count as buffers.
   const counted = operations.every(({ access }) => access === Access.write) ? undefined : claim;
@@ -36,7 +36,8 @@ export async function commit(
         ? runOnKey(db, new WorkingSet(counted), ...only, operations)
         : db.transaction((tx) => runInTransaction(db, new WorkingSet(counted), claim, tx, uses, operations)));
     } catch (error) {
-      if (!(error instanceof ConflictError)) throw error;
+      if (error instanceof NeedsTransaction) only = undefined;
+      else if (!(error instanceof ConflictError)) throw error;
       deadline ??= performance.now() + timeoutMs;
       if (performance.now() > deadline)
         throw new DeadlineError('the key changed during every attempt: nothing was applied');
@@ -81,14 +82,17 @@ async function loadExpiries(db: Db, entries: Iterable<[string, Entry]>): Promise
   );
 }
 
-function applyAll(data: WorkingSet, operations: readonly Operation[]): Reply[] {
+async function applyAll(data: WorkingSet, operations: readonly Operation[]): Promise<Reply[]> {
   data.now = Date.now();
-  return operations.map((operation) => {
-    const reply = operation.apply(data);
+  const replies: Reply[] = [];
+  for (const operation of operations) {
+    const result = operation.apply(data);
+    const reply = result instanceof Promise ? await result : result;
     checkResultSize(sizeOf(reply));
     data.checkSize();
-    return reply;
-  });
+    replies.push(reply);
+  }
+  return replies;
 }
 
 function ttlOptions({ keepsExpiry, expiresAt = NEVER }: Entry, now: number): WriteOptions | undefined {
@@ -114,7 +118,7 @@ async function runOnKey(
   const readsExpiry = (access & Access.expiry) !== 0;
   if (reads) load(data, key, await db.get(keyBytes));
   if (readsExpiry) await loadExpiries(db, data.entries);
-  const replies = applyAll(data, operations);
+  const replies = await applyAll(data, operations);
   const entry = data.entries.get(key);
   if (entry?.isChanged === true) {
     let options = ttlOptions(entry, data.now);
@@ -143,18 +147,32 @@ async function runInTransaction(
   uses: ReadonlyMap<string, number>,
   operations: readonly Operation[],
 ): Promise<Reply[]> {
-  const read = [...uses.keys()].filter((key) => uses.get(key) !== Access.write);
-  await readEach(tx, read, claim, (key, record) => load(data, key, record));
-  const timed = [...data.entries].filter(([key]) => ((uses.get(key) ?? 0) & Access.expiry) !== 0);
-  await loadExpiries(db, timed);
-  const replies = applyAll(data, operations);
+  let readCount = 0;
+  const timed = new Map<string, Entry>();
+  const read = async (keys: readonly string[], needExpiry: readonly string[]): Promise<void> => {
+    readCount += keys.length;
+    await readEach(tx, keys, claim, (key, record) => load(data, key, record));
+    for (const key of needExpiry) timed.set(key, data.entries.get(key) as Entry);
+    await loadExpiries(db, timed);
+  };
+  data.fetch = (keys) =>
+    read(
+      keys.filter((key) => !data.entries.has(key)),
+      keys,
+    );
+  const declared = [...uses.keys()].filter((key) => uses.get(key) !== Access.write);
+  await read(
+    declared,
+    declared.filter((key) => ((uses.get(key) ?? 0) & Access.expiry) !== 0),
+  );
+  const replies = await applyAll(data, operations);
   const changed = [...data.entries].filter(([, entry]) => entry.isChanged);
   for (const [key, entry] of changed) {
     if (entry.value === undefined) tx.delete(toBytes(key));
     else tx.put(toBytes(key), toBytes(entry.value), ttlOptions(entry, data.now));
   }
   // The client does not validate a transaction that consists of one read.
-  if (read.length === 1 && changed.length === 0)
+  if (readCount === 1 && changed.length === 0)
     for (const [key, entry] of timed) await validate(db, key, entry);
   return replies;
 }

@@ -9,6 +9,7 @@ import { Access, type Operation } from './working-set.ts';
 /** Consecutive operations of one connection. */
 interface Task {
   readonly operations: readonly Operation[];
+  readonly hasScripts: boolean;
   readonly keys: readonly string[];
   /** Its keys, and possibly `OVERWRITES`. Tasks with a common link form a group. */
   readonly links: readonly string[];
@@ -34,6 +35,12 @@ interface Group {
 const OVERWRITES = '';
 
 /**
+ * Starts the keys of tasks with scripts, so that other tasks neither wait for a slow script nor share its commit. It is
+ * not a byte.
+ */
+const SCRIPTED = '\u0100';
+
+/**
  * Runs the operations of all connections that use one credential. A key is in one commit at a time, and the tasks
  * that have waited for it share the next, so they never conflict with each other.
  */
@@ -55,12 +62,16 @@ export class Executor {
 
   /** The operations take effect in order. After one with an unknown outcome, no further commit is started for them. */
   run(operations: readonly Operation[]): Promise<Reply[]> {
-    const keys = [...new Set(operations.flatMap((operation) => operation.keys))];
+    const hasScripts = operations.some(({ isScript }) => isScript);
+    const used = [...new Set(operations.flatMap((operation) => operation.keys))];
+    const keys = hasScripts ? used.map((key) => SCRIPTED + key) : used;
     const overwrites =
       keys.length > 1 && operations.length > 1 && operations.every(({ access }) => access === Access.write);
     const links = overwrites ? [OVERWRITES, ...keys] : keys;
     return new Promise((done) => {
-      this.#waiting.push({ operations, keys, links, replies: [], done });
+      const task = { operations, hasScripts, keys, links, replies: [], done };
+      if (keys.length === 0) void this.#runGroup({ tasks: [task], keys: new Set() });
+      else this.#waiting.push(task);
       this.#schedule();
     });
   }
@@ -122,11 +133,17 @@ export class Executor {
   }
 }
 
-/** Unites a task with the groups that have one of its links. Returns false if they would have too many keys. */
+/** Unites a task with the groups that have one of its links. Returns false if they would have too many keys or scripts. */
 function join(groups: Map<string, Group>, task: Task): boolean {
   const met = [...new Set(task.links.flatMap((key) => groups.get(key) ?? []))];
   const size = met.reduce((sum, { keys }) => sum + keys.size, task.keys.length);
   if (met.length > 0 && size > limits.transactionWrites) return false;
+  if (met.length > 0 && task.hasScripts) {
+    const count = met
+      .flatMap(({ tasks }) => tasks)
+      .reduce((sum, { operations }) => sum + operations.length, task.operations.length);
+    if (count > limits.scriptGroup) return false;
+  }
   const [group = { tasks: [], keys: new Set() }, ...others] = met;
   for (const { tasks, keys } of [...others, { tasks: [task], keys: task.links }]) {
     for (const each of tasks) group.tasks.push(each);

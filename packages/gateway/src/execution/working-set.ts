@@ -11,9 +11,22 @@ export const Access = { value: 1, expiry: 2, write: 4 } as const;
 export interface Operation {
   readonly keys: readonly string[];
   readonly access: number;
+  /** It may wait for a worker, and use further keys. */
+  readonly isScript?: boolean;
   /** Runs again after a conflict, so it may change only `data`. */
+  readonly apply: (data: WorkingSet) => Reply | Promise<Reply>;
+}
+
+export interface KeyOperation extends Operation {
   readonly apply: (data: WorkingSet) => Reply;
 }
+
+export function needsCommit({ keys, isScript }: Operation): boolean {
+  return keys.length > 0 || isScript === true;
+}
+
+/** Thrown by `fetch` outside a transaction. */
+export class NeedsTransaction extends Error {}
 
 export interface Entry {
   value: string | undefined;
@@ -29,12 +42,18 @@ export interface Entry {
 export class WorkingSet {
   readonly entries: Map<string, Entry> = new Map();
   /** The time at which the operations run. */
-  now = 0;
+  now: number = Date.now();
+  /** Adds keys that no operation has declared, with their expiries. */
+  fetch: (keys: readonly string[]) => Promise<void> = () => Promise.reject(new NeedsTransaction());
   readonly #claim: Claim | undefined;
   #bytes = 0;
 
   constructor(claim?: Claim) {
     this.#claim = claim;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
   }
 
   load(key: string, value: string | undefined, version: number): Entry {

@@ -1,6 +1,6 @@
 import type { Executor } from '../execution/executor.ts';
 import { UnknownOutcome } from '../execution/failures.ts';
-import { type Operation, WorkingSet } from '../execution/working-set.ts';
+import { needsCommit, type Operation, WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { type Reply, sizeOf } from '../resp/reply.ts';
 
@@ -36,8 +36,9 @@ export class Batch {
   }
 
   queue(operation: Operation): void {
-    if (operation.keys.length === 0) {
-      this.add(operation.apply(new WorkingSet()));
+    if (!needsCommit(operation)) {
+      // Only scripts and EXEC return a promise.
+      this.add(operation.apply(new WorkingSet()) as Reply);
       return;
     }
     this.#operations.push(operation);

@@ -5,6 +5,7 @@ import { isDenial } from '../execution/failures.ts';
 import type { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
 import { ReplyError } from '../resp/reply.ts';
+import { ScriptCache } from '../scripts/script-cache.ts';
 
 export type Connect = (token: string | undefined) => Promise<Db>;
 
@@ -14,11 +15,13 @@ export interface Login {
   readonly id: string;
   readonly user: string;
   readonly executor: Executor;
+  readonly scripts: ScriptCache;
   release(): void;
 }
 
 interface Client {
   readonly executor: Promise<Executor>;
+  readonly scripts: ScriptCache;
   logins: number;
   /** The cluster has accepted its token. Only then does it count towards the limit. */
   isAdmitted: boolean;
@@ -64,7 +67,7 @@ export class ClientPool {
       const { user = 'default' } = await executor.db.whoami();
       if (!client.isAdmitted) this.#makeRoom();
       client.isAdmitted = true;
-      return { id, user, executor, release };
+      return { id, user, executor, scripts: client.scripts, release };
     } catch (error) {
       if (isPooled() && (!client.isAdmitted || isDenial(error))) this.#clients.delete(id);
       release();
@@ -84,7 +87,7 @@ export class ClientPool {
       return new Executor(await this.#connect(token), this.#timeoutMs, this.#budget);
     });
     this.#lanes.push(executor.catch(() => {}));
-    const client = { executor, logins: 0, isAdmitted: false };
+    const client = { executor, scripts: new ScriptCache(), logins: 0, isAdmitted: false };
     this.#clients.set(id, client);
     return client;
   }

@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { createServer as createTlsServer, type SecureContextOptions } from 'node:tls';
 import { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
+import { WorkerPool } from '../scripts/worker-pool.ts';
 import { BufferBudget } from './buffer-budget.ts';
 import { ClientPool, type Connect } from './client-pool.ts';
 import { Connection } from './connection.ts';
@@ -27,6 +28,8 @@ export interface GatewayOptions {
   readonly tls?: ListenerTls | (() => ListenerTls) | undefined;
   /** For INFO: the earliest expiry of any certificate in use, in Unix milliseconds; infinite without one. */
   readonly certificateExpiresAtMs?: () => number;
+  /** The time after which one run of a script is stopped. Default: 2 s. */
+  readonly scriptTimeoutMs?: number;
   readonly maxConnections?: number;
   readonly maxBufferBytes?: number;
   readonly maxRunningBytes?: number;
@@ -78,6 +81,7 @@ export class Gateway {
     this.#shared = {
       values,
       pool: new ClientPool(options.connect, options.timeoutMs, values),
+      workers: new WorkerPool(options.scriptTimeoutMs ?? limits.scriptMs, options.timeoutMs),
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
       totals: { connections: 0, commands: 0 },
@@ -127,7 +131,7 @@ export class Gateway {
     }, 2 * this.#timeoutMs);
     await closed;
     clearTimeout(timer);
-    await this.#shared.pool.close();
+    await Promise.all([this.#shared.pool.close(), this.#shared.workers.close()]);
   }
 
   #accept(socket: Socket): void {

@@ -12,6 +12,8 @@ export class PendingTransaction {
   readonly queued: Operation[] = [];
   isOpen = false;
   hasFailed = false;
+  /** The database of the last queued SELECT. */
+  database: number | undefined;
   bytes = 0;
 
   watch(key: string, version: number): void {

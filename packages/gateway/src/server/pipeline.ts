@@ -1,4 +1,4 @@
-import { operationOf } from '../commands/command.ts';
+import { prepare } from '../commands/command.ts';
 import { type Call, lookUp } from '../commands/table.ts';
 import { failureReply, notRunReply, withinPipeline } from '../execution/failures.ts';
 import type { Request, RequestParser } from '../resp/parser.ts';
@@ -86,10 +86,10 @@ export class Pipeline {
   /** Returns whether the call has joined the batch, or the reply of a call that runs alone. */
   #start({ command, args }: Call, bytes: number, batch: Batch): boolean | Promise<Reply> {
     const session = this.#session;
-    const queued = 'apply' in command ? command : command.inMulti;
+    const queued = 'run' in command ? command.inMulti : command;
     if (session.transaction.isOpen && queued !== 'run') {
       if (queued === undefined) throw new ReplyError('ERR Command not allowed inside a transaction');
-      session.transaction.queue(operationOf(queued, args), bytes);
+      session.transaction.queue(prepare(queued, args, session), bytes);
       batch.add(QUEUED);
       return true;
     }
@@ -100,7 +100,7 @@ export class Pipeline {
         failureReply(error, command.writes === true),
       );
     }
-    batch.queue(operationOf(command, args));
+    batch.queue(prepare(command, args, session));
     return true;
   }
 }

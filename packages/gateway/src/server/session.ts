@@ -1,6 +1,7 @@
 import type { Db } from '@flotilla/client';
 import type { ValueBudget } from '../execution/value-budget.ts';
 import { type Protocol, ReplyError } from '../resp/reply.ts';
+import type { WorkerPool } from '../scripts/worker-pool.ts';
 import type { BufferBudget } from './buffer-budget.ts';
 import type { ClientPool, Login } from './client-pool.ts';
 import type { Cursors } from './cursors.ts';
@@ -12,6 +13,7 @@ export interface Shared {
   readonly cursors: Cursors;
   readonly budget: BufferBudget;
   readonly values: ValueBudget;
+  readonly workers: WorkerPool;
   readonly totals: { connections: number; commands: number };
   readonly certificateExpiresAtMs: () => number;
   readonly warn: (message: string) => void;
@@ -27,6 +29,7 @@ export class Session {
   readonly signal: AbortSignal;
   protocol: Protocol = 2;
   name = '';
+  database = 0;
   transaction: PendingTransaction = new PendingTransaction();
   /** No further command starts. */
   isEnding = false;
@@ -50,6 +53,11 @@ export class Session {
 
   get db(): Db {
     return this.login.executor.db;
+  }
+
+  /** The database in which the next command will run, even if it is only queued. */
+  get nextDatabase(): number {
+    return this.transaction.database ?? this.database;
   }
 
   /** The name `default` stands for whichever user has the token. A failure keeps the previous login. */
@@ -83,6 +91,7 @@ export class Session {
     this.#needsToken = false;
     this.protocol = 2;
     this.name = '';
+    this.database = 0;
     this.endTransaction();
   }
 }

@@ -1,0 +1,98 @@
+import { randomInt } from 'node:crypto';
+import type { Entry, WorkingSet } from '../execution/working-set.ts';
+import { limits } from '../limits.ts';
+import { type Reply, ReplyError, status } from '../resp/reply.ts';
+import type { FlatReply, Job, Outcome, ScriptCall } from './messages.ts';
+import type { WorkerPool } from './worker-pool.ts';
+
+export interface Script {
+  readonly sha: string;
+  readonly source: string;
+}
+
+function replyOf(flat: FlatReply): Reply {
+  let at = 0;
+  const next = (): Reply => {
+    const type = flat[at++];
+    const value = flat[at++] ?? null;
+    if (type === '*') return Array.from({ length: Number(value) }, next);
+    if (type === '-') return new ReplyError(String(value));
+    if (type === '+') return status(String(value).replaceAll(/[\r\n]/g, ' '));
+    return type === '_' ? null : value;
+  };
+  return next();
+}
+
+/** One request to compile or call a script. It lasts through all attempts to commit. */
+export class Invocation {
+  /** Whether a run has shown that the script compiles. */
+  isValid = false;
+  readonly #workers: WorkerPool;
+  readonly #owner: string;
+  /** Each run gets the same random numbers, so that it names the same keys. */
+  readonly #seed = randomInt(2 ** 31);
+  /** A script that has exceeded a limit does not run again. */
+  #excess: ReplyError | undefined;
+
+  constructor(workers: WorkerPool, owner: string) {
+    this.#workers = workers;
+    this.#owner = owner;
+  }
+
+  async compile({ sha, source }: Script): Promise<Reply> {
+    const outcome = await this.#run({ owner: this.#owner, source });
+    return outcome instanceof ReplyError ? outcome : sha;
+  }
+
+  /** Changes `data` only if the script returns. Throws if it exceeds a limit, which fails its commit. */
+  async call(
+    { sha, source }: Script,
+    request: Pick<ScriptCall, 'keys' | 'args' | 'isReadOnly' | 'database'>,
+    data: WorkingSet,
+    declared: readonly string[],
+  ): Promise<Reply> {
+    const entries = new Map<string, Entry>();
+    const call = { ...request, entries, now: data.now, seed: this.#seed };
+    for (let keys = declared; ; ) {
+      for (const key of keys) entries.set(key, data.entries.get(key) as Entry);
+      const outcome = await this.#run({ owner: this.#owner, source, call });
+      if (outcome instanceof ReplyError) return outcome;
+      if (outcome.kind === 'raised') {
+        const place = outcome.line > 0 ? `, on @user_script:${outcome.line}.` : '';
+        return new ReplyError(`${outcome.message} script: ${sha}${place}`);
+      }
+      if (outcome.kind === 'returned') {
+        for (const [key, { value, keepsExpiry, expiresAt }] of outcome.changes) {
+          if (value === undefined) data.delete(key);
+          else data.set(key, value, keepsExpiry ? undefined : expiresAt);
+        }
+        return replyOf(outcome.reply);
+      }
+      keys = outcome.missing;
+      if (entries.size + keys.length > limits.transactionKeys)
+        throw this.#exceed(`uses more than ${limits.transactionKeys} keys`);
+      await data.fetch(keys);
+    }
+  }
+
+  async #run(job: Job): Promise<Exclude<Outcome, { kind: 'invalid' | 'exceeded' }> | ReplyError> {
+    if (this.#excess !== undefined) throw this.#excess;
+    if (job.source.length > limits.scriptBytes)
+      throw this.#exceed(`has more than ${limits.scriptBytes} bytes`);
+    const outcome = await this.#workers.run(job);
+    switch (outcome.kind) {
+      case 'exceeded':
+        throw this.#exceed(outcome.message);
+      case 'invalid':
+        return new ReplyError(outcome.message);
+      default:
+        this.isValid = true;
+        return outcome;
+    }
+  }
+
+  #exceed(problem: string): ReplyError {
+    this.#excess = new ReplyError(`ERR the script ${problem}: nothing was applied`);
+    return this.#excess;
+  }
+}

@@ -1,0 +1,68 @@
+// The entry point of a worker thread. It announces itself with one message, and then answers each job with an outcome.
+import { type MessagePort, parentPort } from 'node:worker_threads';
+import { ELEMENT_BYTES, limits } from '../limits.ts';
+import { Interpreter } from './interpreter.ts';
+import type { FlatReply, Job, Outcome } from './messages.ts';
+import { ScriptData } from './script-data.ts';
+
+const FLAG = '(?:no-writes|allow-oom|allow-stale|no-cluster|allow-cross-slot-keys)';
+const SHEBANG = new RegExp(`^#!lua(?: +flags=(?:${FLAG}(?:,${FLAG})*)?)? *(?=\\r?\\n)`);
+/** How the runtime reports a read of an undefined global. */
+const UNDEFINED_GLOBAL = /(?:user_script:\d+: )?__RLUA_E__:global-read:(.*)/s;
+const MESSAGE_BYTES = 4096;
+
+const port = parentPort as MessagePort;
+let data: ScriptData | undefined;
+let interpreter: Interpreter | undefined;
+let lastOwner: string | undefined;
+
+function outcomeOf([kind, ...rest]: FlatReply): Outcome {
+  if (kind === 'returned') {
+    const changes = data?.changes ?? new Map();
+    let bytes = (ELEMENT_BYTES * rest.length) / 2;
+    for (const value of rest) if (typeof value === 'string') bytes += value.length;
+    for (const { value = '' } of changes.values()) bytes += value.length;
+    if (bytes <= limits.scriptResultBytes) return { kind, reply: rest, changes };
+    return { kind: 'exceeded', message: `writes and returns more than ${limits.scriptResultBytes} bytes` };
+  }
+  const message = String(rest[0]).slice(0, MESSAGE_BYTES);
+  if (kind === 'invalid') return { kind, message: `ERR Error compiling script (new function): ${message}` };
+  const line = Number(rest[1]);
+  const undefinedGlobal = `user_script:${line}: Script attempted to access nonexistent global variable '$1'`;
+  return { kind: 'raised', message: message.replace(UNDEFINED_GLOBAL, undefinedGlobal), line };
+}
+
+async function run({ owner, source, call }: Job): Promise<Outcome> {
+  // Memory that a script has freed is not cleared, so each credential gets a new instance.
+  if (interpreter === undefined || owner !== lastOwner)
+    interpreter = await Interpreter.create((words) => (data as ScriptData).run(words));
+  lastOwner = owner;
+  const [shebang = ''] = SHEBANG.exec(source) ?? [];
+  const declaresNoWrites = shebang.includes('no-writes');
+  if (call?.isReadOnly === true && shebang !== '' && !declaresNoWrites)
+    return { kind: 'invalid', message: 'ERR Can not execute a script with write flag using *_ro command.' };
+  data = call && new ScriptData(call, call.isReadOnly || declaresNoWrites);
+  let outcome: Outcome;
+  try {
+    outcome = outcomeOf(
+      interpreter.run(source.slice(shebang.length), call?.keys ?? [], call?.args ?? [], call?.seed),
+    );
+  } catch (error) {
+    interpreter = undefined;
+    const { message } = error as Error;
+    outcome = {
+      kind: 'exceeded',
+      message: message.includes('OOM')
+        ? 'needs more than 64 MiB of memory'
+        : `exceeded a limit of Lua (${message})`,
+    };
+  }
+  const { missing = [], excess } = data ?? {};
+  data = undefined;
+  if (missing.length > 0) return { kind: 'incomplete', missing };
+  return excess === undefined ? outcome : { kind: 'exceeded', message: excess };
+}
+
+// A rejection ends the thread, which the pool reports.
+port.on('message', (job: Job) => void run(job).then((outcome) => port.postMessage(outcome)));
+port.postMessage('ready');

@@ -1,0 +1,183 @@
+import { connect, type Db } from '@flotilla/client';
+import { Gateway } from '@flotilla/gateway';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../harness/cluster.ts';
+import { HOST } from '../harness/redis.ts';
+import { removeDirectories } from '../harness/resources.ts';
+import { endAll } from '../harness/running.ts';
+import { type RawReply, RespClient } from './resp-client.ts';
+
+// Scripts and numbered databases, where they differ from Redis or depend on the cluster.
+
+const like = (pattern: RegExp): unknown => expect.stringMatching(pattern);
+const times = <T>(length: number, make: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => make(at));
+const script = (source: string, ...keys: string[]): string[] => ['EVAL', source, `${keys.length}`, ...keys];
+const WRITE = "redis.call('set', 'written', 1) ";
+let cluster: Cluster;
+let db: Db;
+let gateway: Gateway;
+
+function start(scriptTimeoutMs: number): Promise<Gateway> {
+  return Gateway.start({
+    host: HOST,
+    port: 0,
+    timeoutMs: 60_000,
+    scriptTimeoutMs,
+    connect: () => connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 }),
+    warn: expect.unreachable,
+  });
+}
+
+function open({ port } = gateway): RespClient {
+  const client = new RespClient(port);
+  onTestFinished(() => client[Symbol.dispose]());
+  return client;
+}
+
+beforeAll(async () => {
+  cluster = await Cluster.start({ stores: 1, args: ['--groups', '2', '--shards', '4'] });
+  db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  gateway = await start(60_000);
+});
+afterAll(async () => {
+  await gateway.close();
+  await db.close();
+  await endAll();
+  removeDirectories();
+});
+
+test('scripts are serializable with each other and with plain writes, also on undeclared keys', async () => {
+  const move = `local from = redis.call('get', 'from') redis.call('set', 'from', from - 1)
+    redis.call('set', 'to', redis.call('get', 'to') + 1)`;
+  const sum = script("return redis.call('get', 'from') + redis.call('get', 'to')", 'from');
+  await open().call('MSET from 1000 to 0');
+  const steps = [
+    [script(move, 'from', 'to')],
+    [script(move, 'from')],
+    [script(move)],
+    ['MULTI', 'DECR from', 'INCR to', 'EXEC'],
+  ];
+  await Promise.all(
+    [...steps, ...steps].map(async (step) => {
+      const client = open();
+      for (let turn = 0; turn < 5; turn++) {
+        expect(String(await client.send(...step))).not.toContain('-');
+        expect(await client.call(sum)).toBe(':1000');
+      }
+    }),
+  );
+  expect(await open().call('MGET from to')).toEqual(['*', '$960', '$40']);
+});
+
+test('a script can name keys by values, time and random numbers, and keeps their expiry', async () => {
+  const client = open();
+  await client.send('MSET link1 link2 link2 link3', 'SET link3 5 EX 5000');
+  const follow = `redis.call('set', 'at' .. table.concat(redis.call('time')) .. math.random(1e9), 1)
+    return redis.call('incr', redis.call('get', redis.call('get', KEYS[1])))`;
+  expect(await client.send(script(follow, 'link1'), 'TTL link3')).toEqual([':6', like(/^:(5000|49\d\d)$/)]);
+  expect(await db.count({ prefix: 'at' })).toBe(1);
+});
+
+test.each([
+  ["error('stop')", /^-ERR user_script:1: stop script: \w{40}, on @user_script:1\.$/],
+  [
+    "redis.call('hset', 'h', 'f', 1)",
+    /^-ERR unknown command 'hset' in a script: .* no data types but strings/,
+  ],
+  ['local t = {} t[1] = t return t', /more than 100 levels/],
+  ['local function f() return 1 + f() end f()', /stack overflow/],
+  ["local s = 'x' while true do pcall(function() s = s .. s end) end", /more than 64 MiB of memory/],
+  ["local s, t = ('x'):rep(2^10):rep(2^10), {} for i = 1, 17 do t[i] = s end return t", /limit|more than/],
+  ["for i = 1, 3 do redis.call('setrange', 'big' .. i, 2^20 - 1, 'x') end", /limit 2.* MiB/],
+  ["for i = 1, 99 do redis.pcall('setrange', 'big' .. i, 2^20 - 1, 'x') end", /holds more than/],
+  ["for i = 1, 10000 do redis.pcall('get', 'absent' .. i) end", /more than 10000 keys/],
+  [' '.repeat(2 ** 18), /more than 262144 bytes/],
+  ["cjson.encode(cjson.decode(('['):rep(490) .. (']'):rep(490)))", /C stack overflow/],
+  ['redis.setresp(3)', /only redis.setresp\(2\)/],
+  ...['io', 'os', 'require', 'dofile', 'loadfile', 'debug', 'package'].map(
+    (name) => [`return ${name}`, /nonexistent global variable/] as const,
+  ),
+] as const)('failing script %# writes nothing, and its neighbours run', async (source, message) => {
+  const count = script("return redis.call('incr', KEYS[1])", 'count');
+  const replies = await open().send('DEL count', count, script(WRITE + source), count, 'GET written');
+  expect(replies.slice(1)).toEqual([':1', like(message), ':2', 'null$']);
+});
+
+test('endless scripts are stopped, and delay neither plain commands on their keys nor the scripts of other tokens', async () => {
+  const strict = await start(1500);
+  onTestFinished(() => strict.close());
+  const other = open(strict);
+  await other.send('AUTH other', script('return 1'));
+  const stopped: RawReply[] = [];
+  const endless = times(4, async (at) => {
+    const loop = `${WRITE} while true do pcall(string.find, ('a'):rep(99), ('a*'):rep(99) .. 'b') end`;
+    stopped.push(await open(strict).call(script(loop, `endless${at}`)));
+  });
+  const plain = open(strict);
+  for (let turn = 1; turn <= 5; turn++) expect(await plain.call('INCR endless0')).toBe(`:${turn}`);
+  expect(await other.call(script('return 2'))).toBe(':2');
+  expect(stopped).toEqual([]);
+  await Promise.all(endless);
+  expect(stopped).toEqual(times(4, () => '-ERR the script ran for more than 1500 ms: nothing was applied'));
+  expect(await plain.call(script("return redis.call('exists', 'written')"))).toBe(':0');
+});
+
+test('a script inherits no state, and each token has its own bounded cache', async () => {
+  const [client, other] = [open(), open()];
+  const change = 'cjson.encode_number_precision(2) redis.call = nil collectgarbage("stop")';
+  const sha = String(
+    await client.call(['SCRIPT', 'LOAD', 'return cjson.encode(1.2345) .. type(redis.call)']),
+  ).slice(1);
+  expect(await client.send(script(change), `EVALSHA ${sha} 0`)).toEqual(['null$', '$1.2345function']);
+  expect(await other.send('AUTH other', `EVALSHA ${sha} 0`, 'SCRIPT FLUSH')).toEqual([
+    '+OK',
+    like(/^-NOSCRIPT/),
+    '+OK',
+  ]);
+  const fill = (first: number) => times(3, (at) => ['SCRIPT', 'LOAD', `--${first + at}`.padEnd(2 ** 18)]);
+  const exists = `SCRIPT EXISTS ${sha}`;
+  expect((await client.send(...fill(0), exists, ...fill(3), exists)).at(-1)).toEqual(['*', ':1']);
+  expect((await client.send(...fill(0), ...fill(3), exists)).at(-1)).toEqual(['*', ':0']);
+});
+
+test('no key of database 0 names a key of another database', async () => {
+  const client = open();
+  await client.send('FLUSHALL', 'SELECT 1', 'SET k one', 'SELECT 10', 'SET k ten', 'SELECT 0');
+  const [stored = ''] = await Array.fromAsync(db.keys({}), ({ key }) => key);
+  const keys = ['a', '~', stored.replace('1/k', ''), stored.replace('1/k', '0/k'), stored, '~z', '\xff'];
+  expect(
+    await client.send(['GET', stored], ['MSET', ...keys.flatMap((key) => [key, 'zero'])], 'DBSIZE'),
+  ).toEqual(['null$', '+OK', `:${keys.length}`]);
+  for (const start of ['', '~', '~r', stored.slice(0, -3), stored.slice(0, -2), stored]) {
+    const expected = keys.filter((key) => key.startsWith(start)).map((key) => `$${key}`);
+    expect(await client.call(`KEYS ${start}*`)).toEqual(['*', ...expected]);
+    expect(await client.scan('MATCH', `${start}*`, 'COUNT', '2')).toEqual(expected);
+  }
+  expect(await client.send('FLUSHDB', 'DBSIZE', 'SELECT 1', 'GET k', 'FLUSHDB')).toEqual([
+    '+OK',
+    ':0',
+    '+OK',
+    '$one',
+    '+OK',
+  ]);
+  expect(await client.call(['GET', 'k'.repeat(999)])).toBe('null$');
+  expect(await client.call(['GET', 'k'.repeat(1000)])).toBe('-ERR a key must have 1 to 999 bytes, not 1000');
+  expect(await client.send('SELECT 10', 'KEYS *', 'RESET', 'KEYS *')).toEqual([
+    '+OK',
+    ['*', '$k'],
+    '+RESET',
+    ['*'],
+  ]);
+});
+
+test('MSET and DEL take 10,000 keys, also in one shard', async () => {
+  const client = open();
+  for (const prefix of ['spread', '{one}']) {
+    const keys = times(10_000, (at) => `${prefix}${at}`);
+    expect(await client.call(['MSET', ...keys.flatMap((key) => [key, 'x'.repeat(100)])])).toBe('+OK');
+    expect(await client.call(['DEL', ...keys, 'more'])).toMatch(/^-ERR .* at most 10000 keys/);
+    expect(await client.call(['DEL', ...keys])).toBe(':10000');
+    expect(await db.count({ prefix })).toBe(0);
+  }
+});
