@@ -170,6 +170,22 @@ describe('a user', () => {
       await denied(db.admin.transferLeader(1, 's2'));
       await denied(db.admin.backup({ to: memoryStore() }));
     }));
+
+  test('with the monitor role does not learn the paths of secrets, and neither does the console', () =>
+    startCluster({ accessFlags: () => ({ files: { '--tls-key': '/secret.key' }, others: [] }) }).drive(
+      async (cluster) => {
+        const root = await secure(cluster);
+        await root.admin.auth.grantUser('alice', { roles: ['monitor'] });
+        const monitor = await cluster.connect(credentialOf('alice'));
+        cluster.store('s3').crash();
+        const overview = await new Promise((resolve) => cluster.store('s1').node.overview(resolve));
+        expect(JSON.stringify(await root.admin.status())).toContain('--tls-key /secret.key');
+        for (const shown of [await monitor.admin.status(), overview]) {
+          expect(JSON.stringify(shown)).toContain('TLS_KEY_OF_s3');
+          expect(JSON.stringify(shown)).not.toContain('secret.key');
+        }
+      },
+    ));
 });
 
 describe('enabling', () => {

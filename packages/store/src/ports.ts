@@ -64,4 +64,8 @@ export interface StoreOptions {
   readonly onApplied?: HostOptions['onApplied'];
 }
 
-export type AccessFlags = (storeId: StoreId) => readonly string[];
+export type AccessFlags = (storeId: StoreId) => {
+  /** Paths by flag. */
+  readonly files: Readonly<Record<string, string>>;
+  readonly others: readonly string[];
+};

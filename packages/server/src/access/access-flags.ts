@@ -18,12 +18,15 @@ type AccessConfig = Pick<
  * Returns this store's TLS and token flags for another store, whose own flags are unknown while it is down. A file or
  * directory that is named after this store takes the other's name. A store does not start if a file is missing.
  */
-export function accessFlagsOf(config: AccessConfig, otherId: string): string[] {
+export function accessFlagsOf(
+  config: AccessConfig,
+  otherId: string,
+): { files: Record<string, string>; others: string[] } {
   const ownName = new RegExp(`(?<![A-Za-z0-9])${config.id.replaceAll('.', '\\.')}(?![A-Za-z0-9])`, 'g');
-  const flags = Object.entries(files).flatMap(([flag, setting]) => {
+  const paths = Object.entries(files).flatMap(([flag, setting]) => {
     const path = config[setting];
-    return path === undefined ? [] : [flag, resolve(path).replace(ownName, () => otherId)];
+    return path === undefined ? [] : [[flag, resolve(path).replace(ownName, () => otherId)] as const];
   });
-  if (config.tlsPostQuantum !== undefined) flags.push('--tls-post-quantum', config.tlsPostQuantum);
-  return config.insecure ? [...flags, '--insecure'] : flags;
+  const others = config.tlsPostQuantum === undefined ? [] : ['--tls-post-quantum', config.tlsPostQuantum];
+  return { files: Object.fromEntries(paths), others: config.insecure ? [...others, '--insecure'] : others };
 }

@@ -157,6 +157,8 @@ export class AdminRouter {
         request.method === 'config' ? configResponder(reply, protocol) : reply,
       );
       if (respond !== undefined && request.method === 'contention') this.#contention(access, respond);
+      else if (respond !== undefined && request.method === 'status')
+        this.#status(request.params.after, access.has('admin'), respond);
       else if (respond !== undefined && !this.auth.serve(request, access, respond))
         this.#handle(request, access.author, 0, respond);
     } catch (cause) {
@@ -312,7 +314,7 @@ export class AdminRouter {
         this.#moves(params, reply);
         break;
       case 'status':
-        this.#status(params.after, reply);
+        this.#status(params.after, false, reply);
         break;
       case 'upgradeStatus':
         this.#upgrades.status(reply);
@@ -400,16 +402,16 @@ export class AdminRouter {
     this.#survey.ask({ internal: 'report' }, this.#ownReport(), decodeReport, done);
   }
 
-  #status(after: string, reply: Respond): void {
+  #status(after: string, showsPaths: boolean, reply: Respond): void {
     const { clusterId, config, accessFlags, now } = this.#options;
     const last = this.#lastStatus;
     if (after !== '' && last !== undefined && now() - last.atMs < PAGING_MS) {
-      reply(success(makeStatus({ ...last, after })));
+      reply(success(makeStatus({ ...last, after, showsPaths })));
       return;
     }
     this.reports((reports) => {
       this.#lastStatus = { clusterId: clusterId(), config: config(), reports, accessFlags, atMs: now() };
-      reply(success(makeStatus({ ...this.#lastStatus, after })));
+      reply(success(makeStatus({ ...this.#lastStatus, after, showsPaths })));
     });
   }
 

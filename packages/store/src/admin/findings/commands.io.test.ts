@@ -35,16 +35,25 @@ test.each(['', 'a b', "it's", '"', '$HOME', '$(echo)', '`echo`', 'a;b', '*', '~'
 
 test('the start command does not run until the data directory is supplied', () => {
   const config = configOf({ 'eu-1.a': '[::1]:7401', s2: "a;b'$(c):7402" });
-  const command = startCommand(
-    { config, accessFlags: (id) => ['--tls-key', `/my $keys/${id}.key`] },
-    'eu-1.a',
-  );
+  const accessFlags = (id: string) => ({ files: { '--tls-key': `/my $keys/${id}.key` }, others: [] });
+  const command = startCommand({ config, accessFlags, showsPaths: true }, 'eu-1.a');
   expect(argumentsOf(command)).toBeUndefined();
   expect(argumentsOf(command, { DATA_OF_eu_1_a: '' })).toBeUndefined();
   expect(argumentsOf(command, { DATA_OF_eu_1_a: '/my data' })).toEqual([
     ...['store', '--id', 'eu-1.a', '--listen', '[::1]:7401'],
     ...['--data', '/my data', '--join', "a;b'$(c):7402"],
     ...['--tls-key', '/my $keys/eu-1.a.key'],
+  ]);
+});
+
+test('a start command without paths does not run until they are supplied', () => {
+  const accessFlags = () => ({ files: { '--token-file': '/tokens' }, others: ['--insecure'] });
+  const command = startCommand({ config: configOf({ s1: 'h:7401' }), accessFlags }, 's1');
+  expect(argumentsOf(command, { DATA_OF_s1: '/data' })).toBeUndefined();
+  expect(argumentsOf(command, { DATA_OF_s1: '/data', TOKEN_FILE_OF_s1: '/my tokens' })?.slice(-3)).toEqual([
+    '--token-file',
+    '/my tokens',
+    '--insecure',
   ]);
 });
 

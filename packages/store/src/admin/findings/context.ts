@@ -3,12 +3,17 @@ import type { ClusterConfig, GroupStatus, StatusProblem } from '@flotilla/wire';
 import type { AccessFlags } from '../../ports.ts';
 import type { StoreReport } from '../status/report.ts';
 
+export interface StartOptions {
+  readonly accessFlags?: AccessFlags | undefined;
+  /** Only admins learn where private keys and tokens are kept. */
+  readonly showsPaths?: boolean;
+}
+
 /** The input to findings: the desired state and the reports of the stores that responded. */
-export interface FindingContext {
+export interface FindingContext extends StartOptions {
   readonly config: ClusterConfig;
   readonly groups: readonly GroupStatus[];
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
-  readonly accessFlags?: AccessFlags | undefined;
   readonly addProblem: (problem: StatusProblem) => void;
 }
 
@@ -26,11 +31,12 @@ export function formatGroups(gids: readonly number[]): string {
 
 /**
  * Returns the command that restarts a store. Its data directory is not known here, and any other directory
- * would start an empty store, so the command takes it from a variable and fails while that is unset.
- * Kubernetes restarts pods itself, so for a pod the command shows why it is not starting.
+ * would start an empty store, so the command takes it from a variable and fails while that is unset. The same
+ * applies to paths that are not shown. Kubernetes restarts pods itself, so for a pod the command shows why
+ * it is not starting.
  */
 export function startCommand(
-  { config: { stores }, accessFlags }: Pick<FindingContext, 'config' | 'accessFlags'>,
+  { config: { stores }, accessFlags, showsPaths }: StartOptions & Pick<FindingContext, 'config'>,
   storeId: StoreId,
 ): string {
   const address = stores.find((store) => store.storeId === storeId)?.address;
@@ -38,12 +44,18 @@ export function startCommand(
   const [, pod, namespace] = /^(\w[\w-]*)\.[^.:]+\.(\w[\w-]*)\.svc[.:]/.exec(address) ?? [];
   if (pod !== undefined && namespace !== undefined)
     return shell`kubectl --namespace ${namespace} describe pod ${pod}`;
-  const variable = `DATA_OF_${storeId.replace(/\W/g, '_')}`;
+  const fromVariable = (flag: string, what: string): string => {
+    const variable = `${flag.slice(2).toUpperCase()}_OF_${storeId}`.replace(/\W/g, '_');
+    return `${flag} "\${${variable}:?set it to ${what}}"`;
+  };
   const words = [
     shell`flotilla store --id ${storeId} --listen ${address}`,
-    `--data "\${${variable}:?set it to the existing data directory}"`,
+    fromVariable('--data', 'the existing data directory'),
   ];
   const others = stores.filter((store) => store.storeId !== storeId).slice(0, 3);
   if (others.length > 0) words.push(shell`--join ${others.map((store) => store.address).join(',')}`);
-  return [...words, ...(accessFlags?.(storeId) ?? []).map(shellWord)].join(' ');
+  const access = accessFlags?.(storeId) ?? { files: {}, others: [] };
+  for (const [flag, path] of Object.entries(access.files))
+    words.push(showsPaths ? `${flag} ${shellWord(path)}` : fromVariable(flag, 'the path'));
+  return [...words, ...access.others.map(shellWord)].join(' ');
 }

@@ -1,8 +1,8 @@
 import type { StoreId } from '@flotilla/base';
 import { type ClusterConfig, type GroupStatus, type StatusProblem, severities } from '@flotilla/wire';
-import type { AccessFlags } from '../../ports.ts';
 import type { StoreReport } from '../status/report.ts';
 import { findAdvice } from './advice.ts';
+import type { StartOptions } from './context.ts';
 import { findInGroups } from './groups.ts';
 import { findInLearners } from './learners.ts';
 import { findInLinks } from './links.ts';
@@ -19,14 +19,14 @@ export function findProblems(
   config: ClusterConfig,
   groups: readonly GroupStatus[],
   reports: ReadonlyMap<StoreId, StoreReport>,
-  accessFlags?: AccessFlags,
+  start: StartOptions = {},
 ): StatusProblem[] {
   const problems: StatusProblem[] = [];
   const context = {
+    ...start,
     config,
     groups,
     reports,
-    accessFlags,
     addProblem: (problem: StatusProblem) => void problems.push(clipped(problem)),
   };
   findInGroups(context);

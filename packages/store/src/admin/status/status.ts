@@ -15,7 +15,7 @@ import {
   type StoreRecord,
   type StoreStatus,
 } from '@flotilla/wire';
-import type { AccessFlags } from '../../ports.ts';
+import type { StartOptions } from '../findings/context.ts';
 import { findProblems } from '../findings/problems.ts';
 import { shardReports } from '../moves/move-plan.ts';
 import { summarizeHealth } from './health-summary.ts';
@@ -29,11 +29,10 @@ const SHARDS_SHOWN_MAX = 30;
 const MOVES_SHOWN_MAX = 100;
 const PROBLEMS_SHOWN_MAX = 50;
 
-export interface StatusSurvey {
+export interface StatusSurvey extends StartOptions {
   readonly clusterId: string;
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
-  readonly accessFlags?: AccessFlags | undefined;
 }
 
 /** Builds the cluster status by comparing the stores' reports with the config. */
@@ -41,12 +40,12 @@ export function wholeStatus({
   clusterId,
   config,
   reports,
-  accessFlags,
+  ...start
 }: StatusSurvey): Omit<StatusPage, 'next'> {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
   const groups = records.map((record) => groupStatus(record, config, reports));
   const stores = config.stores.map((store) => storeStatus(store, groups, reports.get(store.storeId)));
-  const problems = findProblems(config, groups, reports, accessFlags);
+  const problems = findProblems(config, groups, reports, start);
   return {
     ...summarizeHealth({ config, groups, stores, problems }),
     clusterId,
