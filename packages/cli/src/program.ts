@@ -83,7 +83,8 @@ export async function dispatch(
   onNamed?: (name: string) => void,
 ): Promise<void> {
   const { io, output } = surroundings;
-  const invoked = invokedAs(io.environment);
+  // The shell ignores a leading `flotilla`, but no other way to start the command.
+  const invoked = surroundings.inShell ? 'flotilla' : invokedAs(io.environment);
   const { program, specs } = await commandTree(argv, invoked);
   for (const command of [program, ...program.commands]) {
     command.exitOverride().configureOutput({

@@ -41,7 +41,8 @@ export function parseWords(program: Command, words: readonly string[]): ParsedWo
       if (hasSeparator) return { kind: 'separator' };
       const option = findOption(program, command, word);
       if (option?.required === true && !word.includes('=')) awaitingValue = option;
-      if (option !== undefined) return { kind: 'option' };
+      const isHelp = name !== undefined && (word === '--help' || word === '-h');
+      if (option !== undefined || isHelp) return { kind: 'option' };
     }
     if (name === undefined) {
       name = word;

@@ -1,13 +1,18 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { shellWord } from '@flotilla/base';
 import { ClosedError, type Db, UnavailableError } from '@flotilla/client';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { Context } from '../command-spec.ts';
 import { commandTable } from '../command-table.ts';
 import { answerScript } from '../completion/answer.ts';
 import { connector } from '../connect.ts';
 import { readGlobals } from '../globals.ts';
 import { inputOf, runInProcess } from '../testing/run-in-process.ts';
 import { completeLine } from './complete-line.ts';
+import { History } from './history.ts';
 import { argumentsOf, escapeText } from './split-line.ts';
 
 describe('a line', () => {
@@ -53,6 +58,7 @@ describe('completion', () => {
     ['user add re', []],
     ['maintenance ', ['on', 'off']],
     ['placement --survive ', ['zone', 'region']],
+    ['load a --quotes ', ['csv', 'literal']],
     ['get --tls-ca=', [':files']],
     ['lock a -- ls --', [':files']],
     ['nonsense ', []],
@@ -68,6 +74,22 @@ describe('completion', () => {
     const [found] = await completeLine('get a', readGlobals({}, {}), connections);
     expect([found.length, found.at(-1)]).toEqual([101, 'a/2']);
   });
+});
+
+test.each([
+  ['cas a old new --ttl 1s', 'cas a --ttl 1s'],
+  ['lock a -- mysql -h db -psecret', 'lock a --'],
+  ['put a secret --help', 'put a --help'],
+  ['del a --help', 'del a --help'],
+  ['shards double -h', 'shards double -h'],
+])('the history saves "%s" as "%s"', async (line, saved) => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-history-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const io = { environment: { XDG_STATE_HOME: directory } };
+  const history = new History({ io, globals: readGlobals({}, {}) } as unknown as Context);
+  history.load();
+  await history.add(argumentsOf(line));
+  expect(history.load()).toEqual([saved]);
 });
 
 describe('a script', () => {
@@ -100,6 +122,12 @@ describe('a script', () => {
     const { code, err } = await script(['put a 1', line, 'put a 2']);
     expect([code, put.mock.calls.length]).toEqual([1, 1]);
     expect(err).toMatch(new RegExp(`^error: .*${message}.*\nline 2 ended with exit code 1; later lines`));
+  });
+
+  test('suggests commands that it accepts, also under npx', async () => {
+    const npx = { npm_lifecycle_event: 'npx', npm_lifecycle_script: 'flotilla' };
+    const { err } = await runInProcess(['shell'], { stdin: inputOf(['lock a ls -l']) }, npx);
+    expect(err).toContain('to run: flotilla lock a -- ls -l\n');
   });
 
   test('can continue after an outage, on a new connection, and exits with the first failure', async () => {

@@ -18,7 +18,11 @@ export interface Streams {
   readonly stderr?: Writable;
 }
 
-export async function runInProcess(argv: readonly string[], streams: Streams = {}): Promise<RunResult> {
+export async function runInProcess(
+  argv: readonly string[],
+  streams: Streams = {},
+  environment: Io['environment'] = {},
+): Promise<RunResult> {
   const [out, err]: [Buffer[], Buffer[]] = [[], []];
   const into = (chunks: Buffer[]): Writable =>
     new Writable({
@@ -28,7 +32,7 @@ export async function runInProcess(argv: readonly string[], streams: Streams = {
       },
     });
   const io = { stdin: Readable.from([]), stdout: into(out), stderr: into(err), ...streams };
-  const code = await run(argv, { ...io, environment: {} } as Io);
+  const code = await run(argv, { ...io, environment } as Io);
   const bytes = Buffer.concat(out);
   return { code, out: bytes.toString(), err: Buffer.concat(err).toString(), bytes: new Uint8Array(bytes) };
 }
