@@ -1,4 +1,4 @@
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { ConflictError, type Db, KeyRecord, UnsupportedError, type WriteOptions } from '@flotilla/client';
 import fc from 'fast-check';
@@ -192,6 +192,9 @@ test.each<[string, string, string, Record<string, string>, RegExp]>([
     /^[^\n]*"flags" is ignored\n$/,
   ],
   ['a null value', '{"key":"a","value":null}', '', { a: 'null' }, /null value is stored as the text/],
+  ['a wrapped list', '{"users":[{"id":1}]}', '', { users: '[{"id":1}]' }, /as one value.*--format map/],
+  ['a confirmed list', '{"users":[{"id":1}]}', '--format map', { users: '[{"id":1}]' }, /^$/],
+  ['other nesting', '{"a":[1],"b":{"c":{"d":1}}}', '', { a: '[1]', b: '{"c":{"d":1}}' }, /^$/],
   ['a null in a map', '{"a":null,"ttl":5}', '', { a: 'null', ttl: '5' }, /null value is stored as the text/],
   [
     'a map with the names of fields',
@@ -201,6 +204,14 @@ test.each<[string, string, string, Record<string, string>, RegExp]>([
     /^$/,
   ],
   ['TSV with bare quotes', bareQuotes, '', { a: '"x" y', b: '{"x":"y"}', c: '"z"' }, /kept.*--quotes csv/],
+  [
+    'TSV with a bare quote, and cells that need quoting beyond the sample',
+    `key\tvalue\r\n${'a\t5"\r\n'.repeat(20)}b\t"1\n2"\r\nc\t"x\t""y"\r\n`,
+    '',
+    { a: '5"', b: '1\n2', c: 'x\t"y' },
+    /removed.*--quotes literal/,
+  ],
+  ['TSV with doubled bare quotes', 'key\tvalue\r\na\t"x""y" z\r\n', '', { a: '"x""y" z' }, /^$/],
   ['TSV with --quotes csv', bareQuotes, '--quotes csv', { a: '"x" y', b: '{"x":"y"}', c: 'z' }, /^$/],
   ['TSV with needless quotes', 'key\tvalue\na\t"z"', '', { a: 'z' }, /removed.*--quotes literal/],
   ['TSV with --quotes literal', 'key\tvalue\na\t"z"\nb\t"', '--quotes literal', { a: '"z"', b: '"' }, /^$/],
@@ -224,6 +235,16 @@ test.each<[string, string, string, Record<string, string>, RegExp]>([
     const { code, err, stored } = await load(input, flags.split(' ').filter(Boolean), chunkBytes);
     expect({ code, err, stored }).toEqual({ code: 0, err: expect.stringMatching(warning), stored: values });
   }
+});
+
+test("a line with Consul's fields is stored while the pipe is idle", async () => {
+  values.clear();
+  const stdin = new PassThrough();
+  stdin.write('{"key":"a","flags":0,"value":"YQ=="}\n');
+  const loading = runInProcess(['load', '-'], { stdin });
+  await expect.poll(() => values.get('a'), { timeout: 4_000 }).toBe('YQ==');
+  stdin.end();
+  expect((await loading).code).toBe(0);
 });
 
 test('an unclosed first line does not turn JSON Lines into a map', async () => {

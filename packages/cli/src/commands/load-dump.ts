@@ -1,5 +1,6 @@
 import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
 import type { Db, KeyRecord } from '@flotilla/client';
+import { Option } from 'commander';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, failureOf } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
@@ -12,6 +13,8 @@ import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts'
 import { dumpFields, IGNORED_FIELD } from '../transfer/record.ts';
 
 /** Bulk import and export. */
+
+const FORMATS = ['json', 'jsonl', 'map', 'csv', 'tsv', 'etcd', 'consul'] as const;
 
 /** Long enough to survive an election or a store restart. */
 const LOAD_TIMEOUT_MS = 30_000;
@@ -72,17 +75,6 @@ function warnOnce(output: Output, file: string, beforeReport: () => void): (mess
   };
 }
 
-/** Returns the value of an option that must be one of `choices`. */
-function choiceOf<T extends string>(
-  flag: string,
-  text: string | undefined,
-  choices: readonly T[],
-): T | undefined {
-  if (text === undefined || choices.includes(text as T)) return text as T | undefined;
-  const list = `${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`;
-  throw new CommandFailure(`${flag}: "${text}" is unknown: use ${list}`);
-}
-
 function encodingOf(label: string | undefined): string {
   try {
     return new TextDecoder(label).encoding;
@@ -92,9 +84,8 @@ function encodingOf(label: string | undefined): string {
 }
 
 function inputOptions(fileName: string, options: Options, warn: InputOptions['warn']): InputOptions {
-  const texts = options as Record<string, string | undefined>;
-  const { encoding, keyField, valueField, ignoreFields } = texts;
-  const format = choiceOf('--format', texts.format, ['json', 'jsonl', 'map', 'csv', 'tsv', 'etcd', 'consul']);
+  const { encoding, keyField, valueField, ignoreFields } = options as Record<string, string | undefined>;
+  const format = options.format as (typeof FORMATS)[number] | undefined;
   const isWholeRecord = options.wholeRecord === true;
   if (isWholeRecord && valueField !== undefined)
     throw new CommandFailure('--whole-record and --value-field both select the value: use one of them');
@@ -107,7 +98,7 @@ function inputOptions(fileName: string, options: Options, warn: InputOptions['wa
   return {
     fileName,
     format: format === 'tsv' ? 'csv' : format,
-    quotes: choiceOf('--quotes', texts.quotes, ['csv', 'literal']),
+    quotes: options.quotes as InputOptions['quotes'],
     isWholeRecord,
     mayLackValue: keyField !== undefined && valueField === undefined,
     encoding: encodingOf(encoding),
@@ -138,10 +129,12 @@ const load: CommandSpec = {
         '--continue-on-error',
         'skip bad lines; the load still stops if the cluster is unavailable or full',
       )
-      .option('--format <name>', 'json, jsonl, map, csv, tsv, etcd or consul (default: detected)')
-      .option(
-        '--quotes <style>',
-        'csv: quotes enclose cells; literal: they are data (default: detected in TSV)',
+      .addOption(new Option('--format <name>', 'override the detected format').choices(FORMATS))
+      .addOption(
+        new Option('--quotes <style>', 'whether quotes enclose the cells of a table, or are data').choices([
+          'csv',
+          'literal',
+        ]),
       )
       .option('--encoding <name>', 'encoding of text that is not UTF-8 or UTF-16, such as windows-1252')
       .option('--key-field <name>', 'field or column that holds the key (default: key)')

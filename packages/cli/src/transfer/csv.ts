@@ -20,7 +20,7 @@ import {
   malformedInput,
   peek,
 } from './source.ts';
-import { type Quotes, quotesOf, quotesWarning } from './tsv-quotes.ts';
+import { guessCells, hasQuotesAsData } from './tsv-quotes.ts';
 
 /** Reads CSV and TSV. The header row determines the delimiter. Cells are never converted. */
 
@@ -34,7 +34,7 @@ const BROKEN_QUOTE =
 
 export interface TableOptions extends FieldOptions {
   /** By default `csv`, except that it is detected in TSV. */
-  readonly quotes?: Quotes | undefined;
+  readonly quotes?: 'csv' | 'literal' | undefined;
   /** Rows are stored whole if the table has no value column. */
   readonly mayLackValue?: boolean;
 }
@@ -194,11 +194,11 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Table
   // A quoted header shows that the writer quotes cells.
   const isGuess =
     options.quotes === undefined && header.syntax.delimiter === '\t' && !/(^|\t)"/.test(sample[0] as string);
-  const quotes = isGuess ? quotesOf(sample.join('')) : (options.quotes ?? 'csv');
+  const quotesAreData = isGuess && hasQuotesAsData(sample.join(''));
   const rows: Row[] = [];
   const parser = new Parser({
     ...header.syntax,
-    quote: quotes === 'csv',
+    quote: options.quotes !== 'literal',
     raw: true,
     // Accepts quotes inside unquoted cells, such as JSON values in TSV.
     relax_quotes: true,
@@ -218,16 +218,16 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Table
 
   function* entriesOf(error: unknown, chunk?: Uint8Array): Generator<Entry> {
     rowBytes = rows.length > 0 ? 0 : rowBytes + (chunk?.length ?? 0);
-    for (const { record: cells, raw } of rows.splice(0)) {
+    for (const row of rows.splice(0)) {
+      const { record, raw } = row;
       const line = nextLine;
-      nextLine += 1 + countLineBreaks(cells.join(' '));
+      nextLine += 1 + countLineBreaks(record.join(' '));
       // Under the relaxed rules, a stray quote would merge the following rows into this one.
       if (nextLine > line + 1 && cellsOf(raw, header.syntax) === undefined)
         throw malformedInput(BROKEN_QUOTE, line);
-      if (line === headerLine || cells.every((cell) => cell.trim() === '')) continue;
-      const warning = isGuess ? quotesWarning(raw, quotes) : undefined;
-      if (warning !== undefined) options.warn(warning);
-      if (isHeader(cells, header)) options.warn('rows that repeat the header are ignored');
+      if (line === headerLine || record.every((cell) => cell.trim() === '')) continue;
+      const cells = isGuess ? guessCells(row, quotesAreData, options.warn) : record;
+      if (isHeader(record, header)) options.warn('rows that repeat the header are ignored');
       else yield { line, nextLine, parse: () => rowRecord(cells, header, options) };
     }
     if (error) throw malformedInput(BROKEN_QUOTE, nextLine);

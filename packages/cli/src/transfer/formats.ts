@@ -27,6 +27,10 @@ const ETCD_RESPONSE = /^\{\s*("count":\s*\d+,\s*)?"header":\s*\{\s*"cluster_id"/
 /** An array or an indented object, as opposed to one object per line. */
 const JSON_DOCUMENT = /^(\[(?!\w)|\{\s*[\r\n])/;
 
+const LIST_IN_MAP =
+  'this object is read as a map, so a list of objects is stored as one value: --format map confirms this. ' +
+  'To load each object as a record, extract the list first, for example with jq';
+
 /** The first line must suffice, because a pipe may stay idle after it. */
 function hasFirstLine(head: Buffer): boolean {
   const text = head.toString('latin1', 0, HEAD_BYTES_MAX);
@@ -69,7 +73,10 @@ async function dialectOf(input: Chunks, start: string, options: InputOptions): P
   const selectsFields = options.keyField !== 'key' || options.valueField !== 'value' || options.isWholeRecord;
   if (format === 'jsonl' || selectsFields || ETCD_RESPONSE.test(start)) return [fallback, input];
   const { finding, input: again } = await examineJson(input);
-  if (finding === 'map' && !/\.(jsonl|ndjson)(\.gz)?$/i.test(fileName)) return ['map', again];
+  if ((finding === 'map' || finding === 'maybe-map') && !/\.(jsonl|ndjson)(\.gz)?$/i.test(fileName)) {
+    if (finding === 'maybe-map') warn(LIST_IN_MAP);
+    return ['map', again];
+  }
   if (format === undefined && finding === 'consul') {
     warn(
       'this is a Consul export, so its values are decoded from base64; --format json stores them as written',

@@ -6,8 +6,11 @@ import { type Chunks, peek } from './source.ts';
 
 /** Recognizes a JSON map and a Consul export by reading ahead, at most as far as one record can reach. */
 
-/** `maybe-consul` has Consul's fields, but may also be a file whose values are meant as they are written. */
-export type Finding = 'map' | 'consul' | 'maybe-consul' | 'records';
+/**
+ * `maybe-map` may also be an object that wraps a list of records. `maybe-consul` has Consul's fields, but its values
+ * may be meant as they are written.
+ */
+export type Finding = 'map' | 'maybe-map' | 'consul' | 'maybe-consul' | 'records';
 
 /** An object with such a member is more likely a mistyped record than a map. */
 const RECORD_FIELD = /^\s*(key|value)(_?hex)?\s*$/i;
@@ -33,6 +36,7 @@ class Sample {
   #mayBeMap = true;
   #members = 0;
   #hasRecordField = false;
+  #hasListOfObjects = false;
   #mayBeConsul = true;
   #fields: Record<string, unknown> = {};
   #consul = { entries: 0, values: 0, evident: 0 };
@@ -64,7 +68,8 @@ class Sample {
   finding(): Finding {
     const isLong = this.#bytes > LINE_BYTES_MAX && this.#members > 1;
     if (this.#mayBeMap && (this.#depth === 0 || isLong)) {
-      if (!this.#hasRecordField || (isLong && this.#members > RECORD_FIELDS_MAX)) return 'map';
+      if (!this.#hasRecordField || (isLong && this.#members > RECORD_FIELDS_MAX))
+        return this.#hasListOfObjects ? 'maybe-map' : 'map';
     }
     const { entries, values, evident } = this.#consul;
     if (!this.#mayBeConsul || entries === 0) return 'records';
@@ -76,7 +81,9 @@ class Sample {
   }
 
   #samplesConsul(): boolean {
-    return this.#mayBeConsul && this.#consul.values < CONSUL_VALUES_SAMPLED;
+    const { entries, values } = this.#consul;
+    // JSON Lines may come from a pipe that stays idle after any record.
+    return this.#mayBeConsul && (this.#isArray ? values < CONSUL_VALUES_SAMPLED : entries === 0);
   }
 
   #onToken(token: TokenType, value: unknown): void {
@@ -92,8 +99,10 @@ class Sample {
       const isPunctuation = opens || closes || token === TokenType.COMMA;
       if (!isPunctuation && this.#samplesConsul()) this.#mayBeConsul = false;
     } else if (this.#depth > recordDepth) {
+      const isInList = name !== undefined && this.#isList && this.#depth === 3;
+      this.#hasListOfObjects ||= isInList;
       // A list of records inside an object, as in an etcd response.
-      if (name === 'key' && this.#isList && this.#depth === 3) this.#mayBeMap = false;
+      if (isInList && name === 'key') this.#mayBeMap = false;
     } else if (name !== undefined) this.#onName(name);
     else if (this.#previous?.token === TokenType.COLON) this.#onValue(token, opens ? {} : value);
     else if (closes) this.#onRecordEnd();
