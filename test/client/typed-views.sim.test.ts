@@ -21,13 +21,11 @@ describe.each([
         undefined,
       ]);
       await expect(items.put('a', bad)).rejects.toMatchObject({
-        ...{
-          code: 'FLOTILLA_INVALID_VALUE',
-          retry: 'never',
-          outcome: 'not-applied',
-          key: 'a',
-          version: undefined,
-        },
+        code: 'FLOTILLA_INVALID_VALUE',
+        retry: 'never',
+        outcome: 'not-applied',
+        key: 'a',
+        version: undefined,
         issues: [{ path: ['count'] }],
         message: expect.stringContaining('"app/items/a" is invalid (count: '),
       });
@@ -178,6 +176,13 @@ test('values that JSON would lose are rejected, and falsy ones are kept', () =>
       1n,
       { a: new Map() },
       new Uint8Array(1),
+      Buffer.from('a'),
+      { a: Buffer.from('a') },
+      { at: new Date(Number.NaN) },
+      [1, undefined],
+      [() => {}],
+      { cause: new Error('lost') },
+      /a/,
       Promise.resolve(),
       cycle,
     ])
@@ -186,6 +191,11 @@ test('values that JSON would lose are rejected, and falsy ones are kept', () =>
       await view.put('a', value);
       expect((await view.get('a'))?.value).toBe(value);
     }
+    const error = Object.assign(new Error('kept'), { toJSON: () => ({ message: 'kept' }) });
+    await view.put('a', { absent: undefined, at: new Date(0), list: [null], error });
+    expect((await db.get('a'))?.text()).toBe(
+      '{"at":"1970-01-01T00:00:00.000Z","list":[null],"error":{"message":"kept"}}',
+    );
   }));
 
 test('mistaken arguments are rejected with advice', () =>

@@ -67,7 +67,11 @@ export function keyOf(given: Bytes): Uint8Array {
 }
 
 export function valueBytes(given: Bytes, what = 'a value'): Uint8Array {
-  const value = bytesOf(given, what, ': to store other values as JSON, use db.json(prefix).put(key, value)');
+  const value = bytesOf(
+    given,
+    what,
+    ': convert it to a string, or use db.json(prefix).put(key, value) to store JSON',
+  );
   if (value.length > limits.valueBytes) {
     const advice = 'split it over several keys';
     throw new InvalidArgumentError(

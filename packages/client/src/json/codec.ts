@@ -7,13 +7,6 @@ import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
 import type { SchemaResult, StandardSchema } from './schema.ts';
 import type { JsonOptions, JsonRecord } from './types.ts';
 
-/** Stays synchronous unless the schema is asynchronous. */
-export type MaybePromise<T> = T | Promise<T>;
-
-export function andThen<A, B>(given: MaybePromise<A>, next: (value: A) => B): MaybePromise<B> {
-  return given instanceof Promise ? given.then(next) : next(given);
-}
-
 export function orThrow<T>(result: T | InvalidValueError): T {
   if (result instanceof InvalidValueError) throw result;
   return result;
@@ -31,15 +24,26 @@ function describe(issues: readonly ValueIssue[]): string {
   return texts.join('; ');
 }
 
-/** `JSON.stringify` would silently write these as `null` or `{}`, or as an object with a property for each byte. */
-function rejectLossy(name: string, value: unknown): unknown {
-  const isLossy =
-    typeof value === 'number'
-      ? !Number.isFinite(value)
-      : [Map, Set, Promise, ArrayBuffer].some((type) => value instanceof type) || ArrayBuffer.isView(value);
-  if (!isLossy) return value;
-  const what = typeof value === 'number' ? value : `the ${(value as object).constructor.name}`;
-  throw new TypeError(`JSON cannot represent ${what}${name === '' ? '' : ` in "${name}"`}`);
+/** Types whose contents `JSON.stringify` omits, or writes as a property for each byte. */
+const LOSSY_TYPES = [Map, Set, Promise, RegExp, Error, ArrayBuffer];
+
+/** Names a value that `JSON.stringify` would silently change. `value` is the result of its `toJSON`, if it has one. */
+function lossOf(parent: Readonly<Record<string, unknown>>, name: string, value: unknown): string | undefined {
+  if (typeof value === 'string' || typeof value === 'boolean' || typeof value === 'bigint') return undefined;
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value);
+  // An object omits such a property, but an array would have null.
+  if (typeof value !== 'object') return Array.isArray(parent) ? typeName(value) : undefined;
+  const given = parent[name];
+  if (given instanceof Date) return value === null ? 'an invalid date' : undefined;
+  const lost = ArrayBuffer.isView(given) ? given : value;
+  const isLossy = ArrayBuffer.isView(lost) || LOSSY_TYPES.some((type) => lost instanceof type);
+  return isLossy ? `the ${lost?.constructor.name}` : undefined;
+}
+
+function rejectLossy(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+  const loss = lossOf(this, name, value);
+  if (loss === undefined) return value;
+  throw new TypeError(`JSON cannot represent ${loss}${name === '' ? '' : ` in "${name}"`}`);
 }
 
 function messageOf(thrown: unknown): string {
@@ -83,12 +87,15 @@ export class JsonCodec<T> {
     } catch (cause) {
       throw this.#error(name, undefined, [{ path: [], message: messageOf(cause) }], cause);
     }
-    const result = this.#schema && andThen(this.parse(name, text, undefined), orThrow);
-    return { text, validation: result instanceof Promise ? result : undefined };
+    const parsed = this.#schema && orThrow(this.parse(name, text, undefined));
+    return { text, validation: parsed instanceof Promise ? parsed.then(orThrow) : undefined };
   }
 
-  /** Never throws. `version` is that of the stored record, or undefined for a value that is about to be written. */
-  parse(key: string, text: string, version: number | undefined): MaybePromise<Parsed<T>> {
+  /**
+   * Never throws, and is synchronous if the schema is. `version` is that of the stored record, or undefined for a value
+   * that is about to be written.
+   */
+  parse(key: string, text: string, version: number | undefined): Parsed<T> | Promise<Parsed<T>> {
     let value: unknown;
     try {
       value = JSON.parse(text);
@@ -116,17 +123,16 @@ export class JsonCodec<T> {
   }
 
   /** Never throws. `keyBytes` is the record's key within the view. */
-  decode(
+  async decode(
     record: KeyRecord,
     keyBytes: Uint8Array = record.keyBytes,
-  ): MaybePromise<JsonRecord<T> | InvalidValueError> {
+  ): Promise<JsonRecord<T> | InvalidValueError> {
     const { version, createVersion, ttl } = record;
     const key = keyBytes === record.keyBytes ? record.key : textOf(keyBytes);
-    return andThen(this.parse(key, record.text(), version), (parsed) => {
-      if (parsed instanceof InvalidValueError) return parsed;
-      const typed = { key, keyBytes, value: parsed.value, version, createVersion };
-      return printable(ttl === undefined ? typed : { ...typed, ttl });
-    });
+    const parsed = await this.parse(key, record.text(), version);
+    if (parsed instanceof InvalidValueError) return parsed;
+    const typed = { key, keyBytes, value: parsed.value, version, createVersion };
+    return printable(ttl === undefined ? typed : { ...typed, ttl });
   }
 
   #error(key: string, version: number | undefined, issues: ValueIssue[], cause?: unknown): InvalidValueError {

@@ -5,7 +5,7 @@ import { traced } from '../telemetry.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { Emitter } from '../watch/emitter.ts';
 import { Mirror, type MirrorChange, type MirrorOptions } from '../watch/mirror.ts';
-import { andThen, type JsonCodec, orThrow } from './codec.ts';
+import { type JsonCodec, orThrow } from './codec.ts';
 import type { JsonRecord } from './types.ts';
 
 /** The options of a mirror of a typed view. `maxBytes` counts the JSON text, not the parsed values. */
@@ -65,12 +65,11 @@ export class JsonMirror<T>
     onInvalid: (error: InvalidValueError) => void = warnOfFirst(),
   ): Promise<JsonMirror<T>> {
     const decoded = new WeakMap<KeyRecord, Decoded<T>>();
-    const opening = Mirror.open(scope, options, (record) =>
-      andThen(codec.decode(record), (result) => {
-        decoded.set(record, result);
-        if (result instanceof InvalidValueError) onInvalid(result);
-      }),
-    );
+    const opening = Mirror.open(scope, options, async (record) => {
+      const result = await codec.decode(record);
+      decoded.set(record, result);
+      if (result instanceof InvalidValueError) onInvalid(result);
+    });
     return new JsonMirror(await traced(scope, 'mirror', opening, options?.prefix), decoded);
   }
 

@@ -50,8 +50,8 @@ export interface MirrorEvents {
   readonly close: Error | undefined;
 }
 
-/** Sees each record before the mirror has it. The mirror waits for a promise, and stops after an error. */
-type Prepare = (record: KeyRecord) => void | Promise<void>;
+/** Sees each record before the mirror has it. The mirror waits for it, and stops after an error. */
+type Prepare = (record: KeyRecord) => Promise<void>;
 
 /**
  * A local copy of the keys with a prefix, which a watch keeps current. Created by `db.mirror`. It emits two events:
