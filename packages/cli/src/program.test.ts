@@ -42,6 +42,11 @@ describe('U+FFFD, which Node substitutes for invalid UTF-8,', () => {
   });
 });
 
+test('an unknown value of an option lists the choices', async () => {
+  const { code, err } = await runInProcess(['load', '-', '--quotes', 'none']);
+  expect([code, err]).toEqual([1, expect.stringMatching(/csv, literal\. See flotilla load --help\.\n$/)]);
+});
+
 test('cas passes the TTL', async () => {
   expect((await runInProcess(['cas', 'lock', 'me', 'me', '--ttl', '30s'])).code).toBe(0);
   expect(put).toHaveBeenCalledWith(bytes('lock'), bytes('me'), { ifValue: bytes('me'), ttl: 30_000 });

@@ -27,7 +27,7 @@ export function usageMessage(
   argv: readonly string[],
   invoked: string,
 ): string {
-  const [problem = '', ...spelling] = error.message.replace(/^error: /, '').split('\n');
+  const [problem = '', ...spelling] = error.message.replace(/^error: |\.$/g, '').split('\n');
   const { name = '', command, roles } = parseWords(program, argv);
   const help = `See ${invoked} ${command === undefined ? '' : `${name} `}--help.`;
   if (error.code === 'commander.unknownCommand') {
