@@ -94,9 +94,10 @@ test('access control is set up, enforced, audited and recovered on a store with 
     const headers = {
       ...(isSocket && UPGRADE),
       ...(query !== undefined && { 'flotilla-query': query }),
-      ...(name !== undefined && { authorization: `Bearer ${text(name)}` }),
+      ...(name !== undefined && name !== 'web' && { authorization: `Bearer ${text(name)}` }),
     };
-    const options = { ca, headers, agent: false, checkServerIdentity: () => undefined };
+    const identity = name === 'web' && { cert: text('web.crt'), key: text('web.key') };
+    const options = { ca, ...identity, headers, agent: false, checkServerIdentity: () => undefined };
     return new Promise<IncomingMessage>((resolve, reject) => {
       get(`https://${endpoints}${path}`, options, resolve)
         .on('upgrade', (response, socket, head) => {
@@ -141,19 +142,20 @@ test('access control is set up, enforced, audited and recovered on a store with 
     expect(found, path).toEqual(expected);
   }
   await ok(container, 'user grant shop --role monitor');
-  // The monitor role opens the key browser, but adds no keys to those of the user's other roles.
+  // The monitor role opens the key browser, but adds no keys to those of the user's other roles. `web` is the
+  // certificate of the user `shop`.
   await ok(token('root'), 'put other v');
   for (const [path, parameter, key, expected] of [
-    ['/client/keys', 'prefix', 'shop/', [200, 200]],
-    ['/client/keys', 'prefix', '', [403, 200]],
-    ['/client/keys', 'prefix', 'flotilla/lock/', [403, 200]],
-    ['/client/value', 'key', 'shop/k', [200, 200]],
-    ['/client/value', 'key', 'other', [403, 200]],
-    ['/client/value', 'key', 'absent', [403, 404]],
-    ['/client/value', 'key', 'k'.repeat(1_025), [400, 400]],
+    ['/client/keys', 'prefix', 'shop/', [200, 200, 200]],
+    ['/client/keys', 'prefix', '', [403, 403, 200]],
+    ['/client/keys', 'prefix', 'flotilla/lock/', [403, 403, 200]],
+    ['/client/value', 'key', 'shop/k', [200, 200, 200]],
+    ['/client/value', 'key', 'other', [403, 403, 200]],
+    ['/client/value', 'key', 'absent', [403, 403, 404]],
+    ['/client/value', 'key', 'k'.repeat(1_025), [400, 400, 400]],
   ] as const) {
     const query = `${parameter}=${Buffer.from(key).toString('hex')}`;
-    const found = await Promise.all(['shop', 'root'].map((name) => statusOf(path, name, query)));
+    const found = await Promise.all(['shop', 'web', 'root'].map((name) => statusOf(path, name, query)));
     expect(found, `${path} ${key}`).toEqual(expected);
   }
   const { socket: browser } = await request('/console/live', 'shop');
