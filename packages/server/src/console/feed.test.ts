@@ -1,6 +1,6 @@
 import { VirtualTime } from '@flotilla/base';
 import type { Socket } from '@flotilla/ports';
-import type { ClusterOverview, ClusterView } from '@flotilla/wire';
+import type { ClusterOverview, ClusterView, TrafficHistory } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { ConsoleFeed, type FeedOptions } from './feed.ts';
 
@@ -74,25 +74,38 @@ test('a browser receives the history once, and a slow one catches up with the ne
   expect(first.views[1]?.loads).toHaveLength(1);
 });
 
-test('the first view has the traffic that the stores recorded, and a later browser adds only what is missing', () => {
+/** An hour with seven reads per second. */
+function recordedHour(): ReadonlyMap<string, TrafficHistory> {
   const zero = { writes: 0, notLeader: 0, overloaded: 0, expired: 0, cpuMs: 0, memoryBytes: 0 };
   const samples = Array.from({ length: 361 }, (_, at) => ({
     counters: { ...zero, atMs: at * 10_000, reads: at * 70 },
     readMs: 0,
     writeMs: 0,
     bandCount: 1,
-    loads: [],
+    loads: new Uint8Array(),
   }));
-  feed = new ConsoleFeed({
-    ...options,
-    traffic: (done) => done(new Map([['s1', { nowMs: 3_600_000, samples }]])),
-  });
+  return new Map([['s1', { nowMs: 3_600_000, samples }]]);
+}
+
+test('the first view has the traffic that the stores recorded, and a later browser adds only what is missing', () => {
+  feed = new ConsoleFeed({ ...options, traffic: (done) => done(recordedHour()) });
   time.advance(7_200_000);
   const first = open();
   expect(first.views[0]?.loads.map(({ traffic }) => traffic?.reads)).toEqual(Array(360).fill(7));
   first.handler?.onClose('gone');
   time.advance(60_000);
   expect(open().views[0]?.loads).toHaveLength(366);
+});
+
+test('histories that are slow to combine do not block the store', () => {
+  let spentMs = 0;
+  const clock = { wallMs: () => time.wallMs(), monoMs: () => ++spentMs };
+  feed = new ConsoleFeed({ ...options, clock, traffic: (done) => done(recordedHour()) });
+  time.advance(7_200_000);
+  const { views } = open();
+  expect([views.length, spentMs < 10]).toEqual([0, true]);
+  time.advance(1);
+  expect(views[0]?.loads).toHaveLength(360);
 });
 
 test('views do not wait for an unavailable controller', () => {

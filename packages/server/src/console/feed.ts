@@ -18,6 +18,8 @@ const SUBSCRIBERS_MAX = 32;
 const CONFIGS_MAX = 100;
 /** A slow browser skips views. Missed events are included in its next one. */
 const BUFFERED_MAX = 1_048_576;
+/** Combining the histories takes a few ms per store, so it is spread over turns of this length. */
+const BACKFILL_TURN_MS = 2;
 
 export interface FeedOptions {
   readonly storeId: string;
@@ -120,11 +122,24 @@ export class ConsoleFeed {
     }
     this.#lacksTraffic = false;
     const askedAtMs = clock.wallMs();
-    traffic((histories) => {
-      this.#timeline.resumeLoads(recordedColumns(histories, askedAtMs));
-      if (this.#subscribers.size > 0) overview(onOverview);
-      else this.#isPolling = false;
-    });
+    traffic((histories) =>
+      this.#backfill(recordedColumns(histories, askedAtMs), () => {
+        if (this.#subscribers.size > 0) overview(onOverview);
+        else this.#isPolling = false;
+      }),
+    );
+  }
+
+  #backfill(columns: Iterator<LoadColumn, void>, done: () => void): void {
+    const { clock, timers } = this.#options;
+    const endMs = clock.monoMs() + BACKFILL_TURN_MS;
+    for (let next = columns.next(); !next.done; next = columns.next()) {
+      this.#timeline.resumeLoad(next.value);
+      if (clock.monoMs() < endMs) continue;
+      timers.soon(() => this.#backfill(columns, done));
+      return;
+    }
+    done();
   }
 
   /** Views do not wait for this: without a controller it takes so long that the page would report this store. */

@@ -1,4 +1,4 @@
-import type { TrafficHistory } from '@flotilla/wire';
+import { encodeBands, type TrafficHistory } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { recordedColumns } from './recorded-columns.ts';
 
@@ -11,7 +11,7 @@ function historyOf(count: number, startMs: number, band: number, rate: number): 
     readMs: rate,
     writeMs: 0,
     bandCount: 2,
-    loads: [[band, rate] as const],
+    loads: encodeBands([0, 0].with(band, rate)),
   }));
   return { nowMs: startMs + count * 10_100 - 1_000, samples };
 }
@@ -21,7 +21,7 @@ test('the histories of stores with different clocks are summed without gaps', ()
     ['s1', historyOf(361, 0, 0, 100)],
     ['s2', historyOf(361, 987_654_321, 1, 20)],
   ]);
-  const columns = recordedColumns(histories, 4_000_000);
+  const columns = [...recordedColumns(histories, 4_000_000)];
   expect([columns.length, columns[0]?.atMs, columns.at(-1)?.atMs]).toEqual([360, 410_000, 4_000_000]);
   for (const { bands, traffic, isPartial } of columns)
     expect([bands, traffic?.reads, traffic?.readMs, isPartial]).toEqual([[100, 20], 120, 100, undefined]);
@@ -32,11 +32,13 @@ test('columns are marked while a store has no history', () => {
     ['s1', historyOf(4, 0, 0, 100)],
     ['s2', historyOf(2, 0, 1, 20)],
   ]);
-  expect(recordedColumns(histories, 0).map(({ traffic, isPartial }) => [traffic?.reads, isPartial])).toEqual([
+  expect(
+    [...recordedColumns(histories, 0)].map(({ traffic, isPartial }) => [traffic?.reads, isPartial]),
+  ).toEqual([
     [100, true],
     [100, true],
     [120, undefined],
     [120, undefined],
   ]);
-  expect(recordedColumns(new Map([['s1', { nowMs: 0, samples: [] }]]), 0)).toEqual([]);
+  expect([...recordedColumns(new Map([['s1', { nowMs: 0, samples: [] }]]), 0)]).toEqual([]);
 });

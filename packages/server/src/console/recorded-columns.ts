@@ -1,5 +1,11 @@
 import type { StoreId } from '@flotilla/base';
-import { type LoadColumn, TRAFFIC_SAMPLE_MS, type TrafficHistory, type TrafficSample } from '@flotilla/wire';
+import {
+  addBands,
+  type LoadColumn,
+  TRAFFIC_SAMPLE_MS,
+  type TrafficHistory,
+  type TrafficSample,
+} from '@flotilla/wire';
 import { type TrafficSource, trafficBetween } from './traffic.ts';
 
 export const HISTORY_MS = 3_600_000;
@@ -10,11 +16,10 @@ type StoreSample = TrafficSample & { readonly storeId: StoreId };
  * Combines the histories of stores into columns that end at `nowMs`, oldest first. Samples are matched by their age,
  * so the clocks of the stores need not agree.
  */
-export function recordedColumns(
+export function* recordedColumns(
   histories: ReadonlyMap<StoreId, TrafficHistory>,
   nowMs: number,
-): LoadColumn[] {
-  const columns: LoadColumn[] = [];
+): Generator<LoadColumn, void> {
   for (let ageMs = HISTORY_MS - TRAFFIC_SAMPLE_MS; ageMs >= 0; ageMs -= TRAFFIC_SAMPLE_MS) {
     const earlier: StoreSample[] = [];
     const later: StoreSample[] = [];
@@ -25,15 +30,15 @@ export function recordedColumns(
       later.push({ storeId, ...pair[1] });
     }
     if (later.length === 0) continue;
-    const source = sourceOf(later);
-    columns.push({
+    const bands = new Array<number>(Math.max(...later.map(({ bandCount }) => bandCount))).fill(0);
+    for (const { loads } of later) addBands(bands, loads);
+    yield {
       atMs: nowMs - ageMs,
-      bands: source.operations,
-      traffic: trafficBetween(sourceOf(earlier), source),
+      bands,
+      traffic: trafficBetween(sourceOf(earlier, []), sourceOf(later, bands)),
       ...(later.length < histories.size ? { isPartial: true } : {}),
-    });
+    };
   }
-  return columns;
 }
 
 /** The last two samples also stand for the time since. */
@@ -47,12 +52,10 @@ function samplesAround(
   return before && after && [before, after];
 }
 
-function sourceOf(samples: readonly StoreSample[]): TrafficSource {
-  const bands = new Array<number>(Math.max(...samples.map(({ bandCount }) => bandCount))).fill(0);
-  for (const { loads } of samples) for (const [band, load] of loads) bands[band] = (bands[band] ?? 0) + load;
+function sourceOf(samples: readonly StoreSample[], operations: readonly number[]): TrafficSource {
   return {
     status: { stores: samples.map(({ readMs, writeMs }) => ({ up: true, readMs, writeMs })) },
     counters: samples.map(({ storeId, counters }) => ({ storeId, ...counters })),
-    operations: bands,
+    operations,
   };
 }

@@ -44,7 +44,7 @@ export function consoleRoutes(options: ConsoleRouteOptions): ConsoleRoutes {
         node.traffic(resolve, storeId),
       );
       if (histories.size === 0) throw new HttpError(404, 'the cluster has no such store');
-      return recordedColumns(histories, clock.wallMs()).map((column) => ({ ...column, bands: [] }));
+      return Array.from(recordedColumns(histories, clock.wallMs()), (column) => ({ ...column, bands: [] }));
     },
   };
 }

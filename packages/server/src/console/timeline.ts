@@ -43,12 +43,11 @@ export class Timeline {
     this.#missed = missed.slice(-MISSED_MAX);
   }
 
-  /** Backfills the load from the time when no browser was connected. */
-  resumeLoads(recorded: readonly LoadColumn[]): void {
-    const lastMs = this.loads.last?.atMs ?? 0;
-    const missed = recorded.filter(({ atMs }) => atMs - lastMs >= COLUMN_MS);
-    for (const column of missed) this.loads.push(column);
-    if (missed.length > 0) this.#sampled = undefined;
+  /** Backfills a column from the time when no browser was connected. */
+  resumeLoad(recorded: LoadColumn): void {
+    if (recorded.atMs - (this.loads.last?.atMs ?? 0) < COLUMN_MS) return;
+    this.loads.push(recorded);
+    this.#sampled = undefined;
   }
 
   /** Records an overview. The first one is only a baseline. */

@@ -1,3 +1,4 @@
+import { encodeBands } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { decodeTrafficHistory, TrafficRecorder } from './traffic-recorder.ts';
 
@@ -20,6 +21,6 @@ test('keeps one hour of samples, with the highest latency and the mean load of e
     readMs: 50,
     writeMs: 0,
     bandCount: 3,
-    loads: [[1, 20]],
+    loads: encodeBands([0, 20, 0]),
   });
 });

@@ -1,6 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
 import {
-  LOAD_BANDS_MAX,
+  encodeBands,
   loadBands,
   type StoreCounters,
   TRAFFIC_SAMPLE_MS,
@@ -68,16 +68,11 @@ function encodeSample(counters: StoreCounters, measurements: readonly TrafficMea
   const measured = measurements.map(({ operations }) => loadBands(operations));
   const bandCount = measured.at(-1)?.length ?? 0;
   out.u16(bandCount);
-  // Only busy bands are listed, so that the histories of all stores together grow with the shards and not the stores.
-  const busy = Array.from({ length: bandCount }, (_, band) => {
+  const means = Array.from({ length: bandCount }, (_, band) => {
     const sum = measured.reduce((total, bands) => total + (bands[band] ?? 0), 0);
-    return [band, Math.round(sum / measured.length)] as const;
-  }).filter(([, load]) => load > 0);
-  out.u32(busy.length);
-  for (const [band, load] of busy) {
-    out.u8(band);
-    out.u32(load);
-  }
+    return Math.round(sum / measured.length);
+  });
+  out.bytes16(encodeBands(means));
   return out.take().slice();
 }
 
@@ -92,7 +87,7 @@ export function decodeTrafficHistory(bytes: Uint8Array): TrafficHistory {
       readMs: from.f64(),
       writeMs: from.f64(),
       bandCount: from.u16(),
-      loads: Array.from({ length: from.count(LOAD_BANDS_MAX, 5) }, () => [from.u8(), from.u32()] as const),
+      loads: from.bytes16(0xffff),
     };
   });
   return { nowMs, samples };
