@@ -12,8 +12,8 @@ import { Connection } from './connection.ts';
 import type { LinkPolicy } from './link-policy.ts';
 
 /**
- * An in-process network for tests, the simulator and the key browser. Like TCP, a connection delivers in order and exactly
- * once, or breaks. Faults include delays, stalls, resets, half-open connections and silent machine failures.
+ * An in-process network for tests, the simulator and the key browser. Like TCP, a connection delivers in order and
+ * exactly once, or breaks. Faults include delays, stalls, resets, half-open connections and silent machine failures.
  * Runs are deterministic given the policy and the injected timers.
  */
 
