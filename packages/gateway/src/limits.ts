@@ -34,8 +34,8 @@ export const limits = {
   scriptReplyDepth: 100,
   scriptMs: 2000,
   scriptWorkers: 4,
-  /** Operations of several connections that share a commit with scripts, which run one after another. */
-  scriptGroup: 128,
+  /** Once scripts have taken this long, the operations after them are left to later commits. */
+  scriptCommitMs: 100,
 } as const;
 
 /** Counted for each argument or reply element in addition to its contents. */

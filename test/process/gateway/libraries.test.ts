@@ -35,7 +35,7 @@ const urlOf = (caller: number): string => `redis://${HOST}:${ports[caller % 2]}`
 beforeAll(async () => {
   cluster = await Cluster.start({ args: ['--groups', '2', '--shards', '4'] });
   const gateways = await together(2, () =>
-    startGateway(cluster.endpoints, '--timeout=60s', '--script-timeout=60s'),
+    startGateway(cluster.endpoints, '--timeout=60s', '--script-timeout=30s'),
   );
   ports = gateways.map(({ port }) => port);
 });

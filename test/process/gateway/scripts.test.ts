@@ -1,10 +1,10 @@
 import { connect, type Db } from '@flotilla/client';
-import { Gateway } from '@flotilla/gateway';
+import { Gateway, type GatewayOptions } from '@flotilla/gateway';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../harness/cluster.ts';
 import { HOST } from '../harness/redis.ts';
 import { removeDirectories } from '../harness/resources.ts';
-import { endAll } from '../harness/running.ts';
+import { endAll, Running } from '../harness/running.ts';
 import { type RawReply, RespClient } from './resp-client.ts';
 
 // Scripts and numbered databases, where they differ from Redis or depend on the cluster.
@@ -18,14 +18,14 @@ let cluster: Cluster;
 let db: Db;
 let gateway: Gateway;
 
-function start(scriptTimeoutMs: number): Promise<Gateway> {
+function start(options: Partial<GatewayOptions>): Promise<Gateway> {
   return Gateway.start({
     host: HOST,
     port: 0,
     timeoutMs: 60_000,
-    scriptTimeoutMs,
     connect: () => connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 }),
     warn: expect.unreachable,
+    ...options,
   });
 }
 
@@ -38,7 +38,7 @@ function open({ port } = gateway): RespClient {
 beforeAll(async () => {
   cluster = await Cluster.start({ stores: 1, args: ['--groups', '2', '--shards', '4'] });
   db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
-  gateway = await start(60_000);
+  gateway = await start({ scriptTimeoutMs: 30_000 });
 });
 afterAll(async () => {
   await gateway.close();
@@ -105,7 +105,7 @@ test.each([
 });
 
 test('endless scripts are stopped, and delay neither plain commands on their keys nor the scripts of other tokens', async () => {
-  const strict = await start(1500);
+  const strict = await start({ scriptTimeoutMs: 1500 });
   onTestFinished(() => strict.close());
   const other = open(strict);
   await other.send('AUTH other', script('return 1'));
@@ -121,6 +121,34 @@ test('endless scripts are stopped, and delay neither plain commands on their key
   await Promise.all(endless);
   expect(stopped).toEqual(times(4, () => '-ERR the script ran for more than 1500 ms: nothing was applied'));
   expect(await plain.call(script("return redis.call('exists', 'written')"))).toBe(':0');
+});
+
+test('the scripts of one EXEC share one time limit', async () => {
+  const strict = await start({ scriptTimeoutMs: 1000 });
+  onTestFinished(() => strict.close());
+  const scripts = times(5000, () => script("redis.call('incr', KEYS[1]) for i = 1, 5e5 do end", 'slow'));
+  const replies = await open(strict).send('MULTI', ...scripts, 'EXEC', 'GET slow');
+  expect(replies.slice(-2)).toEqual([like(/^-ERR .* more than 1000 ms in all/), 'null$']);
+});
+
+test('the replies of scripts count as values of running commands', async () => {
+  const small = await start({ scriptTimeoutMs: 30_000, maxRunningBytes: 5000 });
+  onTestFinished(() => small.close());
+  const client = open(small);
+  expect(await client.call(script(`${WRITE} return ('x'):rep(5000)`))).toMatch(/^-TRYAGAIN .* 5000 bytes/);
+  expect(await client.call('GET written')).toBe('null$');
+});
+
+test('--script-timeout must leave time for the commit', async () => {
+  const command = new Running([
+    'gateway',
+    `--listen=${HOST}:${gateway.port}`,
+    '--endpoints',
+    cluster.endpoints.join(','),
+    '--script-timeout=3s',
+  ]);
+  expect((await command.exit).code).not.toBe(0);
+  expect(command.err.join()).toContain('set --timeout to at least 6000ms');
 });
 
 test('a script inherits no state, and each token has its own bounded cache', async () => {

@@ -28,11 +28,18 @@ function listenAddress(options: Options): HostPort {
   );
 }
 
-function scriptTimeout(options: Options): number {
+/** A script runs inside a transaction, which `--timeout` limits. */
+function scriptTimeout(options: Options, timeoutMs: number): number | undefined {
+  if (options.scriptTimeout === undefined) return undefined;
   const text = String(options.scriptTimeout);
   const ms = parseOption('--script-timeout', () => parseDuration(text));
-  if (ms >= 10 && ms <= 3_600_000) return ms;
-  throw new CommandFailure(`--script-timeout: "${text}" is out of range: use 10ms to 1h`);
+  if (ms < 100 || ms > 3_600_000)
+    throw new CommandFailure(`--script-timeout: "${text}" is out of range: use 100ms to 1h`);
+  if (2 * ms > timeoutMs)
+    throw new CommandFailure(
+      `--script-timeout ${text} leaves a script too little time to commit: set --timeout to at least ${2 * ms}ms`,
+    );
+  return ms;
 }
 
 function listenerTls(options: Options, access: Access, secrets: GatewaySecrets): GatewayOptions['tls'] {
@@ -81,12 +88,15 @@ export const gatewayCommand: CommandSpec = {
       .option('--insecure', 'allow an address other than loopback without TLS')
       .option('--share-credentials', 'give connections without AUTH the rights of --token-file or --tls-cert')
       .option('--max-connections <n>', 'refuse connections beyond this number', '10000')
-      .option('--script-timeout <duration>', 'stop a Lua script that runs for longer', '2s');
+      .option(
+        '--script-timeout <duration>',
+        'stop a Lua script after this time (default 2s; at most half of --timeout)',
+      );
   },
   async run(context, _args, options) {
     const { globals, output } = context;
     let address = listenAddress(options);
-    const scriptTimeoutMs = scriptTimeout(options);
+    const scriptTimeoutMs = scriptTimeout(options, globals.timeoutMs);
     const { GatewaySecrets } = await import('../gateway/secrets.ts');
     const { withIpv4Fallback } = await import('@flotilla/server/endpoint');
     const { Gateway } = await import('@flotilla/gateway');

@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto';
 import { toBytes } from '../binary.ts';
 import { isValidKey, storedKey } from '../databases.ts';
-import { Access, type Operation } from '../execution/working-set.ts';
+import { Access, type Operation, type WorkingSet } from '../execution/working-set.ts';
 import { OK, type Reply, ReplyError } from '../resp/reply.ts';
 import { Invocation, type Script } from '../scripts/invocation.ts';
 import type { Session } from '../server/session.ts';
 import { int64 } from './arguments.ts';
 import { type Args, type Commands, distinctKeys, type PreparedCommand } from './command.ts';
 
-/** An operation can be applied several times. It uses the script cache only the first time, which is in request order. */
+// An operation can be applied several times. It uses the script cache only the first time, which is in request order.
 
 function scriptOf(source: string): Script {
   return { sha: hash('sha1', toBytes(source)), source };
@@ -60,21 +60,26 @@ function evaluate(by: 'source' | 'sha', isReadOnly: boolean): PreparedCommand {
 
 function cacheCommand(
   arity: number,
-  run: (session: Session, args: Args) => Reply | Promise<Reply>,
+  run: (session: Session, args: Args, data: WorkingSet) => Reply | Promise<Reply>,
 ): PreparedCommand {
   return {
     arity,
     prepare(session, args): Operation {
       let reply: Reply | undefined;
-      return { keys: [], access: 0, isScript: true, apply: async () => (reply ??= await run(session, args)) };
+      return {
+        keys: [],
+        access: 0,
+        isScript: true,
+        apply: async (data) => (reply ??= await run(session, args, data)),
+      };
     },
   };
 }
 
-async function load({ login, shared }: Session, [source]: Args): Promise<Reply> {
+async function load({ login, shared }: Session, [source]: Args, data: WorkingSet): Promise<Reply> {
   const script = scriptOf(source);
   const invocation = new Invocation(shared.workers, login.id);
-  const reply = await invocation.compile(script);
+  const reply = await invocation.compile(script, data);
   if (invocation.isValid) login.scripts.add(script.sha, source);
   return reply;
 }

@@ -15,7 +15,10 @@ import { Access, type Entry, NEVER, NeedsTransaction, type Operation, WorkingSet
 /** After this many conflicts, a single key is written by a transaction, which can reserve it. */
 const CONDITIONAL_ATTEMPTS = 2;
 
-/** Runs operations in order, as one atomic step. Returns their replies once it is durable. */
+/**
+ * Runs operations in order, as one atomic step. Returns their replies once it is durable. After slow scripts, it leaves
+ * out the remaining operations, so that together they cannot exceed the timeout.
+ */
 export async function commit(
   db: Db,
   operations: readonly Operation[],
@@ -84,6 +87,7 @@ async function loadExpiries(db: Db, entries: Iterable<[string, Entry]>): Promise
 
 async function applyAll(data: WorkingSet, operations: readonly Operation[]): Promise<Reply[]> {
   data.now = Date.now();
+  const end = performance.now() + limits.scriptCommitMs;
   const replies: Reply[] = [];
   for (const operation of operations) {
     const result = operation.apply(data);
@@ -91,6 +95,7 @@ async function applyAll(data: WorkingSet, operations: readonly Operation[]): Pro
     checkResultSize(sizeOf(reply));
     data.checkSize();
     replies.push(reply);
+    if (operation.isScript && performance.now() > end) break;
   }
   return replies;
 }

@@ -1,9 +1,9 @@
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { Db, Tx } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { toBinary } from '../binary.ts';
 import { limits } from '../limits.ts';
-import { OK } from '../resp/reply.ts';
+import { OK, type Reply } from '../resp/reply.ts';
 import { Executor } from './executor.ts';
 import { ValueBudget } from './value-budget.ts';
 import { Access, NEVER, type Operation } from './working-set.ts';
@@ -30,7 +30,17 @@ function rig() {
       return OK;
     },
   });
+  /** A script that takes a whole commit, and writes nothing. */
+  const slow = (reply: Reply): Operation => ({
+    keys: ['a'],
+    access: Access.write,
+    isScript: true,
+    apply: () => setTimeout(limits.scriptCommitMs + 5, reply),
+  });
   return {
+    executor,
+    mset,
+    slow,
     send: (...commands: Iterable<string>[]) => void executor.run(commands.map(mset)),
     /** Returns the commits that are then in progress. */
     async finish(...commits: string[]): Promise<string[]> {
@@ -79,4 +89,24 @@ test('a shared commit stays within the limit of a transaction', async () => {
   const [first = '', ...others] = await finish();
   expect([first.at(-1), others]).toEqual(['y', []]);
   expect(await finish(first)).toEqual(['x0z']);
+});
+
+test('a slow script commits before the later commands run, and its connection does not wait for others', async () => {
+  const { executor, mset, slow, finish } = rig();
+  const first = executor.run([slow(1), slow(2)]);
+  const second = executor.run([slow(3), slow(4), mset('a')]);
+  expect(await first).toEqual([1, 2]);
+  await expect.poll(() => finish()).toEqual(['a']);
+  await finish('a');
+  expect(await second).toEqual([3, 4, OK]);
+});
+
+test('the replies of a pipeline of scripts are bounded', async () => {
+  const { executor, mset, slow } = rig();
+  const large = slow('x'.repeat(limits.resultBytes * 0.75));
+  const replies = await executor.run([large, large, large, large, mset('a')]);
+  const summary = replies.map((reply) =>
+    reply instanceof Error ? reply.message.split(' ')[0] : typeof reply,
+  );
+  expect(summary).toEqual(['string', 'string', 'string', 'TRYAGAIN', 'TRYAGAIN']);
 });

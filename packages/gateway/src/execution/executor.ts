@@ -1,6 +1,6 @@
 import type { Db } from '@flotilla/client';
 import { limits } from '../limits.ts';
-import type { Reply } from '../resp/reply.ts';
+import { type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import { commit } from './commit.ts';
 import { failureReply, isIndividual, notRunReply, UnknownOutcome } from './failures.ts';
 import type { ValueBudget } from './value-budget.ts';
@@ -14,6 +14,8 @@ interface Task {
   /** Its keys, and possibly `OVERWRITES`. Tasks with a common link form a group. */
   readonly links: readonly string[];
   readonly replies: Reply[];
+  /** Counted only with scripts. The keys of a batch limit the replies of other commands. */
+  replyBytes: number;
   readonly done: (replies: Reply[]) => void;
 }
 
@@ -69,7 +71,7 @@ export class Executor {
       keys.length > 1 && operations.length > 1 && operations.every(({ access }) => access === Access.write);
     const links = overwrites ? [OVERWRITES, ...keys] : keys;
     return new Promise((done) => {
-      const task = { operations, hasScripts, keys, links, replies: [], done };
+      const task = { operations, hasScripts, keys, links, replies: [], replyBytes: 0, done };
       if (keys.length === 0) void this.#runGroup({ tasks: [task], keys: new Set() });
       else this.#waiting.push(task);
       this.#schedule();
@@ -103,11 +105,10 @@ export class Executor {
     for (const key of keys) this.#busy.add(key);
     await this.#runSteps(tasks.flatMap((task) => task.operations.map((operation) => ({ task, operation }))));
     for (const key of keys) this.#busy.delete(key);
-    for (const { done, replies } of tasks) done(replies);
     this.#schedule();
   }
 
-  /** Commits the steps together. If one of them or their size prevents that, commits each half in turn. */
+  /** Commits the steps together. If one of them, their size or their time prevents that, commits each half in turn. */
   async #runSteps(steps: readonly Step[]): Promise<void> {
     const operations = steps.map(({ operation }) => operation);
     let replies: Reply[];
@@ -117,33 +118,44 @@ export class Executor {
       if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);
       replies = operations.map(({ access }) => failureReply(error, (access & Access.write) !== 0));
     }
-    for (const [at, { task }] of steps.entries()) task.replies.push(replies[at] as Reply);
+    for (const [at, reply] of replies.entries()) answer((steps[at] as Step).task, reply);
+    if (replies.length < steps.length) await this.#runHalves(steps.slice(replies.length));
   }
 
   async #runHalves(steps: readonly Step[]): Promise<void> {
     const middle = steps.length >> 1;
-    await this.#runSteps(steps.slice(0, middle));
-    const rest: Step[] = [];
-    for (const step of steps.slice(middle)) {
-      const { replies } = step.task;
-      if (replies.some((reply) => reply instanceof UnknownOutcome)) replies.push(notRunReply());
-      else rest.push(step);
+    for (const half of [steps.slice(0, middle), steps.slice(middle)]) {
+      const allowed: Step[] = [];
+      for (const step of half) {
+        const refusal = refusalOf(step.task);
+        if (refusal === undefined) allowed.push(step);
+        else answer(step.task, refusal);
+      }
+      if (allowed.length > 0) await this.#runSteps(allowed);
     }
-    if (rest.length > 0) await this.#runSteps(rest);
   }
 }
 
-/** Unites a task with the groups that have one of its links. Returns false if they would have too many keys or scripts. */
+/** A task ends with its last reply, so that its group does not accumulate replies. */
+function answer(task: Task, reply: Reply): void {
+  if (task.hasScripts) task.replyBytes += sizeOf(reply);
+  if (task.replies.push(reply) === task.operations.length) task.done(task.replies);
+}
+
+/** Returns the reply to the remaining operations of a task, if they must not run. */
+function refusalOf({ replies, replyBytes }: Task): ReplyError | undefined {
+  if (replies.some((reply) => reply instanceof UnknownOutcome)) return notRunReply();
+  if (replyBytes <= limits.runningBytes) return undefined;
+  return new ReplyError(
+    `TRYAGAIN the earlier replies of this pipeline exceed ${limits.runningBytes} bytes: nothing was applied`,
+  );
+}
+
+/** Unites a task with the groups that have one of its links. Returns false if they would have too many keys. */
 function join(groups: Map<string, Group>, task: Task): boolean {
   const met = [...new Set(task.links.flatMap((key) => groups.get(key) ?? []))];
   const size = met.reduce((sum, { keys }) => sum + keys.size, task.keys.length);
   if (met.length > 0 && size > limits.transactionWrites) return false;
-  if (met.length > 0 && task.hasScripts) {
-    const count = met
-      .flatMap(({ tasks }) => tasks)
-      .reduce((sum, { operations }) => sum + operations.length, task.operations.length);
-    if (count > limits.scriptGroup) return false;
-  }
   const [group = { tasks: [], keys: new Set() }, ...others] = met;
   for (const { tasks, keys } of [...others, { tasks: [task], keys: task.links }]) {
     for (const each of tasks) group.tasks.push(each);

@@ -45,6 +45,8 @@ export class WorkingSet {
   now: number = Date.now();
   /** Adds keys that no operation has declared, with their expiries. */
   fetch: (keys: readonly string[]) => Promise<void> = () => Promise.reject(new NeedsTransaction());
+  /** How long the scripts have run so far, and the size of their replies. */
+  readonly scripts = { ms: 0, replyBytes: 0 };
   readonly #claim: Claim | undefined;
   #bytes = 0;
 
@@ -100,7 +102,7 @@ export class WorkingSet {
 
   checkSize(): void {
     checkResultSize(this.#bytes);
-    this.#claim?.resize(this.#bytes);
+    this.#claim?.resize(this.#bytes + this.scripts.replyBytes);
   }
 
   #change(key: string, value: string | undefined, expiresAt: number | undefined): void {

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Entry, WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
-import { type Reply, ReplyError, status } from '../resp/reply.ts';
+import { type Reply, ReplyError, sizeOf, status } from '../resp/reply.ts';
 import type { FlatReply, Job, Outcome, ScriptCall } from './messages.ts';
 import type { WorkerPool } from './worker-pool.ts';
 
@@ -39,8 +39,8 @@ export class Invocation {
     this.#owner = owner;
   }
 
-  async compile({ sha, source }: Script): Promise<Reply> {
-    const outcome = await this.#run({ owner: this.#owner, source });
+  async compile({ sha, source }: Script, data: WorkingSet): Promise<Reply> {
+    const outcome = await this.#run({ owner: this.#owner, source }, data);
     return outcome instanceof ReplyError ? outcome : sha;
   }
 
@@ -55,7 +55,7 @@ export class Invocation {
     const call = { ...request, entries, now: data.now, seed: this.#seed };
     for (let keys = declared; ; ) {
       for (const key of keys) entries.set(key, data.entries.get(key) as Entry);
-      const outcome = await this.#run({ owner: this.#owner, source, call });
+      const outcome = await this.#run({ owner: this.#owner, source, call }, data);
       if (outcome instanceof ReplyError) return outcome;
       if (outcome.kind === 'raised') {
         const place = outcome.line > 0 ? `, on @user_script:${outcome.line}.` : '';
@@ -66,7 +66,9 @@ export class Invocation {
           if (value === undefined) data.delete(key);
           else data.set(key, value, keepsExpiry ? undefined : expiresAt);
         }
-        return replyOf(outcome.reply);
+        const reply = replyOf(outcome.reply);
+        data.scripts.replyBytes += sizeOf(reply);
+        return reply;
       }
       keys = outcome.missing;
       if (entries.size + keys.length > limits.transactionKeys)
@@ -75,11 +77,21 @@ export class Invocation {
     }
   }
 
-  async #run(job: Job): Promise<Exclude<Outcome, { kind: 'invalid' | 'exceeded' }> | ReplyError> {
+  async #run(
+    job: Job,
+    { scripts }: WorkingSet,
+  ): Promise<Exclude<Outcome, { kind: 'invalid' | 'exceeded' }> | ReplyError> {
     if (this.#excess !== undefined) throw this.#excess;
     if (job.source.length > limits.scriptBytes)
       throw this.#exceed(`has more than ${limits.scriptBytes} bytes`);
-    const outcome = await this.#workers.run(job);
+    const { scriptMs } = this.#workers;
+    // Other commands of the commit may have used the time, so the script can still succeed alone.
+    if (scripts.ms > scriptMs)
+      throw new ReplyError(
+        `ERR the scripts of this command ran for more than ${scriptMs} ms in all: nothing was applied`,
+      );
+    const { outcome, ms } = await this.#workers.run(job);
+    scripts.ms += ms;
     switch (outcome.kind) {
       case 'exceeded':
         throw this.#exceed(outcome.message);

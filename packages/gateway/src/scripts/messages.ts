@@ -32,3 +32,9 @@ export type Outcome =
   /** The message continues "the script". */
   | { readonly kind: 'exceeded'; readonly message: string }
   | { readonly kind: 'raised'; readonly message: string; readonly line: number };
+
+export interface Run {
+  readonly outcome: Outcome;
+  /** The time that the interpreter took. */
+  readonly ms: number;
+}

@@ -1,8 +1,8 @@
-// The entry point of a worker thread. It announces itself with one message, and then answers each job with an outcome.
+// The entry point of a worker thread. It announces itself with one message, and then answers each job.
 import { type MessagePort, parentPort } from 'node:worker_threads';
 import { ELEMENT_BYTES, limits } from '../limits.ts';
 import { Interpreter } from './interpreter.ts';
-import type { FlatReply, Job, Outcome } from './messages.ts';
+import type { FlatReply, Job, Outcome, Run } from './messages.ts';
 import { ScriptData } from './script-data.ts';
 
 const FLAG = '(?:no-writes|allow-oom|allow-stale|no-cluster|allow-cross-slot-keys)';
@@ -13,7 +13,10 @@ const MESSAGE_BYTES = 4096;
 
 const port = parentPort as MessagePort;
 let data: ScriptData | undefined;
-let interpreter: Interpreter | undefined;
+const createInterpreter = () => Interpreter.create((words) => (data as ScriptData).run(words));
+// The first instance and its first run compile the runtime, which must not count towards the time of a script.
+let interpreter: Interpreter | undefined = await createInterpreter();
+interpreter.run('return 1', [], [], 0);
 let lastOwner: string | undefined;
 
 function outcomeOf([kind, ...rest]: FlatReply): Outcome {
@@ -32,11 +35,7 @@ function outcomeOf([kind, ...rest]: FlatReply): Outcome {
   return { kind: 'raised', message: message.replace(UNDEFINED_GLOBAL, undefinedGlobal), line };
 }
 
-async function run({ owner, source, call }: Job): Promise<Outcome> {
-  // Memory that a script has freed is not cleared, so each credential gets a new instance.
-  if (interpreter === undefined || owner !== lastOwner)
-    interpreter = await Interpreter.create((words) => (data as ScriptData).run(words));
-  lastOwner = owner;
+function run(lua: Interpreter, { source, call }: Job): Outcome {
   const [shebang = ''] = SHEBANG.exec(source) ?? [];
   const declaresNoWrites = shebang.includes('no-writes');
   if (call?.isReadOnly === true && shebang !== '' && !declaresNoWrites)
@@ -45,7 +44,7 @@ async function run({ owner, source, call }: Job): Promise<Outcome> {
   let outcome: Outcome;
   try {
     outcome = outcomeOf(
-      interpreter.run(source.slice(shebang.length), call?.keys ?? [], call?.args ?? [], call?.seed),
+      lua.run(source.slice(shebang.length), call?.keys ?? [], call?.args ?? [], call?.seed),
     );
   } catch (error) {
     interpreter = undefined;
@@ -63,6 +62,16 @@ async function run({ owner, source, call }: Job): Promise<Outcome> {
   return excess === undefined ? outcome : { kind: 'exceeded', message: excess };
 }
 
+async function answer(job: Job): Promise<void> {
+  // Memory that a script has freed is not cleared, so each credential gets a new instance.
+  if (interpreter === undefined || job.owner !== (lastOwner ?? job.owner))
+    interpreter = await createInterpreter();
+  lastOwner = job.owner;
+  const start = performance.now();
+  const outcome = run(interpreter, job);
+  port.postMessage({ outcome, ms: performance.now() - start } satisfies Run);
+}
+
 // A rejection ends the thread, which the pool reports.
-port.on('message', (job: Job) => void run(job).then((outcome) => port.postMessage(outcome)));
+port.on('message', (job: Job) => void answer(job));
 port.postMessage('ready');

@@ -2,7 +2,7 @@ import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { DeadlineError } from '@flotilla/client';
 import { limits } from '../limits.ts';
-import type { Job, Outcome } from './messages.ts';
+import type { Job, Run } from './messages.ts';
 
 /** A thread that runs one job at a time. It is terminated if a job takes too long. */
 class ScriptThread {
@@ -11,8 +11,8 @@ class ScriptThread {
   isBusy = false;
   hasEnded = false;
   readonly #worker: Worker;
-  #receive: (message: Outcome) => void = () => {};
-  readonly #started: Promise<Outcome> = this.#nextMessage();
+  #receive: (message: Run) => void = () => {};
+  readonly #started: Promise<Run> = this.#nextMessage();
 
   constructor() {
     this.#worker = new Worker(new URL(`script-worker${extname(import.meta.url)}`, import.meta.url), {
@@ -23,22 +23,22 @@ class ScriptThread {
       resourceLimits: { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 8, codeRangeSizeMb: 32 },
     });
     this.#worker.stderr.resume();
-    this.#worker.on('message', (message: Outcome) => this.#receive(message));
+    this.#worker.on('message', (message: Run) => this.#receive(message));
     this.#worker.on('error', ({ message }: Error) => void this.end(`lost its worker (${message})`));
   }
 
-  async run(job: Job, timeMs: number): Promise<Outcome> {
+  async run(job: Job, timeMs: number): Promise<Run> {
     const start = await this.#started;
     if (this.hasEnded) return start;
-    const outcome = this.#nextMessage();
+    const answer = this.#nextMessage();
     this.#worker.postMessage(job);
     let check: NodeJS.Immediate | undefined;
     const timer = setTimeout(() => {
-      // If this thread was the one that stalled, the outcome is already waiting.
+      // If this thread was the one that stalled, the answer is already waiting.
       check = setImmediate(() => void this.end(`ran for more than ${timeMs} ms`));
     }, timeMs);
     try {
-      return await outcome;
+      return await answer;
     } finally {
       clearTimeout(timer);
       clearImmediate(check);
@@ -47,11 +47,11 @@ class ScriptThread {
 
   async end(message: string): Promise<void> {
     this.hasEnded = true;
-    this.#receive({ kind: 'exceeded', message });
+    this.#receive({ outcome: { kind: 'exceeded', message }, ms: 0 });
     await this.#worker.terminate();
   }
 
-  #nextMessage(): Promise<Outcome> {
+  #nextMessage(): Promise<Run> {
     return new Promise((resolve) => {
       this.#receive = resolve;
     });
@@ -65,7 +65,7 @@ interface Waiter {
 
 /** Runs scripts on a few threads, which start when they are first needed. */
 export class WorkerPool {
-  readonly #scriptMs: number;
+  readonly scriptMs: number;
   readonly #waitMs: number;
   #threads: ScriptThread[] = [];
   /** In order of arrival; at most one per connection. */
@@ -73,15 +73,15 @@ export class WorkerPool {
   #isClosed = false;
 
   constructor(scriptMs: number, waitMs: number) {
-    this.#scriptMs = scriptMs;
+    this.scriptMs = scriptMs;
     this.#waitMs = waitMs;
   }
 
-  async run(job: Job): Promise<Outcome> {
+  async run(job: Job): Promise<Run> {
     if (this.#isClosed) throw new DeadlineError('this gateway is shutting down: nothing was applied');
     const thread = this.#take(job.owner) ?? (await this.#wait(job.owner));
     try {
-      return await thread.run(job, this.#scriptMs);
+      return await thread.run(job, this.scriptMs);
     } finally {
       thread.isBusy = false;
       this.#startNext();

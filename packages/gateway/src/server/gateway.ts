@@ -28,8 +28,8 @@ export interface GatewayOptions {
   readonly tls?: ListenerTls | (() => ListenerTls) | undefined;
   /** For INFO: the earliest expiry of any certificate in use, in Unix milliseconds; infinite without one. */
   readonly certificateExpiresAtMs?: () => number;
-  /** The time after which one run of a script is stopped. Default: 2 s. */
-  readonly scriptTimeoutMs?: number;
+  /** The time after which one run of a script is stopped: at most half of `timeoutMs`. Default: 2 s, or that half. */
+  readonly scriptTimeoutMs?: number | undefined;
   readonly maxConnections?: number;
   readonly maxBufferBytes?: number;
   readonly maxRunningBytes?: number;
@@ -78,10 +78,11 @@ export class Gateway {
     this.#timeoutMs = options.timeoutMs;
     this.#maxConnections = options.maxConnections ?? limits.connections;
     const values = new ValueBudget(options.maxRunningBytes ?? limits.runningBytes);
+    const scriptMs = options.scriptTimeoutMs ?? Math.min(limits.scriptMs, Math.ceil(options.timeoutMs / 2));
     this.#shared = {
       values,
       pool: new ClientPool(options.connect, options.timeoutMs, values),
-      workers: new WorkerPool(options.scriptTimeoutMs ?? limits.scriptMs, options.timeoutMs),
+      workers: new WorkerPool(scriptMs, options.timeoutMs),
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
       totals: { connections: 0, commands: 0 },
