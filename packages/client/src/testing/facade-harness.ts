@@ -6,6 +6,9 @@ import { FakeCluster } from './fake-cluster.ts';
 import { FakeNetwork } from './fake-network.ts';
 import { jsonCodec } from './json-codec.ts';
 
+/** A chain of this many promise continuations takes no virtual time. */
+const CONTINUATIONS_MAX = 32;
+
 /** Runs the public client against the fake cluster, advancing virtual time while a promise is pending. */
 export class FacadeHarness {
   readonly time: VirtualTime = new VirtualTime();
@@ -31,8 +34,8 @@ export class FacadeHarness {
     };
     work.then(onSettled, onSettled);
     for (let step = 0; step < 100_000 && !isSettled; step++) {
-      await Promise.resolve();
-      this.time.runNext();
+      for (let turn = 0; turn < CONTINUATIONS_MAX; turn++) await Promise.resolve();
+      if (!isSettled) this.time.runNext();
     }
     return work;
   }
