@@ -7,6 +7,7 @@ import {
   type ClusterConfig,
   type ClusterPolicy,
   CONFIG_SUMMARIES_MAX,
+  type ColdCheck,
   type ConfigSummary,
   type ContendedKey,
   decodeLoadHistory,
@@ -19,6 +20,7 @@ import {
   readConfig,
   type StatusPage,
   shardOf,
+  type TierStatus,
   type UpgradeStatus,
 } from '@flotilla/wire';
 import { AuthAdmin } from './auth/auth-admin.ts';
@@ -230,6 +232,45 @@ export class Admin {
     options: PlanOptions = {},
   ): Promise<ChangeResult> {
     return this.#call('setPlacement', { ...this.#plannedChange(options), scope, policy }, options);
+  }
+
+  /** Sets the destination of cold values: `s3://BUCKET[/PATH]`, or a directory that all stores share. It cannot be changed later. */
+  tierInit(destination: string, options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('tierInit', { ...this.#plannedChange(options), destination }, options);
+  }
+
+  /** Offloads the values under `prefix` that have not been written for `afterMs`. The rule with the longest prefix applies. */
+  tierSet(prefix: string, afterMs: number, options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('tierSet', { ...this.#plannedChange(options), prefix, afterMs }, options);
+  }
+
+  /** Removes the rule for `prefix`. Cold values stay cold. */
+  tierUnset(prefix: string, options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('tierUnset', { ...this.#plannedChange(options), prefix }, options);
+  }
+
+  /** Replaces the rules under `prefix` by one that keeps values local, and starts a pass that brings the cold ones back. */
+  tierRecall(prefix: string, options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('tierRecall', { ...this.#plannedChange(options), prefix }, options);
+  }
+
+  /** Starts a pass. A group has finished it once its `finishedRun` in `tierStatus` reaches the result's `configNumber`. */
+  tierRun(options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('tierRun', this.#plannedChange(options), options);
+  }
+
+  /** Returns the tiering rules, the local and cold bytes of each group, and the result of the last collection. */
+  tierStatus(options: CallOptions = {}): Promise<TierStatus> {
+    return this.#call('tierStatus', {}, options);
+  }
+
+  /** Fetches and verifies one slice of a shard's cold values. While `more` is set, call it again with `next` as the cursor. */
+  verifyCold(
+    shard: number,
+    cursor: Uint8Array = new Uint8Array(0),
+    options: CallOptions = {},
+  ): Promise<ColdCheck> {
+    return this.#call('verifyCold', { shard, cursor }, options);
   }
 
   /** Cancels a replacement, unless the new replica is already a voter, and the remaining steps of `setReplicas`. */

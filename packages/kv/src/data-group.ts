@@ -40,6 +40,9 @@ import { ShardTable } from './shards/shard-table.ts';
 import { SplitApplier } from './split/applier.ts';
 import { loadSplitPoints } from './split/split-points.ts';
 import { SystemItems } from './system/system-items.ts';
+import { TierApplier } from './tiering/applier.ts';
+import { TierReader } from './tiering/tier-reader.ts';
+import { WantedValues } from './tiering/wanted-values.ts';
 import { ReservationGate } from './transactions/admission.ts';
 import { TransactionApplier, type TransactionCounts } from './transactions/applier.ts';
 import { TransactionTable } from './transactions/transaction-table.ts';
@@ -83,6 +86,8 @@ export class DataGroup {
   readonly locks: LockTable;
   readonly backups: BackupTable;
   readonly prefetcher: Prefetcher;
+  readonly tier: TierReader;
+  readonly wanted: WantedValues;
   readonly #store: StateStore;
   readonly #group: GroupRecord;
   readonly #shards: ShardTable;
@@ -126,16 +131,27 @@ export class DataGroup {
       () => group.time,
     );
 
+    const wanted = new WantedValues(records);
     const counts = options.transactionCounts;
     const batches = new BatchApplier(
       lookup,
       shardCount,
       sessions,
       new Executor(store, records, locks),
-      new TransactionApplier({ store, shards, records, sessions, table: transactions, counts, format }),
+      new TransactionApplier({
+        store,
+        shards,
+        records,
+        sessions,
+        table: transactions,
+        wanted,
+        counts,
+        format,
+      }),
       watches,
       new RestoreApplier({ hasher, shardCount, writer, records, items, watches, format }),
       hasher,
+      wanted,
     );
     const copyReader = new CopyReader(store, hasher, changes, pieceBytes);
     const target = new MoveTarget(store, hasher, writer, format, activated);
@@ -159,6 +175,8 @@ export class DataGroup {
     this.locks = locks;
     this.backups = backups;
     this.prefetcher = new Prefetcher(store, lookup);
+    this.tier = new TierReader(store, group, shards, items);
+    this.wanted = wanted;
     this.#store = store;
     this.#group = group;
     this.#shards = shards;
@@ -181,6 +199,7 @@ export class DataGroup {
       moves,
       backups,
       splits,
+      tiers: new TierApplier({ store, hasher, writer, group, shards, items }),
     });
     this.#reader = new GroupReader(store, group, lookup, records);
   }

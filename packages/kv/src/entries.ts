@@ -13,6 +13,7 @@ import {
   type RecoveryCommand,
   type SplitEntry,
   stampEntry,
+  type TierEntry,
   type TimeShare,
   type WatchPolicy,
   writeBackupRequest,
@@ -20,6 +21,7 @@ import {
   writeCommand,
   writeMoveEntry,
   writeSplitEntry,
+  writeTierEntry,
   writeTimeBody,
   writeWatchPolicy,
 } from '@flotilla/wire';
@@ -77,6 +79,16 @@ export function watchPolicyEntry(policy: WatchPolicy): Uint8Array {
   beginEntry(out, EntryBody.watchPolicy, 0, features.watchPolicy);
   writeWatchPolicy(out, policy);
   return out.finish();
+}
+
+/** Encodes a log entry of tiered storage. */
+export function tierEntry(step: TierEntry, stamp: number): Uint8Array {
+  const out = new Writer(64);
+  beginEntry(out, EntryBody.tier, 0, features.tiering);
+  writeTierEntry(out, step);
+  const entry = out.take();
+  stampEntry(entry, stamp);
+  return entry;
 }
 
 /** Encodes a log entry that switches a group to `format`. */

@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
-import type { ControlCodec, StateCompactor } from '@flotilla/ports';
+import type { ControlCodec, OpenObjectStore, StateCompactor } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
 import type { LoadHistoryStorage } from './history/load-recorder.ts';
@@ -15,6 +15,8 @@ export interface StorePorts extends HostPorts {
   readonly stateCompactor?: StateCompactor | undefined;
   /** Without it, the load history starts empty. */
   readonly loadHistory?: LoadHistoryStorage;
+  /** Without it, the store can neither offload values nor read cold ones. */
+  readonly openObjectStore?: OpenObjectStore | undefined;
 }
 
 export interface StoreOptions {

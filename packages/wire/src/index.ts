@@ -32,6 +32,7 @@ export {
   type PlannedShard,
 } from './admin/results.ts';
 export * from './admin/status.ts';
+export * from './admin/tiering.ts';
 export * from './admin/traffic-history.ts';
 export * from './admin/transitions.ts';
 export * from './admin/upgrade-status.ts';
@@ -95,6 +96,8 @@ export * from './moves/move-messages.ts';
 export * from './replication/raft-frames.ts';
 export * from './replication/snapshot-frames.ts';
 export * from './replication/snapshot-summaries.ts';
+export * from './tiering/tier-entries.ts';
+export * from './tiering/tiering.ts';
 export * from './transactions/recovery-messages.ts';
 export * from './transactions/transactions.ts';
 export * from './transactions/turns.ts';

@@ -56,6 +56,8 @@ export const features = {
   unlimitedMoves: 3,
   /** A store accepts snapshots whose digests hash whole chunks. */
   chunkDigests: 3,
+  /** Stubs, age samples, tier entries and the tiering field of the config. */
+  tiering: 3,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -217,8 +217,8 @@ const locks: readonly Row[] = [
     ['changes nothing'],
     stateMachine,
     batch(
-      '      if (out !== undefined) writeLocked(out);\n      return;\n    }\n    row ??=',
-      '      this.#sessions.touch(row ?? this.#sessions.create(shard, this.#session, this.#sessionMix));\n      if (out !== undefined) writeLocked(out);\n      return;\n    }\n    row ??=',
+      '      if (out !== undefined) writeLocked(out);\n      return;\n    }\n    if (shard.coldBytes',
+      '      this.#sessions.touch(row ?? this.#sessions.create(shard, this.#session, this.#sessionMix));\n      if (out !== undefined) writeLocked(out);\n      return;\n    }\n    if (shard.coldBytes',
     ),
   ],
   [

@@ -27,6 +27,7 @@ import { backupCommands } from './record-backup.ts';
 import { formatCommands } from './set-format.ts';
 import { reportCommands } from './settle.ts';
 import type { CommandSpec, CommandSpecs } from './spec.ts';
+import { tierCommands } from './tiering.ts';
 
 /** Encodes, decodes and decides the commands of the controller group, each by its `CommandSpec`. */
 
@@ -46,6 +47,7 @@ export type ControllerCommand = CommandOf<
   | typeof reportCommands
   | typeof backupCommands
   | typeof compactCommands
+  | typeof tierCommands
   | typeof authCommands
   | typeof placementCommands
   | typeof drainCommands
@@ -71,6 +73,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...reportCommands,
   ...backupCommands,
   ...compactCommands,
+  ...tierCommands,
   ...authCommands,
   ...placementCommands,
   ...drainCommands,

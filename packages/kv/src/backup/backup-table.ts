@@ -14,6 +14,7 @@ import {
 import type { Purge } from '../moves/purge.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
+import type { ColdHole } from '../tiering/stub.ts';
 import { writeMarkedPage } from './page-reader.ts';
 
 export interface MarkUsage {
@@ -102,9 +103,9 @@ export class BackupTable {
   }
 
   /** Answers from the applied state. `logTime` is the store's. */
-  read(read: BackupRead, logTime: number, out: Writer): void {
+  read(read: BackupRead, logTime: number, out: Writer, holes?: ColdHole[]): void {
     if (read.step === BackupStep.page) {
-      this.#page(read, out);
+      this.#page(read, out, holes);
       return;
     }
     out.u8(BackupStatus.ok);
@@ -120,11 +121,11 @@ export class BackupTable {
     );
   }
 
-  #page(read: BackupPageRead, out: Writer): void {
+  #page(read: BackupPageRead, out: Writer, holes: ColdHole[] | undefined): void {
     const shard = this.#shards.get(read.shard);
     if (shard?.mark !== undefined && this.hasMark(read)) {
       out.u8(BackupStatus.ok);
-      writeMarkedPage(this.#store, shard, shard.mark, read, this.#pageBytes, out);
+      writeMarkedPage(this.#store, shard, shard.mark, read, this.#pageBytes, out, holes);
     } else {
       out.u8((shard?.backupAttempt ?? 0) > read.attempt ? BackupStatus.superseded : BackupStatus.markLost);
     }

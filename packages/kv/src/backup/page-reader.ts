@@ -4,14 +4,10 @@ import { type BackupPageRead, ItemKind, writeBackupRecord, writeBackupSystemItem
 import { cursorAt } from '../items/cursor.ts';
 import { itemRevision } from '../items/item-codec.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import {
-  recordCreateVersion,
-  recordExpiresAt,
-  recordValue,
-  recordVersion,
-} from '../records/record-format.ts';
+import { recordCreateVersion, recordExpiresAt, recordVersion } from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
 import { payloadOf, SystemItemType } from '../system/system-format.ts';
+import { type ColdHole, noteHole, valueOrPlaceholder } from '../tiering/stub.ts';
 import type { Mark } from './mark.ts';
 
 /** A page that omits values or skips newer items reads at most this multiple of its size. */
@@ -42,6 +38,7 @@ export function writeMarkedPage(
   { cursor, valuesAbove }: BackupPageRead,
   pageBytes: number,
   out: Writer,
+  holes: ColdHole[] | undefined,
 ): void {
   const { revision } = mark.fields;
   const records: Section = {
@@ -56,8 +53,9 @@ export function writeMarkedPage(
         version,
         createVersion: recordCreateVersion(stored),
         expiresAt: recordExpiresAt(stored),
-        value: version > valuesAbove ? recordValue(stored) : undefined,
+        value: version > valuesAbove ? valueOrPlaceholder(stored) : undefined,
       });
+      if (version > valuesAbove) noteHole(holes, out, key, stored);
     },
   };
   const systemItems: Section = {

@@ -21,6 +21,7 @@ import {
   sessionOpenedAt,
   shardOfField,
   supports,
+  tierLimits,
   writeRefused,
   writeStatus,
   writeWait,
@@ -30,6 +31,7 @@ import type { SessionRow } from '../sessions/session-row.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
+import type { WantedValues } from '../tiering/wanted-values.ts';
 import { commandSpan, isPlaced } from '../transactions/admission.ts';
 import type { TransactionApplier } from '../transactions/applier.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
@@ -59,6 +61,7 @@ export class BatchApplier {
   readonly #watches: WatchTable;
   readonly #restores: RestoreApplier;
   readonly #hasher: Hasher;
+  readonly #wanted: WantedValues;
   readonly #command: Command = emptyCommand();
   /** Session fields of the batch being applied. */
   #session: Uint8Array = new Uint8Array(0);
@@ -75,7 +78,9 @@ export class BatchApplier {
     watches: WatchTable,
     restores: RestoreApplier,
     hasher: Hasher,
+    wanted: WantedValues,
   ) {
+    this.#wanted = wanted;
     this.#restores = restores;
     this.#transactions = transactions;
     this.#watches = watches;
@@ -95,6 +100,7 @@ export class BatchApplier {
     this.#openedAt = sessionOpenedAt(session);
     this.#floor = floor;
     this.#executor.work = 0;
+    this.#wanted.isAwaited = out !== undefined;
     for (let at = 0; at < head.count; at++) {
       readCommand(from, this.#command);
       this.#apply(head.format, stamp, isRefused(entry, head, at), out);
@@ -222,6 +228,10 @@ export class BatchApplier {
       shard.transactions.blocks(commandSpan(command), true, now)
     ) {
       if (out !== undefined) writeLocked(out);
+      return;
+    }
+    if (shard.coldBytes > 0 && this.#wanted.blocksCommand(shard, command, now)) {
+      if (out !== undefined) writeWait(out, Status.notReady, tierLimits.recallRetry);
       return;
     }
     row ??= this.#sessions.create(shard, this.#session, this.#sessionMix);

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, equalBytes, unreachable } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, unreachable } from '@flotilla/base';
 import { type StateStore, scanPage } from '@flotilla/ports';
 import {
   addDecimals,
@@ -118,7 +118,7 @@ export class Executor {
     if ((flags & Flag.ifPresent) !== 0 && version === 0) return false;
     if ((flags & Flag.ifVersion) !== 0 && version !== command.version) return false;
     if ((flags & Flag.ifValue) === 0) return true;
-    return version !== 0 && equalBytes(this.#records.value(), command.expected);
+    return this.#records.hasValue(command.expected);
   }
 
   /** `kept` is the expiry time to use if the command has no TTL. */

@@ -132,7 +132,14 @@ export class MergedScan {
       const size = PAGE_RECORD_BYTES + name.length + recordValueBytes(record);
       if (count === countMax || (count > 0 && bytes + size > bytesMax)) break;
       const before = out.length;
-      writeScanned(out, read, name, record, Math.max(this.#timeOf(source.shard), clockMs));
+      writeScanned(
+        out,
+        read,
+        name,
+        record,
+        Math.max(this.#timeOf(source.shard), clockMs),
+        this.#context?.holes,
+      );
       source.shard.trafficBytes += out.length - before;
       count++;
       bytes += size;

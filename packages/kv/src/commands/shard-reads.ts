@@ -20,12 +20,12 @@ import {
   isExpired,
   recordCreateVersion,
   recordExpiresAt,
-  recordValue,
   recordValueBytes,
   recordVersion,
 } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
+import { type ColdHole, noteHole, valueOrPlaceholder } from '../tiering/stub.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import { keySpan, rangeSpan, type Span } from '../transactions/spans.ts';
 
@@ -44,6 +44,8 @@ export interface ReadContext {
   readonly isStale: boolean;
   /** Without it, records expire by log time alone. */
   readonly expiry?: ReadExpiry;
+  /** Receives the places in the output that await cold values. Required if the group may have any. */
+  readonly holes?: ColdHole[];
 }
 
 /**
@@ -113,7 +115,8 @@ function executeGet(
     noteExpired(context, records.storedExpiresAt, now);
     writeStatus(out, Status.absent);
   } else {
-    writeRecord(out, records.version, records.createVersion, records.value());
+    writeRecord(out, records.version, records.createVersion, valueOrPlaceholder(records.stored));
+    noteHole(context?.holes, out, read.key, records.stored);
   }
 }
 
@@ -173,7 +176,7 @@ function executeScan(
           more = true;
           return false;
         }
-        writeScanned(out, read, key.subarray(head.length), record, Math.max(now, clockMs));
+        writeScanned(out, read, key.subarray(head.length), record, Math.max(now, clockMs), context?.holes);
         count++;
         bytes += size;
         return true;
@@ -188,7 +191,7 @@ function executeScan(
       compareBytes(from, to) < 0 &&
       locks.blocks(scannedSpan(read, stoppedAt), false, now))
   ) {
-    out.length = begin;
+    discardFrom(out, begin, context);
     writeLocked(out);
   } else if (gapEnd === undefined) {
     endPage(out, countAt, count, more);
@@ -196,6 +199,13 @@ function executeScan(
     out.length = begin;
     writeGap(out, gapEnd);
   }
+}
+
+/** Drops the output from `begin` on, with its holes. */
+export function discardFrom(out: Writer, begin: number, context: ReadContext | undefined): void {
+  out.length = begin;
+  const holes = context?.holes;
+  while (holes !== undefined && (holes.at(-1)?.at ?? -1) >= begin) holes.pop();
 }
 
 /** In a read, 0 means that the caller has no limit of its own. */
@@ -213,9 +223,11 @@ export function writeScanned(
   name: Uint8Array,
   record: Uint8Array,
   nowMs: number,
+  holes: ColdHole[] | undefined,
 ): void {
-  const value = kind === ReadKind.scanKeys ? EMPTY_BYTES : recordValue(record);
+  const value = kind === ReadKind.scanKeys ? EMPTY_BYTES : valueOrPlaceholder(record);
   writePageRecord(out, name, recordVersion(record), recordCreateVersion(record), value);
+  if (kind !== ReadKind.scanKeys) noteHole(holes, out, name, record);
   if (kind === ReadKind.scan) return;
   const expiresAt = recordExpiresAt(record);
   out.u53(expiresAt === 0 ? 0 : Math.max(1, expiresAt - nowMs));

@@ -10,6 +10,7 @@ import {
   readEntryHead,
   readMoveEntry,
   readSplitEntry,
+  readTierEntry,
   readTimeBody,
   readWatchPolicy,
   writeMoveOutcome,
@@ -23,6 +24,7 @@ import type { MoveApplier } from '../moves/applier.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { SplitApplier } from '../split/applier.ts';
+import type { TierApplier } from '../tiering/applier.ts';
 import { tryDecode } from '../try-decode.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import type { GroupRecord } from './group-record.ts';
@@ -40,6 +42,7 @@ export interface EntryApplierOptions {
   readonly moves: MoveApplier;
   readonly backups: BackupTable;
   readonly splits: SplitApplier;
+  readonly tiers: TierApplier;
 }
 
 /** Decodes log entries and passes each to the applier of its kind. An undecodable entry changes nothing, not even log time. */
@@ -86,6 +89,9 @@ export class EntryApplier {
       case EntryBody.split:
         this.#applySplit(index, entry, head);
         break;
+      case EntryBody.tier:
+        this.#applyTier(entry, head, out);
+        break;
       case EntryBody.watchPolicy:
         group.watchPolicy =
           tryDecode(() => readWatchPolicy(new Reader(entry, head.bodyAt))) ?? group.watchPolicy;
@@ -129,6 +135,13 @@ export class EntryApplier {
     if (step === undefined) return;
     this.#options.group.advanceTime(head.stamp);
     this.#options.splits.apply(index, step);
+  }
+
+  #applyTier(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
+    const step = tryDecode(() => readTierEntry(new Reader(entry, head.bodyAt)));
+    if (step !== undefined) this.#options.group.advanceTime(head.stamp);
+    const changed = step === undefined ? 0 : this.#options.tiers.apply(step);
+    out?.u32(changed);
   }
 
   #applyMove(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {

@@ -3,7 +3,7 @@ import type { StateStore } from '@flotilla/ports';
 import { depthOfField, everyShard, type Read, Status, shardOfField, writeStatus } from '@flotilla/wire';
 import { writeRestoring } from '../commands/batch.ts';
 import { MergedScan } from '../commands/merged-scan.ts';
-import { executeRead, type ReadContext } from '../commands/shard-reads.ts';
+import { discardFrom, executeRead, type ReadContext } from '../commands/shard-reads.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
@@ -60,7 +60,7 @@ export class GroupReader {
       for (const shard of shards) shard.operations++;
       return;
     }
-    out.length = before;
+    discardFrom(out, before, context);
     writeStatus(out, Status.notMerged);
   }
 

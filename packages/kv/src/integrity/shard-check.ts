@@ -4,11 +4,18 @@ import { DigestSum } from '@flotilla/wire';
 import { addStoredHash, matchesHash } from '../items/item-codec.ts';
 import { changeWeight } from '../moves/change-index.ts';
 import { expiryKey, GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
-import { isValidRecord, recordExpiresAt, recordVersion } from '../records/record-format.ts';
+import {
+  isCold,
+  isValidRecord,
+  recordExpiresAt,
+  recordValueBytes,
+  recordVersion,
+} from '../records/record-format.ts';
 import { isValidRow } from '../sessions/session-row.ts';
 import { Shard } from '../shards/shard.ts';
 import { readShard } from '../shards/shard-record.ts';
 import { isValidSystemItem } from '../system/system-format.ts';
+import { isIntactRecord } from '../tiering/stub.ts';
 
 const itemScratch = new Scratch();
 
@@ -34,6 +41,7 @@ export class ShardCheck implements StateCheck {
   /** The records as of the mark: images, and live records that have not changed since. */
   readonly #marked = new DigestSum();
   #recordCount = 0;
+  #coldBytes = 0;
   #rowCount = 0;
   #changeBytes = 0;
   #imageBytes = 0;
@@ -88,7 +96,7 @@ export class ShardCheck implements StateCheck {
         this.#changeBytes += changeWeight(value);
         return;
       case Kind.recordImage:
-        this.#require(this.#addItem(this.#marked, name, value), 'an image does not match its hash');
+        this.#require(this.#addItem(this.#marked, name, value, true), 'an image does not match its hash');
         this.#imageBytes += name.length + value.length;
         return;
       case Kind.systemImage:
@@ -114,6 +122,7 @@ export class ShardCheck implements StateCheck {
       'the expiry index does not match the records',
     );
     this.#require(this.#changeBytes === (openExport?.bytes ?? 0), 'the change index has the wrong size');
+    this.#require(this.#coldBytes === this.#shard.coldBytes, 'the cold values have the wrong size');
     if (mark === undefined) return;
     this.#require(this.#imageBytes === mark.fields.imageBytes, 'the images have the wrong size');
     this.#require(
@@ -124,8 +133,9 @@ export class ShardCheck implements StateCheck {
 
   #visitRecord(name: Uint8Array, value: Uint8Array): void {
     this.#require(isValidRecord(value), 'a record is malformed');
-    this.#require(this.#addItem(this.#records, name, value), 'a record does not match its hash');
+    this.#require(this.#addItem(this.#records, name, value, true), 'a record does not match its hash');
     this.#recordCount++;
+    if (isCold(value)) this.#coldBytes += recordValueBytes(value);
     if (recordVersion(value) <= (this.#shard.mark?.fields.revision ?? 0)) addStoredHash(this.#marked, value);
     const expiresAt = recordExpiresAt(value);
     if (expiresAt !== 0)
@@ -133,12 +143,12 @@ export class ShardCheck implements StateCheck {
   }
 
   /** Returns whether the recomputed hash equals the one at the end of the stored item. */
-  #addItem(sum: DigestSum, name: Uint8Array, stored: Uint8Array): boolean {
+  #addItem(sum: DigestSum, name: Uint8Array, stored: Uint8Array, isRecord = false): boolean {
     const item = itemScratch.take(name.length + stored.length);
     item.set(name);
     item.set(stored, name.length);
     addStoredHash(sum, stored);
-    return matchesHash(this.#hasher, item);
+    return isRecord ? isIntactRecord(this.#hasher, item, name.length) : matchesHash(this.#hasher, item);
   }
 
   #add(sum: DigestSum, bytes: Uint8Array): void {

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type Scratch } from '@flotilla/base';
 import { ItemKind, type LiveItemKind } from '@flotilla/wire';
-import { recordExpiresAt, recordValueBytes } from '../records/record-format.ts';
+import { isCold, recordExpiresAt, recordValueBytes } from '../records/record-format.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import { itemRevision, storedHashHi, storedHashLo } from './item-codec.ts';
 
@@ -20,6 +20,7 @@ export class ItemHandle {
   /** 0 unless the item is a record. */
   valueBytes = 0;
   expiresAt = 0;
+  isCold = false;
   readonly #keyScratch: Scratch | undefined;
 
   /** A handle that is used for many items takes a `Scratch`, so that `select` allocates no key. */
@@ -54,6 +55,7 @@ export class ItemHandle {
     this.hashHi = exists ? storedHashHi(stored) : 0;
     this.hashLo = exists ? storedHashLo(stored) : 0;
     this.valueBytes = isRecord ? recordValueBytes(stored) : 0;
+    this.isCold = isRecord && isCold(stored);
     this.expiresAt = isRecord ? recordExpiresAt(stored) : 0;
   }
 }

@@ -3,11 +3,19 @@ import { type Hasher, ingest, RecordCursor, type SortedRecords, type StateStore 
 import { ItemKind, type LiveItemKind } from '@flotilla/wire';
 import type { ChangeIndex } from '../moves/change-index.ts';
 import { expiryKey } from '../records/keys.ts';
-import { encodeRecord, recordExpiresAt, recordValue, recordValueBytes } from '../records/record-format.ts';
+import {
+  encodeRecord,
+  isCold,
+  recordExpiresAt,
+  recordValue,
+  recordValueBytes,
+} from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import type { Split } from '../split/split.ts';
+import { placeholderOf } from '../tiering/stub.ts';
 import type { Feed } from '../watch/feed.ts';
+import type { PreviousValue } from '../watch/history.ts';
 import { addStoredHash } from './item-codec.ts';
 import { ItemHandle } from './item-handle.ts';
 
@@ -97,10 +105,12 @@ export class ItemWriter {
     feeds?.emit(matching, now, 0, item.name, EMPTY_BYTES, this.#previous(matching, item));
   }
 
-  /** Returns a copy of the stored value, if a feed asks for it. */
-  #previous(matching: readonly Feed[], item: ItemHandle): Uint8Array | undefined {
+  /** Returns a copy of the stored value or stub, if a feed asks for it. */
+  #previous(matching: readonly Feed[], item: ItemHandle): PreviousValue | undefined {
     const stored = matching.some(({ filter }) => filter.previous) ? this.#store.get(item.key) : undefined;
-    return stored && new Uint8Array(recordValue(stored));
+    if (stored === undefined) return undefined;
+    if (isCold(stored)) return { previous: placeholderOf(stored), stub: new Uint8Array(stored) };
+    return { previous: new Uint8Array(recordValue(stored)), stub: undefined };
   }
 
   /**
@@ -115,6 +125,16 @@ export class ItemWriter {
     if (mark !== undefined) mark.saveImage(this.#store, item);
     this.#replaceIn(shard, item, stored);
     if (split !== undefined) this.#mirror(split, item, stored);
+  }
+
+  /**
+   * Replaces a record by its stub, or a stub by its record or by another stub. The version and the hash stay, so only steps 3
+   * and 4 apply. No stub is created during an export, so a stub is older than the export and has no entry in its change index.
+   */
+  convert(shard: Shard, item: ItemHandle, stored: Uint8Array): void {
+    shard.dirty = true;
+    this.#replaceIn(shard, item, stored);
+    if (shard.split?.hasPassed(item.kind, item.name) === true) this.#mirror(shard.split, item, stored);
   }
 
   /** Like `replace` for each record, where the shard has none in their range. */
@@ -136,6 +156,7 @@ export class ItemWriter {
       addStoredHash(copy.records, stored);
       copy.recordCount++;
       copy.recordBytes += record.suffixLength + recordValueBytes(stored);
+      if (isCold(stored)) copy.coldBytes += recordValueBytes(stored);
       const expiresAt = recordExpiresAt(stored);
       if (expiresAt !== 0) this.#indexExpiry(copy, record.suffix(), expiresAt);
     }
@@ -201,6 +222,7 @@ function count(copy: ShardCopy, item: ItemHandle, sign: 1 | -1): void {
   if (item.kind === ItemKind.record) {
     copy.recordCount += sign;
     copy.recordBytes += sign * (item.name.length + item.valueBytes);
+    if (item.isCold) copy.coldBytes += sign * item.valueBytes;
   } else if (item.kind === ItemKind.row) {
     copy.rowCount += sign;
   }

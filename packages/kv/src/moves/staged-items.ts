@@ -10,9 +10,10 @@ import {
 } from '@flotilla/wire';
 import { itemRevision, matchesHash } from '../items/item-codec.ts';
 import { liveKindOf } from '../items/item-kinds.ts';
-import { isValidRecord } from '../records/record-format.ts';
+import { isCold, isValidRecord } from '../records/record-format.ts';
 import { isValidRow } from '../sessions/session-row.ts';
 import { isValidSystemItem } from '../system/system-format.ts';
+import { isIntactRecord } from '../tiering/stub.ts';
 
 /**
  * Decodes the items of a page or delta for staging. All items are verified before any is stored, so one
@@ -49,6 +50,8 @@ export function readItems(
       const item = readItem(from, hasher);
       if (item === undefined || (item.kind >= ItemKind.system && !supports(format, 'systemItems')))
         return undefined;
+      if (item.kind === ItemKind.record && isCold(item.stored) && !supports(format, 'tiering'))
+        return undefined;
       read.push(item);
     }
   } catch (error) {
@@ -75,7 +78,10 @@ function readItem(from: Reader, hasher: Hasher): StagedItem | undefined {
       const name = from.raw(nameBytes);
       const stored = from.raw(storedBytes);
       if (!isValidItem(kind, stored)) return undefined;
-      if (!matchesHash(hasher, from.bytes.subarray(nameAt, from.at))) return undefined;
+      const item = from.bytes.subarray(nameAt, from.at);
+      const isIntact =
+        kind === ItemKind.record ? isIntactRecord(hasher, item, nameBytes) : matchesHash(hasher, item);
+      if (!isIntact) return undefined;
       return { kind, name, stored, revision: itemRevision(kind, stored) };
     }
     default:

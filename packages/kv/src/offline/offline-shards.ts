@@ -3,13 +3,14 @@ import { type Hasher, type StateStore, type StateView, scanPage } from '@flotill
 import { ItemWriter } from '../items/item-writer.ts';
 import { ChangeIndex } from '../moves/change-index.ts';
 import { KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
-import { recordExpiresAt, recordValue } from '../records/record-format.ts';
+import { isCold, recordExpiresAt, recordValue } from '../records/record-format.ts';
 import { Shard, ShardState } from '../shards/shard.ts';
 import { readShard, writeShard } from '../shards/shard-record.ts';
 import type { ShardStatus } from '../shards/shard-status.ts';
 import { addSplitPoint, loadSplitPoints } from '../split/split-points.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import { SystemItems } from '../system/system-items.ts';
+import { type ColdValue, coldValueOf } from '../tiering/stub.ts';
 
 /** Reads and changes the shards of a stopped replica, outside the log and the rules of moves. */
 
@@ -88,7 +89,9 @@ function dropWatchItems(items: SystemItems, shard: Shard): void {
 
 export interface StoredRecord {
   readonly key: Uint8Array;
+  /** Empty if the record is cold. */
   readonly value: Uint8Array;
+  readonly cold?: ColdValue;
   /** 0 if the record does not expire. */
   readonly expiresAt: number;
 }
@@ -110,7 +113,9 @@ export function* storedRecords(
       if (bytes >= PAGE_BYTES) return false;
       page.push({
         key: Uint8Array.from(key.subarray(head.length)),
-        value: Uint8Array.from(recordValue(stored)),
+        ...(isCold(stored)
+          ? { value: EMPTY_BYTES, cold: coldValueOf(key.subarray(head.length), stored) }
+          : { value: Uint8Array.from(recordValue(stored)) }),
         expiresAt: recordExpiresAt(stored),
       });
       bytes += key.length + stored.length;

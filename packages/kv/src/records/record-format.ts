@@ -1,11 +1,15 @@
-import { Scratch } from '@flotilla/base';
+import { assert, Scratch } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { ItemKind, limits } from '@flotilla/wire';
 import { HASH_BYTES, itemRevision, sealItem } from '../items/item-codec.ts';
-import { getU53, isU53, setU53 } from './fields.ts';
+import { getU32, getU53, isU53, setU53 } from './fields.ts';
 
-/** Stored record: flags u8 · version u53 · createVersion u53 · [expiresAt u53] · value · item hash u64. */
+/** Stored record: flags u8 · version u53 · createVersion u53 · [expiresAt u53] · value · item hash u64. See `stub` for a cold one. */
 const HAS_EXPIRY = 1;
+/** Since format 3. */
+export const IS_COLD = 2;
+/** What a stub has in place of the value. */
+export const STUB_BYTES = 32;
 const EXPIRES_AT = 17;
 export const RECORD_BYTES_MIN: number = EXPIRES_AT + HASH_BYTES;
 export const RECORD_OVERHEAD_BYTES_MAX: number = RECORD_BYTES_MIN + 8;
@@ -45,29 +49,37 @@ export function recordCreateVersion(record: Uint8Array): number {
 
 /** 0 when the record does not expire. */
 export function recordExpiresAt(record: Uint8Array): number {
-  return (record[0] as number) === 0 ? 0 : getU53(record, EXPIRES_AT);
+  return ((record[0] as number) & HAS_EXPIRY) === 0 ? 0 : getU53(record, EXPIRES_AT);
 }
 
-function valueAt(record: Uint8Array): number {
-  return (record[0] as number) === 0 ? EXPIRES_AT : EXPIRES_AT + 8;
+export function valueAt(record: Uint8Array): number {
+  return ((record[0] as number) & HAS_EXPIRY) === 0 ? EXPIRES_AT : EXPIRES_AT + 8;
+}
+
+export function isCold(record: Uint8Array): boolean {
+  return ((record[0] as number) & IS_COLD) !== 0;
 }
 
 export function recordValue(record: Uint8Array): Uint8Array {
+  assert(!isCold(record), 'a stub has no value');
   return record.subarray(valueAt(record), record.length - HASH_BYTES);
 }
 
+/** The length of the value, whether it is local or cold. */
 export function recordValueBytes(record: Uint8Array): number {
+  if (isCold(record)) return getU32(record, valueAt(record));
   return record.length - HASH_BYTES - valueAt(record);
 }
 
-/** Returns whether the bytes are a well-formed stored record. */
+/** Returns whether the bytes are a well-formed stored record or stub. */
 export function isValidRecord(stored: Uint8Array): boolean {
   const flags = stored[0];
-  if (flags !== 0 && flags !== HAS_EXPIRY) return false;
+  if (flags === undefined || flags > (HAS_EXPIRY | IS_COLD)) return false;
+  if (isCold(stored) && stored.length !== valueAt(stored) + STUB_BYTES + HASH_BYTES) return false;
   const valueBytes = recordValueBytes(stored);
   if (valueBytes < 0 || valueBytes > limits.valueBytes) return false;
   if (!isU53(stored, 1) || !isU53(stored, 9)) return false;
-  if (flags === HAS_EXPIRY && !isU53(stored, EXPIRES_AT)) return false;
+  if ((flags & HAS_EXPIRY) !== 0 && !isU53(stored, EXPIRES_AT)) return false;
   return recordCreateVersion(stored) > 0 && recordCreateVersion(stored) <= recordVersion(stored);
 }
 

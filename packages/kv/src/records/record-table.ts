@@ -1,10 +1,11 @@
-import { assert, EMPTY_BYTES, Scratch } from '@flotilla/base';
+import { assert, EMPTY_BYTES, equalBytes, Scratch } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { ItemKind } from '@flotilla/wire';
 import { ItemHandle } from '../items/item-handle.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import type { Shard } from '../shards/shard.ts';
-import { isExpired, RECORD_BYTES_MIN, recordCreateVersion, recordValue } from './record-format.ts';
+import { type ColdValue, coldValueOf } from '../tiering/stub.ts';
+import { isCold, isExpired, RECORD_BYTES_MIN, recordCreateVersion, recordValue } from './record-format.ts';
 
 /**
  * Reads and writes the records of a group's shards, one at a time. `find` selects a record and fills the
@@ -54,9 +55,28 @@ export class RecordTable {
     this.expiresAt = item.expiresAt;
   }
 
-  /** Value of the found record, valid until the next call to the store; empty if there is none. */
+  /** Value of the found record, valid until the next call to the store; empty if there is none. It must not be cold. */
   value(): Uint8Array {
     return this.#live === undefined ? EMPTY_BYTES : recordValue(this.#live);
+  }
+
+  /** Whether the found record exists and has this value. A cold one must differ in length. */
+  hasValue(expected: Uint8Array): boolean {
+    return (
+      this.version !== 0 && this.#item.valueBytes === expected.length && equalBytes(this.value(), expected)
+    );
+  }
+
+  /** Undefined unless the found record exists and is cold. */
+  coldValue(): ColdValue | undefined {
+    return this.#live !== undefined && isCold(this.#live)
+      ? coldValueOf(this.#item.name, this.#live)
+      : undefined;
+  }
+
+  /** The stored bytes of the found record, valid until the next call to the store. */
+  get stored(): Uint8Array {
+    return this.#live ?? EMPTY_BYTES;
   }
 
   /** Whether the found record is stored but has expired. */

@@ -17,6 +17,8 @@ export class ShardCopy {
   recordCount = 0;
   /** Keys and values, without overhead. */
   recordBytes = 0;
+  /** The part of `recordBytes` that is in the object store. */
+  coldBytes = 0;
   /** Includes unflushed rows, because the limit on sessions must not depend on when a replica flushes. */
   rowCount = 0;
   /**

@@ -16,12 +16,16 @@ import type { ShardCopy } from './shard-copy.ts';
  *   after a backup or during a split (format 2): attempt u53 · is marked u8 · [the fields of the mark], and
  *   during a split: upper shard u16 · generation u53 · cursor bytes16 · digests and counts of each half, as above ·
  *   digest of the upper half's events
+ *
+ * A shard with cold values (format 3) has record format 2, in which cold bytes u53 follow each count of rows.
  */
 const SHARD_FORMAT = 1;
+const COLD_SHARD_FORMAT = 2;
 
 export function writeShard(out: Writer, shard: Shard): void {
   shard.check();
-  out.u8(SHARD_FORMAT);
+  const hasCold = shard.coldBytes > 0;
+  out.u8(hasCold ? COLD_SHARD_FORMAT : SHARD_FORMAT);
   out.u8(shard.state);
   out.u53(shard.fence);
   out.u32(shard.hintGid);
@@ -32,7 +36,7 @@ export function writeShard(out: Writer, shard: Shard): void {
   out.u53(shard.generation);
   out.u53(shard.revision);
   out.u53(shard.timeFloor);
-  writeTotals(out, shard);
+  writeTotals(out, shard, hasCold);
   const open = shard.openExport;
   out.bool(open !== undefined);
   if (open !== undefined) {
@@ -45,7 +49,7 @@ export function writeShard(out: Writer, shard: Shard): void {
     out.u53(shard.backupAttempt);
     out.bool(shard.mark !== undefined);
     if (shard.mark !== undefined) writeMarkFields(out, shard.mark.fields);
-    if (shard.split !== undefined) writeOpenSplit(out, shard.split);
+    if (shard.split !== undefined) writeOpenSplit(out, shard.split, hasCold);
   }
   const { staging } = shard;
   if (staging === undefined) return;
@@ -60,7 +64,8 @@ export function writeShard(out: Writer, shard: Shard): void {
 export function readShard(bytes: Uint8Array, shard: Shard): void {
   const from = new Reader(bytes);
   const format = from.u8();
-  if (format !== SHARD_FORMAT) {
+  const hasCold = format === COLD_SHARD_FORMAT;
+  if (format !== SHARD_FORMAT && !hasCold) {
     throw new NewerFormatError(
       `the record of shard ${shard.number} has format ${format} and needs a newer version of Flotilla`,
       { format },
@@ -72,24 +77,24 @@ export function readShard(bytes: Uint8Array, shard: Shard): void {
   shard.fence = from.u53();
   shard.hintGid = from.u32();
   shard.hintEpoch = from.u32();
-  if (shard.state !== ShardState.absent) readCopy(from, shard);
+  if (shard.state !== ShardState.absent) readCopy(from, shard, hasCold);
   from.expectEnd();
   shard.check();
 }
 
-function readCopy(from: Reader, shard: Shard): void {
+function readCopy(from: Reader, shard: Shard, hasCold: boolean): void {
   shard.moveId = from.u53();
   shard.epoch = from.u32();
   shard.useGeneration(from.u53());
   shard.revision = from.u53();
   shard.timeFloor = from.u53();
-  readTotals(from, shard);
+  readTotals(from, shard, hasCold);
   if (from.bool()) shard.setExport(from.u53(), from.u53(), from.u53(), from.u53());
   if (shard.state !== ShardState.importing) {
     if (from.remaining === 0) return;
     shard.backupAttempt = from.u53();
     if (from.bool()) shard.setMark(readMarkFields(from));
-    if (from.remaining > 0) readOpenSplit(from, shard);
+    if (from.remaining > 0) readOpenSplit(from, shard, hasCold);
     return;
   }
   shard.staging = {
@@ -101,14 +106,15 @@ function readCopy(from: Reader, shard: Shard): void {
   };
 }
 
-function writeTotals(out: Writer, shard: ShardCopy): void {
+function writeTotals(out: Writer, shard: ShardCopy, hasCold: boolean): void {
   writeDigests(out, shard);
   out.u53(shard.recordCount);
   out.u53(shard.recordBytes);
   out.u53(shard.rowCount);
+  if (hasCold) out.u53(shard.coldBytes);
 }
 
-function readTotals(from: Reader, shard: ShardCopy): void {
+function readTotals(from: Reader, shard: ShardCopy, hasCold: boolean): void {
   for (const sum of [shard.records, shard.rows]) {
     sum.hi = from.u32();
     sum.lo = from.u32();
@@ -116,23 +122,24 @@ function readTotals(from: Reader, shard: ShardCopy): void {
   shard.recordCount = from.u53();
   shard.recordBytes = from.u53();
   shard.rowCount = from.u53();
+  if (hasCold) shard.coldBytes = from.u53();
 }
 
-function writeOpenSplit(out: Writer, { lower, upper, cursor, upperEvents }: Split): void {
+function writeOpenSplit(out: Writer, { lower, upper, cursor, upperEvents }: Split, hasCold: boolean): void {
   out.u16(upper.number);
   out.u53(upper.generation);
   out.bytes16(cursor);
-  writeTotals(out, lower);
-  writeTotals(out, upper);
+  writeTotals(out, lower, hasCold);
+  writeTotals(out, upper, hasCold);
   out.u32(upperEvents.hi);
   out.u32(upperEvents.lo);
 }
 
-function readOpenSplit(from: Reader, shard: Shard): void {
+function readOpenSplit(from: Reader, shard: Shard, hasCold: boolean): void {
   const split = shard.openSplit(from.u16(), from.u53());
   split.cursor = from.bytes16(CURSOR_BYTES_MAX).slice();
-  readTotals(from, split.lower);
-  readTotals(from, split.upper);
+  readTotals(from, split.lower, hasCold);
+  readTotals(from, split.upper, hasCold);
   split.upperEvents.add(from.u32(), from.u32());
 }
 

@@ -16,6 +16,8 @@ export interface ShardStatus {
   readonly recordCount: number;
   /** Keys and values, without overhead. */
   readonly recordBytes: number;
+  /** The part of `recordBytes` that is in the object store; absent if there is none. */
+  readonly coldBytes?: number;
   readonly rowCount: number;
   readonly openExport: ExportStatus | undefined;
   readonly staging: StagingStatus | undefined;
@@ -79,6 +81,7 @@ export function statusOf(shard: Shard): ShardStatus {
     timeFloor: shard.timeFloor,
     recordCount: shard.recordCount,
     recordBytes: shard.recordBytes,
+    ...(shard.coldBytes > 0 && { coldBytes: shard.coldBytes }),
     rowCount: shard.rowCount,
     openExport: open && { moveId: open.moveId, r0: open.r0, bytes: open.bytes },
     staging: staging && { ...staging },

@@ -236,6 +236,7 @@ export class Shard extends ShardCopy {
     this.rows.add(half.rows.hi, half.rows.lo);
     this.recordCount = half.recordCount;
     this.recordBytes = half.recordBytes;
+    this.coldBytes = half.coldBytes;
     this.rowCount = half.rowCount;
     this.state = ShardState.serving;
     this.#closeMove(id);
@@ -364,6 +365,7 @@ export class Shard extends ShardCopy {
     this.rows.reset();
     this.recordCount = 0;
     this.recordBytes = 0;
+    this.coldBytes = 0;
     this.rowCount = 0;
     this.backupAttempt = 0;
     this.openExport = undefined;

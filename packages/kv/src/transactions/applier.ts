@@ -14,6 +14,7 @@ import {
   sessionOpenedAt,
   type TransactionCommand,
   TransactionFailure,
+  tierLimits,
   transactionLimits,
   type WaitStatus,
   writeStatus,
@@ -24,6 +25,7 @@ import type { RecordTable } from '../records/record-table.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
+import type { WantedValues } from '../tiering/wanted-values.ts';
 import type { Intent } from './shard-transactions.ts';
 import { checkSpans, writeSpans } from './spans.ts';
 import type { TransactionTable } from './transaction-table.ts';
@@ -42,6 +44,7 @@ const OK: Outcome = emptyOutcome();
 const ABORTED = failedTransaction(TransactionFailure.aborted);
 const LOCKED: Wait = { status: Status.notReady, retryAfterMs: transactionLimits.lockedRetry };
 const RESTORING: Wait = { status: Status.notReady, retryAfterMs: restoreLimits.closedRetry };
+const COLD: Wait = { status: Status.notReady, retryAfterMs: tierLimits.recallRetry };
 const FULL: Wait = { status: Status.throttled, retryAfterMs: 100 };
 const NO_ROW: Wait = { status: Status.tooManySessions, retryAfterMs: 1000 };
 
@@ -60,6 +63,7 @@ export interface TransactionApplierOptions {
   readonly records: RecordTable;
   readonly sessions: SessionTable;
   readonly table: TransactionTable;
+  readonly wanted: WantedValues;
   readonly counts: TransactionCounts | undefined;
   /** The group's current format. */
   readonly format: () => number;
@@ -75,6 +79,7 @@ export class TransactionApplier {
   readonly #sessions: SessionTable;
   readonly #table: TransactionTable;
   readonly #validator: Validator;
+  readonly #wanted: WantedValues;
   readonly #format: () => number;
   readonly #sharedCounts: TransactionCounts | undefined;
   /** Set while a caller awaits the answer. */
@@ -82,7 +87,17 @@ export class TransactionApplier {
   #stamp = 0;
   #work = 0;
 
-  constructor({ store, shards, records, sessions, table, counts, format }: TransactionApplierOptions) {
+  constructor({
+    store,
+    shards,
+    records,
+    sessions,
+    table,
+    wanted,
+    counts,
+    format,
+  }: TransactionApplierOptions) {
+    this.#wanted = wanted;
     this.#shards = shards;
     this.#records = records;
     this.#sessions = sessions;
@@ -234,6 +249,7 @@ export class TransactionApplier {
     // No short circuit: every younger holder is wounded now.
     const locked = parts.filter((part) => this.#meetsLocks(part, priority));
     if (locked.length > 0) return LOCKED;
+    if (parts.filter((part) => this.#needsColdValues(part)).length > 0) return COLD;
     for (const part of parts) {
       const shard = this.#shards.get(part.shard) as Shard;
       const verdict = this.#validator.validate(shard, part, this.#now(shard));
@@ -247,6 +263,11 @@ export class TransactionApplier {
       return verdict;
     }
     return undefined;
+  }
+
+  #needsColdValues(part: Part): boolean {
+    const shard = this.#shards.get(part.shard) as Shard;
+    return shard.coldBytes > 0 && this.#wanted.blocksPart(shard, part, this.#now(shard));
   }
 
   #meetsLocks(part: Part, priority: number): boolean {

@@ -11,6 +11,7 @@ import {
 import { failedTransaction, type Outcome } from '../commands/outcome.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
+import { valueOrPlaceholder } from '../tiering/stub.ts';
 
 /**
  * Replaces the increments and appends of a validated part by puts of their results, or returns why one fails. An intent
@@ -22,7 +23,12 @@ export function evaluateUpdates(records: RecordTable, shard: Shard, part: Part, 
   for (const ofKey of groupBy(part.writes, ({ key }) => binaryText(key)).values()) {
     const { key } = ofKey[0] as TransactionWrite;
     records.find(shard, key, now);
-    const result = foldWrites(key, records.version === 0 ? undefined : records.value(), ofKey);
+    // The value is cold only if the key has no update, so the placeholder is overwritten.
+    const result = foldWrites(
+      key,
+      records.version === 0 ? undefined : valueOrPlaceholder(records.stored),
+      ofKey,
+    );
     if ('reason' in result)
       return failedTransaction(result.reason, shard.number, part.writes.indexOf(result.write));
     writes.push(result);

@@ -106,8 +106,7 @@ export class Validator {
     this.#count++;
     this.#countFound();
     if (records.isExpired && this.#isHeld(shard, check.key, records.storedExpiresAt)) return 'locked';
-    if (check.kind === CheckKind.value)
-      return records.version !== 0 && equalBytes(records.value(), check.value);
+    if (check.kind === CheckKind.value) return records.hasValue(check.value);
     return check.version === (check.kind === CheckKind.version ? records.version : records.createVersion);
   }
 

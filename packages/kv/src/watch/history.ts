@@ -2,17 +2,31 @@ import { Reader, Scratch } from '@flotilla/base';
 import { eventWeight, type ShardEvent } from '@flotilla/wire';
 import { getOrdered, getU16, setOrdered, setU16, setU32, setU53 } from '../records/fields.ts';
 import { SystemItemType } from '../system/system-format.ts';
+import { placeholderOf } from '../tiering/stub.ts';
 import type { WatchedShard } from './watched-shard.ts';
 
 const KEY_AT = 26;
 /** A bit of the key's length. */
 const HAS_PREVIOUS = 0x8000;
+/** Another: the stored previous value is a stub. Since format 3. */
+const HAS_STUB = 0x4000;
+const KEY_LENGTH = HAS_STUB - 1;
 /** No revision starts with this byte. */
 const OWNED = 1;
 const OWNER_MAX = 0xffff_ffff;
 const payloadScratch = new Scratch();
 
-export interface StoredEvent extends ShardEvent {
+/** If the replaced record was cold, the event keeps its `stub`, and `previous` is a placeholder. */
+export interface PreviousValue {
+  readonly previous: Uint8Array;
+  readonly stub: Uint8Array | undefined;
+}
+
+interface NewEvent extends ShardEvent {
+  readonly stub?: Uint8Array | undefined;
+}
+
+export interface StoredEvent extends NewEvent {
   /** Log time of the change. */
   readonly time: number;
   /** Total weight of the earlier events, including removed ones, since the history was last empty. */
@@ -64,8 +78,9 @@ export class History {
   }
 
   /** Stores an event. Its item has a revision of its own, because a move cannot split a revision between deltas. */
-  append(time: number, event: ShardEvent, itemRevision: number): void {
-    const { revision, createVersion, key, value, previous } = event;
+  append(time: number, event: NewEvent, itemRevision: number): void {
+    const { revision, createVersion, key, value, stub } = event;
+    const previous = stub ?? event.previous;
     const offset = this.#endOffset;
     const keyEnd = KEY_AT + key.length;
     const valueAt = previous === undefined ? keyEnd : keyEnd + 4 + previous.length;
@@ -73,7 +88,11 @@ export class History {
     setU53(payload, 0, time);
     setU53(payload, 8, offset);
     setU53(payload, 16, createVersion);
-    setU16(payload, 24, previous === undefined ? key.length : key.length | HAS_PREVIOUS);
+    setU16(
+      payload,
+      24,
+      previous === undefined ? key.length : key.length | HAS_PREVIOUS | (stub === undefined ? 0 : HAS_STUB),
+    );
     payload.set(key, KEY_AT);
     if (previous !== undefined) {
       setU32(payload, keyEnd, previous.length);
@@ -134,7 +153,14 @@ export class History {
 
 /** Returns the key in the payload of an event. */
 export function eventKey(payload: Uint8Array): Uint8Array {
-  return payload.subarray(KEY_AT, KEY_AT + (getU16(payload, KEY_AT - 2) & ~HAS_PREVIOUS));
+  return payload.subarray(KEY_AT, KEY_AT + (getU16(payload, KEY_AT - 2) & KEY_LENGTH));
+}
+
+/** Returns the stub in the payload of an event, if its previous value is cold. */
+export function eventStub(payload: Uint8Array): Uint8Array | undefined {
+  const keyField = getU16(payload, 24);
+  if ((keyField & HAS_STUB) === 0) return undefined;
+  return new Reader(payload, KEY_AT + (keyField & KEY_LENGTH)).bytes32(payload.length);
 }
 
 /** Returns the users that have events in the shard, with one seek for each. */
@@ -160,8 +186,10 @@ function decode(id: Uint8Array, payload: Uint8Array): StoredEvent {
   const offset = from.u53();
   const createVersion = from.u53();
   const keyField = from.u16();
-  const key = from.raw(keyField & ~HAS_PREVIOUS);
-  const previous = keyField >= HAS_PREVIOUS ? from.bytes32(from.remaining) : undefined;
+  const key = from.raw(keyField & KEY_LENGTH);
+  const replaced = keyField >= HAS_PREVIOUS ? from.bytes32(from.remaining) : undefined;
+  const stub = (keyField & HAS_STUB) === 0 ? undefined : replaced;
+  const previous = stub === undefined ? replaced : placeholderOf(stub);
   const value = from.raw(from.remaining);
-  return { revision: getOrdered(id, id.length - 8), time, offset, createVersion, key, value, previous };
+  return { revision: getOrdered(id, id.length - 8), time, offset, createVersion, key, value, previous, stub };
 }

@@ -15,6 +15,7 @@ import {
 import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
+import { type ColdHole, noteHole } from '../tiering/stub.ts';
 import type { Feed } from './feed.ts';
 import type { FullFeeds } from './shard-feeds.ts';
 import type { WatchTable } from './watch-table.ts';
@@ -29,6 +30,7 @@ interface Progress {
   bytesLeft: number;
   examinedBytes: number;
   events: number;
+  readonly holes: ColdHole[] | undefined;
 }
 
 export interface WatchUsage {
@@ -81,8 +83,8 @@ export class PollReader {
   }
 
   /** Writes one result per position, and takes no further event after `bytesMax`. Returns the number of events. */
-  read({ filter, positions }: Poll, bytesMax: number, out: Writer, owner = 0): number {
-    const progress = { bytesLeft: bytesMax, examinedBytes: 0, events: 0 };
+  read({ filter, positions }: Poll, bytesMax: number, out: Writer, owner = 0, holes?: ColdHole[]): number {
+    const progress = { bytesLeft: bytesMax, examinedBytes: 0, events: 0, holes };
     for (const position of positions) {
       const shard = this.#lookup.find(position.shard, position.depth, position.epoch, out);
       if (shard === undefined) continue;
@@ -128,6 +130,8 @@ function writeEvents(
       progress.examinedBytes += eventWeight(event);
       if (feed.matches(event.key)) {
         writeEvent(out, event, feed.filter.previous);
+        if (feed.filter.previous && event.stub !== undefined)
+          noteHole(progress.holes, out, event.key, event.stub);
         progress.bytesLeft -= eventWeight(event);
         count++;
       }

@@ -3,7 +3,7 @@ import { eventWeight, type FeedStamp, FilterKind, type WatchFilter, watchLimits 
 import { SystemItemType } from '../system/system-format.ts';
 import { decodeFeedId, Feed, UNKNOWN } from './feed.ts';
 import { FeedIndex } from './feed-index.ts';
-import { History, historyOwners, type StoredEvent } from './history.ts';
+import { History, historyOwners, type PreviousValue, type StoredEvent } from './history.ts';
 import { UserFeeds } from './user-feeds.ts';
 import type { WatchContext } from './watch-context.ts';
 import type { WatchedShard } from './watched-shard.ts';
@@ -165,7 +165,7 @@ export class ShardFeeds {
     createVersion: number,
     key: Uint8Array,
     value: Uint8Array,
-    previous: Uint8Array | undefined,
+    previous: PreviousValue | undefined,
   ): void {
     const context = this.#context;
     const hasPolicy = context.policy !== undefined;
@@ -174,7 +174,8 @@ export class ShardFeeds {
     for (const history of historiesOf(feeds)) {
       const wantsPrevious =
         previous !== undefined && feeds.some((feed) => feed.history === history && feed.filter.previous);
-      const event = { revision, createVersion, key, value, previous: wantsPrevious ? previous : undefined };
+      const kept = wantsPrevious ? previous : undefined;
+      const event = { revision, createVersion, key, value, previous: kept?.previous, stub: kept?.stub };
       const weight = eventWeight(event);
       history.append(now, event, revision - copies);
       context.historyBytes += weight;

@@ -46,6 +46,7 @@ const internalKinds = [
   'cancelled',
   'tooLate',
   'groupSplit',
+  'tierCollected',
   'membersChanged',
   'membersUnchanged',
   'membersFailed',

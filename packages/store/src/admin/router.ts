@@ -351,6 +351,9 @@ export class AdminRouter {
           });
         break;
       }
+      case 'tierStatus':
+      case 'verifyCold':
+        throw new UnknownMethodError(`this store does not serve ${method}`);
       case 'whoami':
       case 'authPolicy':
       case 'contention':

@@ -62,8 +62,14 @@ export function* exportRecords(store: OfflineStore, observer: ExportObserver): G
       observer.note(`shard ${shard} is part of an unfinished restore and may lack keys`);
     const isNewest = ({ key }: StoredRecord): boolean =>
       copy.splitsBehind === undefined || parts.get(shardOf(key, shardCount, store.hasher))?.source === source;
-    for (const record of readableRecords(store.stateStore, group.prefix, status, observer))
-      if (isNewest(record)) yield record;
+    let cold = 0;
+    for (const record of readableRecords(store.stateStore, group.prefix, status, observer)) {
+      if (!isNewest(record)) continue;
+      if (record.cold === undefined) yield record;
+      else cold++;
+    }
+    if (cold > 0)
+      observer.damage(`shard ${shard}: omitted ${cold} records whose values are in the object store`);
   }
 }
 

@@ -286,6 +286,10 @@ function recoveredConfig(
     ...former,
     ...extendedBy({
       lastBackup: extensions?.lastBackup,
+      tiering: extensions?.tiering && {
+        ...extensions.tiering,
+        recoveries: extensions.tiering.recoveries + 1,
+      },
       auth: extensions?.auth,
       placements: extensions?.placements,
     }),

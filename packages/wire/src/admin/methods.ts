@@ -42,6 +42,7 @@ import {
   movesPage,
 } from './results.ts';
 import { readStatusPage, type StatusPage } from './status.ts';
+import { type ColdCheck, readColdCheck, readTierStatus, type TierStatus } from './tiering.ts';
 import { readTransitionsPage, type TransitionsPage, type TransitionsParams } from './transitions.ts';
 import { readUpgradeStatus, type UpgradeStatus } from './upgrade-status.ts';
 import { readVerifyStatus, type VerifyParams, type VerifyStatus } from './verify.ts';
@@ -113,6 +114,15 @@ export interface AdminParams {
   /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
   readonly compact: { readonly store: StoreId };
   readonly compaction: CompactionParams;
+  readonly tierInit: Change & Planned & { readonly destination: string };
+  readonly tierSet: Change & Planned & { readonly prefix: string; readonly afterMs: number };
+  readonly tierUnset: Change & Planned & { readonly prefix: string };
+  /** Like `tierRun`, it asks for a pass. The result's config number is the `run` to wait for. */
+  readonly tierRecall: Change & Planned & { readonly prefix: string };
+  readonly tierRun: Change & Planned;
+  readonly tierStatus: Record<never, never>;
+  /** The cursor of the first slice is empty. */
+  readonly verifyCold: { readonly shard: number; readonly cursor: Uint8Array };
   readonly whoami: Record<never, never>;
   readonly authPolicy: Record<never, never>;
   readonly changeAuth: Change & { readonly change: AuthChange };
@@ -152,6 +162,13 @@ export interface AdminResults {
   readonly contention: Contention;
   readonly compact: ChangeResult;
   readonly compaction: CompactionStatus;
+  readonly tierInit: ChangeResult;
+  readonly tierSet: ChangeResult;
+  readonly tierUnset: ChangeResult;
+  readonly tierRecall: ChangeResult;
+  readonly tierRun: ChangeResult;
+  readonly tierStatus: TierStatus;
+  readonly verifyCold: ColdCheck;
   readonly whoami: Identity;
   /** Includes the hashes of tokens. */
   readonly authPolicy: { readonly policy: string | undefined };
@@ -254,6 +271,16 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   },
   compact: { access: 'change', params: { store: storeId }, result: changeResult },
   compaction: { access: 'monitor', params: { store: storeId, id: count }, result: readCompactionStatus },
+
+  // Tiered storage
+  tierInit: { access: 'change', params: { ...planned, destination: text }, result: changeResult },
+  tierSet: { access: 'change', params: { ...planned, prefix: text, afterMs: count }, result: changeResult },
+  tierUnset: { access: 'change', params: { ...planned, prefix: text }, result: changeResult },
+  tierRecall: { access: 'change', params: { ...planned, prefix: text }, result: changeResult },
+  tierRun: { access: 'change', params: planned, result: changeResult },
+  tierStatus: { access: 'monitor', params: {}, result: readTierStatus },
+  // The reply contains keys.
+  verifyCold: { access: 'admin', params: { shard, cursor: bytes }, result: readColdCheck },
 
   // The cluster
   policy: {

@@ -2,6 +2,7 @@ import { concatBytes, type PlacementPolicies, putU32, Reader, type StoreId, Writ
 import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
 import { limits } from '../limits.ts';
+import { readTiering, type TieringConfig, writeTiering } from '../tiering/tiering.ts';
 import { supports } from '../versions.ts';
 import { readPlacements, writePlacements } from './placement-policies.ts';
 import { REGION_LENGTH_MAX } from './region-name.ts';
@@ -51,6 +52,7 @@ export interface ConfigExtensions {
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
   readonly compaction?: CompactionRecord | undefined;
   readonly doubling?: DoublingRecord | undefined;
+  readonly tiering?: TieringConfig | undefined;
   /** Users and roles, from `encodeAuthPolicy`. Clients never receive it, and a delta has it only if it changed. */
   readonly auth?: string | undefined;
   /** A delta has them only if they changed, so the field stays, empty, when the last policy is removed. */
@@ -65,6 +67,7 @@ const configFields: FieldTable<ConfigExtensions> = {
     read: (from) => from.text(authLimits.policyBytes),
   },
   placements: { tag: 13, write: writePlacements, read: readPlacements },
+  tiering: { tag: 50, write: writeTiering, read: readTiering },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {

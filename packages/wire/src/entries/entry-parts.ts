@@ -9,6 +9,7 @@ import {
 } from '../data/commands.ts';
 import { shardOfField } from '../data/placement.ts';
 import { MoveStep, readMoveEntry } from '../moves/move-entries.ts';
+import { readTierEntry, TierStep } from '../tiering/tier-entries.ts';
 import { decodeTransactionCommand, isTransactionOp, partsOf } from '../transactions/transactions.ts';
 import { isSupportedFormat } from '../versions.ts';
 import { EntryBody, type EntryHead, entryBodyOf, readBatchHead, readEntryHead } from './entry.ts';
@@ -23,7 +24,12 @@ export interface EntryPart {
   readonly key: Uint8Array | undefined;
 }
 
-export type EntryPartName = keyof typeof Op | keyof typeof MoveStep | 'expire' | 'split';
+export type EntryPartName =
+  | keyof typeof Op
+  | keyof typeof MoveStep
+  | keyof typeof TierStep
+  | 'expire'
+  | 'split';
 
 function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code: number): Name {
   const found = (Object.keys(codes) as Name[]).find((name) => codes[name] === code);
@@ -64,6 +70,11 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
     }
     case EntryBody.split:
       return [{ name: 'split', shard: readSplitEntry(from).shard, key: undefined }];
+    case EntryBody.tier: {
+      const tier = readTierEntry(from);
+      if (tier.step === TierStep.sample) return [];
+      return tier.values.map(({ key }) => ({ name: nameOf(TierStep, tier.step), shard: tier.shard, key }));
+    }
     case EntryBody.upgrade:
     case EntryBody.backup:
     case EntryBody.watchPolicy:
@@ -93,7 +104,9 @@ export function isAllowedOnFullDisk(entry: Uint8Array): boolean {
     if (isSupportedFormat(head.format) && entryBodyOf(head) === EntryBody.clientBatch)
       return !commandsOf(entry, head).some(needsSpace);
     // Of the move steps, only pages are rejected: the final changes must proceed, because the shard is frozen by then.
-    return !entryParts(entry).some(({ name }) => name === 'importChunk' || name === 'split');
+    return !entryParts(entry).some(
+      ({ name }) => name === 'importChunk' || name === 'split' || name === 'recall',
+    );
   } catch (error) {
     if (error instanceof DecodeError) return false;
     throw error;

@@ -33,6 +33,8 @@ export const EntryBody = {
   split: 6,
   /** Sets the group's limits on feeds and histories. Since format 3. */
   watchPolicy: 7,
+  /** Moves values to or from the object store, or samples the age of records. Since format 3. */
+  tier: 8,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -45,6 +47,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.backup]: features.backups,
   [EntryBody.split]: features.doubling,
   [EntryBody.watchPolicy]: features.watchPolicy,
+  [EntryBody.tier]: features.tiering,
 };
 
 /** Undefined if the entry's format has no such kind. */

@@ -96,14 +96,14 @@ export const allBounds: readonly Bounds[] = [
     patches: [
       {
         file: 'packages/kv/src/moves/staged-items.ts',
-        find: 'if (!matchesHash(hasher, from.bytes.subarray(nameAt, from.at))) return undefined;',
+        find: 'if (!isIntact) return undefined;',
         replace: `const sealed = sealItem(hasher, from.bytes.slice(nameAt, from.at), nameBytes);
           return { kind, name, stored: sealed, revision: itemRevision(kind, sealed) };`,
       },
       {
         file: 'packages/kv/src/moves/staged-items.ts',
         find: 'itemRevision, matchesHash }',
-        replace: 'itemRevision, sealItem }',
+        replace: 'itemRevision, matchesHash, sealItem }',
       },
     ],
   },

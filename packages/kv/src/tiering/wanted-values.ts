@@ -1,0 +1,62 @@
+import { binaryText } from '@flotilla/base';
+import { CheckKind, type Command, Flag, Op, type Part, tierLimits } from '@flotilla/wire';
+import type { RecordTable } from '../records/record-table.ts';
+import type { Shard } from '../shards/shard.ts';
+import type { ColdValue } from './stub.ts';
+
+export interface WantedValue {
+  readonly shard: number;
+  readonly value: ColdValue;
+}
+
+/**
+ * Decides whether a command needs a cold value, and remembers those values for the leader to recall. The list is not
+ * replicated, and may drop values: the client's retry reports them again.
+ */
+export class WantedValues {
+  /** Whether a caller awaits the results of the current entry. Otherwise nothing is remembered. */
+  isAwaited = false;
+  readonly #records: RecordTable;
+  readonly #wanted: Map<string, WantedValue> = new Map();
+
+  constructor(records: RecordTable) {
+    this.#records = records;
+  }
+
+  get isEmpty(): boolean {
+    return this.#wanted.size === 0;
+  }
+
+  take(): readonly WantedValue[] {
+    const wanted = [...this.#wanted.values()];
+    this.#wanted.clear();
+    return wanted;
+  }
+
+  /** `expire` needs the value because the item hash of the new version covers it. */
+  blocksCommand(shard: Shard, { op, flags, key, expected }: Command, now: number): boolean {
+    if (op === Op.append || op === Op.increment || op === Op.expire) return this.#want(shard, key, now);
+    return (flags & Flag.ifValue) !== 0 && this.#want(shard, key, now, expected.length);
+  }
+
+  /** Notes all values that the part needs, so that one recall suffices. */
+  blocksPart(shard: Shard, { checks, writes }: Part, now: number): boolean {
+    let isBlocked = false;
+    for (const check of checks)
+      if (check.kind === CheckKind.value && this.#want(shard, check.key, now, check.value.length))
+        isBlocked = true;
+    for (const { key, update } of writes)
+      if (update !== undefined && this.#want(shard, key, now)) isBlocked = true;
+    return isBlocked;
+  }
+
+  /** A comparison with a value of another length is decided by the stub. */
+  #want(shard: Shard, key: Uint8Array, now: number, comparedBytes?: number): boolean {
+    this.#records.find(shard, key, now);
+    const value = this.#records.coldValue();
+    if (value === undefined || (comparedBytes ?? value.length) !== value.length) return false;
+    if (this.isAwaited && this.#wanted.size < tierLimits.entryValues)
+      this.#wanted.set(binaryText(key), { shard: shard.number, value });
+    return true;
+  }
+}

@@ -1,0 +1,35 @@
+/** Why a request failed. After `unavailable`, a write or delete may have taken effect, or may still do so at any time. */
+export interface ObjectFailure {
+  /** `missing`: the object does not exist, or ends before the requested range does. `denied`: a retry will not help. */
+  readonly kind: 'missing' | 'denied' | 'unavailable';
+  /** Never contains credentials. */
+  readonly message: string;
+}
+
+export type ObjectResult<T> =
+  | { readonly ok: true; readonly value: T }
+  | ({ readonly ok: false } & ObjectFailure);
+
+export interface ObjectPage {
+  /** In ascending order of name. */
+  readonly objects: readonly { readonly name: string; readonly bytes: number }[];
+  readonly more: boolean;
+}
+
+/**
+ * Immutable objects under one destination. Names are relative to it, and their segments are separated by `/`. Each method calls
+ * `done` exactly once, in a later turn and within a bounded time. None throws.
+ */
+export interface ObjectStore {
+  /** On success the object is durable and visible to every store. A partial object is never visible. Retains `bytes` until `done`. */
+  put(name: string, bytes: Uint8Array, done: (result: ObjectResult<void>) => void): void;
+  /** Reads exactly `length` bytes with one request. The caller owns them, and must verify them. */
+  read(name: string, offset: number, length: number, done: (result: ObjectResult<Uint8Array>) => void): void;
+  /** Succeeds if the object does not exist. */
+  delete(name: string, done: (result: ObjectResult<void>) => void): void;
+  /** Lists up to 1,000 objects whose names start with `prefix`, which ends in `/`, and sort after `after`. */
+  list(prefix: string, after: string, done: (result: ObjectResult<ObjectPage>) => void): void;
+}
+
+/** Returns the store for an `s3://` URL or an absolute path, without I/O. An unusable destination fails each request. */
+export type OpenObjectStore = (destination: string) => ObjectStore;
