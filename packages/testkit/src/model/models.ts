@@ -5,6 +5,8 @@ import { variants as raftVariants } from './raft/variants/index.ts';
 import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 import { allBounds as splitBounds } from './split/bounds.ts';
 import { variants as splitVariants } from './split/variants.ts';
+import { allBounds as tierBounds } from './tier/bounds.ts';
+import { variants as tierVariants } from './tier/variants.ts';
 
 // The model registry. It must not import the code under test, which `search-child.ts` loads after installing
 // the patches.
@@ -43,6 +45,14 @@ export const models: readonly Model[] = [
     variantNoun: 'protocol',
     bounds: splitBounds,
     variants: splitVariants,
+    sharesTime: false,
+  },
+  {
+    name: 'tier',
+    about: 'offload, recall and collection in the real groups, with moves, splits, backups and a watch',
+    variantNoun: 'protocol',
+    bounds: tierBounds,
+    variants: tierVariants,
     sharesTime: false,
   },
 ];

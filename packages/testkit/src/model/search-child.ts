@@ -7,6 +7,7 @@ import { opened } from './raft/opened-source.ts';
 import type { SearchLimits, SearchResult } from './search.ts';
 import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 import { allBounds as splitBounds } from './split/bounds.ts';
+import { allBounds as tierBounds } from './tier/bounds.ts';
 
 /** Runs the searches that its argument names and prints one line of JSON for each; see `jobs.ts`. */
 
@@ -43,7 +44,7 @@ const [{ Search }, { CoveringSearch }, { Walks }] = await Promise.all([
   import('./walk.ts'),
 ]);
 const explore = await found(
-  { move: moveSearch, raft: raftSearch, split: splitSearch }[model.name],
+  { move: moveSearch, raft: raftSearch, split: splitSearch, tier: tierSearch }[model.name],
   'search',
 )();
 for (const patch of unused()) throw new Error(`${patch.file} was loaded without its patch, or not at all`);
@@ -60,6 +61,11 @@ async function moveSearch(): Promise<(name: string, limits: SearchLimits) => Sea
 async function splitSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
   const { SplitWorld } = await import('./split/split-world.ts');
   return (name, limits) => new Search(new SplitWorld(named(splitBounds, name), limits.sought), limits).run();
+}
+
+async function tierSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
+  const { TierWorld } = await import('./tier/tier-world.ts');
+  return (name, limits) => new Search(new TierWorld(named(tierBounds, name)), limits).run();
 }
 
 async function raftSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {

@@ -1,0 +1,57 @@
+import type { SearchBounds } from '../search-spec.ts';
+
+/**
+ * One record starts in shard 0 of group 1. In every search its offload, its relocation and its recall may arrive at either
+ * group at any time and any number of times, log time advances in each group separately, and a collector sweeps.
+ */
+export interface Bounds extends SearchBounds {
+  /** Each command succeeds at most once. */
+  readonly commands: readonly ('put' | 'append')[];
+  /** The moves that may begin. Each may be cancelled, which leaves its staged copy behind. */
+  readonly moves: number;
+  readonly splits: boolean;
+  readonly backsUp: boolean;
+  /** A watch asks for previous values. */
+  readonly watches: boolean;
+  /** A replica stops applying at some point, and still answers the collector. */
+  readonly lags: boolean;
+}
+
+const base = {
+  isLarge: false,
+  walks: false,
+  patches: [],
+  commands: ['put'],
+  moves: 0,
+  splits: false,
+  backsUp: false,
+  watches: false,
+  lags: false,
+} as const;
+
+export const allBounds: readonly Bounds[] = [
+  { ...base, name: 'writes', about: 'a put and an append', commands: ['put', 'append'] },
+  { ...base, name: 'move', about: 'a put and a move', moves: 1 },
+  { ...base, name: 'split', about: 'a put and a split', splits: true },
+  { ...base, name: 'backup', about: 'a put and a backup', backsUp: true },
+  { ...base, name: 'watch', about: 'a put, a watch and a lagging replica', watches: true, lags: true },
+  {
+    ...base,
+    name: 'lagging-move',
+    about: 'a move and a lagging replica',
+    commands: [],
+    moves: 1,
+    lags: true,
+    isLarge: true,
+  },
+  {
+    ...base,
+    name: 'all',
+    about: 'a put, two moves, a split, a backup and a watch',
+    moves: 2,
+    splits: true,
+    backsUp: true,
+    watches: true,
+    isLarge: true,
+  },
+];
