@@ -1,16 +1,14 @@
 /** Why a request failed. After `unavailable`, a write or delete may have taken effect, or may still do so at any time. */
-export interface ObjectFailure {
+interface ObjectFailure {
   /** `missing`: the object does not exist, or ends before the requested range does. `denied`: a retry will not help. */
   readonly kind: 'missing' | 'denied' | 'unavailable';
   /** Never contains credentials. */
   readonly message: string;
 }
 
-export type ObjectResult<T> =
-  | { readonly ok: true; readonly value: T }
-  | ({ readonly ok: false } & ObjectFailure);
+type ObjectResult<T> = { readonly ok: true; readonly value: T } | ({ readonly ok: false } & ObjectFailure);
 
-export interface ObjectPage {
+interface ObjectPage {
   /** In ascending order of name. */
   readonly objects: readonly { readonly name: string; readonly bytes: number }[];
   readonly more: boolean;
@@ -20,7 +18,7 @@ export interface ObjectPage {
  * Immutable objects under one destination. Names are relative to it, and their segments are separated by `/`. Each method calls
  * `done` exactly once, in a later turn and within a bounded time. None throws.
  */
-export interface ObjectStore {
+interface ObjectStore {
   /** On success the object is durable and visible to every store. A partial object is never visible. Retains `bytes` until `done`. */
   put(name: string, bytes: Uint8Array, done: (result: ObjectResult<void>) => void): void;
   /** Reads exactly `length` bytes with one request. The caller owns them, and must verify them. */

@@ -26,7 +26,7 @@ const ITEM_WEIGHT = 64;
 /** A record that expires within this time is not worth an upload. */
 const LIFE_MS_MIN = 3_600_000;
 
-export interface SliceRequest {
+interface SliceRequest {
   readonly shard: number;
   /** Empty for the first slice. */
   readonly cursor: Uint8Array;
@@ -40,14 +40,14 @@ export interface Candidate {
   readonly value: Uint8Array;
 }
 
-export interface CandidateSlice {
+interface CandidateSlice {
   /** At most as many as one entry may name. */
   readonly candidates: readonly Candidate[];
   /** Undefined after the last slice. */
   readonly next: Uint8Array | undefined;
 }
 
-export interface Reference extends ColdValue {
+interface Reference extends ColdValue {
   /** The stub is the previous value in a watch event. It cannot be recalled or relocated, and ends with the event. */
   readonly isEvent: boolean;
 }

@@ -4,7 +4,7 @@ import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ColdValue } from './stub.ts';
 
-export interface WantedValue {
+interface WantedValue {
   readonly shard: number;
   readonly value: ColdValue;
 }

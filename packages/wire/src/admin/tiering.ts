@@ -15,7 +15,7 @@ import { limits } from '../limits.ts';
 import { type CollectionRecord, type TierRule, tierLimits } from '../tiering/tiering.ts';
 
 /** A group as its leader sees it. Sizes are those of one replica. */
-export type GroupTierStatus = {
+type GroupTierStatus = {
   readonly gid: number;
   /** Keys, and the values on disk. */
   readonly localBytes: number;
@@ -72,7 +72,7 @@ export const readTierStatus: (value: ControlValue) => TierStatus = resultOf<Tier
 
 const coldProblemKinds = ['missing', 'corrupt'] as const;
 
-export type ColdProblem = {
+type ColdProblem = {
   readonly key: Uint8Array;
   /** The object's name under the destination. */
   readonly object: string;

@@ -22,7 +22,7 @@ export const TierStep = {
   recall: 4,
 } as const;
 
-export interface UploadedValue {
+interface UploadedValue {
   readonly key: Uint8Array;
   /** The item hash of the record. It covers the key, the versions, the expiry and the value. */
   readonly hash: Digest;
