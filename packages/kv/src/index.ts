@@ -31,7 +31,7 @@ export type {
 } from './shards/shard-status.ts';
 export type { StoredShard } from './shards/stored-shards.ts';
 export { storedShards } from './shards/stored-shards.ts';
-export { type ColdHole, isColdValue } from './tiering/stub.ts';
+export { type ColdHole, type ColdValue, isColdValue } from './tiering/stub.ts';
 export { advanceSweep, beginSweep, isCollectable, type Sweep } from './tiering/sweep.ts';
 export type { TransactionCounts } from './transactions/applier.ts';
 export type { Decision, Intent } from './transactions/shard-transactions.ts';

@@ -14,3 +14,4 @@ export type { SurvivorReport } from './recovery/report.ts';
 export { storePosition, surveyStore } from './recovery/survey.ts';
 export type { StoreStats } from './stats.ts';
 export { StoreNode } from './store-node.ts';
+export { type TierTuning, tierTuning } from './tiering/tuning.ts';

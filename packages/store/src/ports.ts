@@ -6,6 +6,7 @@ import type { ProcessUsage } from './admin/status/usage.ts';
 import type { LoadHistoryStorage } from './history/load-recorder.ts';
 import type { IntegrityTuning } from './integrity/tuning.ts';
 import type { MoveTuning } from './moves/tuning.ts';
+import type { TierTuning } from './tiering/tuning.ts';
 import type { StorageFormat } from './upgrade/store-format.ts';
 
 /** A store's interfaces to time, network and storage. */
@@ -48,6 +49,7 @@ export interface StoreOptions {
   readonly pieceBytes?: number;
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: Partial<IntegrityTuning>;
+  readonly tierTuning?: Partial<TierTuning>;
   /** Called when an empty store bootstraps or joins a cluster. Must persist the ID, then call `done`. */
   readonly onClusterId: (clusterId: string, done: () => void) => void;
   /** Without it, nothing keeps an older binary from opening the data after an upgrade. */

@@ -13,6 +13,7 @@ import type { MoveStats } from './moves/stats.ts';
 import { isDataReplica } from './node/data-replicas.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
+import type { TierStats } from './tiering/stats.ts';
 import type { OpenTransactionStats } from './transactions/recovery.ts';
 import type { TurnStats } from './transactions/turn-service.ts';
 import type { WatchStats } from './watch/poll-service.ts';
@@ -40,6 +41,7 @@ export interface StoreStats {
   readonly backups?: BackupStats;
   readonly integrity: Readonly<IntegrityStats>;
   readonly compaction?: CompactionStats;
+  readonly tiering?: TierStats;
   /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
   readonly writesThrottled: number;

@@ -31,7 +31,7 @@ interface ReplayedGroup {
 
 /**
  * Yields the records of a stopped store, shard by shard, as of the end of its logs. The replay stays in the open state
- * transaction, which the caller must discard.
+ * transaction, which the caller must discard. The caller must also fetch the value of each record that has `cold`.
  */
 export function* exportRecords(store: OfflineStore, observer: ExportObserver): Generator<StoredRecord> {
   const groups = replayGroups(store, observer);
@@ -62,14 +62,9 @@ export function* exportRecords(store: OfflineStore, observer: ExportObserver): G
       observer.note(`shard ${shard} is part of an unfinished restore and may lack keys`);
     const isNewest = ({ key }: StoredRecord): boolean =>
       copy.splitsBehind === undefined || parts.get(shardOf(key, shardCount, store.hasher))?.source === source;
-    let cold = 0;
     for (const record of readableRecords(store.stateStore, group.prefix, status, observer)) {
-      if (!isNewest(record)) continue;
-      if (record.cold === undefined) yield record;
-      else cold++;
+      if (isNewest(record)) yield record;
     }
-    if (cold > 0)
-      observer.damage(`shard ${shard}: omitted ${cold} records whose values are in the object store`);
   }
 }
 

@@ -1,0 +1,23 @@
+/** Present once tiering is initialized. Counters are since the store started. */
+export interface TierStats {
+  /** Keys and local values in the groups that this store leads. The sum over all stores is that of one replica of each. */
+  readonly localBytes: number;
+  /** Likewise, the values in the object store. */
+  readonly coldBytes: number;
+  /** In the destination, as of the last collection. All stores report the same figure. */
+  readonly unreferencedBytes: number;
+  readonly offloadedBytes: number;
+  readonly recalledBytes: number;
+  readonly deletedObjects: number;
+  /** Cold values that clients have asked for, including those found in the cache. */
+  readonly coldReads: number;
+  readonly cacheHits: number;
+  /** To the object store, including those that failed. */
+  readonly requests: number;
+  /** Requests that were denied or found the object store unavailable. */
+  readonly failedRequests: number;
+  /** Values that a leader still refers to, and found missing or corrupt. */
+  readonly corruptReads: number;
+  /** The duration of the last pass that this store completed; 0 if there was none. */
+  readonly lastPassMs: number;
+}

@@ -1,0 +1,23 @@
+export interface TierTuning {
+  /** Between the starts of two passes over a group, and of two collections. `tier run` starts both at once. */
+  readonly passIntervalMs: number;
+  /** Between two age samples of a group that has changed. It is the precision of a rule's minimum age. */
+  readonly sampleIntervalMs: number;
+  /** An object is uploaded once it has this size. */
+  readonly objectBytes: number;
+  /** The log time within which an upload must be proposed. An object is not deleted before it has passed. */
+  readonly uploadLifeMs: number;
+  /** Between finding an object unreferenced and deleting it, so that reads in progress can finish. */
+  readonly graceMs: number;
+  /** For recently read cold values. */
+  readonly cacheBytes: number;
+}
+
+export const tierTuning: TierTuning = {
+  passIntervalMs: 3_600_000,
+  sampleIntervalMs: 600_000,
+  objectBytes: 8_388_608,
+  uploadLifeMs: 120_000,
+  graceMs: 10_000,
+  cacheBytes: 33_554_432,
+};
