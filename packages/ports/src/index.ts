@@ -7,7 +7,7 @@ export { type Failpoint, type Failpoints, failpointDescriptions, noFailpoints } 
 export type { Hasher } from './hash.ts';
 export type { LogReader, LogStore, LogWrite, ReplicaRecord } from './log-store.ts';
 export type { Listener, Network, Socket, SocketHandler, SocketPath, TrustLevel } from './network.ts';
-export type { OpenObjectStore } from './object-store.ts';
+export type { ObjectPage, ObjectResult, ObjectStore, OpenObjectStore } from './object-store.ts';
 export type { LogFields, LogLevel, LogSink } from './observe.ts';
 export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';
 export { Lane } from './peers.ts';

@@ -6,9 +6,9 @@ interface ObjectFailure {
   readonly message: string;
 }
 
-type ObjectResult<T> = { readonly ok: true; readonly value: T } | ({ readonly ok: false } & ObjectFailure);
+export type ObjectResult<T> = { readonly ok: true; readonly value: T } | ({ readonly ok: false } & ObjectFailure);
 
-interface ObjectPage {
+export interface ObjectPage {
   /** In ascending order of name. */
   readonly objects: readonly { readonly name: string; readonly bytes: number }[];
   readonly more: boolean;
@@ -18,7 +18,7 @@ interface ObjectPage {
  * Immutable objects under one destination. Names are relative to it, and their segments are separated by `/`. Each method calls
  * `done` exactly once, in a later turn and within a bounded time. None throws.
  */
-interface ObjectStore {
+export interface ObjectStore {
   /** On success the object is durable and visible to every store. A partial object is never visible. Retains `bytes` until `done`. */
   put(name: string, bytes: Uint8Array, done: (result: ObjectResult<void>) => void): void;
   /** Reads exactly `length` bytes with one request. The caller owns them, and must verify them. */

@@ -10,6 +10,7 @@ export { SimRead, SimWrite } from './workload/calls.ts';
 export { keySpace } from './workload/keys.ts';
 export { Recorder } from './workload/recorder.ts';
 export { Worker } from './workload/worker.ts';
+export { gatedObjectStore } from './world/gated-object-store.ts';
 export { NodeClock, NodeTimers } from './world/node-clock.ts';
 export { ProcessGate } from './world/process-gate.ts';
 export type { SimClient } from './world/sim-client.ts';

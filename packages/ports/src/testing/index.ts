@@ -1,0 +1,2 @@
+export { MemoryObjectStore } from './memory-object-store.ts';
+export { MemoryStore } from './memory-store.ts';
