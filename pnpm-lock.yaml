@@ -208,6 +208,9 @@ importers:
 
   packages/server:
     dependencies:
+      '@aws-sdk/client-s3':
+        specifier: 3.1193.0
+        version: 3.1193.0
       '@flotilla/base':
         specifier: workspace:*
         version: link:../base

@@ -34,8 +34,8 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   store: pure(...core, 'host'),
   // The client core has a stricter row below: only the promise facade may import a transport.
   client: impure(['base', 'ports', 'wire', 'transport'], ['@opentelemetry/api']),
-  server: impure(stores, ['pino', 'prom-client', 'zod', 'yaml']),
   gateway: impure(['client'], ['lua-redis-wasm']),
+  server: impure(stores, ['@aws-sdk/client-s3', 'pino', 'prom-client', 'zod', 'yaml']),
   console: impure(['wire'], []),
   cli: impure(
     ['base', 'client', 'server', 'gateway', 'console', 'testkit'],
