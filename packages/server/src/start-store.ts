@@ -36,8 +36,9 @@ import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
 import { httpHandlers } from './http-handlers.ts';
 import { resolveLocation } from './kubernetes-location.ts';
 import { openListener } from './listen.ts';
+import { ObjectStores } from './objects/object-stores.ts';
 import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
-import { applyTuningOf, hostTuningOf } from './tuning.ts';
+import { applyTuningOf, hostTuningOf, tierTuningOf } from './tuning.ts';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { readonly version: string };
 
@@ -197,6 +198,7 @@ async function compose(
     },
   });
   let identityStored: Promise<void> = Promise.resolve();
+  const objectStores = new ObjectStores();
   const node = new StoreNode(
     {
       clock,
@@ -211,6 +213,7 @@ async function compose(
       loadHistory,
       links: mesh,
       disk: directory.disk,
+      openObjectStore: (destination) => objectStores.open(destination),
       log,
     },
     {
@@ -229,6 +232,7 @@ async function compose(
       authMaxAgeMs: config.authMaxAge,
       tuning: { ...hostTuningOf(config), ...applyTuningOf(stateSizesOf(config.memory)) },
       integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },
+      tierTuning: tierTuningOf(config),
       onClusterId: (newClusterId, done) => {
         identityStored = directory.establish(newClusterId).then(
           () => {
@@ -326,6 +330,7 @@ async function compose(
     feed.stop();
     browser.stop();
     node.stop();
+    objectStores.close();
     mesh.stop();
     await new Promise<void>((resolve) => listener.close(resolve));
     timers.stop();

@@ -1,7 +1,8 @@
 import { checkTuning, hostTuning } from '@flotilla/host';
+import { tierTuning } from '@flotilla/store';
 import { describe, expect, test } from 'vitest';
 import { loadConfig } from './config/load.ts';
-import { hostTuningOf } from './tuning.ts';
+import { hostTuningOf, tierTuningOf } from './tuning.ts';
 
 function tuningOf(flags: Record<string, string>) {
   const { config } = loadConfig({
@@ -36,4 +37,9 @@ describe('election and lease timings', () => {
       );
     }
   });
+});
+
+test("the default settings of tiering are the store's", () => {
+  const { config } = loadConfig({ flags: { id: 's1', data: 'd' }, environment: {}, file: undefined });
+  expect(tierTuning).toMatchObject(tierTuningOf({ ...config, memory: 2 ** 31 }));
 });

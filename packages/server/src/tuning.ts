@@ -1,5 +1,6 @@
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import type { StateSizes } from '@flotilla/storage';
+import { type TierTuning, tierTuning } from '@flotilla/store';
 import type { StoreConfig } from './config/settings.ts';
 
 /** Identical on all stores, because a leader's lease relies on its followers' vote promises. */
@@ -32,5 +33,23 @@ export function applyTuningOf({ memtableBytes }: StateSizes): Partial<HostTuning
   const { stateBytesPendingMax } = hostTuning;
   return {
     stateBytesPendingMax: Math.max(stateBytesPendingMax, 2 * memtableBytes),
+  };
+}
+
+/** The share of the memory budget that recently read cold values may take. */
+const COLD_CACHE_SHARE = 1 / 64;
+
+/** Samples and the grace period shrink with the setting that they would otherwise outlast. */
+export function tierTuningOf({
+  tierInterval: passIntervalMs = tierTuning.passIntervalMs,
+  tierUploadTimeout: uploadLifeMs = tierTuning.uploadLifeMs,
+  memory,
+}: Pick<StoreConfig, 'tierInterval' | 'tierUploadTimeout'> & { readonly memory: number }): Partial<TierTuning> {
+  return {
+    passIntervalMs,
+    sampleIntervalMs: Math.min(tierTuning.sampleIntervalMs, passIntervalMs),
+    uploadLifeMs,
+    graceMs: Math.min(tierTuning.graceMs, uploadLifeMs),
+    cacheBytes: Math.floor(memory * COLD_CACHE_SHARE),
   };
 }

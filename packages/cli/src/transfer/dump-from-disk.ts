@@ -1,11 +1,11 @@
 import { startsWithBytes } from '@flotilla/base';
-import { exportRecords, withOfflineDirectory } from '@flotilla/server/recovery';
+import { exportRecords, withColdValues, withOfflineDirectory } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
 import { ExitCode, QuietExit } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { dumpFields } from './record.ts';
 
-/** Prints the records of a stopped store as `dump` does. Exits with 2 if corruption hid any. */
+/** Prints the records of a stopped store as `dump` does. Exits with 2 if corruption or the object store withheld any. */
 export async function dumpFromDisk(directory: string, prefix: Uint8Array, output: Output): Promise<void> {
   let isCorrupt = false;
   const note = (message: string): void =>
@@ -16,10 +16,16 @@ export async function dumpFromDisk(directory: string, prefix: Uint8Array, output
   };
   await withOfflineDirectory(resolveDataPath(directory), async ({ store }) => {
     const nowMs = Date.now();
-    for (const { key, value, expiresAt } of exportRecords(store, { note, damage })) {
+    function* selected(): ReturnType<typeof exportRecords> {
+      for (const record of exportRecords(store, { note, damage })) {
+        const isLive = record.expiresAt === 0 || record.expiresAt > nowMs;
+        if (isLive && startsWithBytes(record.key, prefix)) yield record;
+      }
+    }
+    for await (const { key, value, expiresAt } of withColdValues(selected(), store, damage)) {
       if (output.closed) break;
       const ttl = expiresAt === 0 ? Number.POSITIVE_INFINITY : expiresAt - nowMs;
-      if (ttl > 0 && startsWithBytes(key, prefix)) await output.value(dumpFields({ key, value, ttl }, nowMs));
+      await output.value(dumpFields({ key, value, ttl }, nowMs));
     }
   });
   if (isCorrupt) throw new QuietExit(ExitCode.degraded);

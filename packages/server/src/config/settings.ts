@@ -62,6 +62,8 @@ export interface StoreConfig {
   readonly drainTimeout: number;
   /** 0 disables the background scrub. */
   readonly scrubInterval?: number;
+  readonly tierInterval?: number;
+  readonly tierUploadTimeout?: number;
   /** Budget for anonymous memory, in bytes. Derived from the container or the machine by default. */
   readonly memory?: number | undefined;
 }
@@ -346,6 +348,18 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     fallback: '24h',
     placeholder: 'TIME',
     help: 'time between background integrity checks of all replicas; 0s disables them',
+  },
+  tierInterval: {
+    schema: duration.refine((ms) => ms >= 1_000, 'use at least 1s'),
+    fallback: '1h',
+    placeholder: 'TIME',
+    help: 'time between the passes that offload cold values and delete unreferenced objects',
+  },
+  tierUploadTimeout: {
+    schema: duration.refine((ms) => ms >= 1_000, 'use at least 1s'),
+    fallback: '2m',
+    placeholder: 'TIME',
+    help: 'time allowed to upload, verify and commit an object of cold values; no younger object is deleted',
   },
   memory: {
     schema: memoryBytes,

@@ -64,6 +64,11 @@ function ofMerges(read: (merges: MergeStats) => Reading): Read {
   return ({ stats }) => (stats.compaction?.merges === undefined ? [] : read(stats.compaction.merges));
 }
 
+/** No series until tiering is initialized. */
+function ofTiering(read: (tiering: NonNullable<StoreStats['tiering']>) => Reading): Read {
+  return ({ stats }) => (stats.tiering === undefined ? [] : read(stats.tiering));
+}
+
 function inSeconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;
 }
@@ -305,6 +310,68 @@ export const metricAreas: readonly MetricArea[] = [
       'backup_image_bytes',
       'Size of the overwritten data that this store keeps for a running backup.',
       ({ stats }) => stats.backups?.imageBytes ?? 0,
+    ],
+  ]),
+  area('Tiered storage', [
+    [
+      'tier_local_bytes',
+      'Keys and local values in led groups. This area is absent until `flotilla tier init`.',
+      ofTiering(({ localBytes }) => localBytes),
+    ],
+    [
+      'tier_cold_bytes',
+      'Values of led groups that are in the object store.',
+      ofTiering(({ coldBytes }) => coldBytes),
+    ],
+    [
+      'tier_unreferenced_bytes',
+      'Unused bytes in the destination after the last collection; equal on all stores.',
+      ofTiering(({ unreferencedBytes }) => unreferencedBytes),
+    ],
+    [
+      'tier_offloaded_bytes_total',
+      'Bytes of values moved to the object store.',
+      ofTiering(({ offloadedBytes }) => offloadedBytes),
+    ],
+    [
+      'tier_recalled_bytes_total',
+      'Bytes of values brought back from the object store.',
+      ofTiering(({ recalledBytes }) => recalledBytes),
+    ],
+    [
+      'tier_deleted_objects_total',
+      'Unreferenced objects deleted by this store.',
+      ofTiering(({ deletedObjects }) => deletedObjects),
+    ],
+    [
+      'tier_cold_reads_total',
+      'Cold values requested by clients, including cache hits.',
+      ofTiering(({ coldReads }) => coldReads),
+    ],
+    [
+      'tier_cache_hits_total',
+      'Cold values served from memory.',
+      ofTiering(({ cacheHits }) => cacheHits),
+    ],
+    [
+      'tier_requests_total',
+      'Requests to the object store, including failed ones.',
+      ofTiering(({ requests }) => requests),
+    ],
+    [
+      'tier_failed_requests_total',
+      'Requests that were denied or found the object store unavailable.',
+      ofTiering(({ failedRequests }) => failedRequests),
+    ],
+    [
+      'tier_corrupt_reads_total',
+      'Reads that found a referenced cold value missing or corrupt.',
+      ofTiering(({ corruptReads }) => corruptReads),
+    ],
+    [
+      'tier_last_pass_seconds',
+      'Duration of the last pass that this store completed.',
+      ofTiering(({ lastPassMs }) => lastPassMs / 1_000),
     ],
   ]),
   area('Peers', [

@@ -1,9 +1,5 @@
-import {
-  GetObjectCommand,
-  type GetObjectCommandOutput,
-  type S3Client,
-  S3ServiceException,
-} from '@aws-sdk/client-s3';
+import { GetObjectCommand, type S3Client, S3ServiceException } from '@aws-sdk/client-s3';
+import { type Range, RangeMismatch, rangeOf } from '@flotilla/server/s3';
 
 const MIB = 1024 * 1024;
 /** The range of a file that gets no share of the read-ahead. A restore reads up to 264 files at once. */
@@ -18,38 +14,8 @@ interface ObjectName {
   readonly Key: string;
 }
 
-interface Range {
-  readonly bytes: Uint8Array;
-  /** The size of the object. */
-  readonly total: number;
-  readonly etag: string | undefined;
-}
-
-/** A response is not the requested part of the object that the download began with. */
-export class RangeMismatch extends Error {}
-
 function changed(): RangeMismatch {
   return new RangeMismatch('the file changed during the download');
-}
-
-/** Reads the body, and checks it against the headers and the request. */
-async function rangeOf(response: GetObjectCommandOutput, at: number, count: number): Promise<Range> {
-  const { Body, ContentRange, ETag: etag } = response;
-  const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array();
-  // A server may ignore the range and send the whole object.
-  if (ContentRange === undefined && at === 0) return { bytes, total: bytes.length, etag };
-  const [, first, last, size] = /^bytes (\d+)-(-?\d+)\/(\d+)$/.exec(ContentRange ?? '') ?? [];
-  const total = Number(size);
-  const end = Math.min(at + count, total);
-  if (Number(first) !== at || Number(last) !== end - 1)
-    throw new RangeMismatch(
-      `the server sent ${ContentRange ?? 'no range'} for ${count} bytes at offset ${at}`,
-    );
-  if (bytes.length !== end - at) {
-    const message = `the server sent ${bytes.length} of ${end - at} bytes`;
-    throw Object.assign(new Error(message), { $retryable: {} });
-  }
-  return { bytes, total, etag };
 }
 
 /** Reads objects in ranges, so that no connection idles while a restore waits for the cluster. */

@@ -5,13 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { PutObjectCommand } from '@aws-sdk/client-s3';
+import { newS3Client } from '@flotilla/server/s3';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { runInProcess } from '../../testing/run-in-process.ts';
 import { refuse, S3Mock } from '../../testing/s3-mock.ts';
 import type { StoreOptions } from '../destination.ts';
 import { openBackupStore } from '../open-store.ts';
-import { newS3Client } from './client.ts';
-import { Retries } from './retries.ts';
 
 const MIB = 1024 * 1024;
 const large = randomBytes(10 * MIB);
@@ -222,7 +221,7 @@ describe('the client', () => {
   /** The request of an upload, which is never sent. */
   async function upload(addressing?: string): Promise<{ url: string; hasChecksum: boolean }> {
     vi.stubEnv('AWS_REGION', 'eu-west-1');
-    const client = newS3Client(new Retries({}), addressing);
+    const client = newS3Client({ maxAttempts: 1 }, addressing);
     const handle = vi.fn().mockRejectedValue(new Error('not sent'));
     client.config.requestHandler = { handle };
     const command = new PutObjectCommand({ Bucket: 'bucket', Key: 'key', Body: 'data' });

@@ -9,25 +9,15 @@ import {
 import { Upload } from '@aws-sdk/lib-storage';
 import { FlotillaError } from '@flotilla/base';
 import { AbortedError, BackupError } from '@flotilla/client';
+import { isAbsent, newS3Client, RangeMismatch, reasonOf } from '@flotilla/server/s3';
 import PQueue from 'p-queue';
 import type { Destination, StoredFile, StoreOptions } from '../destination.ts';
-import { newS3Client } from './client.ts';
-import { Downloads, RangeMismatch } from './downloads.ts';
+import { Downloads } from './downloads.ts';
 import { Retries } from './retries.ts';
 
 /** S3 allows 10,000 parts, which limits the file of one shard to 78 GiB. */
 const PART_BYTES = 8 * 1024 * 1024;
 const DELETES_AT_ONCE = 16;
-
-function isAbsent(error: unknown): error is Error {
-  return error instanceof Error && error.name === 'NoSuchKey';
-}
-
-function reasonOf(error: unknown): string {
-  const { message, code, name } = error as NodeJS.ErrnoException;
-  if (message === 'aborted') return 'the connection closed during the response';
-  return (message || code || name).replace(/\.$/, '');
-}
 
 /** Keeps backups under a prefix of an S3 bucket. */
 export class S3Store implements Destination {
@@ -51,7 +41,9 @@ export class S3Store implements Destination {
         output.json ? JSON.stringify({ event: 'retrying', attempts, message }) : `warning: ${message}`,
       );
     };
-    this.#client = newS3Client(new Retries({ signal, onRetry }), addressing);
+    const retryStrategy = new Retries({ signal, onRetry });
+    const requestHandler = { connectionTimeout: 10_000, socketTimeout: 60_000 };
+    this.#client = newS3Client({ retryStrategy, requestHandler }, addressing);
     this.#downloads = new Downloads(this.#client, signal);
   }
 

@@ -1,6 +1,5 @@
-import { S3Client } from '@aws-sdk/client-s3';
-import { CommandFailure } from '../../failure.ts';
-import type { Retries } from './retries.ts';
+import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
+import { UsageError } from '@flotilla/base';
 
 const ADDRESSING = 'FLOTILLA_S3_ADDRESSING';
 
@@ -9,11 +8,11 @@ function isPathStyle(flag: string | undefined): boolean | undefined {
   if (style === undefined) return undefined;
   if (style === 'path' || style === 'virtual') return style === 'path';
   const place = flag === undefined ? ADDRESSING : '--s3-addressing';
-  throw new CommandFailure(`${place}: "${style}" is not an addressing style: use path or virtual`);
+  throw new UsageError(`${place}: "${style}" is not an addressing style: use path or virtual`);
 }
 
 /** The AWS SDK finds the credentials, region and endpoint. `addressing` is the value of `--s3-addressing`. */
-export function newS3Client(retries: Retries, addressing: string | undefined): S3Client {
+export function newS3Client(config: S3ClientConfig, addressing?: string): S3Client {
   const { AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_S3, AWS_REGION, AWS_PROFILE } = process.env;
   const hasEndpoint = Boolean(AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL);
   // Object Lock requires a checksum, but not every other server accepts one. A profile can also name the endpoint.
@@ -25,10 +24,9 @@ export function newS3Client(retries: Retries, addressing: string | undefined): S
     ...(hasEndpoint && !AWS_REGION && !AWS_PROFILE ? { region: 'us-east-1' } : {}),
     followRegionRedirects: true,
     ...(process.env.AWS_REQUEST_CHECKSUM_CALCULATION ? {} : { requestChecksumCalculation: checksums }),
-    // The manifest has the checksums of the files.
+    // Manifests and stubs have their own checksums.
     responseChecksumValidation: 'WHEN_REQUIRED',
-    retryStrategy: retries,
-    requestHandler: { connectionTimeout: 10_000, socketTimeout: 60_000 },
+    ...config,
   });
   return client;
 }

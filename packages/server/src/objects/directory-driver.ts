@@ -1,0 +1,119 @@
+import { open, readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ObjectPage } from '@flotilla/ports';
+import { type ObjectDriver, ObjectError, PAGE_OBJECTS } from './driver.ts';
+import { TEMPORARY_SUFFIX, unlessAbsent, writeFileAtomically } from './files.ts';
+
+/** A temporary file of this age was left by a crash. */
+const ABANDONED_MS = 3_600_000;
+const deniedCodes: readonly unknown[] = ['EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'ENAMETOOLONG'];
+
+/** Keeps each object in a file. */
+export class DirectoryDriver implements ObjectDriver {
+  readonly #root: string;
+  /** A call on a hung network volume holds its thread. The log needs the other half of Node's pool. */
+  #freeThreads = Math.max(1, Math.floor((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2));
+  readonly #waiting = new Set<() => void>();
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
+    return this.#inTurn(signal, async () => {
+      await this.#requireRoot();
+      await writeFileAtomically(join(this.#root, name), bytes);
+    });
+  }
+
+  read(name: string, offset: number, length: number, signal: AbortSignal): Promise<Uint8Array> {
+    return this.#inTurn(signal, async () => {
+      const file = await unlessAbsent(open(join(this.#root, name), 'r'));
+      if (file === undefined) {
+        await this.#requireRoot();
+        throw new ObjectError('missing', 'the file does not exist');
+      }
+      try {
+        const bytes = new Uint8Array(length);
+        for (let at = 0; at < length; ) {
+          const { bytesRead } = await file.read(bytes, at, length - at, offset + at);
+          if (bytesRead === 0) return bytes.subarray(0, at);
+          at += bytesRead;
+        }
+        return bytes;
+      } finally {
+        await file.close();
+      }
+    });
+  }
+
+  /** Not synced: the next collection deletes an object that a crash has brought back. */
+  delete(name: string, signal: AbortSignal): Promise<void> {
+    return this.#inTurn(signal, async () => {
+      await this.#requireRoot();
+      await rm(join(this.#root, name), { force: true });
+    });
+  }
+
+  /** Also removes abandoned temporary files, which the caller never sees. */
+  list(prefix: string, after: string, signal: AbortSignal): Promise<ObjectPage> {
+    return this.#inTurn(signal, async () => {
+      await this.#requireRoot();
+      const objects: ObjectPage['objects'][number][] = [];
+      for (const name of (await this.#namesUnder(prefix)).filter((each) => each > after).sort()) {
+        if (objects.length === PAGE_OBJECTS) return { objects, more: true };
+        const path = join(this.#root, name);
+        const found = await unlessAbsent(stat(path));
+        if (found === undefined) continue;
+        if (!name.endsWith(TEMPORARY_SUFFIX)) objects.push({ name, bytes: found.size });
+        else if (Date.now() - found.mtimeMs > ABANDONED_MS) await rm(path, { force: true });
+      }
+      return { objects, more: false };
+    });
+  }
+
+  async #namesUnder(prefix: string): Promise<string[]> {
+    const entries = await unlessAbsent(readdir(join(this.#root, prefix), { withFileTypes: true }));
+    let names: string[] = [];
+    for (const entry of entries ?? []) {
+      if (entry.isDirectory()) names = names.concat(await this.#namesUnder(`${prefix}${entry.name}/`));
+      else names.push(prefix + entry.name);
+    }
+    return names;
+  }
+
+  /** A volume that is not mounted must neither look empty nor be replaced by a local directory. */
+  async #requireRoot(): Promise<void> {
+    if ((await unlessAbsent(stat(this.#root))) === undefined)
+      throw new Error(`the directory ${this.#root} does not exist: create it, or mount its volume`);
+  }
+
+  async #inTurn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    if (this.#freeThreads > 0) this.#freeThreads--;
+    else await this.#nextThread(signal);
+    try {
+      return await work();
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      throw deniedCodes.includes(code) ? new ObjectError('denied', message) : error;
+    } finally {
+      const [resume] = this.#waiting;
+      if (resume === undefined) this.#freeThreads++;
+      else resume();
+    }
+  }
+
+  #nextThread(signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const resume = (): void => {
+        this.#waiting.delete(resume);
+        resolve();
+      };
+      this.#waiting.add(resume);
+      signal.addEventListener('abort', () => {
+        this.#waiting.delete(resume);
+        reject(signal.reason);
+      });
+    });
+  }
+}

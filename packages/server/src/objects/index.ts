@@ -1,0 +1,3 @@
+/** What backups and tiered storage share. It does not load the S3 client. */
+export { syncDirectory, unlessAbsent, writeFileAtomically } from './files.ts';
+export { parseS3Location } from './location.ts';

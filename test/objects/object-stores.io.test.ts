@@ -1,0 +1,134 @@
+import { execFileSync } from 'node:child_process';
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ObjectResult, ObjectStore } from '@flotilla/ports';
+import { objectStoreContract } from '@flotilla/ports/contract';
+import { MemoryObjectStore } from '@flotilla/ports/testing';
+import { NodeTimers } from '@flotilla/transport';
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { refuse, S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
+import { ObjectStores } from '../../packages/server/src/objects/object-stores.ts';
+import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
+
+// `test/process/tier.test.ts` runs the contract against a real S3 server.
+
+afterAll(removeDirectories);
+
+objectStoreContract('memory', () => new MemoryObjectStore(new NodeTimers()));
+objectStoreContract('directory', () => new ObjectStores().open(temporaryDirectory()));
+
+const read = (store: ObjectStore, name = 'a/b'): Promise<ObjectResult<Uint8Array>> =>
+  new Promise((resolve) => store.read(name, 1, 2, resolve));
+
+describe('a directory', () => {
+  test('that is absent is an outage, and is not created', async () => {
+    const root = join(temporaryDirectory(), 'unmounted');
+    const store = new ObjectStores().open(root);
+    const results = await Promise.all([
+      read(store),
+      new Promise((resolve) => store.put('a/b', new Uint8Array(1), resolve)),
+      new Promise((resolve) => store.delete('a/b', resolve)),
+      new Promise((resolve) => store.list('a/', '', resolve)),
+    ]);
+    for (const result of results) expect(result).toMatchObject({ kind: 'unavailable' });
+    expect(existsSync(root)).toBe(false);
+  });
+
+  test('is listed in pages, without temporary files, of which the abandoned ones are removed', async () => {
+    const root = temporaryDirectory();
+    const store = new ObjectStores().open(root);
+    mkdirSync(join(root, 'a'));
+    const names = Array.from({ length: 1_001 }, (_, at) => `a/${1_000 + at}`);
+    for (const name of [...names, 'a/0.new.tmp', 'a/0.old.tmp']) writeFileSync(join(root, name), '');
+    utimesSync(join(root, 'a/0.old.tmp'), 0, 0);
+    const list = (after: string) => new Promise((resolve) => store.list('a/', after, resolve));
+    const objects = names.map((name) => ({ name, bytes: 0 }));
+    expect(await list('')).toEqual({ ok: true, value: { objects: objects.slice(0, -1), more: true } });
+    expect(await list('a/1000')).toEqual({ ok: true, value: { objects: objects.slice(1), more: false } });
+    expect(readdirSync(join(root, 'a')).filter((name) => name.endsWith('.tmp'))).toEqual(['0.new.tmp']);
+  });
+
+  test('that hangs leaves threads for the log, and its requests time out', async () => {
+    const root = temporaryDirectory();
+    const pipe = join(root, 'pipe');
+    execFileSync('mkfifo', [pipe]);
+    const store = new ObjectStores(100).open(root);
+    const results = await Promise.all(Array.from({ length: 8 }, () => read(store, 'pipe')));
+    for (const result of results) expect(result).toMatchObject({ kind: 'unavailable' });
+    expect((await stat(root)).isDirectory()).toBe(true);
+    closeSync(openSync(pipe, 'w'));
+    await vi.waitFor(async () => expect(await read(store)).toMatchObject({ kind: 'missing' }), 60_000);
+  });
+});
+
+describe('S3', () => {
+  let mock: S3Mock;
+  beforeEach(async () => {
+    mock = new S3Mock();
+    for (const [name, value] of Object.entries(await mock.start())) vi.stubEnv(name, value);
+    mock.objects.set('cold/a/b', Buffer.from('abcd'));
+  });
+  afterEach(() => {
+    mock.close();
+    vi.unstubAllEnvs();
+  });
+  const open = (stores = new ObjectStores()): ObjectStore => stores.open('s3://bucket/cold');
+
+  test('makes one request for each read, on one connection', async () => {
+    const store = open();
+    for (const _ of [1, 2]) expect(await read(store)).toEqual({ ok: true, value: Uint8Array.of(98, 99) });
+    expect(mock.requests).toHaveLength(2);
+    expect(mock.requests[1]?.socket).toBe(mock.requests[0]?.socket);
+  });
+
+  test.each([
+    [404, 'NoSuchKey', 'missing'],
+    [404, 'NoSuchBucket', 'denied'],
+    [403, 'AccessDenied', 'denied'],
+    [400, 'RequestTimeout', 'unavailable'],
+    [429, 'TooManyRequests', 'unavailable'],
+    [503, 'SlowDown', 'unavailable'],
+  ])('reports %i %s as %s', async (status, code, kind) => {
+    mock.fault = (_, response) => refuse(response, status, code);
+    const message = expect.stringContaining('cannot read s3://bucket/cold/a/b: ');
+    expect(await read(open())).toEqual({ ok: false, kind, message });
+    expect(mock.requests).toHaveLength(1);
+  });
+
+  test.each([
+    ['another range', 'bytes 0-1/4', 'ab'],
+    ['a short body', 'bytes 1-2/4', 'b'],
+  ])('does not take %s for a lost object', async (_, range, body) => {
+    mock.fault = (_request, response) => Boolean(response.writeHead(206, { 'content-range': range }).end(body));
+    expect(await read(open())).toMatchObject({ kind: 'unavailable' });
+  });
+
+  test('gives up on a body that hangs', async () => {
+    mock.fault = (_, response) => response.writeHead(206, { 'content-range': 'bytes 1-2/4' }).write('b');
+    expect(await read(open(new ObjectStores(200)))).toMatchObject({
+      kind: 'unavailable',
+      message: expect.stringContaining('no response within 200 ms'),
+    });
+  });
+
+  test('closes the connection of a cancelled request, and does not call back', async () => {
+    const stores = new ObjectStores();
+    const done = vi.fn();
+    await new Promise((resolve) => {
+      mock.fault = (_, response) => {
+        response.on('close', resolve);
+        stores.close();
+        return true;
+      };
+      open(stores).read('a/b', 1, 2, done);
+    });
+    expect(done).not.toHaveBeenCalled();
+  });
+
+  test('denies each request under a wrong setting', async () => {
+    vi.stubEnv('FLOTILLA_S3_ADDRESSING', 'host');
+    const message = expect.stringContaining('use path or virtual');
+    expect(await read(open())).toEqual({ ok: false, kind: 'denied', message });
+  });
+});
