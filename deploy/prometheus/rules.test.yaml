@@ -138,3 +138,35 @@ tests:
             exp_annotations:
               summary: The last backup of the cluster is 1d 2h 10m 0s old
               runbook: docs/runbooks/backup-too-old.md
+
+  - name: an outage of the object store is an alert, and rare failures or a short outage are none
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_tier_requests_total{instance="s1"}', values: 0+100x20 }
+      - { series: 'flotilla_tier_failed_requests_total{instance="s1"}', values: 0+100x20 }
+      - { series: 'flotilla_tier_requests_total{instance="s2"}', values: 0+100x20 }
+      - { series: 'flotilla_tier_failed_requests_total{instance="s2"}', values: 0+1x20 }
+      - { series: 'flotilla_tier_requests_total{instance="s3"}', values: 0+100x20 }
+      - { series: 'flotilla_tier_failed_requests_total{instance="s3"}', values: 0x8 100x11 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: FlotillaObjectStoreFails
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: s1 }
+            exp_annotations:
+              summary: "Requests from s1 to the object store keep failing: cold values are unavailable"
+              runbook: docs/runbooks/object-store-fails.md
+
+  - name: one lost cold value is an alert
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_tier_corrupt_reads_total{instance="s1"}', values: 0x9 1x20 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: FlotillaColdValueLost, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: FlotillaColdValueLost
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: s1 }
+            exp_annotations:
+              summary: s1 found a cold value missing or corrupt in the object store
+              runbook: docs/runbooks/cold-value-lost.md

@@ -137,3 +137,20 @@ groups:
         annotations:
           summary: "The last backup of the cluster is {{ $value | humanizeDuration }} old"
           runbook: docs/runbooks/backup-too-old.md
+
+      - alert: FlotillaObjectStoreFails
+        # `for` exceeds the window, so a short outage never fires.
+        expr: increase(flotilla_tier_failed_requests_total[3m]) > 0.1 * increase(flotilla_tier_requests_total[3m])
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Requests from {{ $labels.instance }} to the object store keep failing: cold values are unavailable"
+          runbook: docs/runbooks/object-store-fails.md
+
+      - alert: FlotillaColdValueLost
+        expr: increase(flotilla_tier_corrupt_reads_total[1h]) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} found a cold value missing or corrupt in the object store"
+          runbook: docs/runbooks/cold-value-lost.md

@@ -69,6 +69,19 @@ test.skipIf(!hasKubectl).each(['gateway', 'gateway-tls'])('the component %s fits
   });
 });
 
+test.skipIf(!hasKubectl)('the component tiering gives the stores credentials and a route to S3', () => {
+  const workspace = temporaryDirectory();
+  writeWorkspace(workspace);
+  const resources = render(join(workspace, 'shop', 'tiering'));
+  expect(checkManifests([...resources, ...jobs])).toEqual([]);
+  expect(ofKind(resources, 'StatefulSet')[0]?.spec.template.spec.containers).toMatchObject([
+    { name: 'store', envFrom: [{ secretRef: { name: 'flotilla-tiering' } }] },
+  ]);
+  expect(resources.find(({ kind }) => kind === 'NetworkPolicy')).toMatchObject({
+    spec: { egress: expect.arrayContaining([{ ports: [{ port: 443 }] }]) },
+  });
+});
+
 describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the overlay %s', (overlay) => {
   let resources: readonly Resource[];
   let stores: StatefulSet;

@@ -24,6 +24,7 @@ import { shardsCommand } from './commands/shards.ts';
 import { shellCommand } from './commands/shell.ts';
 import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
+import { tierCommand } from './commands/tier.ts';
 import { txnCommand } from './commands/txn.ts';
 import { upgradeCommand } from './commands/upgrade.ts';
 import { verifyCommand } from './commands/verify.ts';
@@ -37,7 +38,7 @@ export const commandTable: readonly Section[] = [
   { heading: 'Import, export and back up', commands: [...transferCommands, backupCommand, restoreCommand] },
   { heading: 'Monitor a cluster', commands: [...healthCommands, adviseCommand, verifyCommand, debugCommand] },
   { heading: 'Manage groups and shards', commands: [...clusterCommands, shardsCommand, ...moveCommands] },
-  { heading: 'Manage replicas and stores', commands: [...memberCommands, compactCommand, upgradeCommand] },
+  { heading: 'Manage replicas and stores', commands: [...memberCommands, compactCommand, tierCommand, upgradeCommand] },
   { heading: 'Control access', commands: [certCommand, ...authCommands] },
   { heading: 'Examine and recover stopped stores', commands: [inspectCommand, recoverCommand] },
   { heading: 'Measure and test', commands: [benchCommand, simCommand, checkCommand] },

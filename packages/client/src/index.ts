@@ -5,6 +5,7 @@ export type {
   ClusterConfig,
   ClusterHealth,
   ClusterPolicy,
+  ColdCheck,
   ConfigSummary,
   ContendedKey,
   CopyLimit,
@@ -27,6 +28,7 @@ export type {
   StatusProblem,
   StoreStatus,
   StoreUpgradeStatus,
+  TierStatus,
   UpgradeStatus,
 } from '@flotilla/wire';
 export { type WatchPolicy, watchPolicyOf } from '@flotilla/wire';

@@ -37,11 +37,14 @@ export const verifyCommand: CommandSpec = {
   summary: 'check replicas for corruption and divergence; exits 2 on a problem, 3 if incomplete',
   examples: ['verify', 'verify --group 1 --json'],
   options: (command: Command) => {
-    command.option('--group <gid>', 'check only this group; 0 is the controller group');
+    command
+      .option('--group <gid>', 'check only this group; 0 is the controller group')
+      .option('--cold', 'instead fetch and check every value that is in the object store');
   },
   async run(context, _args, options) {
     const { output } = context;
     const gid = options.group === undefined ? undefined : gidOf(String(options.group), 0);
+    if (options.cold === true) return (await import('../tier/verify-cold.ts')).verifyCold(context, gid);
     const database = await context.database();
     const progress = new Progress(output, 'KiB');
     const report = await database.admin

@@ -1,0 +1,86 @@
+import { resolve } from 'node:path';
+import type { ChangeResult, Db } from '@flotilla/client';
+import { parseS3Location } from '@flotilla/server/objects';
+import { parseDuration, resolvePath } from '@flotilla/server/texts';
+import type { Context, Options } from '../command-spec.ts';
+import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import { parseOption } from '../globals.ts';
+import { followPass } from './follow-pass.ts';
+import { statusLines, totalsOf, totalsText } from './status-text.ts';
+
+/** The actions of `flotilla tier`. */
+
+type Action = (context: Context, argument: string, options: Options) => Promise<void>;
+type Change = (admin: Db['admin'], options: { readonly plan: boolean }) => Promise<ChangeResult>;
+
+/** `init` waits for each store's requests to the destination, which may have to time out. */
+const TIMEOUT_MS = 60_000;
+
+/** The stores compare destinations as text, and have their own working directories. */
+function destinationOf(text: string): string {
+  const s3 = parseS3Location(text, 'destination');
+  return s3 === undefined ? resolve(resolvePath(text)) : `s3://${s3.bucket}/${s3.prefix}`.slice(0, -1);
+}
+
+async function change(
+  context: Context,
+  options: Options,
+  send: Change,
+  { collects = false, timeoutMs }: { readonly collects?: boolean; readonly timeoutMs?: number } = {},
+): Promise<void> {
+  const { output, globals } = context;
+  const plan = options.plan === true;
+  const database = await context.database(globals.timeoutGiven ? undefined : timeoutMs);
+  const { configNumber, changed, message } = await send(database.admin, { plan });
+  if (!output.json) for (const line of message.split('\n')) await output.line(plan ? `plan: ${line}` : line);
+  await output.flush();
+  const waits = options.wait === true && !plan;
+  const status = waits ? await followPass(database, output, { run: configNumber, collects }) : undefined;
+  if (output.json) await output.value({ configNumber, changed, message, ...(status && totalsOf(status)) });
+  else if (status !== undefined) await output.line(`finished: ${totalsText(status)}`);
+}
+
+const init: Action = (context, text, options) => {
+  const destination = destinationOf(text);
+  const send: Change = (admin, planned) => admin.tierInit(destination, planned);
+  return change(context, options, send, { timeoutMs: TIMEOUT_MS });
+};
+
+const set: Action = (context, prefix, options) => {
+  if (options.after === undefined)
+    throw new CommandFailure('tier set needs the age at which values are offloaded, like --after 30d');
+  const afterMs = Math.ceil(parseOption('--after', () => parseDuration(String(options.after))));
+  return change(context, options, (admin, planned) => admin.tierSet(prefix, afterMs, planned));
+};
+
+const unset: Action = (context, prefix, options) =>
+  change(context, options, (admin, planned) => admin.tierUnset(prefix, planned));
+
+const run: Action = (context, _, options) =>
+  change(context, options, (admin, planned) => admin.tierRun(planned), { collects: true });
+
+const recall: Action = (context, prefix, options) =>
+  change(context, options, (admin, planned) => admin.tierRecall(prefix, planned));
+
+const status: Action = async (context) => {
+  const { output } = context;
+  const found = await (await context.database()).admin.tierStatus();
+  if (output.json) {
+    const { destination = null, collection = null } = found;
+    const rules = found.rules.map(({ prefix, afterMs = null }) => ({ prefix, afterMs }));
+    await output.value({ ...found, destination, rules, collection, ...totalsOf(found) });
+  } else {
+    for (const line of statusLines(found, Date.now())) await output.line(line);
+  }
+  if (found.unreachable.length > 0 || found.groups.some(({ problem }) => problem !== undefined))
+    throw new QuietExit(ExitCode.degraded);
+};
+
+export const tierActions: Readonly<Record<'init' | 'set' | 'unset' | 'run' | 'recall' | 'status', Action>> = {
+  init,
+  set,
+  unset,
+  run,
+  recall,
+  status,
+};

@@ -1,0 +1,103 @@
+import { formatBytes, formatCount, plural } from '@flotilla/base';
+import type { ColdCheck, Db } from '@flotilla/client';
+import PQueue from 'p-queue';
+import type { Context } from '../command-spec.ts';
+import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
+import { jsonField, printable } from '../text/bytes.ts';
+import { Progress } from '../text/progress.ts';
+
+/** `flotilla verify --cold`. */
+
+const SHARDS_AT_ONCE = 4;
+/** One request fetches many values. */
+const TIMEOUT_MS = 30_000;
+
+interface Tally {
+  values: number;
+  bytes: number;
+  problems: number;
+  shardsDone: number;
+  /** Why some shards were not checked. */
+  cause: string | undefined;
+}
+
+const outcomes = {
+  verified: { title: 'Verified', exitCode: ExitCode.done, advice: [] },
+  failed: {
+    title: 'Failed',
+    exitCode: ExitCode.degraded,
+    advice: ['Restore these objects in the destination, or write or delete these keys.'],
+  },
+  incomplete: { title: 'Incomplete', exitCode: ExitCode.unavailable, advice: [] },
+} as const;
+
+/** Stops at the first outage, which would delay every other shard as well. */
+async function checkShards(
+  { admin }: Db,
+  shards: readonly number[],
+  onSlice: (problems: ColdCheck['problems'], tally: Tally) => Promise<void>,
+): Promise<Tally> {
+  const tally: Tally = { values: 0, bytes: 0, problems: 0, shardsDone: 0, cause: undefined };
+  const checkShard = async (shard: number): Promise<void> => {
+    for (let cursor: Uint8Array | undefined; tally.cause === undefined; ) {
+      const { values, bytes, problems, more, next } = await admin.verifyCold(shard, cursor);
+      tally.values += values;
+      tally.bytes += bytes;
+      tally.problems += problems.length;
+      if (!more) tally.shardsDone++;
+      await onSlice(problems, tally);
+      if (!more) return;
+      cursor = next;
+    }
+  };
+  const queue = new PQueue({ concurrency: SHARDS_AT_ONCE });
+  const tasks = shards.map((shard) => async () => {
+    try {
+      await checkShard(shard);
+    } catch (error) {
+      const { exitCode, report } = failureOf(error);
+      if (exitCode !== ExitCode.unavailable) throw error;
+      tally.cause ??= `shard ${shard}: ${report.message}`;
+    }
+  });
+  await queue.addAll(tasks).finally(() => queue.clear());
+  return tally;
+}
+
+/** Prints each lost value as it is found, because there may be millions, and then a summary. */
+export async function verifyCold(context: Context, gid: number | undefined): Promise<void> {
+  const { output, globals } = context;
+  const database = await context.database(globals.timeoutGiven ? undefined : TIMEOUT_MS);
+  const config = await database.admin.config();
+  if (config.extensions?.tiering === undefined)
+    throw new CommandFailure('tiering is off, so there are no cold values: run verify without --cold');
+  const shards = config.shards.flatMap(({ owner }, shard) =>
+    owner !== 0 && (gid ?? owner) === owner ? shard : [],
+  );
+  if (gid !== undefined && shards.length === 0) throw new CommandFailure(`group ${gid} has no shards`);
+  const progress = new Progress(output, 'values');
+  const tally = await checkShards(database, shards, async (problems, { shardsDone, values }) => {
+    if (problems.length > 0) progress.clear();
+    for (const { key, object, kind } of problems) {
+      if (output.json) await output.value({ event: kind, ...jsonField('key', key), object });
+      else await output.line(`${kind}: ${printable(key)} in ${object}`);
+    }
+    await output.flush();
+    progress.update(shardsDone, shards.length, values);
+  }).finally(() => progress.clear());
+  if ((await database.admin.config()).shards.length !== config.shards.length)
+    tally.cause ??= 'the shard count has doubled';
+
+  const { values, bytes, problems, cause } = tally;
+  const whole = cause === undefined ? 'verified' : 'incomplete';
+  const result = problems > 0 ? 'failed' : whole;
+  const { title, exitCode, advice } = outcomes[result];
+  const lines = [
+    `${title}: ${formatCount(values - problems)} of ${plural(values, 'cold value')} passed, ${formatBytes(bytes)} read`,
+    ...advice,
+    ...(cause === undefined ? [] : [`Some values were not checked: ${cause}`]),
+  ];
+  if (output.json) await output.value({ result, values, bytes, problems, cause });
+  else for (const line of lines) await output.line(line);
+  if (exitCode !== ExitCode.done) throw new QuietExit(exitCode);
+}

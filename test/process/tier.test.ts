@@ -1,0 +1,117 @@
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { connect } from '@flotilla/client';
+import { objectStoreContract } from '@flotilla/ports/contract';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { ObjectStores } from '../../packages/server/src/objects/object-stores.ts';
+import { Cluster } from './harness/cluster.ts';
+import { call } from './harness/in-process.ts';
+import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
+import { endAll } from './harness/running.ts';
+import { hasS3Server, startS3Server } from './harness/s3-server.ts';
+import { until } from './harness/waits.ts';
+
+// The commands of tiered storage, with a directory and with a real S3 server.
+
+beforeAll(async () => {
+  if (!hasS3Server) return;
+  for (const [name, value] of Object.entries(await startS3Server('cold'))) vi.stubEnv(name, value);
+});
+
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await endAll();
+  removeDirectories();
+});
+
+describe.skipIf(!hasS3Server)('an S3 server', () => {
+  let count = 0;
+  objectStoreContract('s3', () => new ObjectStores().open(`s3://cold/contract ${count++}`));
+});
+
+const VALUE_BYTES = 1_000;
+const records = ['logs/', 'mail/', 'users/'].flatMap((prefix) =>
+  Array.from({ length: 20 }, (_, at) => ({
+    key: `${prefix}${at}`,
+    value: randomBytes(VALUE_BYTES / 2).toString('hex'),
+  })),
+);
+const PREFIX_BYTES = 20 * VALUE_BYTES;
+
+function recordsOf(dump: string): Map<string, string> {
+  const lines = dump.trim().split('\n');
+  return new Map(lines.map((line) => JSON.parse(line)).map(({ key, value }) => [key, value]));
+}
+
+describe.each(['directory', 's3'])('with the destination %s', (kind) => {
+  test.skipIf(kind === 's3' && !hasS3Server)('values are offloaded, read, recalled and verified', async () => {
+    const destination = kind === 's3' ? 's3://cold/a b' : join(temporaryDirectory(), 'a b');
+    const cluster = await Cluster.start({
+      stores: kind === 's3' ? 3 : 1,
+      args: ['--shards', '4'],
+      env: { FLOTILLA_TIER_UPLOAD_TIMEOUT: '2s' },
+    });
+    const tier = async (...args: string[]) => (await cluster.json(['tier', ...args]))[0];
+    const db = await connect({ endpoints: cluster.endpoints });
+    await Promise.all(records.map(({ key, value }) => db.put(key, value)));
+    const config = await db.admin.config();
+    await db.close();
+    const all = new Map(records.map(({ key, value }) => [key, value]));
+
+    const unusable = kind === 's3' ? 's3://absent' : join(cluster.directory, 's1', 'identity.json', 'cold');
+    expect(await cluster.run(['tier', 'init', unusable])).toMatchObject({
+      code: 1,
+      err: expect.stringContaining(`cannot write ${unusable}/`),
+    });
+    expect((await cluster.run(['tier', 'init', destination, '--plan'])).out).toMatch(/^plan: store cold/);
+    expect((await cluster.run(['tier', 'status'])).out).toMatch(/^Tiering is off/);
+    expect(await tier('init', `${destination}/`)).toMatchObject({ changed: true });
+    expect(await tier('init', destination)).toMatchObject({ changed: false });
+
+    await tier('set', 'logs/', '--after', '0s');
+    await tier('set', 'mail/', '--after', '0s');
+    await tier('set', '', '--after', '30d');
+    expect(await tier('run', '--wait')).toMatchObject({ coldBytes: 2 * PREFIX_BYTES });
+    expect(recordsOf((await cluster.run(['dump', ''])).out)).toEqual(all);
+    expect((await cluster.run(['verify', '--cold'])).out).toMatch(/^Verified: 40 of 40 cold values/);
+    const pages = cluster.endpoints.map(async (each) => (await fetch(`http://${each}/metrics`)).text());
+    expect((await Promise.all(pages)).join('')).toMatch(/^flotilla_tier_cold_reads_total [1-9]/m);
+
+    expect(await tier('recall', 'mail/', '--wait')).toMatchObject({ coldBytes: PREFIX_BYTES });
+    await tier('unset', 'logs/');
+    expect(await tier('status')).toMatchObject({
+      destination,
+      coldBytes: PREFIX_BYTES,
+      rules: [
+        { prefix: '', afterMs: 30 * 86_400_000 },
+        { prefix: 'mail/', afterMs: null },
+      ],
+    });
+
+    // Half of each object is now unreferenced, so its values move to a new one, and it is deleted.
+    const objects = new ObjectStores().open(destination);
+    const stored = () =>
+      new Promise<readonly { name: string; bytes: number }[]>((resolve) =>
+        objects.list(`${config.clusterId}/values/`, '', (page) => resolve(page.ok ? page.value.objects : [])),
+      );
+    await until('the collection', async () => {
+      await tier('run', '--wait');
+      return (await stored()).reduce((sum, { bytes }) => sum + bytes, 0) === PREFIX_BYTES || undefined;
+    });
+    await cluster.stop();
+    const fromDisk = () => call(['dump', '--from-disk', join(cluster.directory, 's1')]);
+    expect(recordsOf((await fromDisk()).out)).toEqual(all);
+
+    for (const { name } of await stored()) await new Promise((resolve) => objects.delete(name, resolve));
+    const partial = await fromDisk();
+    expect([partial.code, recordsOf(partial.out).size]).toEqual([2, 40]);
+    expect(partial.err).toMatch(/omitted \d+ cold values?: .* is missing/);
+    const { directory, port, stores } = cluster;
+    const again = await Cluster.start({ directory, port, stores: stores.length, args: ['--shards', '4'] });
+    const failed = await again.run(['verify', '--cold']);
+    expect(failed).toMatchObject({ code: 2, out: expect.stringContaining('Failed: 0 of 20 cold values') });
+    expect(failed.out).toContain('missing: logs/7 in ');
+    expect(await again.run(['get', 'logs/7'])).toMatchObject({ code: 1, err: expect.stringContaining('/values/') });
+    await again.stop();
+  });
+});
