@@ -3,6 +3,7 @@ import type { MoveTuning } from '@flotilla/store';
 import { entryFormats, limits } from '@flotilla/wire';
 import { regionLayout } from './regions/regional-schedule.ts';
 import type { ScheduleOptions } from './schedule-options.ts';
+import { drawTierShape, type TierShape } from './tiering/tier-shape.ts';
 import { DOUBLINGS_MAX } from './workload/doubler.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import type { RegionLayout } from './world/sim-regions.ts';
@@ -17,6 +18,8 @@ export interface Shape {
   readonly logKeepBytes: number;
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
+  /** If set, values are offloaded to an object store. */
+  readonly tiering?: TierShape | undefined;
   /** The flush interval of the state engine. If unset, a plain map replaces the engine. */
   readonly checkpointMs?: number | undefined;
   /** If set, the cluster starts at an older format, and an operator tries to finalize from this time under load on. */
@@ -112,6 +115,7 @@ export function shapeOf(options: ScheduleOptions): Shape {
     // Two doublings lead to the usual count.
     shards: (isMoving ? pick(SHARD_COUNTS) : 16) >> (doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     doubleAtMs,
+    tiering: drawTierShape(options),
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
     // Each chunk costs a round trip.
     pieceBytes: pick(regionRoundTripMs === undefined ? CHUNK_SIZES_BYTES : CHUNK_SIZES_BYTES.slice(-2)),

@@ -2,11 +2,10 @@ import { type Entry, EntryKind, type GroupName, groupNameText, sameGroup } from 
 import { ControllerGroup } from '@flotilla/controller';
 import { hostTuning, type Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import { ENTRY_HEAD_BYTES, EntryBody, type MoveStep } from '@flotilla/wire';
+import { ENTRY_HEAD_BYTES, EntryBody, MoveStep } from '@flotilla/wire';
 import { CheckFailure } from './checkers/failure.ts';
-import { stateOf } from './world/applied-state.ts';
-import type { RecordChange } from './world/record-changes.ts';
-import type { SimStore } from './world/sim-store.ts';
+import { markOf, stateOf } from './world/applied-state.ts';
+import type { EntryChanges, SimStore } from './world/sim-store.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -22,7 +21,7 @@ export class EntryWatch {
   readonly #furthest = new Map<string, number>();
   /** Called for each move step or membership change, on every replica that applies it. */
   onStep: (store: SimStore, step: MoveStep | 'members', asLeader: boolean) => void = () => {};
-  /** Called once for each entry that contains a step of a move or a split. */
+  /** Called once for each entry that contains a step of a move, a split or tiering. */
   onFirst: (group: GroupName, entry: Uint8Array) => void = () => {};
 
   constructor(world: SimWorld, stores: () => readonly SimStore[]) {
@@ -30,21 +29,22 @@ export class EntryWatch {
     this.#stores = stores;
   }
 
-  applied(store: SimStore, replica: Replica, entry: Entry, changes: readonly RecordChange[]): void {
+  applied(store: SimStore, replica: Replica, entry: Entry, changes: EntryChanges): void {
     const data = entry.kind === EntryKind.normal ? entry.data : NOTHING;
     const { machine, group } = replica;
     this.#checkFormat(store, replica, data);
     if (entry.kind !== EntryKind.normal) this.onStep(store, 'members', replica.isLeader);
     if (machine instanceof DataGroup) {
       const isFirst = this.#world.moves.applied(group, entry.index, data, stateOf(machine));
+      if (isFirst) this.#checkReferences(replica, machine, data, changes);
       if (data[1] === EntryBody.move) {
         this.onStep(store, stepOf(data), replica.isLeader);
         if (isFirst) this.onFirst(group, data);
-      } else if (isFirst && data[1] === EntryBody.split) {
+      } else if (isFirst && (data[1] === EntryBody.split || data[1] === EntryBody.tier)) {
         this.onFirst(group, data);
       } else if (isFirst) {
         // The others are repetitions in the halves of an open split.
-        const served = changes.filter(
+        const served = changes.records.filter(
           ({ shard, generation }) => machine.shard(shard)?.generation === generation,
         );
         for (const listener of this.#world.recordListeners) for (const change of served) listener(change);
@@ -55,6 +55,13 @@ export class EntryWatch {
     this.#furthest.set(name, entry.index);
     if (machine instanceof ControllerGroup) this.#world.configs.decided(machine.config);
     this.#checkLeases(store, replica, entry.index);
+  }
+
+  #checkReferences({ group }: Replica, machine: DataGroup, data: Uint8Array, { stubs }: EntryChanges): void {
+    const { references } = this.#world;
+    references.applied(group, stubs, (shard) => markOf(machine, shard));
+    const isActivation = data[1] === EntryBody.move && stepOf(data) === MoveStep.activate;
+    if (isActivation || data[1] === EntryBody.split) references.switched();
   }
 
   /** No store applies an entry that its binary lacks, and no data group is ahead of the cluster format. */

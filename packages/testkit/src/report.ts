@@ -1,6 +1,7 @@
 import type { ProgressCounts, ProgressResult } from './progress/progress-run.ts';
 import type { SimulationResult } from './simulation.ts';
 import type { SimulationOptions } from './simulation-input.ts';
+import type { TierCounts } from './tiering/reference-checker.ts';
 import type { ReportedCounts } from './workload/coordination/counts.ts';
 import { formatSimTime } from './world/event-log.ts';
 
@@ -72,6 +73,7 @@ export function replayCommand(options: SimulationOptions): string {
   add('workload', options.workload);
   add('repair', options.repairPercent ?? 0);
   add('learners', options.learnersPercent ?? 0);
+  add('tiering', options.tieringPercent ?? 0);
   add('regions', options.regionsPercent ?? 0);
   add('doublings', options.doublingsPercent ?? 0);
   add('stores', stores);
@@ -100,6 +102,10 @@ export function formatCoordination(counts: ReportedCounts): string {
   ].join(', ');
 }
 
+export function formatTiering({ offloaded, relocated, recalled, deleted }: Readonly<TierCounts>): string {
+  return `${offloaded} values offloaded, ${relocated} relocated, ${recalled} recalled, ${deleted} objects deleted`;
+}
+
 /** One line per seed. */
 export function summary(
   result: Omit<SimulationResult, 'failure' | 'story' | 'schedule'>,
@@ -119,11 +125,13 @@ export function summary(
     recoveryMs,
     moves,
     coordination,
+    tiering,
   } = result;
   return [
     `seed ${String(seed).padEnd(10)}`,
     `${operations} operations (${unknown} unknown)`,
     ...(coordination === undefined ? [] : [formatCoordination(coordination)]),
+    ...(tiering === undefined ? [] : [formatTiering(tiering)]),
     `${faults} faults`,
     `${moves.done} moves (${moves.hit} with faults, ${moves.cancelled} cancelled, ${moves.restarted} restarted)`,
     `${elections} elections`,

@@ -34,6 +34,8 @@ export interface ScheduleOptions {
   readonly movesMs?: number;
   /** Percentage of seeds that change replica counts and run self-repair. Default: 0. */
   readonly repairPercent?: number;
+  /** Percentage of seeds with tiered storage and faults of its object store. Default: 0. */
+  readonly tieringPercent?: number;
   /** Percentage of seeds with three regions, placement policies and regional faults. Default: 0. */
   readonly regionsPercent?: number;
   /** Percentage of seeds in which an operator doubles the shard count. Default: 0. */

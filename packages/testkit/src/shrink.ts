@@ -77,6 +77,7 @@ class Shrinker {
       this.#faults(pairOf);
       this.#bootstrapFaults();
       this.#failpoints();
+      this.#objectFaults();
       this.#frozen();
       this.#moves();
       this.#callers();
@@ -211,6 +212,15 @@ class Shrinker {
     // An interval longer than the run simplifies nothing and would grow forever.
     if (movesMs > 1_000 * others.seconds) return;
     MOVE_INTERVAL_FACTORS.find((times) => this.#fails({ ...others, movesMs: movesMs * times }));
+  }
+
+  #objectFaults(): void {
+    for (const kind of Object.keys(this.options.schedule.shape.tiering?.faults ?? {})) {
+      const { shape } = this.options.schedule;
+      if (shape.tiering === undefined) return;
+      const faults = Object.fromEntries(Object.entries(shape.tiering.faults).filter(([each]) => each !== kind));
+      this.#failsWith({ shape: { ...shape, tiering: { ...shape.tiering, faults } } });
+    }
   }
 
   #callers(): void {

@@ -12,7 +12,7 @@ const whole: SimCase = { found, options, schedule };
 
 test('a case round-trips through its file format', () => {
   for (let seed = 1; seed <= 40; seed++) {
-    const each: SimCase = { ...whole, schedule: drawSchedule({ seed, seconds: 30, movesMs: 500 }) };
+    const each: SimCase = { ...whole, schedule: drawSchedule({ seed, seconds: 30, movesMs: 500, tieringPercent: 50 }) };
     expect(readCase(caseText(each))).toEqual(each);
   }
 });
@@ -49,6 +49,11 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
     ['no bursts', shape({ bursts: [] }), 'schedule.shape.bursts: a list of at least one number'],
     ['a pause of zero', shape({ operatorPauseMs: 0 }), 'schedule.shape.operatorPauseMs: a number from 1'],
     ['unknown tuning', shape({ moveTuning: { x: 1 } }), 'schedule.shape.moveTuning: there is no field "x"'],
+    [
+      'a tiering interval of zero',
+      shape({ tiering: { tuning: { passIntervalMs: 0 }, faults: {} } }),
+      'schedule.shape.tiering.tuning.passIntervalMs: a whole number from 1',
+    ],
     ['non-array faults', change('schedule', { faults: {} }), 'schedule.faults: a list is required'],
     [
       'an unknown kind',

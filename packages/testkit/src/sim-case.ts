@@ -6,6 +6,7 @@ import { fieldsOf, InputError, integerOf, listOf, numberOf, oneOf, probabilityOf
 import { type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import type { Schedule } from './schedule.ts';
 import type { SimulationOptions } from './simulation-input.ts';
+import { readTierShape } from './tiering/tier-shape.ts';
 import { workloads } from './workload/coordination/workloads.ts';
 import type { EnabledFailpoints } from './world/failpoints.ts';
 import { readFaults } from './world/fault-fields.ts';
@@ -53,6 +54,7 @@ const shapeRow: ShapeRow = {
     const fields = Object.entries(fieldsOf(value, place, names));
     return Object.fromEntries(fields.map(([name, each]) => [name, integerOf(each, `${place}.${name}`, 1)]));
   },
+  tiering: (value, place) => (value === undefined ? undefined : readTierShape(value, place)),
   checkpointMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, 0, CHECKPOINT_MS_MAX),
   finalizeAtMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0)),

@@ -6,6 +6,7 @@ import { CheckFailure } from './checkers/failure.ts';
 import { REPLICAS } from './cluster-shape.ts';
 import { EntryWatch } from './entry-watch.ts';
 import type { DiskSabotage } from './sabotage.ts';
+import type { TierShape } from './tiering/tier-shape.ts';
 import { SimClient, type SimClientOverrides } from './world/sim-client.ts';
 import { type RegionLayout, SimRegions } from './world/sim-regions.ts';
 import { type DiskQuality, SimStore, type SimStoreOptions } from './world/sim-store.ts';
@@ -21,6 +22,7 @@ export interface ClusterOptions {
   readonly pieceBytes: number;
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: SimStoreOptions['integrityTuning'];
+  readonly tiering?: Pick<TierShape, 'tuning'> | undefined;
   readonly checkpointMs?: number | undefined;
   readonly hasTinyTables?: SimStoreOptions['hasTinyTables'];
   readonly sabotage?: DiskSabotage | undefined;
@@ -77,6 +79,7 @@ export class SimCluster {
         pieceBytes: options.pieceBytes,
         moveTuning: options.moveTuning ?? {},
         integrityTuning: options.integrityTuning,
+        tierTuning: options.tiering?.tuning,
         onApplied: (store, replica, entry, changes) => this.entries.applied(store, replica, entry, changes),
         checkpointMs: options.checkpointMs,
         hasTinyTables: options.hasTinyTables,
@@ -192,11 +195,12 @@ export class SimCluster {
     this.world.time.set(CONFIG_WATCH_MS, () => this.#watchConfigs());
   }
 
-  /** Clears all network faults and heals every store except the given ones. */
+  /** Clears all faults of the network and the object store, and heals every store except the given ones. */
   heal(except: ReadonlySet<string> = new Set()): void {
     const { world } = this;
     world.links.healAll();
     world.deaf.clear();
+    world.objects.heal();
     world.links.quality = world.quality;
     for (const frames of [world.frames, world.moveFrames])
       Object.assign(frames, { loss: 0, doubles: 0, late: 0 });

@@ -21,6 +21,7 @@ const usage = `usage: ${simCommand} [options]
   --moves MS    mean interval between shard moves (default 2000; 0 disables moves)
   --repair P    percentage of seeds that resize groups and run self-repair (default 50, or 0 without moves)
   --learners P  percentage of seeds with read replicas and incremental snapshots (default 50, or 0 without moves)
+  --tiering P   percentage of seeds with tiered storage and faults of its object store (default 33, or 0 without moves)
   --regions P   percentage of seeds with three regions, placement policies and regional faults (default 25, or 0 without moves)
   --doublings P percentage of seeds that double the shard count up to twice (default 33, or 0 without moves)
   --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
@@ -48,6 +49,7 @@ const progressModes = ['on', 'only', 'off'] as const;
 const BUDGET_S = 300;
 
 const DEFAULT_MOVES_MS = 2_000;
+const DEFAULT_TIERING_PERCENT = 33;
 const DEFAULT_REGIONS_PERCENT = 25;
 const DEFAULT_DOUBLINGS_PERCENT = 33;
 const DEFAULT_REPAIR_PERCENT = 50;
@@ -93,6 +95,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         moves: text,
         repair: text,
         learners: text,
+        tiering: text,
         regions: text,
         doublings: text,
         stores: text,
@@ -182,6 +185,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       ...(movesMs === 0 ? {} : { movesMs }),
       repairPercent: count('repair', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REPAIR_PERCENT),
       learnersPercent: count('learners', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_LEARNERS_PERCENT),
+      tieringPercent: count('tiering', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_TIERING_PERCENT),
       doublingsPercent: count('doublings', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_DOUBLINGS_PERCENT),
       regionsPercent: count('regions', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REGIONS_PERCENT),
       ...(stores === undefined ? {} : { stores }),

@@ -33,6 +33,7 @@ export function checkSimulationOptions(options: SimulationOptions): void {
     integerOf(options.checkpointMs, 'checkpointMs', 0, CHECKPOINT_MS_MAX);
   }
   if (options.repairPercent !== undefined) integerOf(options.repairPercent, 'repairPercent', 0, 100);
+  if (options.tieringPercent !== undefined) integerOf(options.tieringPercent, 'tieringPercent', 0, 100);
   if (options.learnersPercent !== undefined) integerOf(options.learnersPercent, 'learnersPercent', 0, 100);
   if (options.doublingsPercent !== undefined) integerOf(options.doublingsPercent, 'doublingsPercent', 0, 100);
   if (options.regionsPercent !== undefined) integerOf(options.regionsPercent, 'regionsPercent', 0, 100);

@@ -18,6 +18,10 @@ import type { DiskSabotage, WorkerSabotage } from './sabotage.ts';
 import { BOOTSTRAP_FAULTS_MS, drawSchedule, type Schedule } from './schedule.ts';
 import { BOOTSTRAP_TIMEOUT_MS, CLOCK_RATE_SPREAD, SimCluster, WALL_SPREAD_MS } from './sim-cluster.ts';
 import { checkSimulationOptions, type SimulationOptions } from './simulation-input.ts';
+import { ARCHIVE_KEYS, type ArchiveWorker } from './tiering/archive-worker.ts';
+import type { TierCounts } from './tiering/reference-checker.ts';
+import { tierOperator } from './tiering/tier-operator.ts';
+import { TierRun } from './tiering/tier-run.ts';
 import {
   cancelSome,
   finalizer,
@@ -83,6 +87,8 @@ export interface SimulationResult {
   readonly incrementalSnapshots?: number;
   /** Absent unless the run has regions. */
   readonly regions?: Readonly<RegionCounts>;
+  /** Absent unless the run has tiered storage. */
+  readonly tiering?: Readonly<TierCounts>;
   /** Number of times that each failpoint fired. */
   readonly rare: Readonly<Record<string, number>>;
   /** Time from the end of the faults to full recovery. */
@@ -114,6 +120,7 @@ const UPGRADE_STEP_MS = 200;
 const LEARNERS_INTERVAL_MS = 1_000;
 const PLACEMENT_INTERVAL_MS = 1_500;
 const DOUBLING_INTERVAL_MS = 100;
+const TIERING_INTERVAL_MS = 400;
 const RESIZE_INTERVAL_MS = 150;
 /** Operator requests that timed out at a suspended or unreachable store are applied within this time of its repair. */
 const LATE_REQUESTS_MS = 1_000;
@@ -160,7 +167,7 @@ class Simulation {
   readonly #random: Prng;
   readonly #keys: KeySpace;
   readonly #coordination: CoordinationLoad | undefined;
-  readonly #workers: (Worker | Application)[] = [];
+  readonly #workers: (Worker | Application | ArchiveWorker)[] = [];
   readonly #operators: Operator[] = [];
   #doubler: Doubler | undefined;
   #echo: CommandReplay | undefined;
@@ -205,6 +212,7 @@ class Simulation {
       random: this.#random.fork('coordination'),
       upgrades: shape.finalizeAtMs !== undefined && (shape.upgradeFrom ?? 1) === 1,
       clockSpreadMs: this.#clockSpreadMs(),
+      hasLargeValues: shape.tiering !== undefined,
       lacksUpdates: shape.finalizeAtMs !== undefined,
       skipsBackup: (random) => this.#doubler?.holdsOff(world.configs.newest, random) === true,
       shardCountMax: shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
@@ -226,6 +234,7 @@ class Simulation {
       this.#startEcho();
     }
     world.events.tell('the cluster is ready');
+    const tiering = this.#startTiering();
     this.#startLoad();
     if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
@@ -242,7 +251,7 @@ class Simulation {
     const checks = new FinalChecks({
       cluster: this.#cluster,
       recorder: this.#recorder,
-      keys: this.#keys,
+      keys: { ...this.#keys, registers: [...this.#keys.registers, ...(tiering ? ARCHIVE_KEYS : [])] },
       resizes: replaceAfterMs !== undefined,
       hasLearners: learnersMax !== undefined,
     });
@@ -268,6 +277,10 @@ class Simulation {
     checks.checkLeftovers();
     this.#recoveryMs = world.time.monoMs() - healedMs;
     checks.expire();
+    if (tiering !== undefined) {
+      tiering.finish();
+      checks.answer([]);
+    }
     checks.checkBudgets();
     // Wait for the state of the last entries to be committed, which triggers its comparison.
     world.time.advance(200);
@@ -312,6 +325,17 @@ class Simulation {
     if (trouble !== undefined) throw new CheckFailure('liveness', `no policy could be set: ${trouble}`);
   }
 
+  /** In a run with an upgrade, the operator initializes tiering once it is allowed. */
+  #startTiering(): TierRun | undefined {
+    const { tiering, finalizeAtMs } = this.#schedule.shape;
+    if (tiering === undefined) return undefined;
+    const run = new TierRun(this.#cluster, tiering);
+    if (finalizeAtMs === undefined) run.enable();
+    this.#workers.push(run.startLoad(this.#random.fork('archive'), this.#recorder));
+    this.#startOperator('tierer', TIERING_INTERVAL_MS, tierOperator);
+    return run;
+  }
+
   #startLoad(): void {
     const { clients = CLIENTS, workersPerClient = CALLERS, sabotage } = this.#options;
     const { thinkMs, bursts } = this.#schedule.shape;
@@ -337,6 +361,7 @@ class Simulation {
           keys: burst === 1 ? few : this.#keys,
           thinkMs,
           burst,
+          hasLargeValues: this.#schedule.shape.tiering !== undefined,
           clockSpreadMs: this.#clockSpreadMs(),
           sabotage: isDiskSabotage(sabotage) ? undefined : sabotage,
         });
@@ -495,7 +520,7 @@ class Simulation {
       crashes: stores.reduce((sum, store) => sum + store.crashes, 0),
       powerCuts: stores.reduce((sum, store) => sum + store.powerCuts, 0),
       faults: this.#faults,
-      faultCounts: Object.fromEntries(this.#injector.struck),
+      faultCounts: Object.fromEntries([...this.#injector.struck, ...world.objects.struck]),
       strikes: this.#injector.strikes,
       echoes: this.#echo?.count ?? 0,
       moves: world.tally.counts,
@@ -503,6 +528,7 @@ class Simulation {
       ...(coordination === undefined ? {} : { coordination }),
       ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
       ...(this.#placements === undefined ? {} : { regions: this.#placements.counts }),
+      ...(this.#schedule.shape.tiering === undefined ? {} : { tiering: world.references.counts }),
       rare: Object.fromEntries(world.failpoints.taken),
       recoveryMs: this.#recoveryMs,
       schedule: this.#schedule,

@@ -1,7 +1,9 @@
 import { failpointDescriptions } from '@flotilla/ports';
 import { regionalFaultKinds } from './regions/regional-schedule.ts';
-import { formatCoordination, progressSummary } from './report.ts';
+import { formatCoordination, formatTiering, progressSummary } from './report.ts';
 import type { SeedRun } from './sim-seeds.ts';
+import type { TierCounts } from './tiering/reference-checker.ts';
+import { objectFaultKinds } from './tiering/sim-object-store.ts';
 import { type CoordinationCounts, emptyCounts } from './workload/coordination/counts.ts';
 import { faultKinds } from './world/faults.ts';
 
@@ -32,6 +34,7 @@ export class Totals {
   readonly #progress = { pairs: 0, refusals: 0, longestPairMs: 0, calls: 0, longestCallMs: 0 };
   readonly #sums = new Map<string, number>();
   readonly #coordination = emptyCounts();
+  readonly #tiering: TierCounts = { offloaded: 0, relocated: 0, recalled: 0, deleted: 0 };
   readonly #faults = new Map<string, number>();
   readonly #failpoints = new Map<string, number>();
 
@@ -54,6 +57,9 @@ export class Totals {
     if (result.regions !== undefined) this.#add('regional', 1);
     this.#add('doublings', result.doublings ?? 0);
     if ((result.doublings ?? 0) > 0) this.#add('doubled', 1);
+    if (result.tiering !== undefined) this.#add('tiered', 1);
+    for (const [name, count] of Object.entries(result.tiering ?? {}))
+      this.#tiering[name as keyof TierCounts] += count;
     this.#add('constrained', result.regions?.constrained ?? 0);
     for (const [kind, count] of Object.entries(result.faultCounts ?? {})) add(this.#faults, kind, count);
     for (const [point, count] of Object.entries(result.rare ?? {})) add(this.#failpoints, point, count);
@@ -75,6 +81,7 @@ export class Totals {
       `read replicas: ${of('withLearners')} seeds, ${of('learnerChanges')} additions and removals, ${of('incrementalSnapshots')} incremental snapshots`,
       `doublings: ${of('doublings')} in ${of('doubled')} seeds`,
       `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy`,
+      `tiering: ${of('tiered')} seeds, ${formatTiering(this.#tiering)}`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,
       this.#faultTable(),
@@ -86,7 +93,7 @@ export class Totals {
 
   /** Formats the count of each fault kind. */
   #faultTable(): string {
-    const cells = [...faultKinds, ...regionalFaultKinds].map(
+    const cells = [...faultKinds, ...regionalFaultKinds, ...objectFaultKinds].map(
       (kind) => `${kind.padEnd(18)}${String(this.#faults.get(kind) ?? 0).padStart(8)}`,
     );
     const rows: string[] = [];

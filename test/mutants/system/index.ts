@@ -16,6 +16,7 @@ import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
 import { stateEngine } from './state-engine.ts';
+import { tiering } from './tiering.ts';
 import { transactions } from './transactions.ts';
 import { upgrades } from './upgrades.ts';
 import { watches } from './watches.ts';
@@ -41,6 +42,7 @@ export const sabotages: readonly Sabotage[] = [
   ...expiry,
   ...watches,
   ...backups,
+  ...tiering,
   ...locks,
   ...upgrades,
   ...progress,

@@ -14,8 +14,8 @@ const CHANCE = 0.05;
 const DELAY_MS_MAX = 12_000;
 
 /**
- * Proposes applied move steps again later, as a delayed driver with stale state would. A step whose
- * precondition no longer holds must be a no-op.
+ * Proposes applied steps of moves, splits and tiering again later, as a delayed driver with stale state
+ * would. A step whose precondition no longer holds must be a no-op.
  */
 export class StepReplay {
   readonly #options: StepReplayOptions;

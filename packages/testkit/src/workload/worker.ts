@@ -6,6 +6,7 @@ import { CheckFailure } from '../checkers/failure.ts';
 import type { Call, Condition, Outcome, ScanObservation } from '../checkers/history.ts';
 import type { WorkerSabotage } from '../sabotage.ts';
 import { CLOCK_RATE_SPREAD } from '../sim-cluster.ts';
+import { padded } from '../tiering/padding.ts';
 import { DRIFT_MAX } from '../world/machine-faults.ts';
 import { ExpiringWrite, failureOutcome, SimRead, SimWrite } from './calls.ts';
 import { EXPIRING_PREFIX, type KeySpace, OWN_EXPIRING_PREFIX, SHARED_EXPIRING_PREFIX } from './keys.ts';
@@ -25,6 +26,8 @@ export interface WorkerOptions {
    * Calls started in one turn. The pause scales with this count and begins when half of them have completed.
    */
   readonly burst: number;
+  /** Whether many values are large enough to be offloaded. */
+  readonly hasLargeValues?: boolean;
   /** Current bound on clock skew between stores, in ms; undefined if clock faults are injected. */
   readonly clockSpreadMs?: (() => number) | undefined;
   readonly sabotage?: WorkerSabotage | undefined;
@@ -198,8 +201,9 @@ export class Worker {
 
   /** Mostly short; some long enough to fill logs and snapshots. */
   #value(): string {
-    const { random } = this.#options;
+    const { random, hasLargeValues } = this.#options;
     const id = this.#id();
+    if (hasLargeValues === true && random.chance(0.6)) return padded(id, random);
     return random.chance(0.03) ? id + 'x'.repeat(random.below(16_384)) : id;
   }
 

@@ -1,5 +1,6 @@
-import { must } from '@flotilla/base';
+import { must, Reader, Writer } from '@flotilla/base';
 import { type DataGroup, ShardState } from '@flotilla/kv';
+import { BackupStep, readShardPositions } from '@flotilla/wire';
 import type { AppliedState } from '../checkers/moves/move-checker.ts';
 import { INITIAL_FACTS, type ShardFacts } from '../checkers/moves/shard-facts.ts';
 
@@ -16,6 +17,14 @@ export function stateOf(machine: DataGroup): AppliedState {
     facts: (number) => factsOf(machine, number),
     digests: (number) => must(machine.digest(number), `shard ${number} has a copy`),
   };
+}
+
+/** Returns the attempt of the backup that marks a shard, or 0. */
+export function markOf(machine: DataGroup, number: number): number {
+  const out = new Writer(1_024);
+  machine.backups.read({ step: BackupStep.confirm, attempt: 0 }, 0, out);
+  const position = readShardPositions(new Reader(out.finish(), 1)).find(({ shard }) => shard === number);
+  return position !== undefined && position.markExpiresAt > 0 ? position.attempt : 0;
 }
 
 function factsOf(machine: DataGroup, number: number): ShardFacts {

@@ -9,6 +9,7 @@ import {
   type StateStore,
 } from '@flotilla/ports';
 import { CheckFailure } from '../checkers/failure.ts';
+import type { StubChanges } from '../tiering/stub-changes.ts';
 import { type ProcessGate, ReadFailure } from './process-gate.ts';
 import type { RecordChanges } from './record-changes.ts';
 import { StateDigests } from './state-digests.ts';
@@ -20,14 +21,23 @@ const NOTHING = new Uint8Array(0);
 /** A state store that maintains digests of its contents and reports every commit to the checker. */
 export class ObservedStateStore implements StateStore {
   readonly #changes: RecordChanges | undefined;
+  readonly #stubs: StubChanges;
   readonly #inner: OpenState;
   readonly #watch: StoreWatch;
   readonly #gate: ProcessGate;
-  readonly #digests = new StateDigests();
+  readonly #digests: StateDigests;
   #failsNextRead = false;
   #writeBack: (() => void) | undefined;
 
-  constructor(inner: OpenState, watch: StoreWatch, gate: ProcessGate, changes?: RecordChanges) {
+  constructor(
+    inner: OpenState,
+    watch: StoreWatch,
+    gate: ProcessGate,
+    stubs: StubChanges,
+    changes?: RecordChanges,
+  ) {
+    this.#digests = new StateDigests(stubs.uploads);
+    this.#stubs = stubs;
     this.#changes = changes;
     this.#inner = inner;
     this.#watch = watch;
@@ -84,6 +94,7 @@ export class ObservedStateStore implements StateStore {
     this.#noteLosses();
     const former = this.#inner.raw.get(key);
     this.#digests.change(key, former, value);
+    this.#stubs.written(key, former, value);
     this.#changes?.written(key, former !== undefined, value);
   }
 
@@ -126,6 +137,7 @@ export class ObservedStateStore implements StateStore {
     // writes.
     this.#writeBack?.();
     this.#changes?.clear();
+    this.#stubs.clear();
     const synced = this.#watch.stateCommits(this.#digests);
     this.#inner.commit((failure) => {
       if (failure === undefined) synced();

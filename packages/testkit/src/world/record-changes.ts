@@ -1,4 +1,5 @@
 import { type GroupName, Reader, sameGroup, utf8Decode } from '@flotilla/base';
+import { isStub } from '../tiering/stubs.ts';
 import { copyOf, recordKeyOf, replicaOf } from './state-keys.ts';
 
 const HASH_BYTES = 8;
@@ -34,6 +35,7 @@ export class RecordChanges {
       if (existed) this.#changes.push(deletion);
       return;
     }
+    if (isStub(stored)) return;
     const from = new Reader(stored);
     const [expires, version, createVersion] = [from.bool(), from.u53(), from.u53()];
     if (expires) from.u53();

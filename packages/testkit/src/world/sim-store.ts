@@ -2,16 +2,18 @@ import { type Entry, EntryKind, hexEncode, type Prng } from '@flotilla/base';
 import type { HostTuning, Replica } from '@flotilla/host';
 import type { LogStore, StateView } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
-import type { IntegrityTuning, MoveTuning, StoreNode } from '@flotilla/store';
+import type { IntegrityTuning, MoveTuning, StoreNode, TierTuning } from '@flotilla/store';
 import { type MemoryNetwork, MsgpackControlCodec } from '@flotilla/transport';
 import { entryFormats, type Lineage } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { DiskSabotage } from '../sabotage.ts';
+import { type StubChange, StubChanges } from '../tiering/stub-changes.ts';
 import type { DiskImage } from './disk-copies/copy-process.ts';
 import { SimLineageFile } from './disk-copies/sim-lineage-file.ts';
 import { DiskLosses } from './disk-losses.ts';
 import { EventKind } from './event-log.ts';
 import { GatedNetwork } from './gated-network.ts';
+import { gatedObjectStore } from './gated-object-store.ts';
 import { NodeClock, NodeTimers } from './node-clock.ts';
 import { ObservedLinks } from './observed-links.ts';
 import { ObservedLogStore } from './observed-log-store.ts';
@@ -43,6 +45,7 @@ export interface SimStoreOptions {
   readonly moveTuning: Partial<MoveTuning>;
   /** Defaults to frequent checks. */
   readonly integrityTuning?: Partial<IntegrityTuning> | undefined;
+  readonly tierTuning?: Partial<TierTuning> | undefined;
   readonly disk: DiskQuality;
   /** The flush interval of the production state engine. If undefined, every commit goes to a plain map. */
   readonly checkpointMs?: number | undefined;
@@ -52,12 +55,14 @@ export interface SimStoreOptions {
   readonly wallOffsetMs: number;
   readonly sabotage?: DiskSabotage | undefined;
   /** Called after each entry is applied. */
-  readonly onApplied: (
-    store: SimStore,
-    replica: Replica,
-    entry: Entry,
-    changes: readonly RecordChange[],
-  ) => void;
+  readonly onApplied: (store: SimStore, replica: Replica, entry: Entry, changes: EntryChanges) => void;
+}
+
+/** What an entry wrote to the state store. */
+export interface EntryChanges {
+  /** Empty unless the world has listeners. */
+  readonly records: readonly RecordChange[];
+  readonly stubs: readonly StubChange[];
 }
 
 /** One run of the store process. */
@@ -198,7 +203,8 @@ export class SimStore {
     );
     const state = this.#state.open({ timers, gate, log });
     const changes = world.recordListeners.length === 0 ? undefined : new RecordChanges();
-    const stateStore = new ObservedStateStore(state, watch, gate, changes);
+    const stubs = new StubChanges(world.objects.uploads);
+    const stateStore = new ObservedStateStore(state, watch, gate, stubs, changes);
     const started = new StoreProcess({
       metadata: this.#metadata,
       network: gated,
@@ -243,6 +249,7 @@ export class SimStore {
         log,
         failpoints,
         codec: new MsgpackControlCodec(),
+        openObjectStore: () => gatedObjectStore(world.objects.of(this.id), gate),
       },
       options: {
         storeId: this.id,
@@ -254,6 +261,7 @@ export class SimStore {
         tuning: this.#options.tuning,
         pieceBytes: this.#options.pieceBytes,
         moveTuning: this.#options.moveTuning,
+        tierTuning: this.#options.tierTuning ?? {},
         // Frequent checks in small slices, so that they overlap with faults and a false finding fails the seed.
         integrityTuning: this.#options.integrityTuning ?? {
           scrubIntervalMs: 4_000,
@@ -264,7 +272,10 @@ export class SimStore {
         formatMax: this.formatMax,
         onFatal: (reason, code) => this.#exit(gate, reason, code),
         onApplied: (replica, entry) =>
-          this.#applied(watch, replica, entry, changes?.take(replica.group) ?? []),
+          this.#applied(watch, replica, entry, {
+            records: changes?.take(replica.group) ?? [],
+            stubs: stubs.take(replica.group, replica.generation),
+          }),
       },
     });
     gate.unreadable = (cause) => this.#exit(gate, cause.message, 70);
@@ -448,7 +459,7 @@ export class SimStore {
     });
   }
 
-  #applied(watch: StoreWatch, replica: Replica, entry: Entry, changes: readonly RecordChange[]): void {
+  #applied(watch: StoreWatch, replica: Replica, entry: Entry, changes: EntryChanges): void {
     const watched = watch.find(replica.group);
     watched?.appliesTo(entry.index);
     if (entry.kind !== EntryKind.normal) watched?.group.isConfigured(watched, entry.index, replica.confState);

@@ -7,6 +7,8 @@ import { CheckFailure } from '../checkers/failure.ts';
 import { ConfigChecker } from '../checkers/moves/config-checker.ts';
 import { MoveChecker } from '../checkers/moves/move-checker.ts';
 import { MoveTally } from '../checkers/moves/move-tally.ts';
+import { ReferenceChecker } from '../tiering/reference-checker.ts';
+import { SimObjectStore } from '../tiering/sim-object-store.ts';
 import { EventKind, EventLog } from './event-log.ts';
 import { SimFailpoints } from './failpoints.ts';
 import type { FrameFaults } from './observed-links.ts';
@@ -27,6 +29,8 @@ export class SimWorld {
   readonly moves: MoveChecker = new MoveChecker();
   readonly configs: ConfigChecker = new ConfigChecker(this.moves, new Xxh64());
   readonly tally: MoveTally = new MoveTally();
+  readonly objects: SimObjectStore;
+  readonly references: ReferenceChecker;
   readonly hasher: Xxh64 = new Xxh64();
   readonly frames: FrameFaults = { loss: 0, doubles: 0, late: 0 };
   readonly moveFrames: FrameFaults = { loss: 0, doubles: 0, late: 0 };
@@ -51,6 +55,16 @@ export class SimWorld {
     this.links = new SimLinks(this.random.fork('messages'), this.quality, () => this.time.monoMs());
     this.hub = new MemoryNetworkHub({ timers: this.time, policy: this.links });
     this.checker = new ConsensusChecker(new Xxh64());
+    this.objects = new SimObjectStore(this.time, this.random.fork('objects'), this.events);
+    this.references = new ReferenceChecker({
+      present: this.objects.present,
+      currentCopy: (shard) => {
+        const holder = this.moves.holder(shard);
+        return holder && { group: holder.group, generation: holder.facts.generation };
+      },
+    });
+    this.objects.onDeleted = (object, by) => this.references.deleted(object, by);
+    this.moves.coldLength = (shard, key) => this.references.coldLength(shard, key);
     this.moves.onStep = (step, before) => this.tally.stepped(step, before);
     this.configs.onConfig = (config, before) => {
       this.tally.changed(config, before);

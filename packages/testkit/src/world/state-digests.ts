@@ -1,5 +1,6 @@
 import { compareBytes, prefixEnd, Reader, startsWithBytes } from '@flotilla/base';
 import { readShardNames, type ShardNames } from '@flotilla/kv';
+import { holderOf, isStub, localRecord, type Uploads } from '../tiering/stubs.ts';
 import { DigestPair } from './digest-pair.ts';
 import {
   copyHead,
@@ -18,6 +19,9 @@ import {
  *
  * In a data group, each shard copy has its own sum. Replicas delete unreferenced copies independently, so
  * only copies that a shard record references are compared.
+ *
+ * Replicas must agree on which values are cold. Two copies of a shard at one revision need not, so the content of a copy
+ * counts each stub as the record that it stands for.
  */
 
 export interface ShardContent {
@@ -29,6 +33,8 @@ export interface ShardContent {
 /** All copies of one shard in one replica, by the index of the entry that began each. */
 class ShardCopies {
   readonly sums: Map<number, DigestPair> = new Map();
+  /** What each sum gains if its stubs are replaced by their records. */
+  readonly coldSums: Map<number, DigestPair> = new Map();
   names: ShardNames | undefined;
   /** The most recently computed sum of the referenced copies. */
   counted: DigestPair = new DigestPair();
@@ -60,7 +66,7 @@ export class Generation {
     this.generation = generation;
   }
 
-  change(key: Uint8Array, old: Uint8Array | undefined, value: Uint8Array | undefined): void {
+  change(key: Uint8Array, old: Uint8Array | undefined, value: Uint8Array | undefined, uploads: Uploads): void {
     this.isDirty = true;
     if (isHostRecord(key)) {
       // The quarantine marker is a separate host record.
@@ -70,10 +76,10 @@ export class Generation {
     }
     const shard = shardOf(this.gid, key);
     if (shard !== undefined) {
-      const sum = sumOf(this.#copies(shard), copyOf(key));
+      const copies = this.#copies(shard);
       this.#changed(shard);
-      if (old !== undefined) sum.add(key, KIND_AT, old, -1);
-      if (value !== undefined) sum.add(key, KIND_AT, value, 1);
+      if (old !== undefined) addItem(copies, key, old, -1, uploads);
+      if (value !== undefined) addItem(copies, key, value, 1, uploads);
       return;
     }
     if (old !== undefined) this.#total.add(key, PREFIX_BYTES, old, -1);
@@ -91,6 +97,7 @@ export class Generation {
         const head = copyHead(this.prefix, shard, copy);
         if (compareBytes(from, head) > 0 || compareBytes(head, to) >= 0) continue;
         copies.sums.delete(copy);
+        copies.coldSums.delete(copy);
         this.#uncounted.add(shard);
       }
     }
@@ -112,9 +119,11 @@ export class Generation {
   takeContents(): readonly ShardContent[] {
     const contents: ShardContent[] = [];
     for (const shard of this.#dirtyShards) {
-      const { names, sums } = this.#copies(shard);
+      const { names, sums, coldSums } = this.#copies(shard);
       if (names?.content === undefined) continue;
-      contents.push({ shard, names, sum: sums.get(names.content) ?? new DigestPair() });
+      const sum = sums.get(names.content)?.copy() ?? new DigestPair();
+      sum.addSum(coldSums.get(names.content) ?? new DigestPair(), 1);
+      contents.push({ shard, names, sum });
     }
     this.#dirtyShards.clear();
     return contents;
@@ -137,11 +146,16 @@ export class Generation {
 
 export class StateDigests {
   readonly #generations: Generation[] = [];
+  readonly #uploads: Uploads;
   #last: Generation | undefined;
+
+  constructor(uploads: Uploads = new Map()) {
+    this.#uploads = uploads;
+  }
 
   /** The item under `key` changes from `old` to `value`; undefined for absent. */
   change(key: Uint8Array, old: Uint8Array | undefined, value: Uint8Array | undefined): void {
-    this.#of(key)?.change(key, old, value);
+    this.#of(key)?.change(key, old, value, this.#uploads);
   }
 
   /** Marks the generation that holds the key as partly lost. */
@@ -212,11 +226,19 @@ function countOf(shard: number, { names, sums }: ShardCopies): DigestPair {
   return total;
 }
 
-function sumOf(copies: ShardCopies, copy: number): DigestPair {
-  let sum = copies.sums.get(copy);
+function addItem(copies: ShardCopies, key: Uint8Array, stored: Uint8Array, sign: 1 | -1, uploads: Uploads): void {
+  sumOf(copies.sums, copyOf(key)).add(key, KIND_AT, stored, sign);
+  if (uploads.size === 0 || !isStub(stored) || holderOf(key) !== 'record') return;
+  const sum = sumOf(copies.coldSums, copyOf(key));
+  sum.add(key, KIND_AT, stored, sign > 0 ? -1 : 1);
+  sum.add(key, KIND_AT, localRecord(stored, uploads), sign);
+}
+
+function sumOf(sums: Map<number, DigestPair>, copy: number): DigestPair {
+  let sum = sums.get(copy);
   if (sum === undefined) {
     sum = new DigestPair();
-    copies.sums.set(copy, sum);
+    sums.set(copy, sum);
   }
   return sum;
 }

@@ -7,8 +7,10 @@ import {
   readEntryHead,
   readMoveEntry,
   readSplitEntry,
+  readTierEntry,
   readTimeBody,
   type ShardDigests,
+  TierStep,
 } from '@flotilla/wire';
 import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
@@ -55,6 +57,7 @@ interface Ownership {
  * - a target activates the frozen revision and digests at the next epoch, without moving time backward;
  * - only the serving group executes commands, and revisions are contiguous across groups;
  * - a shard splits once per doubling, and both halves continue its revision and time at the next epoch;
+ * - of the steps of tiering, only a sample takes a revision;
  * - a session's command executes at most once, wherever it is retried.
  */
 export class MoveChecker {
@@ -67,6 +70,8 @@ export class MoveChecker {
   onStep: (step: MoveEntry, before: ShardFacts, after: ShardFacts) => void = () => {};
   /** Called for each client batch whose commands were all executed. */
   onExecuted: (entry: Uint8Array) => void = () => {};
+  /** Returns the length of a record's value before the current entry, if it is cold. */
+  coldLength: (shard: number, key: Uint8Array) => number | undefined = () => undefined;
 
   /** Records an applied entry. Returns true if the replica is the first in its group to apply it. */
   applied(name: GroupName, index: number, entry: Uint8Array, state: AppliedState): boolean {
@@ -82,6 +87,7 @@ export class MoveChecker {
     if (head.kind === EntryBody.clientBatch || head.kind === EntryBody.time) this.#trimmed(group, state);
     if (head.kind === EntryBody.move) this.#step(group, entry, head, state);
     if (head.kind === EntryBody.split) this.#split(group, entry, head, state);
+    if (head.kind === EntryBody.tier) this.#tier(group, entry, head, state);
     return true;
   }
 
@@ -111,7 +117,8 @@ export class MoveChecker {
   #batch(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const executed = this.#sessions.apply(entry, head, group.stamp, (shard) => {
       const { state, epoch, timeFloor } = group.shards.get(shard) ?? INITIAL_FACTS;
-      return { epoch: state === 'serving' ? epoch : undefined, timeFloor };
+      const coldLength = (key: Uint8Array): number | undefined => this.coldLength(shard, key);
+      return { epoch: state === 'serving' ? epoch : undefined, timeFloor, coldLength };
     });
     let total = 0;
     for (const [shard, predicted] of executed) {
@@ -140,6 +147,18 @@ export class MoveChecker {
       const expected = took ? { ...before, revision: after.revision } : before;
       this.#expectOnly(group, shard, expected, after, () => `changed with the time entry ${group.index}`);
       group.shards.set(shard, after);
+    }
+  }
+
+  #tier(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
+    const { step } = readTierEntry(new Reader(entry, head.bodyAt));
+    for (const [shard, before] of group.shards) {
+      const after = state.facts(shard);
+      const isSampled =
+        step === TierStep.sample && before.state === 'serving' && after.revision === before.revision + 1;
+      const expected = isSampled ? { ...before, revision: after.revision } : before;
+      this.#expectOnly(group, shard, expected, after, () => `changed with the tier entry ${group.index}`);
+      group.shards.set(shard, expected);
     }
   }
 

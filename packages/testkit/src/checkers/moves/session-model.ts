@@ -1,10 +1,11 @@
-import { hexEncode, Reader } from '@flotilla/base';
+import { binaryText, hexEncode, Reader } from '@flotilla/base';
 import {
   type Command,
   commandFault,
   depthOfField,
   type EntryHead,
   emptyCommand,
+  Flag,
   hasSession,
   isRefused,
   limits,
@@ -23,6 +24,8 @@ export interface ShardView {
   /** Undefined if the shard is not serving, in which case no command executes. */
   readonly epoch: number | undefined;
   readonly timeFloor: number;
+  /** The length of a record's value before the entry, if it is cold. */
+  readonly coldLength: (key: Uint8Array) => number | undefined;
 }
 
 interface Row {
@@ -39,7 +42,10 @@ export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
   readonly #command = emptyCommand();
-  /** Shards that transactions, watches or lock queues have used. Intents delay their commands, and events and waiters take revisions. */
+  /**
+   * Shards that transactions, watches or lock queues have used. Intents delay their commands, and events and waiters
+   * take revisions. Also those in which a command may or may not have met a stub.
+   */
   readonly #unpredicted = new Set<number>();
 
   readonly #depths = new Map<number, number>();
@@ -81,6 +87,9 @@ export class SessionModel {
     const name = hexEncode(session);
     const openedAt = sessionOpenedAt(session);
     const executed = new Map<number, number | undefined>();
+    /** The cold keys that earlier commands of the entry may have replaced. */
+    const replaced = new Set<string>();
+    let hasRangeDelete = false;
     for (let at = 0; at < head.count; at++) {
       const command = this.#command;
       readCommand(from, command);
@@ -97,12 +106,19 @@ export class SessionModel {
         continue;
       }
       if (depthOfField(command.shard) !== this.depthOf(shard)) continue;
-      const { epoch: served, timeFloor } = view(shard);
+      const { epoch: served, timeFloor, coldLength } = view(shard);
       if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
         continue;
       const now = Math.max(stamp, timeFloor);
       if (seqOffset >= sessionLimits.window || openedAt > now + sessionLimits.skewMax) continue;
       if (now >= openedAt + sessionLimits.life) continue;
+      const length = coldLength(command.key);
+      hasRangeDelete ||= command.op === Op.deleteRange;
+      if (length !== undefined && needsValue(command, length)) {
+        if (hasRangeDelete || replaced.has(binaryText(command.key))) this.#unpredicted.add(shard);
+        continue;
+      }
+      if (length !== undefined) replaced.add(binaryText(command.key));
       if (this.#executes(`${shard} ${name}`, floor, floor + seqOffset)) executed.set(shard, count + 1);
     }
     for (const shard of executed.keys())
@@ -124,6 +140,12 @@ export class SessionModel {
     }
     return true;
   }
+}
+
+/** Such a command waits for the recall of a cold value of this length. */
+function needsValue({ op, flags, expected }: Command, length: number): boolean {
+  if (op === Op.append || op === Op.increment || op === Op.expire) return true;
+  return (flags & Flag.ifValue) !== 0 && expected.length === length;
 }
 
 function partShards(command: Command): number[] {

@@ -8,6 +8,7 @@ import {
 } from '@flotilla/client/core';
 import { ReadLevel, type Result, Status } from '@flotilla/wire';
 import type { Call, Outcome } from '../../checkers/history.ts';
+import { padded } from '../../tiering/padding.ts';
 import { EventKind, type EventLog } from '../../world/event-log.ts';
 import type { SimClient } from '../../world/sim-client.ts';
 import { failureOutcome, SimWrite } from '../calls.ts';
@@ -41,6 +42,8 @@ export interface CallerContext {
   readonly clockSpreadMs: (() => number) | undefined;
   /** Whether the run starts before format 3, so that a transaction cannot yet increment or append. */
   readonly lacksUpdates: boolean;
+  /** Whether many values are large enough to be offloaded. */
+  readonly hasLargeValues: boolean;
 }
 
 /** One sequential thread of an application. */
@@ -85,6 +88,12 @@ export class Caller {
   /** Returns a text that no other call of the run returns. */
   uniqueId(): string {
     return `${this.name}:${this.mark()}`;
+  }
+
+  /** Like `uniqueId`. In a run with large values, it is large with the given probability. */
+  uniqueValue(chance: number): string {
+    const id = this.uniqueId();
+    return this.context.hasLargeValues && this.random.chance(chance) ? padded(id, this.random) : id;
   }
 
   sleep(ms: number): Task {

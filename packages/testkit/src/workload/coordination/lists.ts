@@ -7,6 +7,8 @@ import { type SimTransaction, transact } from './transaction.ts';
 const ACTIVE_LISTS = 10;
 /** A list is replaced by a new key after it was chosen this often, which keeps values short. */
 const USES_MAX = 60;
+/** One large element lets its list be offloaded. */
+const LARGE_CHANCE = 0.1;
 const KEYS_PER_TRANSACTION_MAX = 4;
 
 type Step = ListTransaction['steps'][number];
@@ -64,12 +66,12 @@ export class Lists implements Activity {
     const steps = keys.map((key, at) => readStep(key, records[at]));
     for (const [at, key] of keys.entries()) {
       if (random.chance(0.45)) continue;
-      const element = caller.uniqueId();
+      const element = caller.uniqueValue(LARGE_CHANCE);
       tx.write(key, `${records[at]?.value ?? ''}${element};`);
       steps.push({ kind: 'append', key, element });
     }
     for (const key of unread) {
-      const element = caller.uniqueId();
+      const element = caller.uniqueValue(LARGE_CHANCE);
       tx.update('append', key, `${element};`);
       steps.push({ kind: 'append', key, element });
     }
@@ -89,7 +91,7 @@ export class Lists implements Activity {
   }
 
   *#append(caller: Caller, key: string): Task {
-    const element = caller.uniqueId();
+    const element = caller.uniqueValue(LARGE_CHANCE);
     const timing: Timing = {
       client: caller.name,
       invokedAt: caller.mark(),

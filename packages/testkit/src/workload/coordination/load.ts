@@ -45,6 +45,7 @@ export interface CoordinationLoadOptions {
   readonly upgrades: boolean;
   readonly clockSpreadMs: CallerContext['clockSpreadMs'];
   readonly lacksUpdates: boolean;
+  readonly hasLargeValues: boolean;
   /** The shard count after the last doubling that the run may have. */
   readonly shardCountMax: number;
   readonly skipsBackup: (random: Prng) => boolean;
@@ -60,7 +61,7 @@ export class CoordinationLoad {
   readonly #backups: readonly Activity[];
 
   constructor(options: CoordinationLoadOptions) {
-    const { workload, cluster, recorder, upgrades, lacksUpdates, clockSpreadMs } = options;
+    const { workload, cluster, recorder, upgrades, lacksUpdates, hasLargeValues, clockSpreadMs } = options;
     this.#options = options;
     this.#context = {
       recorder,
@@ -68,6 +69,7 @@ export class CoordinationLoad {
       counts: this.counts,
       upgrades,
       lacksUpdates,
+      hasLargeValues,
       clockSpreadMs,
     };
     this.#activities = makersOf(workload).map((make) => make(cluster.world, options.shardCountMax));

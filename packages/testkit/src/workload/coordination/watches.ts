@@ -190,7 +190,7 @@ export class Watches implements Activity {
     if (alike.length > 1 && random.chance(0.2)) yield* rejoinDuringWrites(caller, alike);
     if (this.#limits !== undefined && random.chance(0.05)) yield* this.#limits.step(caller);
     const key = caller.pick(KEYS);
-    const value = caller.uniqueId();
+    const value = caller.uniqueValue(0.7);
     const dice = random.below(100);
     if (dice < 35) yield* caller.write(key, { kind: 'put', value });
     else if (dice < 55) yield* caller.write(key, { kind: 'put', value }, 1 + random.below(200));

@@ -1,0 +1,75 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts';
+
+const applier = changeOf('kv/tiering/applier.ts');
+const batch = changeOf('kv/commands/batch.ts');
+const reader = changeOf('kv/tiering/tier-reader.ts');
+const sweep = changeOf('kv/tiering/sweep.ts');
+const wanted = changeOf('kv/tiering/wanted-values.ts');
+
+/** Three stores and two groups. Only the object store has faults. */
+const tiered: World = { seconds: 4, clients: 2, thinkMs: 20, burst: 1, faults: [], tieringPercent: 100 };
+/** Runs with moves also repeat entries much later. */
+const moving: World = { ...tiered, seconds: 8, thinkMs: 100, stores: 3, groups: 2, movesMs: 300 };
+
+const rows: readonly Row[] = [
+  [
+    'tier-offload-any-version',
+    'an offload replaces only the record that was uploaded',
+    ['cold values'],
+    tiered,
+    applier('!hasItemHash(stored, hash)', 'false'),
+  ],
+  [
+    'tier-offload-after-the-deadline',
+    'no reference is added after the deadline of its object',
+    ['cold references'],
+    moving,
+    applier('group.timeOf(shard) >= objectDeadline(object)', 'false'),
+  ],
+  [
+    'tier-command-on-a-stub',
+    'a command that needs a cold value waits for its recall',
+    ['no error'],
+    tiered,
+    batch('shard.coldBytes > 0', 'false'),
+  ],
+  [
+    'tier-comparison-with-a-stub',
+    'a comparison with an equally long cold value waits for its recall',
+    ['exactly once', 'no error'],
+    tiered,
+    wanted('(flags & Flag.ifValue) !== 0', 'false'),
+  ],
+  [
+    'tier-collect-before-the-deadline',
+    'an object is deleted only if every slice is from after its deadline',
+    ['cold references'],
+    tiered,
+    sweep('objectDeadline(object) <= sweep.time', 'true'),
+  ],
+  [
+    'tier-collect-during-a-move',
+    'a slice does not count during an export',
+    ['cold references'],
+    moving,
+    reader('openExport === undefined && mark', 'mark'),
+  ],
+  [
+    'tier-collect-during-a-backup',
+    'a slice does not count while the shard is marked',
+    ['cold references'],
+    { ...tiered, workload: 'backup' },
+    reader('mark === undefined', 'true'),
+  ],
+  [
+    'tier-collect-without-events',
+    'the stubs in events are references',
+    ['cold references'],
+    { ...tiered, workload: 'watch' },
+    reader('name[0] === SystemItemType.event', 'false'),
+  ],
+];
+
+/** Offload, recall and collection lose no value. The tier model has more faulty variants of the state machine. */
+export const tiering: readonly Sabotage[] = sabotagesOf(rows);

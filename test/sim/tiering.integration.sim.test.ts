@@ -1,0 +1,25 @@
+import { report, simulate } from '@flotilla/testkit';
+import { expect, test } from 'vitest';
+
+test.each(['plain', 'coordination'] as const)(
+  'the %s workload passes with tiering under faults and moves',
+  (workload) => {
+    const options = {
+      seed: 1,
+      workload,
+      faults: ['crash', 'reset'] as const,
+      seconds: 3,
+      stores: 3,
+      groups: 2,
+      movesMs: 700,
+      clients: 2,
+      thinkMs: 60,
+      burst: 1,
+      tieringPercent: 100,
+    };
+    const result = simulate(options);
+    if (result.failure !== undefined) throw new Error(report(options, result));
+    const { offloaded = 0, recalled = 0, deleted = 0 } = result.tiering ?? {};
+    expect(Math.min(offloaded, recalled, deleted)).toBeGreaterThan(0);
+  },
+);
