@@ -36,6 +36,8 @@ const suites = {
   backup: [vitest('test/process/backup.long'), { FLOTILLA_SEED: seed }],
   // Five million records on three stores, then six, then three again, with a doubling, transfers and kill -9.
   'scale-out': [vitest('test/process/scale-out.long'), { FLOTILLA_SEED: seed }],
+  // One gigabyte in S3 through a join, a doubling, kill -9, a collection and a restore.
+  tiering: [vitest('test/process/tiering.long'), { FLOTILLA_SEED: seed }],
   // Pods are restarted, added and removed under heavy writes.
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.

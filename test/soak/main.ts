@@ -21,6 +21,7 @@ import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { ResourceSamples } from './resources.ts';
 import { shellActivities } from './shell-activities.ts';
+import { startTiering, tierActivities } from './tier-activities.ts';
 import { typedActivities } from './typed-activities.ts';
 import { watchActivities } from './watch-activities.ts';
 
@@ -77,6 +78,7 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
   // Apart from the activities' own choices, whose number depends on timing.
   const schedule = new Prng(random.below(2 ** 31));
   await run('load', load);
+  await run('start tiering', startTiering);
   for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
     const left = Object.entries({
       ...applicationActivities,
@@ -84,6 +86,7 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
       ...watchActivities,
       ...shellActivities,
       ...typedActivities,
+      ...tierActivities,
       ...operatorActivities,
     });
     while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {

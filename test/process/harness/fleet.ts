@@ -19,6 +19,8 @@ export interface BootstrapOptions {
   readonly doors?: Proxies;
   /** By store ID. */
   readonly regions?: Readonly<Record<string, string>>;
+  /** More arguments for each of these stores. */
+  readonly args?: readonly string[];
 }
 
 interface StoreEntry {
@@ -51,7 +53,7 @@ export class Fleet {
   }
 
   /** Bootstraps a cluster of standalone stores s1, s2, … with no data groups. */
-  static async bootstrap({ stores, shards, doors, regions = {} }: BootstrapOptions): Promise<Fleet> {
+  static async bootstrap({ stores, shards, doors, regions = {}, args = [] }: BootstrapOptions): Promise<Fleet> {
     const fleet = new Fleet(undefined);
     const ids = idsFrom(1, stores);
     const bootstrapIds = ids.slice(0, BOOTSTRAP_STORES);
@@ -64,7 +66,7 @@ export class Fleet {
       const others = dialled.slice(0, BOOTSTRAP_STORES).filter((address) => address !== dialled[at]);
       const advertise = doors ? ['--advertise', dialled[at] as string] : [];
       const region = regions[id] === undefined ? [] : ['--region', regions[id]];
-      const more = [...advertise, ...region, ...(bootstrapIds.includes(id) ? bootstrap : [])];
+      const more = [...args, ...advertise, ...region, ...(bootstrapIds.includes(id) ? bootstrap : [])];
       fleet.#addStore(id, endpoints[at] as string, join(directory, id), others, more);
     });
     await fleet.revive(...ids);

@@ -15,6 +15,13 @@ const credentials = { accessKey: 'test-access-key', secretKey: 'test-secret-key'
 
 /** Starts a server with one bucket; `endAll` stops it. Returns the environment of its clients. */
 export async function startS3Server(bucket: string): Promise<Record<string, string>> {
+  return (await runS3Server(bucket)).environment;
+}
+
+/** Like `startS3Server`, for a caller that also stops or suspends the server. */
+export async function runS3Server(
+  bucket: string,
+): Promise<{ readonly server: Running; readonly environment: Record<string, string> }> {
   const directory = temporaryDirectory();
   const identities = [
     { name: 'test', credentials: [credentials], actions: ['Admin', 'Read', 'Write', 'List'] },
@@ -50,7 +57,7 @@ export async function startS3Server(bucket: string): Promise<Record<string, stri
       () => undefined,
     );
   await until('the bucket', created);
-  return {
+  const environment = {
     AWS_ENDPOINT_URL_S3: `http://${HOST}:${first}`,
     AWS_ACCESS_KEY_ID: credentials.accessKey,
     AWS_SECRET_ACCESS_KEY: credentials.secretKey,
@@ -60,4 +67,5 @@ export async function startS3Server(bucket: string): Promise<Record<string, stri
     AWS_CONFIG_FILE: join(directory, 'absent'),
     AWS_SHARED_CREDENTIALS_FILE: join(directory, 'absent'),
   };
+  return { server, environment };
 }
