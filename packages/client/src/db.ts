@@ -3,7 +3,7 @@ import { type Identity, Op } from '@flotilla/wire';
 import { Admin } from './admin.ts';
 import { adminCall } from './calls/admin-call.ts';
 import { deleteMany, type Entries, getMany, type PutManyOptions, putMany } from './calls/many-keys.ts';
-import { count, deleteRange, type ScanRange, scan, scanKeys, ttlOf } from './calls/ranges.ts';
+import { count, deleteRange, exists, type ScanRange, scan, scanKeys, ttlOf } from './calls/ranges.ts';
 import type { Scope } from './calls/scope.ts';
 import { get, write } from './calls/single-key.ts';
 import type { ClientCore } from './core/index.ts';
@@ -160,12 +160,7 @@ export class Db implements AsyncDisposable {
 
   /** Returns whether a key exists. */
   exists(key: Bytes, options?: ReadOptions): Promise<boolean> {
-    return traced(
-      this.#scope,
-      'exists',
-      get(this.#scope, key, options).then((record) => record !== undefined),
-      key,
-    );
+    return traced(this.#scope, 'exists', exists(this.#scope, key, options), key);
   }
 
   /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */

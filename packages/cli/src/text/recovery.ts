@@ -71,6 +71,12 @@ export function planLines(plan: RecoveryPlan): string[] {
     ...(intents > 0
       ? [`to be settled after the start: ${plural(intents, 'prepared transaction part')}`]
       : []),
+    ...(plan.config.extensions?.tiering === undefined
+      ? []
+      : [
+          `to be taken over: the cold values in ${plan.config.extensions.tiering.destination}`,
+          'an older replica may refer to deleted objects: run flotilla verify --cold after the start',
+        ]),
     ...(excluded.length > 0 ? [`to be fenced: ${formatList(excluded)}`] : []),
   ];
 }
@@ -90,5 +96,6 @@ export function planJson(plan: RecoveryPlan): Readonly<Record<string, unknown>> 
     shards: plan.shards,
     endedMoves: plan.endedMoves,
     revisionFloor: plan.revisionFloor,
+    coldDestination: plan.config.extensions?.tiering?.destination,
   };
 }

@@ -69,6 +69,7 @@ type RetryReasonName =
   | 'leaderless'
   | 'leaderUnreachable'
   | 'notReady'
+  | 'cold'
   | 'locked'
   | 'restoring'
   | 'crowded'
@@ -88,6 +89,10 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   leaderless: { kind: 'leaderless', text: 'the group has no leader' },
   leaderUnreachable: { kind: 'unreachable', text: 'the leader of the group is unreachable' },
   notReady: { kind: 'not-ready', text: 'the shard is not yet active at its new group' },
+  cold: {
+    kind: 'not-ready',
+    text: 'a cold value has not arrived from the object store: see `flotilla tier status`',
+  },
   locked: { kind: 'not-ready', text: 'a transaction holds a lock on the key' },
   restoring: { kind: 'not-ready', text: 'a restore of the cluster has not finished: see `flotilla status`' },
   crowded: {

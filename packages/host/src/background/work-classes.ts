@@ -1,4 +1,4 @@
-export type WorkClass = 'snapshot' | 'verify' | 'move' | 'export' | 'backup' | 'merge' | 'scrub';
+export type WorkClass = 'snapshot' | 'verify' | 'move' | 'export' | 'backup' | 'merge' | 'tier' | 'scrub';
 
 interface WorkClassRules {
   /** Classes that wait at the same time get steps in proportion to their weights. */
@@ -19,6 +19,8 @@ export const workClasses: Readonly<Record<WorkClass, WorkClassRules>> = {
   backup: { weight: 4, shareMin: 0.25 },
   /** Only the merges that no writer waits for. */
   merge: { weight: 4, shareMin: 0.4 },
+  /** Offloads, recalls by rule and collections. */
+  tier: { weight: 2, shareMin: 0.05 },
   scrub: { weight: 1, shareMin: 0.05 },
 };
 

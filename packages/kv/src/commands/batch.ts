@@ -100,7 +100,7 @@ export class BatchApplier {
     this.#openedAt = sessionOpenedAt(session);
     this.#floor = floor;
     this.#executor.work = 0;
-    this.#wanted.isAwaited = out !== undefined;
+    this.#wanted.results = out;
     for (let at = 0; at < head.count; at++) {
       readCommand(from, this.#command);
       this.#apply(head.format, stamp, isRefused(entry, head, at), out);

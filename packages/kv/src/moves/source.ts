@@ -1,3 +1,4 @@
+import { localBytesOf } from '../shards/shard-status.ts';
 import { EMPTY_BYTES } from '@flotilla/base';
 import {
   type BeginExport,
@@ -108,7 +109,7 @@ export class MoveSource {
         return {
           verdict: MoveReplyStatus.page,
           openBytes: this.#index.talliedBytes(open, request.minView),
-          totalBytes: shard.recordBytes,
+          totalBytes: localBytesOf(shard),
           page: this.#reader.page(shard, request.moveId, request),
         };
       case CopyRequestKind.changes: {

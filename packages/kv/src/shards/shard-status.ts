@@ -61,6 +61,11 @@ export interface ShardLoad {
   readonly bytes: number;
 }
 
+/** The keys, and the values that are not cold: what a replica stores and a move copies. */
+export function localBytesOf({ recordBytes, coldBytes = 0 }: Pick<ShardStatus, 'recordBytes' | 'coldBytes'>): number {
+  return recordBytes - coldBytes;
+}
+
 /** Returns false for a shard in its initial state: Absent with fence 0. */
 export function isKnown(shard: Shard): boolean {
   return shard.state !== ShardState.absent || shard.fence > 0;

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, startsWithBytes } from '@flotilla/base';
 import { type StateStore, scanPage } from '@flotilla/ports';
 import { type Digest, ItemKind, type TierRule, tierLimits, tierRuleFinder } from '@flotilla/wire';
 import type { GroupRecord } from '../group/group-record.ts';
@@ -47,7 +47,7 @@ interface CandidateSlice {
   readonly next: Uint8Array | undefined;
 }
 
-interface Reference extends ColdValue {
+export interface Reference extends ColdValue {
   /** The stub is the previous value in a watch event. It cannot be recalled or relocated, and ends with the event. */
   readonly isEvent: boolean;
 }
@@ -66,7 +66,7 @@ export interface ReferenceSlice {
   readonly revision: number;
 }
 
-/** Scans the applied state for values to offload, and for references to objects. Both return undefined unless the shard serves. */
+/** Scans the applied state for values to offload, and for references to objects. All methods return undefined unless the shard serves. */
 export class TierReader {
   readonly #store: StateStore;
   readonly #group: GroupRecord;
@@ -107,22 +107,54 @@ export class TierReader {
     return { candidates, next: next?.subarray(head.length) };
   }
 
-  /** Lists the stubs of records, including expired ones, and then those of events. */
-  references(request: SliceRequest): ReferenceSlice | undefined {
+  /** Adds up the cold values whose keys start with the prefix. */
+  coldBytesUnder(
+    request: SliceRequest,
+    prefix: Uint8Array,
+  ): { readonly coldBytes: number; readonly next: Uint8Array | undefined } | undefined {
+    const shard = this.#serving(request.shard);
+    if (shard === undefined) return undefined;
+    const head = shard.recordHead;
+    const admit = sliceBudget(request, []);
+    let coldBytes = 0;
+    const take = (storedKey: Uint8Array, record: Uint8Array): boolean => {
+      const key = storedKey.subarray(head.length);
+      if (shard.coldBytes === 0 || !startsWithBytes(key, prefix) || !admit(key, record)) return false;
+      if (isCold(record)) coldBytes += recordValueBytes(record);
+      return true;
+    };
+    const from = keyUnder(head, request.cursor.length === 0 ? prefix : request.cursor);
+    const next = scanPage(this.#store, from, kindPrefixEnd(head), take, { isBulk: true })?.subarray(head.length);
+    const hasMore = shard.coldBytes > 0 && next !== undefined && startsWithBytes(next, prefix);
+    return { coldBytes, next: hasMore ? next : undefined };
+  }
+
+  /** Lists the stubs of records, including expired ones, and then those of events. The slice also ends once it reaches `limits`. */
+  references(
+    request: SliceRequest,
+    limits?: { readonly valuesMax: number; readonly coldBytesMax: number },
+  ): ReferenceSlice | undefined {
     const shard = this.#serving(request.shard);
     if (shard === undefined) return undefined;
     const references: Reference[] = [];
     const admit = sliceBudget(request, references);
     const skipsRecords = shard.coldBytes === 0 && (request.cursor[0] ?? 0) < ItemKind.system;
     const cursor = skipsRecords ? cursorAt(ItemKind.system, EMPTY_BYTES) : request.cursor;
+    let coldBytes = 0;
+    const add = (value: ColdValue, isEvent: boolean): void => {
+      references.push({ ...value, isEvent });
+      coldBytes += value.length;
+    };
     const next = scanItems(this.#store, shard, cursor, (kind, name, stored) => {
+      if (limits !== undefined && (references.length >= limits.valuesMax || coldBytes >= limits.coldBytesMax))
+        return false;
       if (!admit(name, stored)) return false;
       if (kind === ItemKind.record && isCold(stored)) {
-        references.push({ ...coldValueOf(name, stored), isEvent: false });
+        add(coldValueOf(name, stored), false);
       } else if (kind === ItemKind.system && name[0] === SystemItemType.event) {
         const payload = payloadOf(stored);
         const stub = eventStub(payload);
-        if (stub !== undefined) references.push({ ...coldValueOf(eventKey(payload), stub), isEvent: true });
+        if (stub !== undefined) add(coldValueOf(eventKey(payload), stub), true);
       }
       return true;
     });

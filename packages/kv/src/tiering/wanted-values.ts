@@ -1,12 +1,14 @@
-import { binaryText } from '@flotilla/base';
+import { binaryText, type Writer } from '@flotilla/base';
 import { CheckKind, type Command, Flag, Op, type Part, tierLimits } from '@flotilla/wire';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ColdValue } from './stub.ts';
 
-interface WantedValue {
+export interface WantedValue {
   readonly shard: number;
   readonly value: ColdValue;
+  /** The offsets of the `notReady` results of the commands that need it. */
+  readonly resultsAt: number[];
 }
 
 /**
@@ -14,8 +16,8 @@ interface WantedValue {
  * replicated, and may drop values: the client's retry reports them again.
  */
 export class WantedValues {
-  /** Whether a caller awaits the results of the current entry. Otherwise nothing is remembered. */
-  isAwaited = false;
+  /** The results of the current entry. Nothing is remembered unless a caller awaits them. */
+  results: Writer | undefined;
   readonly #records: RecordTable;
   readonly #wanted: Map<string, WantedValue> = new Map();
 
@@ -55,8 +57,11 @@ export class WantedValues {
     this.#records.find(shard, key, now);
     const value = this.#records.coldValue();
     if (value === undefined || (comparedBytes ?? value.length) !== value.length) return false;
-    if (this.isAwaited && this.#wanted.size < tierLimits.entryValues)
-      this.#wanted.set(binaryText(key), { shard: shard.number, value });
+    if (this.results === undefined || this.#wanted.size === tierLimits.entryValues) return true;
+    const name = binaryText(key);
+    const wanted = this.#wanted.get(name) ?? { shard: shard.number, value, resultsAt: [] };
+    wanted.resultsAt.push(this.results.length);
+    this.#wanted.set(name, wanted);
     return true;
   }
 }

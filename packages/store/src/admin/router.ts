@@ -36,7 +36,9 @@ import type { KeySampler } from '../doubling/key-sampler.ts';
 import type { Health } from '../health.ts';
 import { decodeTrafficHistory } from '../history/traffic-recorder.ts';
 import type { Integrity } from '../integrity/integrity.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { AccessFlags } from '../ports.ts';
+import type { TierAdmin } from '../tiering/tier-admin.ts';
 import { type ContentionLog, mostContended } from '../transactions/contention-log.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeAdmin } from '../upgrade/upgrade-admin.ts';
@@ -99,6 +101,7 @@ export interface AdminRouterOptions {
   readonly contention: ContentionLog;
   readonly integrity: Integrity;
   readonly compaction: CompactionDriver;
+  readonly tiers: TierAdmin;
   readonly authorizer: Authorizer;
 }
 
@@ -185,6 +188,7 @@ export class AdminRouter {
         value.internal === 'auth' ||
         value.internal === 'traffic' ||
         value.internal === 'contention' ||
+        value.internal === 'tiering' ||
         value.internal === 'compaction';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
         const { about } = value;
@@ -200,6 +204,10 @@ export class AdminRouter {
         reply(this.#upgrades.report(value.raiseTo));
       } else if (value.internal === 'compaction') {
         reply(this.#compactions.report());
+      } else if (value.internal === 'tiering') {
+        reply(this.#options.tiers.report());
+      } else if (value.internal === 'tier') {
+        this.#options.tiers.serve(value, hops, reply);
       } else if (value.internal === 'auth') {
         reply(this.auth.report());
       } else if (value.internal === 'contention') {
@@ -292,7 +300,7 @@ export class AdminRouter {
   }
 
   #handle(request: AdminRequest, author: string, hops: number, reply: Respond): void {
-    const { storeId, host, config, integrity, loadHistory, keys } = this.#options;
+    const { storeId, host, config, integrity, loadHistory, keys, tiers } = this.#options;
     const atStore = (store: StoreId, serve: () => void): void => {
       if (store === storeId) serve();
       else this.#relay.toStore(store, { ...request, author }, hops, reply);
@@ -303,6 +311,11 @@ export class AdminRouter {
       else if (gid === 0 || config().groups.some((group) => group.gid === gid))
         this.#relay.toLeader(gid, { ...request, author }, hops, reply);
       else reply(failure('unknown-group', `there is no group ${gid}: see flotilla config`));
+    };
+    const atOwner = (shard: number, serve: (replica: DataReplica) => void): void => {
+      const gid = config().shards[shard]?.owner ?? 0;
+      if (gid === 0) reply(failure('unknown-shard', `no group serves shard ${shard}: see flotilla config`));
+      else atLeader(gid, (replica) => serve(replica as DataReplica));
     };
     const { method, params } = request;
     switch (method) {
@@ -340,20 +353,24 @@ export class AdminRouter {
       case 'transferLeader':
         atLeader(params.gid, (replica) => transferLeader(this.#options, replica, params.store, reply));
         break;
-      case 'sampleKeys': {
-        const { shard } = params;
-        const gid = config().shards[shard]?.owner ?? 0;
-        if (gid === 0) reply(failure('unknown-shard', `no group serves shard ${shard}: see flotilla config`));
-        else
-          atLeader(gid, () => {
-            if (!keys.start(shard, (sample) => reply(success(sample))))
-              reply(failure('overloaded', 'the store is taking another sample: try again', 'backoff'));
-          });
+      case 'sampleKeys':
+        atOwner(params.shard, () => {
+          if (!keys.start(params.shard, (sample) => reply(success(sample))))
+            reply(failure('overloaded', 'the store is taking another sample: try again', 'backoff'));
+        });
         break;
-      }
+      case 'tierInit':
+      case 'tierRecall':
+        atLeader(0, () =>
+          tiers.change(request, (change, done) => this.#changes.request(change, author, hops, done), reply),
+        );
+        break;
       case 'tierStatus':
+        tiers.status((status) => reply(success(status)));
+        break;
       case 'verifyCold':
-        throw new UnknownMethodError(`this store does not serve ${method}`);
+        atOwner(params.shard, (replica) => tiers.groups.verify(replica, params, reply));
+        break;
       case 'whoami':
       case 'authPolicy':
       case 'contention':

@@ -1,6 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
 import type { Host, ReadBatch, Refusal, Replica } from '@flotilla/host';
-import { backupEntry } from '@flotilla/kv';
+import { backupEntry, type ColdHole } from '@flotilla/kv';
 import type { PeerLinks } from '@flotilla/ports';
 import {
   type BackupEntry,
@@ -29,7 +29,7 @@ const RETRY_MS = 50;
 export interface BackupServiceOptions {
   readonly host: Host;
   readonly links: PeerLinks;
-  readonly owner: Pick<BatchOwner, 'now' | 'logTime' | 'stampFor' | 'writeNotLeader'>;
+  readonly owner: Pick<BatchOwner, 'now' | 'logTime' | 'stampFor' | 'writeNotLeader' | 'coldReads'>;
   /** Returns the group's replica, or replies with a rejection. */
   readonly admit: (connection: ClientConnection, request: number, gid: number) => DataReplica | string;
 }
@@ -125,13 +125,16 @@ export class BackupService {
     const isPage = read.step === BackupStep.page;
     const result = new Writer(isPage ? 65_536 : 1_024);
     const deadlineMs = owner.now() + READ_MS;
+    let holes: ColdHole[] = [];
     const batch: ReadBatch = {
       evaluate: () => {
         result.reset();
-        replica.machine.backups.read(read, owner.logTime(), result);
+        holes = [];
+        replica.machine.backups.read(read, owner.logTime(), result, holes);
       },
       deliver: () => {
-        respond(call, result.bytes.subarray(0, result.length));
+        if (holes.length > 0) this.#fill(call, result, holes);
+        else respond(call, result.bytes.subarray(0, result.length));
         if (!isPage) this.#release(replica, read.attempt);
       },
       refused: (refusal) => this.#refuse(call, refusal),
@@ -150,6 +153,18 @@ export class BackupService {
       batch.refused({ kind: 'not-leader' });
     }
     return result.length;
+  }
+
+  /** The mark may have been dropped elsewhere, so no failure is final. A client that gives up reports the last reason. */
+  #fill(call: Call, page: Writer, holes: readonly ColdHole[]): void {
+    const { connection, request } = call;
+    this.#options.owner.coldReads.fillWhole(connection, page, holes, Number.NEGATIVE_INFINITY, (failure) => {
+      if (failure === undefined) return respond(call, page.bytes.subarray(0, page.length));
+      // The retry must return to the store that is fetching the values.
+      if (failure.kind !== 'fetching') return this.#defer(call, failure.why);
+      writeBatchWait(connection.replies, request, BatchStatus.overloaded, RETRY_MS, failure.why);
+      connection.replied();
+    });
   }
 
   #refuse({ connection, request, replica }: Call, refusal: Refusal): void {

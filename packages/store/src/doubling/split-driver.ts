@@ -1,6 +1,6 @@
 import { formatRoundedDuration, TransferWindow } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import { type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
+import { localBytesOf, type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
 import {
   type ClusterConfig,
   type CopyLimit,
@@ -265,5 +265,5 @@ export class SplitDriver {
 
 /** Estimates the progress that the whole split makes. It omits sessions and system items. */
 function weightOf(status: ShardStatus | undefined): number {
-  return status === undefined ? 0 : status.recordBytes + RECORD_OVERHEAD_BYTES * status.recordCount;
+  return status === undefined ? 0 : localBytesOf(status) + RECORD_OVERHEAD_BYTES * status.recordCount;
 }

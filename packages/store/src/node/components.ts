@@ -44,6 +44,7 @@ import { RepairDriver } from '../repair/repair-driver.ts';
 import { serveAdminFrame } from '../rpc/admin-frame.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
+import { Tiering } from '../tiering/tiering.ts';
 import { TransactionRecovery } from '../transactions/recovery.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
@@ -169,6 +170,14 @@ export class StoreComponents {
     register(new MergeMonitor(context));
     ports.stateCompactor?.setScheduler?.(mergeScheduler(host.background, now));
     const expiry = register(new ExpiryDriver({ ...context, nowStamp: () => this.logClock.nowMs() }));
+    const tiering = register(
+      new Tiering(context, {
+        logTime: () => this.logClock.nowMs(),
+        forwarding,
+        compaction,
+        reports: (done) => this.admin.reports(done),
+      }),
+    );
 
     // Clients. Reads that have waited are repeated before the service sends the replies of the turn.
     const waitingReads = register(new WaitingReads({ ...context, expiry }));
@@ -176,6 +185,8 @@ export class StoreComponents {
       new RpcService({
         ...context,
         waitingReads,
+        coldReads: tiering.reads,
+        recalls: tiering.recalls,
         stamps: this.logClock,
         throttle: this.moves.throttle,
         wallMs: () => ports.clock.wallMs(),
@@ -259,6 +270,7 @@ export class StoreComponents {
       forwarding: () => forwarding,
       integrity: this.integrity,
       compaction,
+      tiers: tiering.admin,
       health: this.health,
       loads: this.loads,
       loadHistory: () => loadRecorder.history(),

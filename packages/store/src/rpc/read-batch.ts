@@ -1,5 +1,6 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal } from '@flotilla/host';
+import type { ColdHole } from '@flotilla/kv';
 import {
   BatchStatus,
   beginResults,
@@ -16,6 +17,7 @@ import {
 } from '@flotilla/wire';
 import { checkRead } from '../auth/check-requests.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
+import { replaceResults } from '../tiering/failed-results.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { BatchOwner } from './write-batch.ts';
 
@@ -27,6 +29,17 @@ const SLICE_MS = 8;
  * The time limit also applies to gets after this many bytes of expired records, which add no result bytes.
  */
 const EXPIRED_BYTES_UNTIMED = 4_194_304;
+/** A batch in flight delays the later ones of its client, so it waits only briefly for cold values. */
+const COLD_WAIT_MS = 100;
+
+/** The results of an evaluation that have holes. */
+interface ColdResults {
+  readonly results: { readonly from: number; readonly to: number; readonly holes: readonly ColdHole[] }[];
+  /** The offset of the length of all results. */
+  readonly lengthAt: number;
+  /** Other reads of the batch have their results, and must not wait. */
+  isMixed: boolean;
+}
 
 /**
  * A client's batch of reads. It is decoded again at each evaluation, so a waiting batch costs only its
@@ -43,6 +56,7 @@ export class ClientReadBatch implements ReadBatch {
   readonly #arrivedAt: number;
   readonly #deadline: number;
   #out: Writer | undefined;
+  #cold: ColdResults | undefined;
   #leaderTime: number | undefined;
   /** Never increases, so that records that expire while the batch waits cannot delay it further. */
   #cutoff: number;
@@ -85,6 +99,7 @@ export class ClientReadBatch implements ReadBatch {
   #evaluate(bytesMax: number): void {
     const out = new Writer(256);
     this.#out = out;
+    this.#cold = undefined;
     this.#awaited = 0;
     this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
     const { machine } = this.#replica;
@@ -95,7 +110,11 @@ export class ClientReadBatch implements ReadBatch {
       const stopAt = this.#owner.now() + SLICE_MS;
       const timedFrom = machine.expiredBytesRead + EXPIRED_BYTES_UNTIMED;
       const expiry = { cutoff: this.#cutoff, awaited: 0 };
-      const context = { clock: this.#owner.logTime, isStale: this.#head.level === ReadLevel.stale, expiry };
+      const holes: ColdHole[] = [];
+      const isStale = this.#head.level === ReadLevel.stale;
+      const context = { clock: this.#owner.logTime, isStale, expiry, holes };
+      let cold: ColdResults | undefined;
+      let executed = 0;
       let isLate = false;
       for (let at = 0; at < this.#head.count; at++) {
         readRead(from, read);
@@ -104,7 +123,13 @@ export class ClientReadBatch implements ReadBatch {
           continue;
         }
         if (!checkRead(this.#connection, read, out)) continue;
+        const resultAt = out.length;
         machine.read(read, out, context);
+        executed++;
+        if (holes.length > 0) {
+          cold ??= { results: [], lengthAt, isMixed: false };
+          cold.results.push({ from: resultAt, to: out.length, holes: holes.splice(0) });
+        }
         // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
         if (read.kind !== ReadKind.get || machine.expiredBytesRead >= timedFrom)
           isLate = this.#owner.now() >= stopAt;
@@ -113,6 +138,8 @@ export class ClientReadBatch implements ReadBatch {
       if (this.#head.count > 0) this.#connection.vouch();
       endResults(out, lengthAt);
       this.#awaited = expiry.awaited;
+      if (cold !== undefined) cold.isMixed = executed > cold.results.length;
+      this.#cold = cold;
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       out.reset();
@@ -129,10 +156,39 @@ export class ClientReadBatch implements ReadBatch {
     }
     // All batches of a turn are evaluated before any is delivered, so together they may exceed the limit.
     if (this.#connection.isCrowded()) this.#evaluate(0);
+    if (this.#out !== undefined && this.#cold !== undefined) this.#fill(this.#out, this.#cold);
+    else this.#reply();
+    // The wait for the object store is no sign of a busy store.
+    this.#owner.readAnswered(this.#arrivedAt);
+  }
+
+  #fill(out: Writer, { results, lengthAt, isMixed }: ColdResults): void {
+    const replica = this.#replica;
+    // Only a leader knows that the stub of a stale read is current. Elsewhere the client is sent to the next replica.
+    const isCurrent = this.#head.level !== ReadLevel.stale || (replica.isLeader && this.#owner.isSureToLead(replica));
+    const reply = {
+      out,
+      results: results.map(({ holes }) => holes),
+      waitMs: isMixed ? 0 : COLD_WAIT_MS,
+      currentAtMs: isCurrent ? this.#arrivedAt : Number.NEGATIVE_INFINITY,
+    };
+    this.#owner.coldReads.fill(reply, (failures, hasWaited) => {
+      const failed = results.flatMap(({ from, to }, at) => {
+        const failure = failures[at];
+        return failure === undefined ? [] : [{ from, to, failure }];
+      });
+      replaceResults(out, failed);
+      endResults(out, lengthAt);
+      if (hasWaited && this.#connection.isCrowded()) this.#evaluate(0);
+      this.#reply();
+      if (hasWaited) this.#connection.flush();
+    });
+  }
+
+  #reply(): void {
     const { replies } = this.#connection;
     if (this.#out !== undefined) replies.raw(this.#out.bytes.subarray(0, this.#out.length));
     this.#connection.replied();
-    this.#owner.readAnswered(this.#arrivedAt);
   }
 
   refused(refusal: Refusal): void {

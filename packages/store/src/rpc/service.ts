@@ -30,6 +30,8 @@ import { TurnService } from '../locks/turn-service.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
+import type { ColdReads } from '../tiering/cold-reads.ts';
+import type { Recalls } from '../tiering/recall.ts';
 import { KeyTurnService } from '../transactions/turn-service.ts';
 import { PollService } from '../watch/poll-service.ts';
 import { Backlog } from './backlog.ts';
@@ -49,6 +51,8 @@ export interface ServiceOptions
   readonly stamps: LogClock;
   readonly throttle: WriteThrottle;
   readonly waitingReads: WaitingReads;
+  readonly coldReads: ColdReads;
+  readonly recalls: Recalls;
   readonly now: () => number;
   /** The count before any doubling. */
   readonly shardCount: () => number;
@@ -66,6 +70,8 @@ export class RpcService implements BatchOwner {
   readonly keyTurns: KeyTurnService;
   readonly backups: BackupService;
   readonly keys: KeySampler;
+  readonly coldReads: ColdReads;
+  readonly recalls: Recalls;
   readonly #options: ServiceOptions;
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
@@ -75,6 +81,8 @@ export class RpcService implements BatchOwner {
 
   constructor(options: ServiceOptions) {
     this.#options = options;
+    this.coldReads = options.coldReads;
+    this.recalls = options.recalls;
     this.keys = new KeySampler(options.timers);
     this.turns = new TurnService(options.host, () => this.flush());
     this.backups = new BackupService({
@@ -88,6 +96,7 @@ export class RpcService implements BatchOwner {
       host: options.host,
       now: options.now,
       logTime: this.logTime,
+      coldReads: options.coldReads,
       writeNotLeader: (out, request, replica) => this.writeNotLeader(out, request, replica),
       flush: () => this.flush(),
     });
@@ -189,6 +198,10 @@ export class RpcService implements BatchOwner {
   readAnswered(arrivedAtMs: number): void {
     this.stats.readAnswered(arrivedAtMs, this.#options.now);
     this.#options.host.background.recordRequest(arrivedAtMs);
+  }
+
+  isSureToLead(replica: Replica): boolean {
+    return this.#options.host.isSureToLead(replica);
   }
 
   awaitLogTime(replica: DataReplica, batch: ReadBatch, time: number): void {

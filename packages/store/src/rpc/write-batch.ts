@@ -11,13 +11,19 @@ import {
 } from '@flotilla/wire';
 import { type Denials, insertDenials } from '../auth/check-writes.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
+import type { ColdReads } from '../tiering/cold-reads.ts';
+import { replaceResults } from '../tiering/failed-results.ts';
+import type { Recalls } from '../tiering/recall.ts';
 import type { ClientConnection } from './client-connection.ts';
 
 /** What batches need from the service. */
 export interface BatchOwner {
   now(): number;
   readonly logTime: () => number;
+  readonly coldReads: ColdReads;
+  readonly recalls: Recalls;
   stampFor(replica: Replica): number;
+  isSureToLead(replica: Replica): boolean;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   writeRefused(refusal: Refusal): void;
   /** Also releases the keys reserved for the batch's range deletes. */
@@ -31,7 +37,7 @@ export interface BatchOwner {
 export class WriteBatch implements Proposal {
   readonly data: Uint8Array;
   readonly #owner: BatchOwner;
-  readonly #replica: Replica;
+  readonly #replica: DataReplica;
   readonly #connection: ClientConnection;
   readonly #request: number;
   readonly #rangeKeys: number;
@@ -41,7 +47,7 @@ export class WriteBatch implements Proposal {
 
   constructor(
     owner: BatchOwner,
-    replica: Replica,
+    replica: DataReplica,
     connection: ClientConnection,
     request: number,
     entry: Uint8Array,
@@ -74,6 +80,8 @@ export class WriteBatch implements Proposal {
 
   applied(): void {
     const { replies } = this.#connection;
+    if (!this.#replica.machine.wanted.isEmpty)
+      replaceResults(replies, this.#owner.recalls.start(this.#replica, this.#arrivedAtMs));
     if (this.#denials !== undefined) insertDenials(replies, this.#resultsAt + 4, this.#denials);
     endResults(replies, this.#resultsAt);
     this.#replied();

@@ -21,3 +21,13 @@ export interface TierStats {
   /** The duration of the last pass that this store completed; 0 if there was none. */
   readonly lastPassMs: number;
 }
+
+export class TierCounters {
+  offloadedBytes = 0;
+  recalledBytes = 0;
+  deletedObjects = 0;
+  coldReads = 0;
+  cacheHits = 0;
+  corruptReads = 0;
+  lastPassMs = 0;
+}

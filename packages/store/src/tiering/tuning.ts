@@ -17,7 +17,7 @@ export const tierTuning: TierTuning = {
   passIntervalMs: 3_600_000,
   sampleIntervalMs: 600_000,
   objectBytes: 8_388_608,
-  uploadLifeMs: 120_000,
+  uploadLifeMs: 60_000,
   graceMs: 10_000,
   cacheBytes: 33_554_432,
 };

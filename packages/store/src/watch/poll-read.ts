@@ -1,16 +1,20 @@
 import { Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
+import type { ColdHole } from '@flotilla/kv';
 import {
   BatchStatus,
   beginResults,
   type Confirmation,
   endResults,
   POLL_BYTES_MAX,
+  tierLimits,
   writeBatchWait,
   writeConfirmation,
+  writeRefused,
 } from '@flotilla/wire';
 import { checkPoll } from '../auth/check-requests.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
+import type { ColdReads } from '../tiering/cold-reads.ts';
 import { isHeartbeat, type OpenPoll } from './open-poll.ts';
 
 /** How long a poll waits for the leader to confirm its leadership. */
@@ -18,6 +22,7 @@ const CONFIRM_MS = 3_000;
 const WAITED_MS_MAX = 0xffff_ffff;
 
 export interface PollOwner {
+  readonly coldReads: ColdReads;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   /** Which standing polls of the connection have nothing to report in the applied state. */
   confirmation(connection: ClientConnection): Confirmation;
@@ -40,6 +45,7 @@ export class PollRead implements ReadBatch {
   readonly #open: OpenPoll;
   readonly #startedAt: number;
   readonly #out = new Writer(256);
+  #holes: ColdHole[] = [];
   #events = 0;
 
   constructor(owner: PollOwner, open: OpenPoll, nowMs: number) {
@@ -53,13 +59,14 @@ export class PollRead implements ReadBatch {
     const poll = this.#open.decode();
     const out = this.#out;
     out.reset();
+    this.#holes = [];
     this.#events = 0;
     if (!checkPoll(connection.access, poll, out)) return;
     const lengthAt = beginResults(out, poll.request);
     out.u32(Math.min(WAITED_MS_MAX, Math.floor(this.#startedAt - arrivedAt)));
     if (isHeartbeat(poll)) writeConfirmation(out, this.#owner.confirmation(connection));
     const bytesMax = connection.isCrowded() ? 0 : Math.min(poll.bytesMax, POLL_BYTES_MAX);
-    this.#events = group.replica.machine.polls.read(poll, bytesMax, out, userId);
+    this.#events = group.replica.machine.polls.read(poll, bytesMax, out, userId, this.#holes);
     endResults(out, lengthAt);
   }
 
@@ -67,8 +74,32 @@ export class PollRead implements ReadBatch {
     const { connection } = this.#open;
     // All reads of a turn are evaluated before any is delivered, so together they may exceed the limit.
     if (connection.isCrowded()) this.evaluate();
-    connection.replies.raw(this.#out.bytes.subarray(0, this.#out.length));
+    if (this.#holes.length === 0) this.#reply();
+    else this.#fill();
+  }
+
+  #reply(): void {
+    this.#open.connection.replies.raw(this.#out.bytes.subarray(0, this.#out.length));
     this.#end(this.#events);
+  }
+
+  /** Fetches the previous values that are cold. */
+  #fill(): void {
+    const { connection, request } = this.#open;
+    this.#owner.coldReads.fillWhole(connection, this.#out, this.#holes, this.#startedAt, (failure) => {
+      if (failure === undefined) {
+        this.#reply();
+        return;
+      }
+      const { replies } = connection;
+      if (failure.kind === 'lost') {
+        const lengthAt = beginResults(replies, request);
+        replies.u32(0);
+        for (let left = this.#open.decode().positions.length; left > 0; left--) writeRefused(replies, failure.why);
+        endResults(replies, lengthAt);
+      } else writeBatchWait(replies, request, BatchStatus.overloaded, tierLimits.recallRetry, failure.why);
+      this.#end(0);
+    });
   }
 
   refused(refusal: Refusal): void {

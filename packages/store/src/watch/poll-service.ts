@@ -16,6 +16,7 @@ import { mayWatch } from '../auth/rules.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
+import type { ColdReads } from '../tiering/cold-reads.ts';
 import { FeedEviction } from './feed-eviction.ts';
 import { GroupPolls } from './group-polls.ts';
 import { isHeartbeat, OpenPoll, pollBytes } from './open-poll.ts';
@@ -32,6 +33,7 @@ export interface PollServiceOptions {
   readonly host: Host;
   readonly now: () => number;
   readonly logTime: () => number;
+  readonly coldReads: ColdReads;
   readonly writeNotLeader: PollOwner['writeNotLeader'];
   /** Sends the replies that were written outside a turn. */
   readonly flush: () => void;
@@ -61,6 +63,7 @@ interface StandingPolls {
  * changes its feed. The store keeps nothing for a watch between polls.
  */
 export class PollService implements PollOwner {
+  readonly coldReads: ColdReads;
   readonly #options: PollServiceOptions;
   readonly #groups = new Map<Replica, GroupPolls<OpenPoll>>();
   readonly #standing = new Map<ClientConnection, StandingPolls>();
@@ -74,6 +77,7 @@ export class PollService implements PollOwner {
   #pollsRefused = 0;
 
   constructor(options: PollServiceOptions) {
+    this.coldReads = options.coldReads;
     this.#options = options;
     this.#release = new PeriodicTask(options.now, POLL_WAIT_MS);
     this.#eviction = new FeedEviction(options.now, options.logTime);

@@ -15,13 +15,13 @@ import { limits } from '../limits.ts';
 import { type CollectionRecord, type TierRule, tierLimits } from '../tiering/tiering.ts';
 
 /** A group as its leader sees it. Sizes are those of one replica. */
-type GroupTierStatus = {
+export type GroupTierStatus = {
   readonly gid: number;
   /** Keys, and the values on disk. */
   readonly localBytes: number;
   /** The values in the object store. */
   readonly coldBytes: number;
-  /** The `run` of the config at which the leader's last complete pass began; 0 if there was none. */
+  /** The last `run` for which a pass has covered all its shards; 0 if there was none. */
   readonly finishedRun: number;
   /** The shards that the open pass has finished, and all that it covers. Both are 0 between passes. */
   readonly shardsDone: number;
@@ -40,6 +40,8 @@ export type TierStatus = {
   /** The groups whose leaders did not answer. */
   readonly unreachable: readonly number[];
   readonly collection: CollectionRecord | undefined;
+  /** Why the next collection makes no progress. */
+  readonly collectionProblem?: string | undefined;
 };
 
 export const readTierStatus: (value: ControlValue) => TierStatus = resultOf<TierStatus>({
@@ -68,6 +70,7 @@ export const readTierStatus: (value: ControlValue) => TierStatus = resultOf<Tier
       unreferencedBytes: count,
     }),
   ),
+  collectionProblem: optionalOf(text),
 });
 
 const coldProblemKinds = ['missing', 'corrupt'] as const;

@@ -8,8 +8,10 @@ export const tierLimits = {
   valueBytesMin: 256,
   /** The values that one entry may name. Part of the entry format. */
   entryValues: 1_024,
-  /** The wait, in ms, that a command receives if it needs a cold value. */
+  /** The wait, in ms, of a command that needs a cold value, and of a read whose store cannot fetch one now. */
   recallRetry: 20,
+  /** The wait, in ms, of a read whose cold values are being fetched. Nothing else uses these two values. */
+  fetchRetry: 3,
 } as const;
 
 /** Of the rules that match a key, the one with the longest prefix applies. */
@@ -101,6 +103,10 @@ export const OBJECT_ID_BYTES = 16;
 export function makeObjectId(deadline: number, random: { u32(): number }): string {
   const unique = Uint8Array.from({ length: 8 }, () => random.u32());
   return Math.floor(deadline).toString(16).padStart(16, '0') + hexEncode(unique);
+}
+
+export function isObjectId(name: string): boolean {
+  return /^[0-9a-f]{32}$/.test(name);
 }
 
 export function objectDeadline(object: string): number {

@@ -4,6 +4,7 @@ import {
   type Result,
   restoreLimits,
   Status,
+  tierLimits,
   transactionLimits,
 } from '@flotilla/wire';
 import { type RetryReason, retryReasons } from '../failure.ts';
@@ -230,12 +231,15 @@ export class ReplyHandler implements BatchOwner {
     }
     let delayMs = retryAfterMs;
     const now = this.#now();
-    batch.isBehind = true;
+    // Only the store that is fetching a cold value will have it.
+    if (retryAfterMs !== tierLimits.fetchRetry) batch.isBehind = true;
     if (operation.arrivingSinceMs < 0) operation.arrivingSinceMs = now;
     const elapsedMs = now - operation.arrivingSinceMs;
+    const isCold = retryAfterMs === tierLimits.fetchRetry || retryAfterMs === tierLimits.recallRetry;
+    if (isCold) delayMs = Math.max(delayMs, Math.min(elapsedMs, tuning.arrival) / 4);
     if (elapsedMs >= tuning.arrival)
       delayMs = Math.max(delayMs, seekDelayMs(dispatcher.ports.random, elapsedMs));
-    dispatcher.pause(operation, delayMs, retryReasons.notReady);
+    dispatcher.pause(operation, delayMs, isCold ? retryReasons.cold : retryReasons.notReady);
   }
 
   /** Both halves inherit the session rows, so a write keeps its sequence number. */

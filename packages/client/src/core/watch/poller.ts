@@ -203,8 +203,8 @@ export class Poller {
         this.#owner.onFailure(historyLost(source.shard));
         return;
       }
-      if (result.status === Status.denied) {
-        this.#owner.onFailure(failure('denied', result.why));
+      if (result.status === Status.denied || result.status === Status.refused) {
+        this.#owner.onFailure(failure(result.status === Status.denied ? 'denied' : 'refused', result.why));
         return;
       }
       if (result.status === Status.split) {

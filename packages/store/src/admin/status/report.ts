@@ -1,6 +1,6 @@
 import { Reader, type StoreId, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
-import { ShardState } from '@flotilla/kv';
+import { localBytesOf, ShardState } from '@flotilla/kv';
 import type { ReplicaRole } from '@flotilla/wire';
 import { limits, readSlowCopies } from '@flotilla/wire';
 import type { Health } from '../../health.ts';
@@ -16,7 +16,7 @@ import { readVitals, type Vitals, writeVitals } from './vitals.ts';
 /** The size and load of a shard, as reported by its leader. */
 export interface ShardReport {
   readonly shard: number;
-  /** Size of the stored keys and values. */
+  /** Size of the keys, and of the values that are not cold. */
   readonly bytes: number;
   /** Undefined until measured, which is different from idle. */
   readonly rate: ShardRate | undefined;
@@ -77,10 +77,11 @@ function reportOf(replica: Replica, { loads, health }: ReportInputs): ReplicaRep
   const frozen: number[] = [];
   if (replica.isLeader) {
     for (const [id, progress] of raft.status().progress) matches.set(id, progress.match);
-    for (const { shard, state, recordBytes } of isDataReplica(replica) ? replica.machine.shards() : []) {
+    for (const status of isDataReplica(replica) ? replica.machine.shards() : []) {
+      const { shard, state } = status;
       if (state === ShardState.frozen) frozen.push(shard);
       if (state !== ShardState.serving) continue;
-      serving.push({ shard, bytes: recordBytes, rate: loads.rate(replica, shard) });
+      serving.push({ shard, bytes: localBytesOf(status), rate: loads.rate(replica, shard) });
     }
   }
   return {

@@ -1,4 +1,5 @@
 import type { Host } from '@flotilla/host';
+import { localBytesOf } from '@flotilla/kv';
 import type { ControlValue } from '@flotilla/ports';
 import { controlFields, limits } from '@flotilla/wire';
 import { isDataReplica } from '../../node/data-replicas.ts';
@@ -23,8 +24,8 @@ export function snapshotReports(host: Pick<Host, 'replicas'>): SnapshotReport[] 
     for (const [raftId, bytes] of retention.followers) {
       if (raft.status().progress.get(raftId)?.state !== 'snapshot') continue;
       let totalBytes = 0;
-      for (const { recordBytes, recordCount } of machine.shards())
-        totalBytes += recordBytes + RECORD_OVERHEAD_BYTES * recordCount;
+      for (const status of machine.shards())
+        totalBytes += localBytesOf(status) + RECORD_OVERHEAD_BYTES * status.recordCount;
       reports.push({ gid: group.gid, raftId, bytes, totalBytes });
     }
   }

@@ -1,6 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
-import { ShardState } from '@flotilla/kv';
+import { localBytesOf, ShardState } from '@flotilla/kv';
 import { limits, type StoreCounters } from '@flotilla/wire';
 import { isDataReplica } from '../../node/data-replicas.ts';
 import type { ServiceStats } from '../../rpc/service-stats.ts';
@@ -37,9 +37,10 @@ export function collectUsage(host: Pick<Host, 'replicas'>, counters: StoreCounte
   const shards: ShardSize[] = [];
   for (const { isLeader, machine } of [...host.replicas()].filter(isDataReplica)) {
     if (!isLeader) continue;
-    for (const { shard, state, recordCount, recordBytes } of machine.shards()) {
+    for (const status of machine.shards()) {
+      const { shard, state, recordCount } = status;
       if (state === ShardState.serving || state === ShardState.frozen)
-        shards.push({ shard, keys: recordCount, bytes: recordBytes });
+        shards.push({ shard, keys: recordCount, bytes: localBytesOf(status) });
     }
   }
   return { counters, shards };

@@ -1,4 +1,4 @@
-import { ShardState, type ShardStatus } from '@flotilla/kv';
+import { localBytesOf, ShardState, type ShardStatus } from '@flotilla/kv';
 import {
   type ClusterConfig,
   type CopyLimit,
@@ -311,5 +311,5 @@ function stageOf(each: TrackedMove): Stage {
 /** Returns the size of the shard's records in the target. */
 function bytesOf({ order, shard }: TrackedMove): number {
   const isCopy = shard?.state === ShardState.importing || shard?.state === ShardState.serving;
-  return isCopy && shard.moveId === order.moveId ? shard.recordBytes : 0;
+  return isCopy && shard.moveId === order.moveId ? localBytesOf(shard) : 0;
 }

@@ -1,0 +1,135 @@
+import { hexDecode, hexEncode, must, Reader, Writer } from '@flotilla/base';
+import type { ReferenceSlice } from '@flotilla/kv';
+import type { ControlValue } from '@flotilla/ports';
+import { controlFields, type GroupTierStatus, limits, OBJECT_ID_BYTES } from '@flotilla/wire';
+
+/** What stores ask each other about tiering. Lists are binary, because a control value has few elements. */
+
+const { bytes, count, enumOf, fields, flag, groupId, optionalOf, readFields, resultOf, text } = controlFields;
+
+/** A request to the leader of a group. */
+export type GroupRequest = { readonly gid: number } & (
+  | {
+      /** One slice of a sweep. The group first advances its log time if it is behind `time`. */
+      readonly step: 'references';
+      readonly shard: number;
+      readonly cursor: Uint8Array;
+      readonly time: number;
+    }
+  | {
+      /** The cold bytes under a prefix in one slice. */
+      readonly step: 'measure';
+      readonly shard: number;
+      readonly cursor: Uint8Array;
+      readonly prefix: string;
+    }
+  | {
+      /** It is repeated until the reply says that the relocation has ended. */
+      readonly step: 'relocate';
+      readonly id: number;
+      readonly objects: Uint8Array;
+    }
+);
+
+export type ProbeRequest = { readonly step: 'probe'; readonly destination: string; readonly name: string };
+
+export function readTierRequest(value: ControlValue): GroupRequest | ProbeRequest {
+  const from = fields(value, 'the request');
+  const step = enumOf(['references', 'measure', 'relocate', 'probe'])(from.step, 'step');
+  const slice = { gid: groupId, shard: count, cursor: bytes };
+  switch (step) {
+    case 'references':
+      return { step, ...readFields({ ...slice, time: count }, from, '') };
+    case 'measure':
+      return { step, ...readFields({ ...slice, prefix: text }, from, '') };
+    case 'relocate':
+      return { step, ...readFields({ gid: groupId, id: count, objects: bytes }, from, '') };
+    case 'probe':
+      return { step, ...readFields({ destination: text, name: text }, from, '') };
+  }
+}
+
+/** `objects` has the referenced bytes of each object. */
+export type SliceReply = Omit<ReferenceSlice, 'references'> & { readonly objects: Uint8Array };
+
+export const readSliceReply: (value: ControlValue) => SliceReply = resultOf<SliceReply>({
+  next: optionalOf(bytes),
+  isConclusive: flag,
+  time: count,
+  depth: count,
+  revision: count,
+  objects: bytes,
+});
+
+export type MeasureReply = { readonly coldBytes: number; readonly next: Uint8Array | undefined };
+
+export const readMeasureReply: (value: ControlValue) => MeasureReply = resultOf<MeasureReply>({
+  coldBytes: count,
+  next: optionalOf(bytes),
+});
+
+export type RelocateReply = { readonly hasEnded: boolean };
+
+export const readRelocateReply: (value: ControlValue) => RelocateReply = resultOf<RelocateReply>({
+  hasEnded: flag,
+});
+
+/** (object ID · bytes u53)… */
+export function encodeObjects(sizes: ReadonlyMap<string, number>): Uint8Array {
+  const out = new Writer(256);
+  for (const [object, size] of sizes) {
+    out.raw(must(hexDecode(object), 'an object ID'));
+    out.u53(size);
+  }
+  return out.take();
+}
+
+export function decodeObjects(encoded: Uint8Array): Map<string, number> {
+  const sizes = new Map<string, number>();
+  for (const from = new Reader(encoded); from.remaining > 0; )
+    sizes.set(hexEncode(from.raw(OBJECT_ID_BYTES)), from.u53());
+  return sizes;
+}
+
+/** A store's part of the status. */
+export interface TierReport {
+  /** Those that it leads. */
+  readonly groups: readonly { readonly term: number; readonly status: GroupTierStatus }[];
+  readonly collectionProblem: string | undefined;
+}
+
+/** A status rejects longer texts. */
+const PROBLEM_LENGTH_MAX = 1_000;
+
+export function encodeTierReport({ groups, collectionProblem }: TierReport): Uint8Array {
+  const out = new Writer(256);
+  const writeProblem = (problem = ''): void => out.text(problem.slice(0, PROBLEM_LENGTH_MAX));
+  writeProblem(collectionProblem);
+  out.u32(groups.length);
+  for (const { term, status } of groups) {
+    const { gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal } = status;
+    for (const number of [term, gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal]) out.u53(number);
+    writeProblem(status.problem);
+  }
+  return out.take();
+}
+
+export function decodeTierReport(encoded: Uint8Array): TierReport {
+  const from = new Reader(encoded);
+  const readProblem = (): string | undefined => from.text(3 * PROBLEM_LENGTH_MAX) || undefined;
+  return {
+    collectionProblem: readProblem(),
+    groups: Array.from({ length: from.count(limits.groupsMax, 60) }, () => ({
+      term: from.u53(),
+      status: {
+        gid: from.u53(),
+        localBytes: from.u53(),
+        coldBytes: from.u53(),
+        finishedRun: from.u53(),
+        shardsDone: from.u53(),
+        shardsTotal: from.u53(),
+        problem: readProblem(),
+      },
+    })),
+  };
+}

@@ -1,0 +1,98 @@
+import { EMPTY_BYTES, formatBytes, formatList, type StoreId } from '@flotilla/base';
+import { hostTuning } from '@flotilla/host';
+import type { AdminFailure, TierStatus } from '@flotilla/wire';
+import { failure } from '../admin/replies.ts';
+import type { StoreReport } from '../admin/status/report.ts';
+import type { TierContext } from './context.ts';
+import type { GroupService } from './group-service.ts';
+import { type MeasureReply, readMeasureReply } from './messages.ts';
+import { resultOf, runTask, sleep, type Task, TaskFailure, type TaskResult } from './task.ts';
+
+/** Bytes on disk per recalled byte, allowing for the log and for merges. */
+const STORED_PER_BYTE = 1.25;
+/** How long one request waits for a measurement. */
+const WAIT_MS = 3_000;
+const POLL_MS = 50;
+/** A measurement is kept this long for the operator's next attempt. */
+const KEEP_MS = 60_000;
+
+type BytesByGroup = ReadonlyMap<number, number>;
+
+interface Measurement {
+  readonly prefix: string;
+  ended?: { readonly result: TaskResult<BytesByGroup>; readonly atMs: number };
+}
+
+/** Decides whether the disks have room for the cold values under a prefix. */
+export class RecallCheck {
+  readonly #context: TierContext;
+  readonly #groups: GroupService;
+  #measurement: Measurement | undefined;
+
+  constructor(context: TierContext, groups: GroupService) {
+    this.#context = context;
+    this.#groups = groups;
+  }
+
+  /** The prefix is scanned only if there is no room for all cold values. */
+  *problemOf(
+    prefix: string,
+    { groups, unreachable }: TierStatus,
+    reports: ReadonlyMap<StoreId, StoreReport>,
+  ): Task<AdminFailure | undefined> {
+    if (unreachable.length > 0)
+      throw new TaskFailure(`no leader reports the cold bytes of group ${formatList(unreachable.map(String))}`);
+    const problem = this.#spaceProblem(new Map(groups.map(({ gid, coldBytes }) => [gid, coldBytes])), reports);
+    if (problem === undefined || prefix === '') return problem;
+    const measurement = this.#measurementOf(prefix);
+    for (let waitedMs = 0; measurement.ended === undefined; waitedMs += POLL_MS) {
+      if (waitedMs >= WAIT_MS)
+        throw new TaskFailure(`the cold values under "${prefix}" are still being measured: try again`);
+      yield* sleep(this.#context, POLL_MS);
+    }
+    const { result } = measurement.ended;
+    if (this.#measurement === measurement) this.#measurement = undefined;
+    if (!result.ok) throw new TaskFailure(result.problem);
+    return this.#spaceProblem(result.value, reports);
+  }
+
+  #spaceProblem(coldBytes: BytesByGroup, reports: ReadonlyMap<StoreId, StoreReport>): AdminFailure | undefined {
+    const reserve = this.#context.options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes;
+    for (const [storeId, { replicas, vitals }] of reports) {
+      const needed = Math.ceil(STORED_PER_BYTE * replicas.reduce((sum, { gid }) => sum + (coldBytes.get(gid) ?? 0), 0));
+      if (needed === 0 || vitals.diskFreeBytes - needed >= reserve) continue;
+      const what = `store ${storeId} has only ${formatBytes(vitals.diskFreeBytes)} free`;
+      const need = `the recall needs ${formatBytes(needed)} beyond a reserve of ${formatBytes(reserve)}`;
+      return failure('no-space', `${what}, and ${need}: add disk space, or recall a longer prefix`);
+    }
+    return undefined;
+  }
+
+  #measurementOf(prefix: string): Measurement {
+    const { now } = this.#context;
+    const known = this.#measurement;
+    if (known?.prefix === prefix && now() - (known.ended?.atMs ?? now()) < KEEP_MS) return known;
+    const measurement: Measurement = { prefix };
+    const ended = (result: TaskResult<BytesByGroup>): void => {
+      measurement.ended = { result, atMs: now() };
+    };
+    this.#measurement = measurement;
+    runTask(this.#context, this.#measure(prefix), ended, () => this.#measurement === measurement);
+    return measurement;
+  }
+
+  *#measure(prefix: string): Task<BytesByGroup> {
+    const totals = new Map<number, number>();
+    for (const [shard, { owner: gid }] of this.#context.config().shards.entries()) {
+      for (let cursor = gid === 0 ? undefined : EMPTY_BYTES; cursor !== undefined; ) {
+        const slice: TaskResult<MeasureReply> = yield* resultOf(
+          this.#groups.call({ step: 'measure', gid, shard, cursor, prefix }, readMeasureReply),
+        );
+        if (!slice.ok) throw new TaskFailure(slice.problem);
+        totals.set(gid, (totals.get(gid) ?? 0) + slice.value.coldBytes);
+        cursor = slice.value.next;
+      }
+    }
+    return totals;
+  }
+}

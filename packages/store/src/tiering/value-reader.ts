@@ -1,0 +1,136 @@
+import { Fifo, groupBy } from '@flotilla/base';
+import { type ColdValue, isColdValue } from '@flotilla/kv';
+import type { ObjectResult } from '@flotilla/ports';
+import { objectPrefix } from '@flotilla/wire';
+import type { TierContext } from './context.ts';
+import { resultOf, type Task } from './task.ts';
+
+/** Reading this many unneeded bytes is cheaper than another request. */
+const GAP_BYTES_MAX = 32_768;
+/** Unless a single value is larger. */
+const RANGE_BYTES_MAX = 1_048_576;
+
+/** `missing` and `corrupt` prove no loss, because the stub may be outdated. */
+export type Fetched =
+  | { readonly kind: 'value'; readonly bytes: Uint8Array }
+  | { readonly kind: 'unavailable' | 'missing' | 'corrupt'; readonly why: string };
+
+export interface Fetch {
+  readonly value: ColdValue;
+  readonly done: (fetched: Fetched) => void;
+}
+
+/** One request. */
+interface Range {
+  readonly object: string;
+  readonly offset: number;
+  end: number;
+  readonly fetches: Fetch[];
+  readonly queuedAtMs: number;
+  readonly isRepeat: boolean;
+}
+
+/** Fetches and verifies cold values, with one request for those that are near each other. Its callers bound the queue. */
+export class ValueReader {
+  readonly #context: TierContext;
+  readonly #requestsMax: number;
+  readonly #queue = new Fifo<Range>();
+  readonly #inFlight = new Set<Range>();
+
+  constructor(context: TierContext, requestsMax: number) {
+    this.#context = context;
+    this.#requestsMax = requestsMax;
+  }
+
+  /** The age of the oldest unanswered request. */
+  get lagMs(): number {
+    const [oldest] = this.#inFlight;
+    return oldest === undefined ? 0 : this.#context.now() - oldest.queuedAtMs;
+  }
+
+  /** No fetch ends synchronously. */
+  read(fetches: readonly Fetch[]): void {
+    for (const sameObject of groupBy(fetches, ({ value }) => value.object).values()) {
+      let range: Range | undefined;
+      for (const fetch of sameObject.sort((left, right) => left.value.offset - right.value.offset)) {
+        const { offset, length } = fetch.value;
+        const end = offset + length;
+        if (range === undefined || offset - range.end > GAP_BYTES_MAX || end - range.offset > RANGE_BYTES_MAX) {
+          range = this.#enqueue(fetch, false);
+        } else {
+          range.end = Math.max(range.end, end);
+          range.fetches.push(fetch);
+        }
+      }
+    }
+    this.#send();
+  }
+
+  *readAll(values: readonly ColdValue[]): Task<Fetched[]> {
+    const results: Fetched[] = [];
+    let open = values.length;
+    if (open === 0) return results;
+    return yield* resultOf<Fetched[]>((ended) => {
+      const fetchOf = (value: ColdValue, at: number): Fetch => ({
+        value,
+        done: (fetched) => {
+          results[at] = fetched;
+          if (--open === 0) ended(results);
+        },
+      });
+      this.read(values.map(fetchOf));
+    });
+  }
+
+  /** The name of an object under the destination. */
+  nameOf(object: string): string {
+    return objectPrefix(this.#context.tiering() ?? { owner: '' }) + object;
+  }
+
+  #enqueue(fetch: Fetch, isRepeat: boolean): Range {
+    const { object, offset, length } = fetch.value;
+    const queuedAtMs = this.#context.now();
+    const range = { object, offset, end: offset + length, fetches: [fetch], queuedAtMs, isRepeat };
+    this.#queue.push(range);
+    return range;
+  }
+
+  #send(): void {
+    while (this.#inFlight.size < this.#requestsMax) {
+      const range = this.#queue.shift();
+      if (range === undefined) return;
+      const { object, offset, end } = range;
+      this.#inFlight.add(range);
+      this.#context.destination.read(this.nameOf(object), offset, end - offset, (result) => {
+        this.#inFlight.delete(range);
+        this.#received(range, result);
+        this.#send();
+      });
+    }
+  }
+
+  #received(range: Range, result: ObjectResult<Uint8Array>): void {
+    if (!result.ok && result.kind !== 'missing') {
+      const why = `the object store is unavailable: ${result.message}`;
+      // Each queued request might take the whole timeout too.
+      for (const { fetches } of [range, ...this.#queue.takeAll()])
+        for (const { done } of fetches) done({ kind: 'unavailable', why });
+      return;
+    }
+    for (const fetch of range.fetches) {
+      const { value, done } = fetch;
+      const at = value.offset - range.offset;
+      const bytes = result.ok ? result.value.subarray(at, at + value.length) : undefined;
+      if (bytes !== undefined && isColdValue(this.#context.hasher, value, bytes)) {
+        // A view would retain the whole range.
+        done({ kind: 'value', bytes: new Uint8Array(bytes) });
+      } else if (range.isRepeat) {
+        const kind = result.ok ? 'corrupt' : 'missing';
+        done({ kind, why: `a cold value is ${kind}: object ${this.nameOf(value.object)}, offset ${value.offset}` });
+      } else {
+        // The transfer may have been at fault, or only another part of the range.
+        this.#enqueue(fetch, true);
+      }
+    }
+  }
+}
