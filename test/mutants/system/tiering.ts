@@ -3,8 +3,11 @@ import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts'
 
 const applier = changeOf('kv/tiering/applier.ts');
 const batch = changeOf('kv/commands/batch.ts');
+const pass = changeOf('store/tiering/pass.ts');
 const reader = changeOf('kv/tiering/tier-reader.ts');
+const stub = changeOf('kv/tiering/stub.ts');
 const sweep = changeOf('kv/tiering/sweep.ts');
+const values = changeOf('store/tiering/value-reader.ts');
 const wanted = changeOf('kv/tiering/wanted-values.ts');
 
 /** Three stores and two groups. Only the object store has faults. */
@@ -26,6 +29,35 @@ const rows: readonly Row[] = [
     ['cold references'],
     moving,
     applier('group.timeOf(shard) >= objectDeadline(object)', 'false'),
+  ],
+  [
+    'tier-upload-not-verified',
+    'an object is read back before an entry refers to it',
+    ['cold values'],
+    tiered,
+    pass('yield* this.#verify(name, bytes);', ''),
+  ],
+  [
+    'tier-upload-not-awaited',
+    'stubs are proposed only after their object is stored',
+    ['cold references'],
+    tiered,
+    pass('destination.put(name, bytes, done)', '{ destination.put(name, bytes, () => {}); done({ ok: true }); }'),
+    pass('yield* this.#verify(name, bytes);', ''),
+  ],
+  [
+    'tier-fetch-not-verified',
+    'a store verifies each value that it fetches',
+    ['linearizability', 'scans', 'stale reads', 'exactly once'],
+    tiered,
+    values('isColdValue(this.#context.hasher, value, bytes)', 'true'),
+  ],
+  [
+    'tier-recall-not-verified',
+    'a recalled value matches the item hash',
+    ['cold values'],
+    tiered,
+    stub('hasItemHash(record, itemHashOf(stub))', 'true'),
   ],
   [
     'tier-command-on-a-stub',
