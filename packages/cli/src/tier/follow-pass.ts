@@ -36,7 +36,7 @@ export function followPass(database: Db, output: Output, { run, collects }: Pass
         if (showsText) {
           const begun = open.reduce((sum, each) => sum + each.shardsDone / Math.max(1, each.shardsTotal), 0);
           const share = total === 0 ? 1 : (done + begun) / total;
-          const obstacle = done === total ? 'waiting for the collection of unreferenced objects' : problems[0];
+          const obstacle = problems[0] ?? (done === total ? 'waiting for the collection of unreferenced objects' : undefined);
           progress.update({ done, total, share, bytes: Math.abs(totals.coldBytes - coldBefore), obstacle });
         } else if (performance.now() - eventAtMs >= EVENT_INTERVAL_MS) {
           eventAtMs = performance.now();

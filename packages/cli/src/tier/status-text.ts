@@ -26,11 +26,12 @@ export function totalsText(status: TierStatus): string {
   return `${formatBytes(localBytes)} local, ${formatBytes(coldBytes)} cold, ${formatBytes(unreferencedBytes)} unreferenced`;
 }
 
-/** What keeps groups from finishing a pass. */
-export function problemsOf({ groups, unreachable }: TierStatus): string[] {
+/** What keeps a pass or a collection from finishing. */
+export function problemsOf({ groups, unreachable, collectionProblem }: TierStatus): string[] {
   return [
     ...unreachable.map((gid) => `group ${gid}: its leader did not answer; see flotilla status`),
     ...groups.flatMap(({ gid, problem }) => (problem === undefined ? [] : `group ${gid}: ${problem}`)),
+    ...(collectionProblem === undefined ? [] : [`collection: ${collectionProblem}`]),
   ];
 }
 

@@ -1,0 +1,333 @@
+import { must, utf8Decode } from '@flotilla/base';
+import type { Db, TierStatus, WatchEvent } from '@flotilla/client';
+import type { StateCompactor } from '@flotilla/ports';
+import { MemoryObjectStore } from '@flotilla/ports/testing';
+import type { StoreStats, TierTuning } from '@flotilla/store';
+import { describe, expect, test } from 'vitest';
+import { ClusterFixture, TWO_GROUPS } from './fixture/cluster.ts';
+import { recover } from './fixture/recovery.ts';
+import { memoryStore } from './memory-backup-store.ts';
+
+const SIZE = 1_000;
+const KEYS = Array.from({ length: 40 }, (_, at) => `old/${String(at).padStart(2, '0')}`);
+const [FIRST = '', SECOND = ''] = KEYS;
+const COLD_BYTES = KEYS.length * SIZE;
+const valueFor = (key: string): string => key.padEnd(SIZE, key);
+
+function start(tuning: Partial<TierTuning> = {}): ClusterFixture {
+  const tierTuning = { uploadLifeMs: 1_000, graceMs: 100, ...tuning };
+  return ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS, tierTuning });
+}
+
+function sleep(cluster: ClusterFixture, ms: number): Promise<void> {
+  return new Promise((resolve) => cluster.time.set(ms, resolve));
+}
+
+async function statusWhen(cluster: ClusterFixture, db: Db, holds: (status: TierStatus) => boolean): Promise<TierStatus> {
+  for (let left = 200; ; left--) {
+    const status = await db.admin.tierStatus();
+    if (holds(status)) return status;
+    if (left === 0) throw new Error(`not reached: ${JSON.stringify(status)}`);
+    cluster.run(100);
+  }
+}
+
+/** Waits for the passes and the collection of a run. */
+function finished(cluster: ClusterFixture, db: Db, { configNumber }: { configNumber: number }): Promise<TierStatus> {
+  return statusWhen(cluster, db, ({ collection }) => (collection?.run ?? 0) >= configNumber);
+}
+
+const run = async (cluster: ClusterFixture, db: Db) => finished(cluster, db, await db.admin.tierRun());
+const coldBytes = ({ groups }: TierStatus): number => groups.reduce((sum, group) => sum + group.coldBytes, 0);
+const storedBytes = ({ objectStore }: ClusterFixture): number =>
+  [...objectStore.objects].reduce((sum, [name, bytes]) => sum + (name.includes('/values/') ? bytes.length : 0), 0);
+
+function counter({ stores }: ClusterFixture, name: keyof NonNullable<StoreStats['tiering']>): number {
+  return stores.reduce((sum, { node }) => sum + (node.stats().tiering?.[name] ?? 0), 0);
+}
+
+async function configure(cluster: ClusterFixture): Promise<Db> {
+  const db = await cluster.connect();
+  await Promise.all([...KEYS, 'new'].map((key) => db.put(key, valueFor(key))));
+  await db.admin.tierInit('/cold');
+  await db.admin.tierSet('old/', 0);
+  return db;
+}
+
+/** Runs the program on a cluster in which all of `KEYS` are cold, and the key `new` is local. */
+function withColdValues(program: (db: Db, cluster: ClusterFixture) => Promise<void>, cluster = start()): Promise<void> {
+  return cluster.drive(async () => {
+    const db = await configure(cluster);
+    expect(coldBytes(await run(cluster, db))).toBe(COLD_BYTES);
+    await program(db, cluster);
+    expect(cluster.fatal()).toEqual([]);
+  });
+}
+
+async function expectValues(db: Db, keys = KEYS): Promise<void> {
+  const records = await Array.fromAsync(db.scan({ prefix: 'old/' }));
+  expect(records.map(({ key, text }) => [key, text])).toEqual(keys.map((key) => [key, valueFor(key)]));
+}
+
+describe('reads', () => {
+  test('a cold get makes one request, however many callers ask, and a scan one for each range', () =>
+    withColdValues(async (db, cluster) => {
+      const { requests } = cluster.objectStore;
+      const before = requests.read;
+      const records = await Promise.all(Array.from({ length: 100 }, () => db.get(FIRST)));
+      expect(new Set(records.map((record) => record?.text))).toEqual(new Set([valueFor(FIRST)]));
+      await db.get(FIRST);
+      expect([requests.read - before, counter(cluster, 'coldReads'), counter(cluster, 'cacheHits')]).toEqual([1, 101, 100]);
+      await expectValues(db);
+      expect(requests.read - before).toBeLessThanOrEqual(5);
+    }));
+
+  test('a local value does not wait for the cold ones in its batch, which need no cache to finish', () =>
+    withColdValues(
+      async (db, cluster) => {
+        const { objectStore, time } = cluster;
+        objectStore.delayMs = 400;
+        const [before, startedAt] = [objectStore.requests.read, time.monoMs()];
+        const cold = db.getMany(KEYS);
+        await db.get('new');
+        expect(time.monoMs() - startedAt).toBeLessThan(10);
+        expect((await cold).map((record) => record?.text)).toEqual(KEYS.map(valueFor));
+        expect(objectStore.requests.read - before).toBeLessThanOrEqual(4);
+      },
+      start({ cacheBytes: 0 }),
+    ));
+
+  test('an outage fails only the calls that need a cold value', () =>
+    withColdValues(async (db, cluster) => {
+      cluster.objectStore.isDown = true;
+      expect([await db.exists(FIRST), await db.exists('old/'), await db.count({ prefix: 'old/' })]).toEqual([true, false, 40]);
+      await db.put(SECOND, 'replaced');
+      expect(counter(cluster, 'failedRequests')).toBe(0);
+      await expect(db.get(FIRST, { timeout: 200 })).rejects.toThrow('has not arrived from the object store');
+      await expect(db.append(FIRST, '!', { timeout: 200 })).rejects.toThrow('has not arrived from the object store');
+      const later = db.get(FIRST);
+      await sleep(cluster, 100);
+      cluster.objectStore.isDown = false;
+      expect((await later)?.text).toBe(valueFor(FIRST));
+    }));
+
+  test.each(['missing', 'corrupt'])('a %s value is an error that names its object', (kind) =>
+    withColdValues(async (db, cluster) => {
+      const { objects } = cluster.objectStore;
+      const [name, bytes] = must([...objects].find(([, each]) => utf8Decode(each).includes(FIRST)), 'an object');
+      if (kind === 'missing') objects.delete(name);
+      else bytes.fill(0, utf8Decode(bytes).indexOf(FIRST), utf8Decode(bytes).indexOf(FIRST) + 1);
+      const error = { code: 'refused', message: expect.stringContaining(`${kind}: object ${name}`) };
+      for (const read of ['linearizable', 'follower', 'stale'] as const)
+        await expect(db.get(FIRST, { read })).rejects.toMatchObject(error);
+      const [append, put] = [db.append(FIRST, '!'), db.put('new', 'unaffected')];
+      await expect(append).rejects.toMatchObject(error);
+      await put;
+      await expect(db.transaction(async (tx) => tx.append(FIRST, '!'))).rejects.toMatchObject(error);
+      const checks = await Promise.all([0, 1, 2, 3].map((shard) => db.admin.verifyCold(shard)));
+      expect(checks.reduce((sum, { bytes }) => sum + bytes, 0)).toBe(COLD_BYTES);
+      const problems = checks.flatMap((check) => check.problems.map((each) => ({ ...each, key: utf8Decode(each.key) })));
+      expect(problems).toContainEqual({ key: FIRST, object: name, kind });
+      if (kind === 'corrupt') expect(problems).toHaveLength(1);
+      expect((await db.admin.status()).problems).toContainEqual(expect.objectContaining({ command: 'flotilla verify --cold' }));
+
+      const watch = db.watch({ key: FIRST, previous: true });
+      await watch.ready;
+      await db.put(FIRST, 'rewritten');
+      await expect(watch[Symbol.asyncIterator]().next()).rejects.toMatchObject(error);
+      expect((await db.get(FIRST))?.text).toBe('rewritten');
+    }),
+  );
+
+  test('a read whose object was deleted after an overwrite reads again', () =>
+    withColdValues(async (db, cluster) => {
+      const { objectStore } = cluster;
+      objectStore.delayMs = 30;
+      objectStore.objects.clear();
+      const read = db.get(FIRST);
+      await sleep(cluster, 10);
+      await db.put(FIRST, 'rewritten');
+      expect([(await read)?.text, counter(cluster, 'corruptReads')]).toEqual(['rewritten', 0]);
+    }));
+
+  test('watches and backups receive the values', async () => {
+    const to = memoryStore();
+    let id = '';
+    await withColdValues(async (db) => {
+      const watch = db.watch({ key: FIRST, previous: true });
+      await watch.ready;
+      await db.put(FIRST, valueFor(FIRST));
+      const { previous } = (await watch[Symbol.asyncIterator]().next()).value as WatchEvent;
+      expect(utf8Decode(must(previous, 'the previous value'))).toBe(valueFor(FIRST));
+      ({ id } = await db.admin.backup({ to }));
+    });
+    await start().drive(async (cluster) => {
+      const db = await cluster.connect();
+      await db.admin.restore({ from: to, id });
+      await expectValues(db);
+    });
+  });
+});
+
+describe('recalls', () => {
+  test('concurrent commands that need a value share one fetch', () =>
+    withColdValues(async (db, cluster) => {
+      const before = cluster.objectStore.requests.read;
+      await Promise.all(Array.from({ length: 100 }, () => db.append(FIRST, '!')));
+      expect((await db.get(FIRST))?.text).toBe(valueFor(FIRST) + '!'.repeat(100));
+      expect([cluster.objectStore.requests.read - before, counter(cluster, 'recalledBytes')]).toEqual([1, SIZE]);
+    }));
+
+  test('a recall needs room for the values under its prefix only, and empties the destination', () =>
+    withColdValues(async (db, cluster) => {
+      const store = cluster.store('s2');
+      const { freeBytes } = store;
+      store.freeBytes = 512 * 2 ** 20 + COLD_BYTES / 2;
+      cluster.run(1_500);
+      await expect(db.admin.tierRecall('old/', { plan: true })).rejects.toThrow(/store s2 has only .* needs 48.8 KiB/);
+      expect(coldBytes(await finished(cluster, db, await db.admin.tierRecall('old/1')))).toBe(30 * SIZE);
+      store.freeBytes = freeBytes;
+      cluster.run(1_500);
+      expect(coldBytes(await finished(cluster, db, await db.admin.tierRecall('')))).toBe(0);
+      expect(storedBytes(cluster)).toBe(0);
+      await expectValues(db);
+    }));
+});
+
+describe('passes', () => {
+  test('values are offloaded without a request, once they are old enough', () =>
+    start({ passIntervalMs: 1_000, sampleIntervalMs: 1_000 }).drive(async (cluster) => {
+      const db = await cluster.connect();
+      await db.admin.tierInit('/cold');
+      await db.admin.tierSet('', 5_000);
+      await db.put(FIRST, valueFor(FIRST));
+      cluster.run(4_900);
+      expect(counter(cluster, 'coldBytes')).toBe(0);
+      cluster.run(3_000);
+      expect([counter(cluster, 'coldBytes'), counter(cluster, 'offloadedBytes')]).toEqual([SIZE, SIZE]);
+    }));
+
+  test('a pass reports an outage, refers to no damaged upload, and continues under a new leader', () =>
+    start({ objectBytes: 4 * SIZE }).drive(async (cluster) => {
+      const db = await configure(cluster);
+      const { objectStore } = cluster;
+      const put = objectStore.put.bind(objectStore);
+      const hasProblem = (text: string) => (status: TierStatus) =>
+        status.groups.length === 2 && status.groups.every(({ problem }) => problem?.includes(text));
+      objectStore.isDown = true;
+      const request = await db.admin.tierRun();
+      await statusWhen(cluster, db, hasProblem('the object store is down'));
+      objectStore.put = (name, bytes, done) => put(name, bytes.with(0, 0), done);
+      objectStore.isDown = false;
+      expect(coldBytes(await statusWhen(cluster, db, hasProblem('other bytes')))).toBe(0);
+      objectStore.put = put;
+      const leader = cluster.leader(1);
+      leader.crash();
+      leader.start();
+      const status = await finished(cluster, db, request);
+      expect([coldBytes(status), storedBytes(cluster)]).toEqual([COLD_BYTES, COLD_BYTES]);
+      expect(Math.max(...[...objectStore.objects.values()].map(({ length }) => length))).toBe(4 * SIZE);
+      await expectValues(db);
+    }));
+
+  test('a run waits for a shard that moves, and plans count local bytes', () =>
+    start().drive(async (cluster) => {
+      const db = await configure(cluster);
+      const gid = 3 - must(cluster.config.shards[0], 'a shard').owner;
+      await db.admin.policy({ moveBytesPerSecond: 1 });
+      const { configNumber: id } = await db.admin.move(0, gid);
+      cluster.until(() => cluster.shardOf(3 - gid, 0)?.openExport !== undefined);
+      await db.admin.pause(id);
+      const request = await db.admin.tierRun();
+      await statusWhen(cluster, db, ({ groups }) => groups.some(({ problem }) => problem === 'shard 0 is moving'));
+      await db.admin.policy({ moveBytesPerSecond: 0 });
+      await db.admin.resume(id);
+      expect(coldBytes(await finished(cluster, db, request))).toBe(COLD_BYTES);
+      const { plan } = await db.admin.move(0, 3 - gid, { plan: true });
+      expect(plan?.bytes).toBeLessThan(2 * SIZE);
+      await expectValues(db);
+    }));
+
+  test('a store compacts its state once after an offload', () => {
+    const cluster = start();
+    const store = cluster.store('s3');
+    let compactions = 0;
+    const compactor: StateCompactor = {
+      usage: () => ({ fileBytes: 3 * 2 ** 20, freeBytes: 0, roomBytes: 1e12 }),
+      compact(_onProgress, done) {
+        compactions++;
+        done(undefined);
+      },
+    };
+    store.crash();
+    store.compactor = compactor;
+    store.start();
+    return withColdValues(async (db) => {
+      cluster.run(5_000);
+      expect(compactions).toBe(0);
+      for (const key of ['old/a', 'old/b']) await db.put(key, new Uint8Array(600_000));
+      await run(cluster, db);
+      cluster.run(10_000);
+      expect(compactions).toBe(1);
+    }, cluster);
+  });
+});
+
+describe('collection', () => {
+  test('one run rewrites sparse objects, also after a doubling, and leaves other names alone', () =>
+    withColdValues(async (db, cluster) => {
+      const { objectStore } = cluster;
+      const foreign = `${cluster.store('s1').node.clusterId}/values/notes.txt`;
+      objectStore.objects.set(foreign, new Uint8Array(0));
+      objectStore.pageSize = 1;
+      await db.admin.doubleShards({ from: 4 });
+      const kept = KEYS.filter((_, at) => at % 2 === 0);
+      await Promise.all(KEYS.filter((key) => !kept.includes(key)).map((key) => db.delete(key)));
+      const { collection } = await run(cluster, db);
+      expect(collection).toMatchObject({ objectBytes: COLD_BYTES / 2, unreferencedBytes: 0 });
+      expect([storedBytes(cluster), objectStore.objects.has(foreign)]).toEqual([COLD_BYTES / 2, true]);
+      await expectValues(db, kept);
+    }));
+
+  test('a cluster that has been recovered elsewhere neither deletes nor uploads', () =>
+    withColdValues(async (db, cluster) => {
+      cluster.objectStore.objects.set(`${cluster.store('s1').node.clusterId}/owners/1`, new Uint8Array(0));
+      await db.deleteRange({ prefix: 'old/' });
+      await db.admin.tierRun();
+      await statusWhen(cluster, db, ({ collectionProblem }) => collectionProblem?.includes('taken over') === true);
+      await db.put(FIRST, valueFor(FIRST));
+      await db.admin.tierRun();
+      await statusWhen(cluster, db, ({ groups }) => groups.some(({ problem }) => problem?.includes('taken over')));
+      expect(storedBytes(cluster)).toBe(COLD_BYTES);
+    }));
+
+  test('a recovered cluster claims the destination, and reads the values', async () => {
+    const cluster = start();
+    await withColdValues((db) => db.close(), cluster);
+    const { formerClusterId } = recover(cluster, 's1');
+    cluster.until(() => cluster.objectStore.objects.has(`${formerClusterId}/owners/1`));
+    expect(cluster.get(FIRST)).toBe(valueFor(FIRST));
+  });
+});
+
+test('a destination is accepted only if every store sees the same objects there', () =>
+  start().drive(async (cluster) => {
+    const db = await cluster.connect();
+    const store = must(cluster.stores.findLast((each) => each !== cluster.leader(0)), 'a follower');
+    const restart = (objectStore: MemoryObjectStore): void => {
+      store.crash();
+      store.objectStore = objectStore;
+      store.start();
+      cluster.run(1_000);
+    };
+    await expect(db.admin.tierInit('s3://user:secret@bucket')).rejects.toThrow('without credentials');
+    expect(cluster.objectStore.requests.put).toBe(0);
+    store.crash();
+    await expect(db.admin.tierInit('/cold')).rejects.toThrow(`store ${store.id} does not answer`);
+    restart(new MemoryObjectStore(cluster.time));
+    await expect(db.admin.tierInit('/cold')).rejects.toThrow(`store ${store.id} cannot use /cold`);
+    expect([(await db.admin.tierStatus()).destination, store.node.stats().tiering]).toEqual([undefined, undefined]);
+    restart(cluster.objectStore);
+    await db.admin.tierInit('/cold');
+    expect([(await db.admin.tierStatus()).destination, cluster.objectStore.objects.size]).toEqual(['/cold', 0]);
+  }));
