@@ -357,7 +357,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
   },
   tierUploadTimeout: {
     schema: duration.refine((ms) => ms >= 1_000, 'use at least 1s'),
-    fallback: '2m',
+    fallback: '1m',
     placeholder: 'TIME',
     help: 'time allowed to upload, verify and commit an object of cold values; no younger object is deleted',
   },

@@ -84,14 +84,14 @@ export class PassDriver {
   }
 
   statusOf(replica: DataReplica): GroupTierStatus {
-    const group = this.#groupOf(replica);
     const tiering = this.#context.tiering();
+    const group = tiering && this.#groupOf(replica);
     const pass = this.#pass?.options.replica === replica ? this.#pass : undefined;
     const shards = [...replica.machine.shards()];
     const serving = shards.filter(({ state }) => state === ShardState.serving);
     // A shard that arrives has not necessarily had its pass at the source.
     const arriving = isRequested(tiering) ? shards.find(({ state }) => state === ShardState.importing) : undefined;
-    const isFinished = arriving === undefined && this.#unfinished(group, tiering).length === 0;
+    const isFinished = group !== undefined && arriving === undefined && this.#unfinished(group, tiering).length === 0;
     return {
       gid: replica.group.gid,
       localBytes: serving.reduce((sum, status) => sum + localBytesOf(status), 0),
@@ -99,7 +99,7 @@ export class PassDriver {
       finishedRun: (isFinished ? tiering?.run : tiering?.collection?.run) ?? 0,
       shardsDone: pass?.shardsDone ?? 0,
       shardsTotal: pass?.options.shards.length ?? 0,
-      problem: group.problem ?? (arriving && `shard ${arriving.shard} is moving`),
+      problem: group?.problem ?? (arriving && `shard ${arriving.shard} is moving`),
     };
   }
 
