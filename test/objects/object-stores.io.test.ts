@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ObjectResult, ObjectStore } from '@flotilla/ports';
@@ -15,15 +15,22 @@ import { removeDirectories, temporaryDirectory } from '../process/harness/resour
 
 afterAll(removeDirectories);
 
+/** A destination in which a cluster with the ID `a` has initialized tiering. */
+function initialized(): string {
+  const root = temporaryDirectory();
+  mkdirSync(join(root, 'a'));
+  return root;
+}
+
 objectStoreContract('memory', () => new MemoryObjectStore(new NodeTimers()));
-objectStoreContract('directory', () => new ObjectStores().open(temporaryDirectory()));
+objectStoreContract('directory', () => new ObjectStores().open(initialized()));
 
 const read = (store: ObjectStore, name = 'a/b'): Promise<ObjectResult<Uint8Array>> =>
   new Promise((resolve) => store.read(name, 1, 2, resolve));
 
 describe('a directory', () => {
-  test('that is absent is an outage, and is not created', async () => {
-    const root = join(temporaryDirectory(), 'unmounted');
+  test('that is not mounted is an outage, and only a probe creates it', async () => {
+    const root = temporaryDirectory();
     const store = new ObjectStores().open(root);
     const results = await Promise.all([
       read(store),
@@ -32,13 +39,14 @@ describe('a directory', () => {
       new Promise((resolve) => store.list('a/', '', resolve)),
     ]);
     for (const result of results) expect(result).toMatchObject({ kind: 'unavailable' });
-    expect(existsSync(root)).toBe(false);
+    expect(readdirSync(root)).toEqual([]);
+    await new Promise((resolve) => store.put('a/probes/1', new Uint8Array(1), resolve));
+    expect(await read(store)).toMatchObject({ kind: 'missing' });
   });
 
   test('is listed in pages, without temporary files, of which the abandoned ones are removed', async () => {
-    const root = temporaryDirectory();
+    const root = initialized();
     const store = new ObjectStores().open(root);
-    mkdirSync(join(root, 'a'));
     const names = Array.from({ length: 1_001 }, (_, at) => `a/${1_000 + at}`);
     for (const name of [...names, 'a/0.new.tmp', 'a/0.old.tmp']) writeFileSync(join(root, name), '');
     utimesSync(join(root, 'a/0.old.tmp'), 0, 0);
@@ -50,7 +58,7 @@ describe('a directory', () => {
   });
 
   test('that hangs leaves threads for the log, and its requests time out', async () => {
-    const root = temporaryDirectory();
+    const root = initialized();
     const pipe = join(root, 'pipe');
     execFileSync('mkfifo', [pipe]);
     const store = new ObjectStores(100).open(root);
@@ -91,7 +99,7 @@ describe('S3', () => {
     [503, 'SlowDown', 'unavailable'],
   ])('reports %i %s as %s', async (status, code, kind) => {
     mock.fault = (_, response) => refuse(response, status, code);
-    const message = expect.stringContaining('cannot read s3://bucket/cold/a/b: ');
+    const message = kind === 'missing' ? 'the object does not exist' : code;
     expect(await read(open())).toEqual({ ok: false, kind, message });
     expect(mock.requests).toHaveLength(1);
   });

@@ -127,6 +127,12 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await page.locator('#older').isHidden()).toBe(true);
   });
 
+  test('shows the sizes of tiered storage once it is initialized', async () => {
+    expect(await page.locator('#tiering').isHidden()).toBe(true);
+    await cluster.json(['tier', 'init', temporaryDirectory()]);
+    await page.locator('#tiering', { hasText: /^Tiering: [\d.]+ \w+ local · 0 B cold/ }).waitFor();
+  });
+
   test('shows the history of a store that served no console, and the last backup', async () => {
     expect(await page.locator('#backup').textContent()).toBe('No backup has been recorded.');
     const [backup] = await cluster.json(['backup', 'create', join(temporaryDirectory(), 'backups')]);

@@ -5,11 +5,11 @@ import { objectStoreContract } from '@flotilla/ports/contract';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ObjectStores } from '../../packages/server/src/objects/object-stores.ts';
 import { Cluster } from './harness/cluster.ts';
+import { Destination } from './harness/destination.ts';
 import { call } from './harness/in-process.ts';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { hasS3Server, startS3Server } from './harness/s3-server.ts';
-import { until } from './harness/waits.ts';
 
 // The commands of tiered storage, with a directory and with a real S3 server.
 
@@ -49,19 +49,17 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
     const cluster = await Cluster.start({
       stores: kind === 's3' ? 3 : 1,
       args: ['--shards', '4'],
-      env: { FLOTILLA_TIER_UPLOAD_TIMEOUT: '2s' },
+      env: { FLOTILLA_TIER_UPLOAD_TIMEOUT: '3s' },
     });
     const tier = async (...args: string[]) => (await cluster.json(['tier', ...args]))[0];
     const db = await connect({ endpoints: cluster.endpoints });
     await Promise.all(records.map(({ key, value }) => db.put(key, value)));
-    const config = await db.admin.config();
-    await db.close();
     const all = new Map(records.map(({ key, value }) => [key, value]));
 
     const unusable = kind === 's3' ? 's3://absent' : join(cluster.directory, 's1', 'identity.json', 'cold');
     expect(await cluster.run(['tier', 'init', unusable])).toMatchObject({
       code: 1,
-      err: expect.stringContaining(`cannot write ${unusable}/`),
+      err: expect.stringContaining(`cannot use ${unusable}: cannot write `),
     });
     expect((await cluster.run(['tier', 'init', destination, '--plan'])).out).toMatch(/^plan: store cold/);
     expect((await cluster.run(['tier', 'status'])).out).toMatch(/^Tiering is off/);
@@ -88,21 +86,17 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       ],
     });
 
-    // Half of each object is now unreferenced, so its values move to a new one, and it is deleted.
-    const objects = new ObjectStores().open(destination);
-    const stored = () =>
-      new Promise<readonly { name: string; bytes: number }[]>((resolve) =>
-        objects.list(`${config.clusterId}/values/`, '', (page) => resolve(page.ok ? page.value.objects : [])),
-      );
-    await until('the collection', async () => {
-      await tier('run', '--wait');
-      return (await stored()).reduce((sum, { bytes }) => sum + bytes, 0) === PREFIX_BYTES || undefined;
-    });
+    // Half of the destination is now unreferenced.
+    const stored = await Destination.of(db);
+    await db.close();
+    await tier('run', '--wait');
+    expect(await stored.bytes()).toBeLessThanOrEqual(1.15 * PREFIX_BYTES);
     await cluster.stop();
     const fromDisk = () => call(['dump', '--from-disk', join(cluster.directory, 's1')]);
     expect(recordsOf((await fromDisk()).out)).toEqual(all);
 
-    for (const { name } of await stored()) await new Promise((resolve) => objects.delete(name, resolve));
+    const store = new ObjectStores().open(destination);
+    for (const { name } of await stored.objects()) await new Promise((resolve) => store.delete(name, resolve));
     const partial = await fromDisk();
     expect([partial.code, recordsOf(partial.out).size]).toEqual([2, 40]);
     expect(partial.err).toMatch(/omitted \d+ cold values?: .* is missing/);

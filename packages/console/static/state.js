@@ -8,7 +8,7 @@ import { durationText, pluralText, sentence, sizeText, timeText } from './text.j
 /** Renders the health summary, problems and active moves. */
 
 /** @param {ClusterView} view */
-export function showState({ status, storeId, moves, progress, lastBackup, atMs }) {
+export function showState({ status, storeId, moves, progress, lastBackup, tiering, atMs }) {
   const { health, headline, clusterId, configNumber, problems } = status;
   byId('state').dataset.health = health;
   setText(byId('headline'), headline);
@@ -21,6 +21,18 @@ export function showState({ status, storeId, moves, progress, lastBackup, atMs }
   );
   showProgress(progress);
   setText(byId('backup'), backupText(lastBackup, atMs));
+  byId('tiering').hidden = tiering === undefined;
+  if (tiering !== undefined) setText(byId('tiering'), tieringText(tiering));
+}
+
+/** @param {NonNullable<ClusterView['tiering']>} tiering */
+function tieringText({ groups, unreachable, collection }) {
+  const parts = [
+    `${sizeText(groups.reduce((sum, { localBytes }) => sum + localBytes, 0))} local`,
+    `${sizeText(groups.reduce((sum, { coldBytes }) => sum + coldBytes, 0))} cold`,
+    `${sizeText(collection?.unreferencedBytes ?? 0)} unreferenced`,
+  ];
+  return `Tiering: ${unreachable.length > 0 ? 'at least ' : ''}${parts.join(' · ')}`;
 }
 
 /**

@@ -10,7 +10,7 @@ function resultOf<T>(request: (done: (result: ObjectResult<T>) => void) => void)
   });
 }
 
-/** Contract tests for an `ObjectStore`. `make` returns an empty one, which runs in real time. */
+/** Contract tests for an `ObjectStore`. `make` returns an empty one, which runs in real time and accepts names under `a/`. */
 export function objectStoreContract(name: string, make: () => ObjectStore): void {
   describe(`object store contract: ${name}`, () => {
     const bytes = Uint8Array.from({ length: 300 }, (_, at) => at);
@@ -44,12 +44,12 @@ export function objectStoreContract(name: string, make: () => ObjectStore): void
         ok: true,
         value: { objects: names.map((each) => ({ name: each, bytes: each.length })), more: false },
       });
-      expect(await list('a/', '')).toEqual(pageOf());
-      for (const each of ['a/3', 'a/10', 'a/sub/1', 'ab/1'])
+      expect(await list('a/b/', '')).toEqual(pageOf());
+      for (const each of ['a/b/3', 'a/b/10', 'a/b/sub/1', 'a/bc/1'])
         await resultOf<void>((done) => store.put(each, bytes.subarray(0, each.length), done));
-      expect(await list('a/', '')).toEqual(pageOf('a/10', 'a/3', 'a/sub/1'));
-      expect(await list('a/', 'a/10')).toEqual(pageOf('a/3', 'a/sub/1'));
-      expect(await list('a/', 'a/4')).toEqual(pageOf('a/sub/1'));
+      expect(await list('a/b/', '')).toEqual(pageOf('a/b/10', 'a/b/3', 'a/b/sub/1'));
+      expect(await list('a/b/', 'a/b/10')).toEqual(pageOf('a/b/3', 'a/b/sub/1'));
+      expect(await list('a/b/', 'a/b/4')).toEqual(pageOf('a/b/sub/1'));
     });
   });
 }

@@ -6,15 +6,15 @@ import type { Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { followPass } from './follow-pass.ts';
-import { statusLines, totalsOf, totalsText } from './status-text.ts';
+import { problemsOf, statusLines, totalsOf, totalsText } from './status-text.ts';
 
 /** The actions of `flotilla tier`. */
 
 type Action = (context: Context, argument: string, options: Options) => Promise<void>;
 type Change = (admin: Db['admin'], options: { readonly plan: boolean }) => Promise<ChangeResult>;
 
-/** `init` waits for each store's requests to the destination, which may have to time out. */
-const TIMEOUT_MS = 60_000;
+/** `init` waits for the destination, and `recall` for a scan that measures the values. */
+const CHECK_TIMEOUT_MS = 30_000;
 
 /** The stores compare destinations as text, and have their own working directories. */
 function destinationOf(text: string): string {
@@ -43,7 +43,7 @@ async function change(
 const init: Action = (context, text, options) => {
   const destination = destinationOf(text);
   const send: Change = (admin, planned) => admin.tierInit(destination, planned);
-  return change(context, options, send, { timeoutMs: TIMEOUT_MS });
+  return change(context, options, send, { timeoutMs: CHECK_TIMEOUT_MS });
 };
 
 const set: Action = (context, prefix, options) => {
@@ -60,7 +60,9 @@ const run: Action = (context, _, options) =>
   change(context, options, (admin, planned) => admin.tierRun(planned), { collects: true });
 
 const recall: Action = (context, prefix, options) =>
-  change(context, options, (admin, planned) => admin.tierRecall(prefix, planned));
+  change(context, options, (admin, planned) => admin.tierRecall(prefix, planned), {
+    timeoutMs: CHECK_TIMEOUT_MS,
+  });
 
 const status: Action = async (context) => {
   const { output } = context;
@@ -72,8 +74,7 @@ const status: Action = async (context) => {
   } else {
     for (const line of statusLines(found, Date.now())) await output.line(line);
   }
-  if (found.unreachable.length > 0 || found.groups.some(({ problem }) => problem !== undefined))
-    throw new QuietExit(ExitCode.degraded);
+  if (problemsOf(found).length > 0) throw new QuietExit(ExitCode.degraded);
 };
 
 export const tierActions: Readonly<Record<'init' | 'set' | 'unset' | 'run' | 'recall' | 'status', Action>> = {

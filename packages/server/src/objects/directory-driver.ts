@@ -1,6 +1,7 @@
 import { open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ObjectPage } from '@flotilla/ports';
+import { isProbeName } from '@flotilla/wire';
 import { type ObjectDriver, ObjectError, PAGE_OBJECTS } from './driver.ts';
 import { TEMPORARY_SUFFIX, unlessAbsent, writeFileAtomically } from './files.ts';
 
@@ -21,7 +22,7 @@ export class DirectoryDriver implements ObjectDriver {
 
   put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
     return this.#inTurn(signal, async () => {
-      await this.#requireRoot();
+      if (!isProbeName(name)) await this.#requireClusterDirectory(name);
       await writeFileAtomically(join(this.#root, name), bytes);
     });
   }
@@ -30,7 +31,7 @@ export class DirectoryDriver implements ObjectDriver {
     return this.#inTurn(signal, async () => {
       const file = await unlessAbsent(open(join(this.#root, name), 'r'));
       if (file === undefined) {
-        await this.#requireRoot();
+        await this.#requireClusterDirectory(name);
         throw new ObjectError('missing', 'the file does not exist');
       }
       try {
@@ -50,7 +51,7 @@ export class DirectoryDriver implements ObjectDriver {
   /** Not synced: the next collection deletes an object that a crash has brought back. */
   delete(name: string, signal: AbortSignal): Promise<void> {
     return this.#inTurn(signal, async () => {
-      await this.#requireRoot();
+      await this.#requireClusterDirectory(name);
       await rm(join(this.#root, name), { force: true });
     });
   }
@@ -58,7 +59,7 @@ export class DirectoryDriver implements ObjectDriver {
   /** Also removes abandoned temporary files, which the caller never sees. */
   list(prefix: string, after: string, signal: AbortSignal): Promise<ObjectPage> {
     return this.#inTurn(signal, async () => {
-      await this.#requireRoot();
+      await this.#requireClusterDirectory(prefix);
       const objects: ObjectPage['objects'][number][] = [];
       for (const name of (await this.#namesUnder(prefix)).filter((each) => each > after).sort()) {
         if (objects.length === PAGE_OBJECTS) return { objects, more: true };
@@ -82,10 +83,14 @@ export class DirectoryDriver implements ObjectDriver {
     return names;
   }
 
-  /** A volume that is not mounted must neither look empty nor be replaced by a local directory. */
-  async #requireRoot(): Promise<void> {
-    if ((await unlessAbsent(stat(this.#root))) === undefined)
-      throw new Error(`the directory ${this.#root} does not exist: create it, or mount its volume`);
+  /**
+   * The first segment of a name is a directory that only the probes of `tier init` create. A volume that is not mounted must
+   * neither look empty nor be replaced by a local directory.
+   */
+  async #requireClusterDirectory(name: string): Promise<void> {
+    const path = join(this.#root, ...name.split('/', 1));
+    if ((await unlessAbsent(stat(path))) === undefined)
+      throw new Error(`the directory ${path} does not exist: mount the volume that the stores share`);
   }
 
   async #inTurn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {

@@ -22,7 +22,6 @@ async function openDriver(destination: string): Promise<ObjectDriver> {
 /** Opens directories and `s3://` URLs as object stores. A request makes one attempt, within a time limit. */
 export class ObjectStores {
   readonly #timeoutMs: number;
-  readonly #opened = new Map<string, ObjectStore>();
   /** Each function cancels a request in progress. */
   readonly #requests = new Set<() => void>();
   #isClosed = false;
@@ -32,11 +31,22 @@ export class ObjectStores {
   }
 
   open(destination: string): ObjectStore {
-    const store = this.#opened.get(destination) ?? this.#newStore(destination);
-    // A cluster has one destination. Earlier ones were attempts of `tier init`.
-    this.#opened.clear();
-    this.#opened.set(destination, store);
-    return store;
+    const opening = openDriver(destination);
+    // Each request reports the failure.
+    opening.catch(() => {});
+    return {
+      put: (name, bytes, done) =>
+        this.#request(bytes.length, done, async (signal) => (await opening).put(name, bytes, signal)),
+      read: (name, offset, length, done) =>
+        this.#request(length, done, async (signal) => {
+          const bytes = await (await opening).read(name, offset, length, signal);
+          if (bytes.length === length) return bytes;
+          throw new ObjectError('missing', `the object has fewer than ${offset + length} bytes`);
+        }),
+      delete: (name, done) => this.#request(0, done, async (signal) => (await opening).delete(name, signal)),
+      list: (prefix, after, done) =>
+        this.#request(0, done, async (signal) => (await opening).list(prefix, after, signal)),
+    };
   }
 
   /** Cancels all requests. Nothing calls back afterwards. */
@@ -45,35 +55,7 @@ export class ObjectStores {
     for (const cancel of this.#requests) cancel();
   }
 
-  #newStore(destination: string): ObjectStore {
-    const opening = openDriver(destination);
-    // Each request reports the failure.
-    opening.catch(() => {});
-    const failureOf = (action: string, name: string): string => `cannot ${action} ${destination}/${name}`;
-    return {
-      put: (name, bytes, done) =>
-        this.#request(failureOf('write', name), bytes.length, done, async (signal) =>
-          (await opening).put(name, bytes, signal),
-        ),
-      read: (name, offset, length, done) =>
-        this.#request(failureOf('read', name), length, done, async (signal) => {
-          const bytes = await (await opening).read(name, offset, length, signal);
-          if (bytes.length === length) return bytes;
-          throw new ObjectError('missing', `it has fewer than ${offset + length} bytes`);
-        }),
-      delete: (name, done) =>
-        this.#request(failureOf('delete', name), 0, done, async (signal) =>
-          (await opening).delete(name, signal),
-        ),
-      list: (prefix, after, done) =>
-        this.#request(failureOf('list', prefix), 0, done, async (signal) =>
-          (await opening).list(prefix, after, signal),
-        ),
-    };
-  }
-
   #request<T>(
-    failure: string,
     bytes: number,
     done: (result: ObjectResult<T>) => void,
     work: (signal: AbortSignal) => Promise<T>,
@@ -92,7 +74,7 @@ export class ObjectStores {
     const limitMs = Math.round(this.#timeoutMs + bytes / BYTES_PER_MS_MIN);
     const timer = setTimeout(() => {
       cancel();
-      done({ ok: false, kind: 'unavailable', message: `${failure}: no response within ${limitMs} ms` });
+      done({ ok: false, kind: 'unavailable', message: `no response within ${limitMs} ms` });
     }, limitMs);
     this.#requests.add(cancel);
     work(stop.signal).then(
@@ -101,7 +83,7 @@ export class ObjectStores {
       },
       (error: Error) => {
         const kind = error instanceof ObjectError ? error.kind : 'unavailable';
-        if (end()) done({ ok: false, kind, message: `${failure}: ${error.message}` });
+        if (end()) done({ ok: false, kind, message: error.message });
       },
     );
   }

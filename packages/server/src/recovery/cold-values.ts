@@ -21,23 +21,24 @@ export async function* withColdValues(
 ): AsyncGenerator<StoredRecord> {
   const tiering = savedConfig(store).extensions?.tiering;
   const stores = new ObjectStores();
+  const objects = tiering && stores.open(tiering.destination);
   /** Counts by cause. */
   const omitted = new Map<string, number>();
   let outage: string | undefined;
 
   /** Returns the value, or why there is none. */
   const fetchValue = async (cold: ColdValue, attempt = 0): Promise<Uint8Array | string> => {
-    if (tiering === undefined) return 'this store has not saved the destination';
+    if (tiering === undefined || objects === undefined) return 'this store has not saved the destination';
     if (outage !== undefined) return outage;
     const name = objectPrefix(tiering) + cold.object;
     const result = await new Promise<ObjectResult<Uint8Array>>((resolve) =>
-      stores.open(tiering.destination).read(name, cold.offset, cold.length, resolve),
+      objects.read(name, cold.offset, cold.length, resolve),
     );
     if (result.ok && isColdValue(store.hasher, cold, result.value)) return result.value;
     if (result.ok || result.kind === 'missing')
       return `${tiering.destination}/${name} is ${result.ok ? 'corrupt' : 'missing or truncated'}`;
     const delayMs = result.kind === 'denied' ? undefined : RETRY_DELAYS_MS[attempt];
-    if (delayMs === undefined) outage ??= result.message;
+    if (delayMs === undefined) outage ??= `cannot read ${tiering.destination}: ${result.message}`;
     else await sleep(delayMs);
     return fetchValue(cold, attempt + 1);
   };

@@ -248,16 +248,18 @@ export class AdminRouter {
     this.#changes.repair(command);
   }
 
-  /** Builds the console's cluster overview from one survey of groups and one of moves. */
+  /** Builds the console's cluster overview from surveys of groups, moves and tiering. */
   overview(done: (overview: ClusterOverview) => void): void {
-    const { clusterId, config, accessFlags } = this.#options;
+    const { clusterId, config, accessFlags, tiers } = this.#options;
     const request = { internal: 'report', usage: true };
     this.#survey.ask(request, this.#ownReport(request), decodeReport, (reports) => {
       this.#allMoves(true, (moveReports) => {
         const survey = { config: config(), reports };
         const status = wholeStatus({ ...survey, clusterId: clusterId(), accessFlags });
         const moves = listMoves({ config: survey.config, reports: moveReports, all: true });
-        done(makeOverview({ ...survey, status, moves }));
+        const overview = makeOverview({ ...survey, status, moves });
+        if (survey.config.extensions?.tiering === undefined) done(overview);
+        else tiers.status((tiering) => done({ ...overview, tiering }));
       });
     });
   }

@@ -1,6 +1,6 @@
 import { equalBytes, utf8Encode } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
-import type { AdminReply } from '@flotilla/wire';
+import { type AdminReply, probePrefix } from '@flotilla/wire';
 import type { Relay } from '../admin/relay.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { StoreContext } from '../node/context.ts';
@@ -13,7 +13,7 @@ const ANSWER_MS = 4_000;
 
 /** Checks that every store can use the destination, and sees the same objects there. It leaves no object behind. */
 export function probeAll(context: StoreContext, relay: Relay, url: string, random: Random, reply: Respond): void {
-  const name = `${context.clusterId()}/probes/${random.u32().toString(16)}`;
+  const name = probePrefix(context.clusterId()) + random.u32().toString(16);
   answerInTime(context, url, coordinate(context, relay, { step: 'probe', destination: url, name }), reply);
 }
 

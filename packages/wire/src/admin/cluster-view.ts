@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { MoveProgress } from './results.ts';
 import type { StatusPage } from './status.ts';
+import type { TierStatus } from './tiering.ts';
 
 /** The console feed. A store sends the page one binary JSON message per second. */
 
@@ -86,6 +87,8 @@ export interface ClusterOverview {
   readonly moves: readonly MoveProgress[];
   /** The backup that completed last, and the time of its data. */
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
+  /** Absent until tiering is initialized. */
+  readonly tiering?: TierStatus | undefined;
 }
 
 export interface ClusterView extends ClusterOverview {

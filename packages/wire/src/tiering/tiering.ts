@@ -117,3 +117,12 @@ export function objectDeadline(object: string): number {
 export function objectPrefix({ owner }: Pick<TieringConfig, 'owner'>): string {
   return `${owner}/values/`;
 }
+
+/** `tier init` tests a destination with objects under this prefix. */
+export function probePrefix(clusterId: string): string {
+  return `${clusterId}/probes/`;
+}
+
+export function isProbeName(name: string): boolean {
+  return name.startsWith(probePrefix(name.slice(0, name.indexOf('/'))));
+}
