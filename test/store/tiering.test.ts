@@ -23,7 +23,11 @@ function sleep(cluster: ClusterFixture, ms: number): Promise<void> {
   return new Promise((resolve) => cluster.time.set(ms, resolve));
 }
 
-async function statusWhen(cluster: ClusterFixture, db: Db, holds: (status: TierStatus) => boolean): Promise<TierStatus> {
+async function statusWhen(
+  cluster: ClusterFixture,
+  db: Db,
+  holds: (status: TierStatus) => boolean,
+): Promise<TierStatus> {
   for (let left = 200; ; left--) {
     const status = await db.admin.tierStatus();
     if (holds(status)) return status;
@@ -33,14 +37,21 @@ async function statusWhen(cluster: ClusterFixture, db: Db, holds: (status: TierS
 }
 
 /** Waits for the passes and the collection of a run. */
-function finished(cluster: ClusterFixture, db: Db, { configNumber }: { configNumber: number }): Promise<TierStatus> {
+function finished(
+  cluster: ClusterFixture,
+  db: Db,
+  { configNumber }: { configNumber: number },
+): Promise<TierStatus> {
   return statusWhen(cluster, db, ({ collection }) => (collection?.run ?? 0) >= configNumber);
 }
 
 const run = async (cluster: ClusterFixture, db: Db) => finished(cluster, db, await db.admin.tierRun());
 const coldBytes = ({ groups }: TierStatus): number => groups.reduce((sum, group) => sum + group.coldBytes, 0);
 const storedBytes = ({ objectStore }: ClusterFixture): number =>
-  [...objectStore.objects].reduce((sum, [name, bytes]) => sum + (name.includes('/values/') ? bytes.length : 0), 0);
+  [...objectStore.objects].reduce(
+    (sum, [name, bytes]) => sum + (name.includes('/values/') ? bytes.length : 0),
+    0,
+  );
 
 function counter({ stores }: ClusterFixture, name: keyof NonNullable<StoreStats['tiering']>): number {
   return stores.reduce((sum, { node }) => sum + (node.stats().tiering?.[name] ?? 0), 0);
@@ -55,7 +66,10 @@ async function configure(cluster: ClusterFixture): Promise<Db> {
 }
 
 /** Runs the program on a cluster in which all of `KEYS` are cold, and the key `new` is local. */
-function withColdValues(program: (db: Db, cluster: ClusterFixture) => Promise<void>, cluster = start()): Promise<void> {
+function withColdValues(
+  program: (db: Db, cluster: ClusterFixture) => Promise<void>,
+  cluster = start(),
+): Promise<void> {
   return cluster.drive(async () => {
     const db = await configure(cluster);
     expect(coldBytes(await run(cluster, db))).toBe(COLD_BYTES);
@@ -77,7 +91,9 @@ describe('reads', () => {
       const records = await Promise.all(Array.from({ length: 100 }, () => db.get(FIRST)));
       expect(new Set(records.map((record) => record?.text))).toEqual(new Set([valueFor(FIRST)]));
       await db.get(FIRST);
-      expect([requests.read - before, counter(cluster, 'coldReads'), counter(cluster, 'cacheHits')]).toEqual([1, 101, 100]);
+      expect([requests.read - before, counter(cluster, 'coldReads'), counter(cluster, 'cacheHits')]).toEqual([
+        1, 101, 100,
+      ]);
       await expectValues(db);
       expect(requests.read - before).toBeLessThanOrEqual(5);
     }));
@@ -100,11 +116,17 @@ describe('reads', () => {
   test('an outage fails only the calls that need a cold value', () =>
     withColdValues(async (db, cluster) => {
       cluster.objectStore.isDown = true;
-      expect([await db.exists(FIRST), await db.exists('old/'), await db.count({ prefix: 'old/' })]).toEqual([true, false, 40]);
+      expect([await db.exists(FIRST), await db.exists('old/'), await db.count({ prefix: 'old/' })]).toEqual([
+        true,
+        false,
+        40,
+      ]);
       await db.put(SECOND, 'replaced');
       expect(counter(cluster, 'failedRequests')).toBe(0);
       await expect(db.get(FIRST, { timeout: 200 })).rejects.toThrow('has not arrived from the object store');
-      await expect(db.append(FIRST, '!', { timeout: 200 })).rejects.toThrow('has not arrived from the object store');
+      await expect(db.append(FIRST, '!', { timeout: 200 })).rejects.toThrow(
+        'has not arrived from the object store',
+      );
       const later = db.get(FIRST);
       await sleep(cluster, 100);
       cluster.objectStore.isDown = false;
@@ -114,7 +136,10 @@ describe('reads', () => {
   test.each(['missing', 'corrupt'])('a %s value is an error that names its object', (kind) =>
     withColdValues(async (db, cluster) => {
       const { objects } = cluster.objectStore;
-      const [name, bytes] = must([...objects].find(([, each]) => utf8Decode(each).includes(FIRST)), 'an object');
+      const [name, bytes] = must(
+        [...objects].find(([, each]) => utf8Decode(each).includes(FIRST)),
+        'an object',
+      );
       if (kind === 'missing') objects.delete(name);
       else bytes.fill(0, utf8Decode(bytes).indexOf(FIRST), utf8Decode(bytes).indexOf(FIRST) + 1);
       const error = { code: 'refused', message: expect.stringContaining(`${kind}: object ${name}`) };
@@ -126,10 +151,14 @@ describe('reads', () => {
       await expect(db.transaction(async (tx) => tx.append(FIRST, '!'))).rejects.toMatchObject(error);
       const checks = await Promise.all([0, 1, 2, 3].map((shard) => db.admin.verifyCold(shard)));
       expect(checks.reduce((sum, { bytes }) => sum + bytes, 0)).toBe(COLD_BYTES);
-      const problems = checks.flatMap((check) => check.problems.map((each) => ({ ...each, key: utf8Decode(each.key) })));
+      const problems = checks.flatMap((check) =>
+        check.problems.map((each) => ({ ...each, key: utf8Decode(each.key) })),
+      );
       expect(problems).toContainEqual({ key: FIRST, object: name, kind });
       if (kind === 'corrupt') expect(problems).toHaveLength(1);
-      expect((await db.admin.status()).problems).toContainEqual(expect.objectContaining({ command: 'flotilla verify --cold' }));
+      expect((await db.admin.status()).problems).toContainEqual(
+        expect.objectContaining({ command: 'flotilla verify --cold' }),
+      );
 
       const watch = db.watch({ key: FIRST, previous: true });
       await watch.ready;
@@ -175,7 +204,10 @@ describe('recalls', () => {
       const before = cluster.objectStore.requests.read;
       await Promise.all(Array.from({ length: 100 }, () => db.append(FIRST, '!')));
       expect((await db.get(FIRST))?.text).toBe(valueFor(FIRST) + '!'.repeat(100));
-      expect([cluster.objectStore.requests.read - before, counter(cluster, 'recalledBytes')]).toEqual([1, SIZE]);
+      expect([cluster.objectStore.requests.read - before, counter(cluster, 'recalledBytes')]).toEqual([
+        1,
+        SIZE,
+      ]);
     }));
 
   test('a recall needs room for the values under its prefix only, and empties the destination', () =>
@@ -184,7 +216,9 @@ describe('recalls', () => {
       const { freeBytes } = store;
       store.freeBytes = 512 * 2 ** 20 + COLD_BYTES / 2;
       cluster.run(1_500);
-      await expect(db.admin.tierRecall('old/', { plan: true })).rejects.toThrow(/store s2 has only .* needs 48.8 KiB/);
+      await expect(db.admin.tierRecall('old/', { plan: true })).rejects.toThrow(
+        /store s2 has only .* needs 48.8 KiB/,
+      );
       expect(coldBytes(await finished(cluster, db, await db.admin.tierRecall('old/1')))).toBe(30 * SIZE);
       store.freeBytes = freeBytes;
       cluster.run(1_500);
@@ -239,7 +273,9 @@ describe('passes', () => {
       cluster.until(() => cluster.shardOf(3 - gid, 0)?.openExport !== undefined);
       await db.admin.pause(id);
       const request = await db.admin.tierRun();
-      await statusWhen(cluster, db, ({ groups }) => groups.some(({ problem }) => problem === 'shard 0 is moving'));
+      await statusWhen(cluster, db, ({ groups }) =>
+        groups.some(({ problem }) => problem === 'shard 0 is moving'),
+      );
       await db.admin.policy({ moveBytesPerSecond: 0 });
       await db.admin.resume(id);
       expect(coldBytes(await finished(cluster, db, request))).toBe(COLD_BYTES);
@@ -294,10 +330,16 @@ describe('collection', () => {
       cluster.objectStore.objects.set(`${cluster.store('s1').node.clusterId}/owners/1`, new Uint8Array(0));
       await db.deleteRange({ prefix: 'old/' });
       await db.admin.tierRun();
-      await statusWhen(cluster, db, ({ collectionProblem }) => collectionProblem?.includes('taken over') === true);
+      await statusWhen(
+        cluster,
+        db,
+        ({ collectionProblem }) => collectionProblem?.includes('taken over') === true,
+      );
       await db.put(FIRST, valueFor(FIRST));
       await db.admin.tierRun();
-      await statusWhen(cluster, db, ({ groups }) => groups.some(({ problem }) => problem?.includes('taken over')));
+      await statusWhen(cluster, db, ({ groups }) =>
+        groups.some(({ problem }) => problem?.includes('taken over')),
+      );
       expect(storedBytes(cluster)).toBe(COLD_BYTES);
     }));
 
@@ -313,7 +355,10 @@ describe('collection', () => {
 test('a destination is accepted only if every store sees the same objects there', () =>
   start().drive(async (cluster) => {
     const db = await cluster.connect();
-    const store = must(cluster.stores.findLast((each) => each !== cluster.leader(0)), 'a follower');
+    const store = must(
+      cluster.stores.findLast((each) => each !== cluster.leader(0)),
+      'a follower',
+    );
     const restart = (objectStore: MemoryObjectStore): void => {
       store.crash();
       store.objectStore = objectStore;
@@ -326,8 +371,14 @@ test('a destination is accepted only if every store sees the same objects there'
     await expect(db.admin.tierInit('/cold')).rejects.toThrow(`store ${store.id} does not answer`);
     restart(new MemoryObjectStore(cluster.time));
     await expect(db.admin.tierInit('/cold')).rejects.toThrow(`store ${store.id} cannot use /cold`);
-    expect([(await db.admin.tierStatus()).destination, store.node.stats().tiering]).toEqual([undefined, undefined]);
+    expect([(await db.admin.tierStatus()).destination, store.node.stats().tiering]).toEqual([
+      undefined,
+      undefined,
+    ]);
     restart(cluster.objectStore);
     await db.admin.tierInit('/cold');
-    expect([(await db.admin.tierStatus()).destination, cluster.objectStore.objects.size]).toEqual(['/cold', 0]);
+    expect([(await db.admin.tierStatus()).destination, cluster.objectStore.objects.size]).toEqual([
+      '/cold',
+      0,
+    ]);
   }));

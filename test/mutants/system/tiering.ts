@@ -42,7 +42,10 @@ const rows: readonly Row[] = [
     'stubs are proposed only after their object is stored',
     ['cold references'],
     tiered,
-    pass('destination.put(name, bytes, done)', '{ destination.put(name, bytes, () => {}); done({ ok: true }); }'),
+    pass(
+      'destination.put(name, bytes, done)',
+      '{ destination.put(name, bytes, () => {}); done({ ok: true }); }',
+    ),
     pass('yield* this.#verify(name, bytes);', ''),
   ],
   [

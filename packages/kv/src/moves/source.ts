@@ -1,4 +1,3 @@
-import { localBytesOf } from '../shards/shard-status.ts';
 import { EMPTY_BYTES } from '@flotilla/base';
 import {
   type BeginExport,
@@ -15,6 +14,7 @@ import {
   type TrimExport,
 } from '@flotilla/wire';
 import { type OpenExport, type Shard, ShardState } from '../shards/shard.ts';
+import { localBytesOf } from '../shards/shard-status.ts';
 import type { ChangeIndex } from './change-index.ts';
 import type { CopyReader } from './copy-reader.ts';
 

@@ -62,7 +62,10 @@ export interface ShardLoad {
 }
 
 /** The keys, and the values that are not cold: what a replica stores and a move copies. */
-export function localBytesOf({ recordBytes, coldBytes = 0 }: Pick<ShardStatus, 'recordBytes' | 'coldBytes'>): number {
+export function localBytesOf({
+  recordBytes,
+  coldBytes = 0,
+}: Pick<ShardStatus, 'recordBytes' | 'coldBytes'>): number {
   return recordBytes - coldBytes;
 }
 

@@ -124,7 +124,9 @@ export class TierReader {
       return true;
     };
     const from = keyUnder(head, request.cursor.length === 0 ? prefix : request.cursor);
-    const next = scanPage(this.#store, from, kindPrefixEnd(head), take, { isBulk: true })?.subarray(head.length);
+    const next = scanPage(this.#store, from, kindPrefixEnd(head), take, { isBulk: true })?.subarray(
+      head.length,
+    );
     const hasMore = shard.coldBytes > 0 && next !== undefined && startsWithBytes(next, prefix);
     return { coldBytes, next: hasMore ? next : undefined };
   }

@@ -68,13 +68,15 @@ export class CompactionDriver {
   /** Starts a compaction that no operator waits for. Returns false if another is running, or the policy forbids it. */
   reclaim(): boolean {
     const { config, log } = this.#context;
-    if (this.#isReclaiming || this.#running !== undefined || !allowsAutoCompaction(config().policy)) return false;
+    if (this.#isReclaiming || this.#running !== undefined || !allowsAutoCompaction(config().policy))
+      return false;
     this.#isReclaiming = true;
     this.#compactor.compact(
       () => {},
       (problem) => {
         this.#isReclaiming = false;
-        if (problem !== undefined && !this.#context.isStopped()) log.log('warn', 'compaction-failed', { ...problem });
+        if (problem !== undefined && !this.#context.isStopped())
+          log.log('warn', 'compaction-failed', { ...problem });
       },
     );
     return true;

@@ -165,7 +165,8 @@ export class ClientReadBatch implements ReadBatch {
   #fill(out: Writer, { results, lengthAt, isMixed }: ColdResults): void {
     const replica = this.#replica;
     // Only a leader knows that the stub of a stale read is current. Elsewhere the client is sent to the next replica.
-    const isCurrent = this.#head.level !== ReadLevel.stale || (replica.isLeader && this.#owner.isSureToLead(replica));
+    const isCurrent =
+      this.#head.level !== ReadLevel.stale || (replica.isLeader && this.#owner.isSureToLead(replica));
     const reply = {
       out,
       results: results.map(({ holes }) => holes),

@@ -81,7 +81,9 @@ export class Collection {
       const slice =
         gid === 0
           ? ({ ok: false, problem: `no group serves shard ${shard}` } as const)
-          : yield* resultOf(this.#groups.call({ step: 'references', gid, shard, cursor, time }, readSliceReply));
+          : yield* resultOf(
+              this.#groups.call({ step: 'references', gid, shard, cursor, time }, readSliceReply),
+            );
       const next = slice.ok ? advanceSweep(sweep, slice.value) : 'repeat';
       if (slice.ok && typeof next !== 'string') {
         for (const [object, bytes] of decodeObjects(slice.value.objects))
@@ -115,7 +117,9 @@ export class Collection {
 
   *#delete({ sweep, sizes, referenced }: Census): Task {
     const { destination, counters, tuning } = this.#context;
-    const garbage = [...sizes.keys()].filter((object) => !referenced.has(object) && isCollectable(sweep, object));
+    const garbage = [...sizes.keys()].filter(
+      (object) => !referenced.has(object) && isCollectable(sweep, object),
+    );
     if (garbage.length > 0) yield* sleep(this.#context, tuning.graceMs);
     for (let at = 0; at < garbage.length; at += CONCURRENT_DELETES) {
       const objects = garbage.slice(at, at + CONCURRENT_DELETES);
@@ -126,7 +130,8 @@ export class Collection {
           destination.delete(this.#prefix + object, done);
       const results = yield* resultsOf(objects.map(deletionOf));
       counters.deletedObjects += results.filter(({ ok }) => ok).length;
-      for (const result of results) if (!result.ok) throw new TaskFailure(`cannot delete an object: ${result.message}`);
+      for (const result of results)
+        if (!result.ok) throw new TaskFailure(`cannot delete an object: ${result.message}`);
       for (const object of objects) sizes.delete(object);
     }
   }
@@ -138,7 +143,9 @@ export class Collection {
     const ended = new Set<number>();
     for (;;) {
       const gids = config().groups.flatMap(({ gid }) => (ended.has(gid) ? [] : [gid]));
-      const replies = yield* resultsOf(gids.map((gid) => this.#groups.call({ ...request, gid }, readRelocateReply)));
+      const replies = yield* resultsOf(
+        gids.map((gid) => this.#groups.call({ ...request, gid }, readRelocateReply)),
+      );
       this.problem = undefined;
       for (const [at, reply] of replies.entries()) {
         if (!reply.ok) this.problem = reply.problem;
@@ -159,7 +166,9 @@ function sparseObjects({ sizes, referenced }: Census): [string, number][] {
   });
   let excess = used.reduce((sum, { size, bytes }) => sum + size - (1 + WASTE_MAX) * bytes, 0);
   const sparse: [string, number][] = [];
-  for (const { object, size, bytes } of used.sort((left, right) => left.bytes / left.size - right.bytes / right.size)) {
+  for (const { object, size, bytes } of used.sort(
+    (left, right) => left.bytes / left.size - right.bytes / right.size,
+  )) {
     if (excess <= 0) break;
     sparse.push([object, bytes]);
     excess -= size - bytes;

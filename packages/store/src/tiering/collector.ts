@@ -87,7 +87,9 @@ export class Collector {
       unreferencedBytes !== (last?.unreferencedBytes ?? 0);
     if (isNew) {
       const collection = { run, timeMs, ...figures };
-      const reply = yield* resultOf<AdminReply>((done) => command({ kind: 'tierCollected', collection }, done));
+      const reply = yield* resultOf<AdminReply>((done) =>
+        command({ kind: 'tierCollected', collection }, done),
+      );
       if (!reply.ok) throw new TaskFailure(reply.message);
     }
     this.#isDue = false;

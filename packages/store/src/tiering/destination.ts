@@ -45,7 +45,7 @@ export class Destination implements ObjectStore {
   *listAll(prefix: string): Task<Map<string, number>> {
     const sizes = new Map<string, number>();
     for (let after: string | undefined = ''; after !== undefined; ) {
-      const from = after;
+      const from: string = after;
       const page: ObjectPage = yield* succeeded<ObjectPage>(`list ${prefix}`, (done) =>
         this.list(prefix, from, done),
       );
@@ -74,7 +74,9 @@ export class Destination implements ObjectStore {
       return;
     }
     const message =
-      url === undefined ? 'this store has not learned the destination yet' : 'this store has no object store client';
+      url === undefined
+        ? 'this store has not learned the destination yet'
+        : 'this store has no object store client';
     timers.soon(() => ended({ ok: false, kind: 'unavailable', message }));
   }
 }

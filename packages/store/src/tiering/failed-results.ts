@@ -17,7 +17,12 @@ export function replaceResults(out: Writer, failed: readonly FailedResult[]): vo
   out.length = begin;
   for (const [at, { to, failure }] of failed.entries()) {
     if (failure.kind === 'lost') writeRefused(out, failure.why);
-    else writeWait(out, Status.notReady, failure.kind === 'fetching' ? tierLimits.fetchRetry : tierLimits.recallRetry);
+    else
+      writeWait(
+        out,
+        Status.notReady,
+        failure.kind === 'fetching' ? tierLimits.fetchRetry : tierLimits.recallRetry,
+      );
     out.raw(former.subarray(to - begin, (failed[at + 1]?.from ?? begin + former.length) - begin));
   }
 }

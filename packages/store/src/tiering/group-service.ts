@@ -48,7 +48,10 @@ export class GroupService {
           result = reply.ok ? { ok: true, value: read(reply.result) } : { ok: false, problem: reply.message };
         } catch (cause) {
           if (!(cause instanceof DecodeError)) throw cause;
-          result = { ok: false, problem: `the reply of group ${request.gid} cannot be read: ${cause.message}` };
+          result = {
+            ok: false,
+            problem: `the reply of group ${request.gid} cannot be read: ${cause.message}`,
+          };
         }
         done(result);
       });
@@ -116,7 +119,9 @@ export class GroupService {
     });
     if (lost.length > 0) {
       // An object may be deleted as soon as its stubs have been replaced.
-      const current = new Set((yield* this.#slice(replica, shard, cursor, VERIFY_LIMITS)).references.map(loadId));
+      const current = new Set(
+        (yield* this.#slice(replica, shard, cursor, VERIFY_LIMITS)).references.map(loadId),
+      );
       if (!isLedGroup(replica) || lost.some(({ reference }) => !current.has(loadId(reference))))
         throw new TaskFailure(`shard ${shard} changed during the check`);
     }
@@ -124,7 +129,11 @@ export class GroupService {
     return {
       values: references.length,
       bytes: references.reduce((sum, { length }) => sum + length, 0),
-      problems: lost.map(({ reference: { key, object }, kind }) => ({ key, object: this.#reader.nameOf(object), kind })),
+      problems: lost.map(({ reference: { key, object }, kind }) => ({
+        key,
+        object: this.#reader.nameOf(object),
+        kind,
+      })),
       more: next !== undefined,
       next: next ?? EMPTY_BYTES,
     };

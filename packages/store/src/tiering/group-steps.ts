@@ -43,14 +43,17 @@ export function readState<T>(
 export function* commit(context: StoreContext, replica: DataReplica, step: TierEntry): Task<number> {
   const { host, now } = context;
   const group = `group ${replica.group.gid}`;
-  if (!supports(replica.machine.format, 'tiering')) throw new TaskFailure(`${group} has not switched to format 3 yet`);
+  if (!supports(replica.machine.format, 'tiering'))
+    throw new TaskFailure(`${group} has not switched to format 3 yet`);
   const entry = tierEntry(step, 0);
   const options = {
     isAllowedOnFullDisk: isAllowedOnFullDisk(entry),
     timing: { now, onApplied: (ms: number) => host.background.charge('tier', 0, ms) },
   };
   for (let attempt = 1; host.replica(replica.group.gid) === replica; attempt++) {
-    const outcome = yield* resultOf<ProposalOutcome>((done) => propose(context, replica, entry, done, options));
+    const outcome = yield* resultOf<ProposalOutcome>((done) =>
+      propose(context, replica, entry, done, options),
+    );
     if (outcome.kind === 'applied') return new Reader(outcome.results).u32();
     if (outcome.kind !== 'overloaded') break;
     if (outcome.shortage === 'disk-full' || attempt === ATTEMPTS_MAX)

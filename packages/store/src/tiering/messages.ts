@@ -108,7 +108,8 @@ export function encodeTierReport({ groups, collectionProblem }: TierReport): Uin
   out.u32(groups.length);
   for (const { term, status } of groups) {
     const { gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal } = status;
-    for (const number of [term, gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal]) out.u53(number);
+    for (const number of [term, gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal])
+      out.u53(number);
     writeProblem(status.problem);
   }
   return out.take();

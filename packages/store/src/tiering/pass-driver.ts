@@ -90,8 +90,11 @@ export class PassDriver {
     const shards = [...replica.machine.shards()];
     const serving = shards.filter(({ state }) => state === ShardState.serving);
     // A shard that arrives has not necessarily had its pass at the source.
-    const arriving = isRequested(tiering) ? shards.find(({ state }) => state === ShardState.importing) : undefined;
-    const isFinished = group !== undefined && arriving === undefined && this.#unfinished(group, tiering).length === 0;
+    const arriving = isRequested(tiering)
+      ? shards.find(({ state }) => state === ShardState.importing)
+      : undefined;
+    const isFinished =
+      group !== undefined && arriving === undefined && this.#unfinished(group, tiering).length === 0;
     return {
       gid: replica.group.gid,
       localBytes: serving.reduce((sum, status) => sum + localBytesOf(status), 0),
@@ -104,7 +107,11 @@ export class PassDriver {
   }
 
   #leads({ replica, term }: LedGroup): boolean {
-    return isLedGroup(replica) && this.#context.host.replica(replica.group.gid) === replica && replica.raft.term === term;
+    return (
+      isLedGroup(replica) &&
+      this.#context.host.replica(replica.group.gid) === replica &&
+      replica.raft.term === term
+    );
   }
 
   #groupOf(replica: DataReplica): LedGroup {
@@ -150,7 +157,8 @@ export class PassDriver {
     for (const group of this.#groups.values()) {
       if (nowMs < group.retryAtMs || !this.#leads(group)) continue;
       const { relocation, isDue } = group;
-      const shards = relocation !== undefined || isDue ? servingShards(group) : this.#unfinished(group, tiering);
+      const shards =
+        relocation !== undefined || isDue ? servingShards(group) : this.#unfinished(group, tiering);
       if (shards.length > 0 || relocation !== undefined) {
         this.#start(group, tiering.run, shards);
         return;
@@ -179,7 +187,8 @@ export class PassDriver {
       } else if (result.ok) {
         group.isDue = false;
         context.counters.lastPassMs = context.now() - startedAtMs;
-        for (const { shard, epoch } of shards) if (!pass.skipped.has(shard)) group.passed.set(shard, { epoch, run });
+        for (const { shard, epoch } of shards)
+          if (!pass.skipped.has(shard)) group.passed.set(shard, { epoch, run });
       }
       if (isWanted()) this.#setProblem(group, result.ok ? [...pass.skipped.values()][0] : result.problem);
       context.timers.soon(() => {
@@ -197,7 +206,8 @@ export class PassDriver {
     if (problem !== undefined && group.problem === undefined)
       log.log('info', 'tier-pass-delayed', { gid: group.replica.group.gid, why: problem });
     group.problem = problem;
-    group.retryAtMs = problem === undefined ? 0 : now() + backoffMs(group.failures, RETRY_MS_MIN, RETRY_MS_MAX);
+    group.retryAtMs =
+      problem === undefined ? 0 : now() + backoffMs(group.failures, RETRY_MS_MIN, RETRY_MS_MAX);
     group.failures = problem === undefined ? 0 : group.failures + 1;
   }
 }

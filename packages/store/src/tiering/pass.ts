@@ -39,7 +39,7 @@ export class Pass {
   readonly options: PassOptions;
   shardsDone = 0;
   /** The shards that need another pass, and why. */
-  readonly skipped = new Map<number, string>();
+  readonly skipped: Map<number, string> = new Map();
   readonly #context: TierContext;
   #packed: PackedValue[] = [];
   #packedBytes = 0;
@@ -192,7 +192,8 @@ export class Pass {
         at += STEPS_PER_ENTRY * bytesMax;
         return equalBytes(stored.subarray(from, at), bytes.subarray(from, at));
       });
-      if (!isEqual) throw new TaskFailure(`the object store returned other bytes than were written to ${name}`);
+      if (!isEqual)
+        throw new TaskFailure(`the object store returned other bytes than were written to ${name}`);
     }
   }
 
@@ -206,7 +207,10 @@ export class Pass {
     yield* inBackground(this.#context, () => undefined);
     const changed = yield* commit(this.#context, replica, { step, shard, object, values });
     if (step === TierStep.offload)
-      this.#context.counters.offloadedBytes += changedBytes(values.map(({ length }) => length), changed);
+      this.#context.counters.offloadedBytes += changedBytes(
+        values.map(({ length }) => length),
+        changed,
+      );
     // Values that have been overwritten meanwhile are skipped too, which needs no further pass.
     if (changed < values.length && this.#isOpen(shard) && this.#logTime >= objectDeadline(object))
       throw new TaskFailure('an upload took too long: check the bandwidth to the object store');

@@ -12,7 +12,13 @@ import { resultOf, resultsOf, runTask, type Start, type Task, TaskFailure } from
 const ANSWER_MS = 4_000;
 
 /** Checks that every store can use the destination, and sees the same objects there. It leaves no object behind. */
-export function probeAll(context: StoreContext, relay: Relay, url: string, random: Random, reply: Respond): void {
+export function probeAll(
+  context: StoreContext,
+  relay: Relay,
+  url: string,
+  random: Random,
+  reply: Respond,
+): void {
   const name = probePrefix(context.clusterId()) + random.u32().toString(16);
   answerInTime(context, url, coordinate(context, relay, { step: 'probe', destination: url, name }), reply);
 }
@@ -64,6 +70,7 @@ function answerInTime(context: StoreContext, url: string, task: Task<AdminReply>
     timers.clear(timer);
     const advice = 'every store needs access to the same destination';
     if (result.ok) reply(result.value);
-    else reply(failure('bad-destination', `store ${storeId} cannot use ${url}: ${result.problem}; ${advice}`));
+    else
+      reply(failure('bad-destination', `store ${storeId} cannot use ${url}: ${result.problem}; ${advice}`));
   });
 }

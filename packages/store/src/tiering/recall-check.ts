@@ -41,8 +41,13 @@ export class RecallCheck {
     reports: ReadonlyMap<StoreId, StoreReport>,
   ): Task<AdminFailure | undefined> {
     if (unreachable.length > 0)
-      throw new TaskFailure(`no leader reports the cold bytes of group ${formatList(unreachable.map(String))}`);
-    const problem = this.#spaceProblem(new Map(groups.map(({ gid, coldBytes }) => [gid, coldBytes])), reports);
+      throw new TaskFailure(
+        `no leader reports the cold bytes of group ${formatList(unreachable.map(String))}`,
+      );
+    const problem = this.#spaceProblem(
+      new Map(groups.map(({ gid, coldBytes }) => [gid, coldBytes])),
+      reports,
+    );
     if (problem === undefined || prefix === '') return problem;
     const measurement = this.#measurementOf(prefix);
     for (let waitedMs = 0; measurement.ended === undefined; waitedMs += POLL_MS) {
@@ -56,10 +61,15 @@ export class RecallCheck {
     return this.#spaceProblem(result.value, reports);
   }
 
-  #spaceProblem(coldBytes: BytesByGroup, reports: ReadonlyMap<StoreId, StoreReport>): AdminFailure | undefined {
+  #spaceProblem(
+    coldBytes: BytesByGroup,
+    reports: ReadonlyMap<StoreId, StoreReport>,
+  ): AdminFailure | undefined {
     const reserve = this.#context.options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes;
     for (const [storeId, { replicas, vitals }] of reports) {
-      const needed = Math.ceil(STORED_PER_BYTE * replicas.reduce((sum, { gid }) => sum + (coldBytes.get(gid) ?? 0), 0));
+      const needed = Math.ceil(
+        STORED_PER_BYTE * replicas.reduce((sum, { gid }) => sum + (coldBytes.get(gid) ?? 0), 0),
+      );
       if (needed === 0 || vitals.diskFreeBytes - needed >= reserve) continue;
       const what = `store ${storeId} has only ${formatBytes(vitals.diskFreeBytes)} free`;
       const need = `the recall needs ${formatBytes(needed)} beyond a reserve of ${formatBytes(reserve)}`;

@@ -21,9 +21,16 @@ export function* recallValues(
   shard: number,
   all: RecallEntry['values'],
 ): Task {
-  for (const values of inEntries(all, ({ key, value }) => key.length + value.length, () => ENTRY_BYTES)) {
+  for (const values of inEntries(
+    all,
+    ({ key, value }) => key.length + value.length,
+    () => ENTRY_BYTES,
+  )) {
     const changed = yield* commit(context, replica, { step: TierStep.recall, shard, values });
-    context.counters.recalledBytes += changedBytes(values.map(({ value }) => value.length), changed);
+    context.counters.recalledBytes += changedBytes(
+      values.map(({ value }) => value.length),
+      changed,
+    );
   }
 }
 
@@ -60,7 +67,8 @@ export class Recalls {
       else if (failure?.kind !== 'unavailable') recalls.push({ ...wanted, load: loads?.[0] as Load });
     }
     cache.send();
-    for (const [shard, inShard] of groupBy(recalls, ({ shard }) => shard)) this.#recall(replica, shard, inShard);
+    for (const [shard, inShard] of groupBy(recalls, ({ shard }) => shard))
+      this.#recall(replica, shard, inShard);
     return [...lost]
       .sort(([left], [right]) => left - right)
       .map(([from, failure]) => ({ from, to: from + WAIT_RESULT_BYTES, failure }));

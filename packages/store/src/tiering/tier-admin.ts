@@ -54,36 +54,48 @@ export class TierAdmin {
 
   status(done: (status: TierStatus) => void): void {
     const { survey, ownReport } = this.#options;
-    survey.ask({ internal: 'tiering' }, decodeTierReport(encodeTierReport(ownReport())), decodeTierReport, (reports) => {
-      const leaders = new Map<number, TierReport['groups'][number]>();
-      for (const group of [...reports.values()].flatMap(({ groups }) => groups)) {
-        const { gid } = group.status;
-        if (group.term >= (leaders.get(gid)?.term ?? 0)) leaders.set(gid, group);
-      }
-      const gids = this.#context.config().groups.map(({ gid }) => gid);
-      const tiering = this.#context.tiering();
-      done({
-        destination: tiering?.destination,
-        rules: tiering?.rules ?? [],
-        run: tiering?.run ?? 0,
-        groups: gids.flatMap((gid): GroupTierStatus | [] => leaders.get(gid)?.status ?? []),
-        unreachable: gids.filter((gid) => !leaders.has(gid)),
-        collection: tiering?.collection,
-        collectionProblem: [...reports.values()].find((each) => each.collectionProblem)?.collectionProblem,
-      });
-    });
+    survey.ask(
+      { internal: 'tiering' },
+      decodeTierReport(encodeTierReport(ownReport())),
+      decodeTierReport,
+      (reports) => {
+        const leaders = new Map<number, TierReport['groups'][number]>();
+        for (const group of [...reports.values()].flatMap(({ groups }) => groups)) {
+          const { gid } = group.status;
+          if (group.term >= (leaders.get(gid)?.term ?? 0)) leaders.set(gid, group);
+        }
+        const gids = this.#context.config().groups.map(({ gid }) => gid);
+        const tiering = this.#context.tiering();
+        done({
+          destination: tiering?.destination,
+          rules: tiering?.rules ?? [],
+          run: tiering?.run ?? 0,
+          groups: gids.flatMap((gid): GroupTierStatus | [] => leaders.get(gid)?.status ?? []),
+          unreachable: gids.filter((gid) => !leaders.has(gid)),
+          collection: tiering?.collection,
+          collectionProblem: [...reports.values()].find((each) => each.collectionProblem)?.collectionProblem,
+        });
+      },
+    );
   }
 
   /**
    * Executes a change after its precheck, which takes too long for a `ChangeRule`. A dry run comes first, so that a request
    * which the controller would refuse touches no destination.
    */
-  change(request: CheckedRequest, execute: (request: ChangeRequest, reply: Respond) => void, reply: Respond): void {
+  change(
+    request: CheckedRequest,
+    execute: (request: ChangeRequest, reply: Respond) => void,
+    reply: Respond,
+  ): void {
     const dryRun = { ...request, params: { ...request.params, plan: true } } as CheckedRequest;
     execute(dryRun, (preview) => {
       if (!preview.ok) reply(preview);
       else if (!(preview.result as ChangeResult).changed) execute(request, reply);
-      else this.#precheck(request, (problem) => (problem === undefined ? execute(request, reply) : reply(problem)));
+      else
+        this.#precheck(request, (problem) =>
+          problem === undefined ? execute(request, reply) : reply(problem),
+        );
     });
   }
 
@@ -91,7 +103,9 @@ export class TierAdmin {
     const context = this.#context;
     if (request.method === 'tierInit') {
       const { destination } = request.params;
-      probeAll(context, this.#options.relay, destination, this.#random, (reply) => done(reply.ok ? undefined : reply));
+      probeAll(context, this.#options.relay, destination, this.#random, (reply) =>
+        done(reply.ok ? undefined : reply),
+      );
       return;
     }
     runTask(context, this.#recallProblem(request.params.prefix), (result) =>

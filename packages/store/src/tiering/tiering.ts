@@ -120,7 +120,11 @@ export class Tiering {
     const { storeId, destination, now } = this.#context;
     const { outage } = destination;
     const problems: StatusProblem[] = [];
-    if (outage !== undefined && outage.lastAtMs - outage.sinceMs >= OUTAGE_MS && now() - outage.lastAtMs < OUTAGE_MS) {
+    if (
+      outage !== undefined &&
+      outage.lastAtMs - outage.sinceMs >= OUTAGE_MS &&
+      now() - outage.lastAtMs < OUTAGE_MS
+    ) {
       problems.push({
         severity: 'warning',
         what: `store ${storeId} cannot use the object store`,

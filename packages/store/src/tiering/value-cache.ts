@@ -145,7 +145,8 @@ export class ValueCache {
   /** Closes the loads for which no client has returned. */
   expire(): void {
     const limitMs = this.#context.now() - KEEP_MS;
-    for (const load of this.#open.values()) if (load.fetched !== undefined && load.atMs < limitMs) this.close(load);
+    for (const load of this.#open.values())
+      if (load.fetched !== undefined && load.atMs < limitMs) this.close(load);
   }
 
   #load(value: ColdValue): Load {

@@ -55,7 +55,11 @@ export class ValueReader {
       for (const fetch of sameObject.sort((left, right) => left.value.offset - right.value.offset)) {
         const { offset, length } = fetch.value;
         const end = offset + length;
-        if (range === undefined || offset - range.end > GAP_BYTES_MAX || end - range.offset > RANGE_BYTES_MAX) {
+        if (
+          range === undefined ||
+          offset - range.end > GAP_BYTES_MAX ||
+          end - range.offset > RANGE_BYTES_MAX
+        ) {
           range = this.#enqueue(fetch, false);
         } else {
           range.end = Math.max(range.end, end);
@@ -126,7 +130,10 @@ export class ValueReader {
         done({ kind: 'value', bytes: new Uint8Array(bytes) });
       } else if (range.isRepeat) {
         const kind = result.ok ? 'corrupt' : 'missing';
-        done({ kind, why: `a cold value is ${kind}: object ${this.nameOf(value.object)}, offset ${value.offset}` });
+        done({
+          kind,
+          why: `a cold value is ${kind}: object ${this.nameOf(value.object)}, offset ${value.offset}`,
+        });
       } else {
         // The transfer may have been at fault, or only another part of the range.
         this.#enqueue(fetch, true);

@@ -95,7 +95,8 @@ export class PollRead implements ReadBatch {
       if (failure.kind === 'lost') {
         const lengthAt = beginResults(replies, request);
         replies.u32(0);
-        for (let left = this.#open.decode().positions.length; left > 0; left--) writeRefused(replies, failure.why);
+        for (let left = this.#open.decode().positions.length; left > 0; left--)
+          writeRefused(replies, failure.why);
         endResults(replies, lengthAt);
       } else writeBatchWait(replies, request, BatchStatus.overloaded, tierLimits.recallRetry, failure.why);
       this.#end(0);
