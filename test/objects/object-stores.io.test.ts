@@ -108,7 +108,8 @@ describe('S3', () => {
     ['another range', 'bytes 0-1/4', 'ab'],
     ['a short body', 'bytes 1-2/4', 'b'],
   ])('does not take %s for a lost object', async (_, range, body) => {
-    mock.fault = (_request, response) => Boolean(response.writeHead(206, { 'content-range': range }).end(body));
+    mock.fault = (_request, response) =>
+      Boolean(response.writeHead(206, { 'content-range': range }).end(body));
     expect(await read(open())).toMatchObject({ kind: 'unavailable' });
   });
 

@@ -44,68 +44,75 @@ function recordsOf(dump: string): Map<string, string> {
 }
 
 describe.each(['directory', 's3'])('with the destination %s', (kind) => {
-  test.skipIf(kind === 's3' && !hasS3Server)('values are offloaded, read, recalled and verified', async () => {
-    const destination = kind === 's3' ? 's3://cold/a b' : join(temporaryDirectory(), 'a b');
-    const cluster = await Cluster.start({
-      stores: kind === 's3' ? 3 : 1,
-      args: ['--shards', '4'],
-      env: { FLOTILLA_TIER_UPLOAD_TIMEOUT: '3s' },
-    });
-    const tier = async (...args: string[]) => (await cluster.json(['tier', ...args]))[0];
-    const db = await connect({ endpoints: cluster.endpoints });
-    await Promise.all(records.map(({ key, value }) => db.put(key, value)));
-    const all = new Map(records.map(({ key, value }) => [key, value]));
+  test.skipIf(kind === 's3' && !hasS3Server)(
+    'values are offloaded, read, recalled and verified',
+    async () => {
+      const destination = kind === 's3' ? 's3://cold/a b' : join(temporaryDirectory(), 'a b');
+      const cluster = await Cluster.start({
+        stores: kind === 's3' ? 3 : 1,
+        args: ['--shards', '4'],
+        env: { FLOTILLA_TIER_UPLOAD_TIMEOUT: '3s' },
+      });
+      const tier = async (...args: string[]) => (await cluster.json(['tier', ...args]))[0];
+      const db = await connect({ endpoints: cluster.endpoints });
+      await Promise.all(records.map(({ key, value }) => db.put(key, value)));
+      const all = new Map(records.map(({ key, value }) => [key, value]));
 
-    const unusable = kind === 's3' ? 's3://absent' : join(cluster.directory, 's1', 'identity.json', 'cold');
-    expect(await cluster.run(['tier', 'init', unusable])).toMatchObject({
-      code: 1,
-      err: expect.stringContaining(`cannot use ${unusable}: cannot write `),
-    });
-    expect((await cluster.run(['tier', 'init', destination, '--plan'])).out).toMatch(/^plan: store cold/);
-    expect((await cluster.run(['tier', 'status'])).out).toMatch(/^Tiering is off/);
-    expect(await tier('init', `${destination}/`)).toMatchObject({ changed: true });
-    expect(await tier('init', destination)).toMatchObject({ changed: false });
+      const unusable = kind === 's3' ? 's3://absent' : join(cluster.directory, 's1', 'identity.json', 'cold');
+      expect(await cluster.run(['tier', 'init', unusable])).toMatchObject({
+        code: 1,
+        err: expect.stringContaining(`cannot use ${unusable}: cannot write `),
+      });
+      expect((await cluster.run(['tier', 'init', destination, '--plan'])).out).toMatch(/^plan: store cold/);
+      expect((await cluster.run(['tier', 'status'])).out).toMatch(/^Tiering is off/);
+      expect(await tier('init', `${destination}/`)).toMatchObject({ changed: true });
+      expect(await tier('init', destination)).toMatchObject({ changed: false });
 
-    await tier('set', 'logs/', '--after', '0s');
-    await tier('set', 'mail/', '--after', '0s');
-    await tier('set', '', '--after', '30d');
-    expect(await tier('run', '--wait')).toMatchObject({ coldBytes: 2 * PREFIX_BYTES });
-    expect(recordsOf((await cluster.run(['dump', ''])).out)).toEqual(all);
-    expect((await cluster.run(['verify', '--cold'])).out).toMatch(/^Verified: 40 of 40 cold values/);
-    const pages = cluster.endpoints.map(async (each) => (await fetch(`http://${each}/metrics`)).text());
-    expect((await Promise.all(pages)).join('')).toMatch(/^flotilla_tier_cold_reads_total [1-9]/m);
+      await tier('set', 'logs/', '--after', '0s');
+      await tier('set', 'mail/', '--after', '0s');
+      await tier('set', '', '--after', '30d');
+      expect(await tier('run', '--wait')).toMatchObject({ coldBytes: 2 * PREFIX_BYTES });
+      expect(recordsOf((await cluster.run(['dump', ''])).out)).toEqual(all);
+      expect((await cluster.run(['verify', '--cold'])).out).toMatch(/^Verified: 40 of 40 cold values/);
+      const pages = cluster.endpoints.map(async (each) => (await fetch(`http://${each}/metrics`)).text());
+      expect((await Promise.all(pages)).join('')).toMatch(/^flotilla_tier_cold_reads_total [1-9]/m);
 
-    expect(await tier('recall', 'mail/', '--wait')).toMatchObject({ coldBytes: PREFIX_BYTES });
-    await tier('unset', 'logs/');
-    expect(await tier('status')).toMatchObject({
-      destination,
-      coldBytes: PREFIX_BYTES,
-      rules: [
-        { prefix: '', afterMs: 30 * 86_400_000 },
-        { prefix: 'mail/', afterMs: null },
-      ],
-    });
+      expect(await tier('recall', 'mail/', '--wait')).toMatchObject({ coldBytes: PREFIX_BYTES });
+      await tier('unset', 'logs/');
+      expect(await tier('status')).toMatchObject({
+        destination,
+        coldBytes: PREFIX_BYTES,
+        rules: [
+          { prefix: '', afterMs: 30 * 86_400_000 },
+          { prefix: 'mail/', afterMs: null },
+        ],
+      });
 
-    // Half of the destination is now unreferenced.
-    const stored = await Destination.of(db);
-    await db.close();
-    await tier('run', '--wait');
-    expect(await stored.bytes()).toBeLessThanOrEqual(1.15 * PREFIX_BYTES);
-    await cluster.stop();
-    const fromDisk = () => call(['dump', '--from-disk', join(cluster.directory, 's1')]);
-    expect(recordsOf((await fromDisk()).out)).toEqual(all);
+      // Half of the destination is now unreferenced.
+      const stored = await Destination.of(db);
+      await db.close();
+      await tier('run', '--wait');
+      expect(await stored.bytes()).toBeLessThanOrEqual(1.15 * PREFIX_BYTES);
+      await cluster.stop();
+      const fromDisk = () => call(['dump', '--from-disk', join(cluster.directory, 's1')]);
+      expect(recordsOf((await fromDisk()).out)).toEqual(all);
 
-    const store = new ObjectStores().open(destination);
-    for (const { name } of await stored.objects()) await new Promise((resolve) => store.delete(name, resolve));
-    const partial = await fromDisk();
-    expect([partial.code, recordsOf(partial.out).size]).toEqual([2, 40]);
-    expect(partial.err).toMatch(/omitted \d+ cold values?: .* is missing/);
-    const { directory, port, stores } = cluster;
-    const again = await Cluster.start({ directory, port, stores: stores.length, args: ['--shards', '4'] });
-    const failed = await again.run(['verify', '--cold']);
-    expect(failed).toMatchObject({ code: 2, out: expect.stringContaining('Failed: 0 of 20 cold values') });
-    expect(failed.out).toContain('missing: logs/7 in ');
-    expect(await again.run(['get', 'logs/7'])).toMatchObject({ code: 1, err: expect.stringContaining('/values/') });
-    await again.stop();
-  });
+      const store = new ObjectStores().open(destination);
+      for (const { name } of await stored.objects())
+        await new Promise((resolve) => store.delete(name, resolve));
+      const partial = await fromDisk();
+      expect([partial.code, recordsOf(partial.out).size]).toEqual([2, 40]);
+      expect(partial.err).toMatch(/omitted \d+ cold values?: .* is missing/);
+      const { directory, port, stores } = cluster;
+      const again = await Cluster.start({ directory, port, stores: stores.length, args: ['--shards', '4'] });
+      const failed = await again.run(['verify', '--cold']);
+      expect(failed).toMatchObject({ code: 2, out: expect.stringContaining('Failed: 0 of 20 cold values') });
+      expect(failed.out).toContain('missing: logs/7 in ');
+      expect(await again.run(['get', 'logs/7'])).toMatchObject({
+        code: 1,
+        err: expect.stringContaining('/values/'),
+      });
+      await again.stop();
+    },
+  );
 });

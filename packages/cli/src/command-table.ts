@@ -38,7 +38,10 @@ export const commandTable: readonly Section[] = [
   { heading: 'Import, export and back up', commands: [...transferCommands, backupCommand, restoreCommand] },
   { heading: 'Monitor a cluster', commands: [...healthCommands, adviseCommand, verifyCommand, debugCommand] },
   { heading: 'Manage groups and shards', commands: [...clusterCommands, shardsCommand, ...moveCommands] },
-  { heading: 'Manage replicas and stores', commands: [...memberCommands, compactCommand, tierCommand, upgradeCommand] },
+  {
+    heading: 'Manage replicas and stores',
+    commands: [...memberCommands, compactCommand, tierCommand, upgradeCommand],
+  },
   { heading: 'Control access', commands: [certCommand, ...authCommands] },
   { heading: 'Examine and recover stopped stores', commands: [inspectCommand, recoverCommand] },
   { heading: 'Measure and test', commands: [benchCommand, simCommand, checkCommand] },

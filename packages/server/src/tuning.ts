@@ -44,7 +44,9 @@ export function tierTuningOf({
   tierInterval: passIntervalMs = tierTuning.passIntervalMs,
   tierUploadTimeout: uploadLifeMs = tierTuning.uploadLifeMs,
   memory,
-}: Pick<StoreConfig, 'tierInterval' | 'tierUploadTimeout'> & { readonly memory: number }): Partial<TierTuning> {
+}: Pick<StoreConfig, 'tierInterval' | 'tierUploadTimeout'> & {
+  readonly memory: number;
+}): Partial<TierTuning> {
   return {
     passIntervalMs,
     sampleIntervalMs: Math.min(tierTuning.sampleIntervalMs, passIntervalMs),

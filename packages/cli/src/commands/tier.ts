@@ -27,7 +27,9 @@ function actionOf(text: string, given: string | undefined, options: Options): Ac
   const { argument, options: known }: Syntax = syntaxes[text as Action];
   if ((argument === undefined) !== (given === undefined))
     throw new CommandFailure(`tier ${text} takes ${argument ?? 'no argument'}`);
-  const other = ['after', 'wait', 'plan'].find((name) => options[name] !== undefined && !known.includes(name));
+  const other = ['after', 'wait', 'plan'].find(
+    (name) => options[name] !== undefined && !known.includes(name),
+  );
   if (other !== undefined) throw new CommandFailure(`${flagOf(other)} is not an option of tier ${text}`);
   return text as Action;
 }

@@ -36,11 +36,15 @@ export function followPass(database: Db, output: Output, { run, collects }: Pass
         if (showsText) {
           const begun = open.reduce((sum, each) => sum + each.shardsDone / Math.max(1, each.shardsTotal), 0);
           const share = total === 0 ? 1 : (done + begun) / total;
-          const obstacle = problems[0] ?? (done === total ? 'waiting for the collection of unreferenced objects' : undefined);
+          const obstacle =
+            problems[0] ??
+            (done === total ? 'waiting for the collection of unreferenced objects' : undefined);
           progress.update({ done, total, share, bytes: Math.abs(totals.coldBytes - coldBefore), obstacle });
         } else if (performance.now() - eventAtMs >= EVENT_INTERVAL_MS) {
           eventAtMs = performance.now();
-          output.note(JSON.stringify({ event: 'tiering', groupsDone: done, groups: total, ...totals, problems }));
+          output.note(
+            JSON.stringify({ event: 'tiering', groupsDone: done, groups: total, ...totals, problems }),
+          );
         }
       }
     } finally {

@@ -348,11 +348,7 @@ export const metricAreas: readonly MetricArea[] = [
       'Cold values requested by clients, including cache hits.',
       ofTiering(({ coldReads }) => coldReads),
     ],
-    [
-      'tier_cache_hits_total',
-      'Cold values served from memory.',
-      ofTiering(({ cacheHits }) => cacheHits),
-    ],
+    ['tier_cache_hits_total', 'Cold values served from memory.', ofTiering(({ cacheHits }) => cacheHits)],
     [
       'tier_requests_total',
       'Requests to the object store, including failed ones.',

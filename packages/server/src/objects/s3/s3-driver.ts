@@ -83,7 +83,10 @@ export class S3Driver implements ObjectDriver {
     });
     try {
       const { Contents = [], IsTruncated = false } = await this.#client.send(command, { abortSignal });
-      const objects = Contents.map(({ Key = '', Size = 0 }) => ({ name: Key.slice(root.length), bytes: Size }));
+      const objects = Contents.map(({ Key = '', Size = 0 }) => ({
+        name: Key.slice(root.length),
+        bytes: Size,
+      }));
       return { objects, more: IsTruncated };
     } catch (error) {
       throw objectErrorOf(error);
