@@ -23,7 +23,13 @@ async function archive(context: Context, signal: AbortSignal): Promise<void> {
   const keys = Array.from({ length: 300 * scale }, (_, at) => PREFIX + at);
   const tag = random.below(1e9);
   const textOf = (key: string): string => `${key} ${tag} `.padEnd(VALUE_BYTES, 'x');
-  const [shared, appended, replaced, viaGateway, ...others] = keys as [string, string, string, string, ...string[]];
+  const [shared, appended, replaced, viaGateway, ...others] = keys as [
+    string,
+    string,
+    string,
+    string,
+    ...string[],
+  ];
   const expectOthers = async (): Promise<void> =>
     assert.deepEqual(
       (await db.getMany(others)).map((record) => record?.text()),

@@ -6,7 +6,9 @@ interface ObjectFailure {
   readonly message: string;
 }
 
-export type ObjectResult<T> = { readonly ok: true; readonly value: T } | ({ readonly ok: false } & ObjectFailure);
+export type ObjectResult<T> =
+  | { readonly ok: true; readonly value: T }
+  | ({ readonly ok: false } & ObjectFailure);
 
 export interface ObjectPage {
   /** In ascending order of name. */

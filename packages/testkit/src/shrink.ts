@@ -218,7 +218,9 @@ class Shrinker {
     for (const kind of Object.keys(this.options.schedule.shape.tiering?.faults ?? {})) {
       const { shape } = this.options.schedule;
       if (shape.tiering === undefined) return;
-      const faults = Object.fromEntries(Object.entries(shape.tiering.faults).filter(([each]) => each !== kind));
+      const faults = Object.fromEntries(
+        Object.entries(shape.tiering.faults).filter(([each]) => each !== kind),
+      );
       this.#failsWith({ shape: { ...shape, tiering: { ...shape.tiering, faults } } });
     }
   }

@@ -12,7 +12,10 @@ const whole: SimCase = { found, options, schedule };
 
 test('a case round-trips through its file format', () => {
   for (let seed = 1; seed <= 40; seed++) {
-    const each: SimCase = { ...whole, schedule: drawSchedule({ seed, seconds: 30, movesMs: 500, tieringPercent: 50 }) };
+    const each: SimCase = {
+      ...whole,
+      schedule: drawSchedule({ seed, seconds: 30, movesMs: 500, tieringPercent: 50 }),
+    };
     expect(readCase(caseText(each))).toEqual(each);
   }
 });

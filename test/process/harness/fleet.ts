@@ -53,7 +53,13 @@ export class Fleet {
   }
 
   /** Bootstraps a cluster of standalone stores s1, s2, … with no data groups. */
-  static async bootstrap({ stores, shards, doors, regions = {}, args = [] }: BootstrapOptions): Promise<Fleet> {
+  static async bootstrap({
+    stores,
+    shards,
+    doors,
+    regions = {},
+    args = [],
+  }: BootstrapOptions): Promise<Fleet> {
     const fleet = new Fleet(undefined);
     const ids = idsFrom(1, stores);
     const bootstrapIds = ids.slice(0, BOOTSTRAP_STORES);

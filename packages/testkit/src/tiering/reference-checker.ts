@@ -101,7 +101,10 @@ export class ReferenceChecker {
     const step = stub === undefined ? 'recalled' : toStub;
     this.counts[step]++;
     if (!conversion.keptValue)
-      throw new CheckFailure('cold values', `the value of ${name} in shard ${shard} changed as it was ${step}`);
+      throw new CheckFailure(
+        'cold values',
+        `the value of ${name} in shard ${shard} changed as it was ${step}`,
+      );
   }
 
   #copyOf(group: GroupName, change: StubChange, markOf: (shard: number) => number): Copy {

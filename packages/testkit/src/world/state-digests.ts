@@ -66,7 +66,12 @@ export class Generation {
     this.generation = generation;
   }
 
-  change(key: Uint8Array, old: Uint8Array | undefined, value: Uint8Array | undefined, uploads: Uploads): void {
+  change(
+    key: Uint8Array,
+    old: Uint8Array | undefined,
+    value: Uint8Array | undefined,
+    uploads: Uploads,
+  ): void {
     this.isDirty = true;
     if (isHostRecord(key)) {
       // The quarantine marker is a separate host record.
@@ -226,7 +231,13 @@ function countOf(shard: number, { names, sums }: ShardCopies): DigestPair {
   return total;
 }
 
-function addItem(copies: ShardCopies, key: Uint8Array, stored: Uint8Array, sign: 1 | -1, uploads: Uploads): void {
+function addItem(
+  copies: ShardCopies,
+  key: Uint8Array,
+  stored: Uint8Array,
+  sign: 1 | -1,
+  uploads: Uploads,
+): void {
   sumOf(copies.sums, copyOf(key)).add(key, KIND_AT, stored, sign);
   if (uploads.size === 0 || !isStub(stored) || holderOf(key) !== 'record') return;
   const sum = sumOf(copies.coldSums, copyOf(key));
