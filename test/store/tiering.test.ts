@@ -1,5 +1,5 @@
 import { must, utf8Decode } from '@flotilla/base';
-import type { Db, TierStatus, WatchEvent } from '@flotilla/client';
+import { type Db, openBackup, type TierStatus, type WatchEvent } from '@flotilla/client';
 import type { StateCompactor } from '@flotilla/ports';
 import { MemoryObjectStore } from '@flotilla/ports/testing';
 import type { StoreStats, TierTuning } from '@flotilla/store';
@@ -80,7 +80,7 @@ function withColdValues(
 
 async function expectValues(db: Db, keys = KEYS): Promise<void> {
   const records = await Array.fromAsync(db.scan({ prefix: 'old/' }));
-  expect(records.map(({ key, text }) => [key, text])).toEqual(keys.map((key) => [key, valueFor(key)]));
+  expect(records.map((record) => [record.key, record.text()])).toEqual(keys.map((key) => [key, valueFor(key)]));
 }
 
 describe('reads', () => {
@@ -89,7 +89,7 @@ describe('reads', () => {
       const { requests } = cluster.objectStore;
       const before = requests.read;
       const records = await Promise.all(Array.from({ length: 100 }, () => db.get(FIRST)));
-      expect(new Set(records.map((record) => record?.text))).toEqual(new Set([valueFor(FIRST)]));
+      expect(new Set(records.map((record) => record?.text()))).toEqual(new Set([valueFor(FIRST)]));
       await db.get(FIRST);
       expect([requests.read - before, counter(cluster, 'coldReads'), counter(cluster, 'cacheHits')]).toEqual([
         1, 101, 100,
@@ -107,7 +107,7 @@ describe('reads', () => {
         const cold = db.getMany(KEYS);
         await db.get('new');
         expect(time.monoMs() - startedAt).toBeLessThan(10);
-        expect((await cold).map((record) => record?.text)).toEqual(KEYS.map(valueFor));
+        expect((await cold).map((record) => record?.text())).toEqual(KEYS.map(valueFor));
         expect(objectStore.requests.read - before).toBeLessThanOrEqual(4);
       },
       start({ cacheBytes: 0 }),
@@ -130,7 +130,7 @@ describe('reads', () => {
       const later = db.get(FIRST);
       await sleep(cluster, 100);
       cluster.objectStore.isDown = false;
-      expect((await later)?.text).toBe(valueFor(FIRST));
+      expect((await later)?.text()).toBe(valueFor(FIRST));
     }));
 
   test.each(['missing', 'corrupt'])('a %s value is an error that names its object', (kind) =>
@@ -142,7 +142,7 @@ describe('reads', () => {
       );
       if (kind === 'missing') objects.delete(name);
       else bytes.fill(0, utf8Decode(bytes).indexOf(FIRST), utf8Decode(bytes).indexOf(FIRST) + 1);
-      const error = { code: 'refused', message: expect.stringContaining(`${kind}: object ${name}`) };
+      const error = { code: 'FLOTILLA_REFUSED', message: expect.stringContaining(`${kind}: object ${name}`) };
       for (const read of ['linearizable', 'follower', 'stale'] as const)
         await expect(db.get(FIRST, { read })).rejects.toMatchObject(error);
       const [append, put] = [db.append(FIRST, '!'), db.put('new', 'unaffected')];
@@ -164,7 +164,7 @@ describe('reads', () => {
       await watch.ready;
       await db.put(FIRST, 'rewritten');
       await expect(watch[Symbol.asyncIterator]().next()).rejects.toMatchObject(error);
-      expect((await db.get(FIRST))?.text).toBe('rewritten');
+      expect((await db.get(FIRST))?.text()).toBe('rewritten');
     }),
   );
 
@@ -176,7 +176,7 @@ describe('reads', () => {
       const read = db.get(FIRST);
       await sleep(cluster, 10);
       await db.put(FIRST, 'rewritten');
-      expect([(await read)?.text, counter(cluster, 'corruptReads')]).toEqual(['rewritten', 0]);
+      expect([(await read)?.text(), counter(cluster, 'corruptReads')]).toEqual(['rewritten', 0]);
     }));
 
   test('watches and backups receive the values', async () => {
@@ -192,7 +192,8 @@ describe('reads', () => {
     });
     await start().drive(async (cluster) => {
       const db = await cluster.connect();
-      await db.admin.restore({ from: to, id });
+      // Every cluster has the same cluster ID.
+      await db.admin.restore({ from: { ...(await openBackup(to, id)), clusterId: 'lost' } });
       await expectValues(db);
     });
   });
@@ -203,7 +204,7 @@ describe('recalls', () => {
     withColdValues(async (db, cluster) => {
       const before = cluster.objectStore.requests.read;
       await Promise.all(Array.from({ length: 100 }, () => db.append(FIRST, '!')));
-      expect((await db.get(FIRST))?.text).toBe(valueFor(FIRST) + '!'.repeat(100));
+      expect((await db.get(FIRST))?.text()).toBe(valueFor(FIRST) + '!'.repeat(100));
       expect([cluster.objectStore.requests.read - before, counter(cluster, 'recalledBytes')]).toEqual([
         1,
         SIZE,
@@ -217,7 +218,7 @@ describe('recalls', () => {
       store.freeBytes = 512 * 2 ** 20 + COLD_BYTES / 2;
       cluster.run(1_500);
       await expect(db.admin.tierRecall('old/', { plan: true })).rejects.toThrow(
-        /store s2 has only .* needs 48.8 KiB/,
+        /store s2 has only .* needs 49 KiB/,
       );
       expect(coldBytes(await finished(cluster, db, await db.admin.tierRecall('old/1')))).toBe(30 * SIZE);
       store.freeBytes = freeBytes;
@@ -268,6 +269,8 @@ describe('passes', () => {
     start().drive(async (cluster) => {
       const db = await configure(cluster);
       const gid = 3 - must(cluster.config.shards[0], 'a shard').owner;
+      // The first page of a move does not wait for the rate.
+      for (const key of cluster.keys(0, 3, 'large')) await db.put(key, new Uint8Array(70_000));
       await db.admin.policy({ moveBytesPerSecond: 1 });
       const { configNumber: id } = await db.admin.move(0, gid);
       cluster.until(() => cluster.shardOf(3 - gid, 0)?.openExport !== undefined);
@@ -279,6 +282,7 @@ describe('passes', () => {
       await db.admin.policy({ moveBytesPerSecond: 0 });
       await db.admin.resume(id);
       expect(coldBytes(await finished(cluster, db, request))).toBe(COLD_BYTES);
+      await db.deleteRange({ prefix: 'large' });
       const { plan } = await db.admin.move(0, 3 - gid, { plan: true });
       expect(plan?.bytes).toBeLessThan(2 * SIZE);
       await expectValues(db);
