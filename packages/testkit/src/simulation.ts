@@ -281,7 +281,8 @@ class Simulation {
       tiering.finish();
       checks.answer([]);
     }
-    checks.checkBudgets();
+    // Every pass and every collection writes a sample, so some state is always waiting for a flush.
+    checks.checkBudgets(tiering === undefined ? [] : ['stateBytes']);
     // Wait for the state of the last entries to be committed, which triggers its comparison.
     world.time.advance(200);
     this.#check();
