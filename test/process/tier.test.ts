@@ -10,12 +10,18 @@ import { call } from './harness/in-process.ts';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { hasS3Server, startS3Server } from './harness/s3-server.ts';
+import { until } from './harness/waits.ts';
 
 // The commands of tiered storage, with a directory and with a real S3 server.
 
 beforeAll(async () => {
   if (!hasS3Server) return;
   for (const [name, value] of Object.entries(await startS3Server('cold'))) vi.stubEnv(name, value);
+  // After its first write, a new server delays the next one for longer than a request may take.
+  const store = new ObjectStores().open('s3://cold');
+  const put = () =>
+    new Promise((resolve) => store.put('first', new Uint8Array(300), ({ ok }) => resolve(ok || undefined)));
+  for (const _ of [1, 2]) await until('a write', put, 120_000);
 });
 
 afterAll(async () => {
@@ -58,7 +64,8 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       await Promise.all(records.map(({ key, value }) => db.put(key, value)));
       const all = new Map(records.map(({ key, value }) => [key, value]));
 
-      const unusable = kind === 's3' ? 's3://absent' : join(cluster.directory, 's1', 'identity.json', 'cold');
+      // The server creates an absent bucket, but not one with so short a name.
+      const unusable = kind === 's3' ? 's3://x' : join(cluster.directory, 's1', 'identity.json', 'cold');
       expect(await cluster.run(['tier', 'init', unusable])).toMatchObject({
         code: 1,
         err: expect.stringContaining(`cannot use ${unusable}: cannot write `),

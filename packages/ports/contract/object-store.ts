@@ -31,7 +31,7 @@ export function objectStoreContract(name: string, make: () => ObjectStore): void
 
     test('deletes an object, also twice', async () => {
       const store = make();
-      await resultOf<void>((done) => store.put('a/b', bytes, done));
+      expect(await resultOf<void>((done) => store.put('a/b', bytes, done))).toEqual(success);
       for (const _ of [1, 2])
         expect(await resultOf<void>((done) => store.delete('a/b', done))).toEqual(success);
       expect(await resultOf<Uint8Array>((done) => store.read('a/b', 0, 1, done))).toMatchObject(missing);
