@@ -170,3 +170,28 @@ tests:
             exp_annotations:
               summary: s1 found a cold value missing or corrupt in the object store
               runbook: docs/runbooks/cold-value-lost.md
+
+  - name: a proof is one immediate alert per cluster, and a suspicion is one only if it lasts
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_evidence_proofs{namespace="a", instance="s1"}', values: 0 0 1x10 }
+      - { series: 'flotilla_evidence_proofs{namespace="a", instance="s2"}', values: 0 0 1x10 }
+      - { series: 'flotilla_evidence_proofs{namespace="b", instance="s1"}', values: 0x12 }
+      - { series: 'flotilla_evidence_suspicions{instance="s1"}', values: 1x12 }
+      - { series: 'flotilla_evidence_suspicions{instance="s2"}', values: 0 0 0 0 1 1 1 0x5 }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: FlotillaStoreMisbehaved, exp_alerts: [] }
+      - eval_time: 2m
+        alertname: FlotillaStoreMisbehaved
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: a }
+            exp_annotations:
+              summary: There is a proof that a store has signed conflicting statements
+              runbook: docs/runbooks/store-misbehaved.md
+      - eval_time: 6m
+        alertname: FlotillaStoreSuspected
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: s1 }
+            exp_annotations:
+              summary: s1 suspects another store of misbehaving
+              runbook: docs/runbooks/store-suspected.md

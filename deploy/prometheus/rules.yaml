@@ -50,6 +50,23 @@ groups:
           summary: "Data on {{ $labels.instance }} is corrupt: a replica is quarantined"
           runbook: docs/runbooks/replica-quarantined.md
 
+      - alert: FlotillaStoreMisbehaved
+        # Every store reports the proofs of the whole cluster.
+        expr: max by (namespace, job) (flotilla_evidence_proofs) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "There is a proof that a store has signed conflicting statements"
+          runbook: docs/runbooks/store-misbehaved.md
+
+      - alert: FlotillaStoreSuspected
+        # A store that is catching up can be suspected for a short time.
+        expr: flotilla_evidence_suspicions > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} suspects another store of misbehaving"
+          runbook: docs/runbooks/store-suspected.md
+
       - alert: FlotillaDiskAlmostFull
         # A store rejects new replicas below 512 MiB and writes below 256 MiB.
         expr: flotilla_disk_free_bytes < 2147483648

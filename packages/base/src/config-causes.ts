@@ -7,6 +7,7 @@
  */
 const templates = {
   selfRepair: 'self-repair: replace {from} by {to} in {group}: store {from} was down for {duration}',
+  proofRepair: 'self-repair: replace {from} by {to} in {group}: there is a proof against the store',
   rebalance: 'rebalance',
   replace: 'replace {from} by {to} in {group}',
   newIncarnation: 'new incarnation of store {store}',

@@ -34,6 +34,7 @@ import { adminCall } from './calls/admin-call.ts';
 import { type CompactOptions, type CompactResult, followCompaction } from './compact.ts';
 import type { ClientCore } from './core/index.ts';
 import { InvalidArgumentError, ProtocolError } from './errors.ts';
+import { type EvidenceReport, evidenceReport } from './evidence.ts';
 import { checkOptions, typeName } from './options/check.ts';
 import { backupRules, compactRules, doubleShardsRules, policyRules, restoreRules } from './options/rules.ts';
 import type { CallOptions } from './promise-operations.ts';
@@ -164,6 +165,13 @@ export class Admin {
     return (await this.#call('contention', {}, options)).keys;
   }
 
+  /** Returns the proofs and suspicions against stores, and the fingerprints of their keys. It verifies each proof. */
+  async evidence(options: CallOptions = {}): Promise<EvidenceReport> {
+    // In this order, a proof that is recorded meanwhile is in at least one of the two.
+    const findings = await this.#call('evidence', {}, options);
+    return evidenceReport(await this.config(undefined, options), findings);
+  }
+
   /** Pauses moves until `resume`; the source keeps serving. A move whose shard is frozen continues. */
   pause(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('pause', this.#moveParams(move), options);
@@ -183,12 +191,12 @@ export class Admin {
   async policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
     checkOptions('admin.policy', change, policyRules);
     const { auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance } = change;
-    const { watchRetentionMs, watchRetentionBytes, watchFeeds } = change;
+    const { watchRetentionMs, watchRetentionBytes, watchFeeds, evidence } = change;
     const settings = { auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance };
     const requestId = this.#core.requestId();
     return this.#call(
       'policy',
-      { requestId, ...settings, watchRetentionMs, watchRetentionBytes, watchFeeds },
+      { requestId, ...settings, watchRetentionMs, watchRetentionBytes, watchFeeds, evidence },
       options,
     );
   }

@@ -28,6 +28,7 @@ export type {
   StatusProblem,
   StoreStatus,
   StoreUpgradeStatus,
+  Suspicion,
   TierStatus,
   UpgradeStatus,
 } from '@flotilla/wire';
@@ -94,6 +95,7 @@ export {
   type ValueIssue,
   ValueTooLargeError,
 } from './errors.ts';
+export { type EvidenceReport, type Proof, verifyProof } from './evidence.ts';
 export type { JsonChange, JsonMirror, JsonMirrorOptions } from './json/mirror.ts';
 export type { SchemaResult, StandardSchema } from './json/schema.ts';
 export type { JsonTx } from './json/transaction.ts';

@@ -4,6 +4,7 @@ export type { ControllerCommand, ControllerRequest } from './commands/command.ts
 export { decodeControllerRequest, encodeControllerEntry, entryFormatOf } from './commands/command.ts';
 export type { CompactCommand } from './commands/compact.ts';
 export { allowsAutoCompaction } from './commands/compact.ts';
+export type { EvidenceCommand } from './commands/evidence.ts';
 export type { JoinCommand } from './commands/join.ts';
 export type { LeaveCommand } from './commands/leave.ts';
 export type { MoveCommand } from './commands/move.ts';

@@ -137,6 +137,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     rounds,
     quiescence,
     incarnationOf: (storeId) => peers.get(storeId)?.incarnation,
+    onVote: options.onVote,
     stepCore: (replica, message) => runner.step(replica, message),
     failpoints,
   });
@@ -209,6 +210,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     applier,
     installer,
     logStore,
+    onVote: options.onVote,
     failpoints,
   });
   const turn = new Turn({

@@ -1,4 +1,4 @@
-import type { Entry, GroupName, StoreId } from '@flotilla/base';
+import type { Entry, GroupName, Message, StoreId } from '@flotilla/base';
 import type {
   Clock,
   DiskSpace,
@@ -48,6 +48,8 @@ export interface HostOptions {
   readonly onPeer?: (storeId: StoreId, isUp: boolean) => void;
   readonly onLeadership?: (replica: Replica, leads: boolean) => void;
   readonly onApplied?: (replica: Replica, entry: Entry) => void;
+  /** Observes each granted vote: those of local replicas once they are durable, and those that they receive. */
+  readonly onVote?: (replica: Replica, vote: Message) => void;
   /** Identifies state machine errors that stop only their replica. */
   readonly isReplicaFault?: (cause: unknown) => boolean;
 }

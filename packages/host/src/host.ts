@@ -15,12 +15,14 @@ import { checkTuning, hostTuning } from './tuning.ts';
 /** Runs all replicas of one store in one loop. This class is the public facade; `Turn` describes the loop. */
 export class Host {
   readonly #clock: Clock;
+  readonly #electionMs: number;
   readonly #components: HostComponents;
 
   constructor(ports: HostPorts, options: HostOptions) {
     const tuning = { ...hostTuning, ...options.tuning };
     checkTuning(tuning);
     this.#clock = ports.clock;
+    this.#electionMs = tuning.electionMs;
     this.#components = assembleHost(ports, options, tuning);
   }
 
@@ -202,6 +204,13 @@ export class Host {
   /** Starts a leadership transfer regardless of the placement policy. */
   transferLeader(replica: Replica, to: RaftId): void {
     this.#components.transfers.start(replica, to);
+  }
+
+  /** Drops the messages of the replica's leader for three election timeouts. If a quorum does so, it elects another. */
+  ignoreLeader(replica: Replica): void {
+    const untilMs = this.#clock.monoMs() + 3 * this.#electionMs;
+    replica.failover.ignored = { raftId: replica.raft.leaderId, untilMs };
+    this.wake(replica);
   }
 
   /** Announces a planned stop and transfers all leaderships away. Repeat until it returns true. */

@@ -13,6 +13,7 @@ export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus,
 export { Lane } from './peers.ts';
 export type { Clock, Random, TimerId, Timers } from './platform.ts';
 export { scanPage } from './scan-page.ts';
+export type { Signer, Signing } from './signing.ts';
 export { assertSorted, ingest, putRecords, RecordCursor, writeRecord } from './sorted-records.ts';
 export type { StateCheck } from './state-check.ts';
 export type {

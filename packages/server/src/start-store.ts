@@ -10,6 +10,7 @@ import {
   NodeRandom,
   NodeTimers,
   nodeJitter,
+  nodeSigning,
   PeerMesh,
   WsNetwork,
   ZstdCompressor,
@@ -203,8 +204,9 @@ async function compose(
     {
       clock,
       timers,
-      // Cryptographic, because session and cluster IDs must be unguessable.
+      // Cryptographic, because session IDs, cluster IDs and keys must be unguessable.
       random: new NodeRandom(),
+      signing: nodeSigning,
       hasher,
       codec: new MsgpackControlCodec(),
       logStore: directory.logStore,

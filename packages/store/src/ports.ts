@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
-import type { ControlCodec, OpenObjectStore, StateCompactor } from '@flotilla/ports';
+import type { ControlCodec, OpenObjectStore, Signing, StateCompactor } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
 import type { LoadHistoryStorage } from './history/load-recorder.ts';
@@ -14,6 +14,8 @@ export interface StorePorts extends HostPorts {
   readonly codec: ControlCodec;
   /** Absent if the state has no file. */
   readonly stateCompactor?: StateCompactor | undefined;
+  /** Without it, the store neither signs nor checks evidence. Keys are drawn from `random`. */
+  readonly signing?: Signing;
   /** Without it, the load history starts empty. */
   readonly loadHistory?: LoadHistoryStorage;
   /** Without it, the store can neither offload values nor read cold ones. */

@@ -5,6 +5,7 @@ import type { ClusterConfig } from '@flotilla/wire';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
 import type { CompactionStats } from './compaction/compaction-driver.ts';
+import type { EvidenceStats } from './evidence/evidence.ts';
 import type { Health } from './health.ts';
 import type { IntegrityStats } from './integrity/stats.ts';
 import type { LogClock } from './log-clock.ts';
@@ -42,6 +43,7 @@ export interface StoreStats {
   readonly integrity: Readonly<IntegrityStats>;
   readonly compaction?: CompactionStats;
   readonly tiering?: TierStats;
+  readonly evidence?: EvidenceStats;
   /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
   readonly writesThrottled: number;

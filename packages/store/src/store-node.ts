@@ -183,11 +183,12 @@ export class StoreNode {
       onTurnEnd: () => this.#onTurnEnd(),
       onFrame: (storeId, _lane, kind, body) => this.#lifecycle.onFrame(storeId, kind, body),
       onPeer: (storeId, isUp) => this.#lifecycle.onPeer(storeId, isUp),
+      onVote: (replica, vote) => this.#components.evidence.onVote(replica, vote),
       onApplied: (replica, entry) => {
         // Clients wait for followers too.
         if (!replica.isLeader && isDataReplica(replica) && isClientBatch(entry.data))
           this.host.background.recordRequest();
-        this.#lifecycle.applied(replica);
+        this.#lifecycle.applied(replica, entry);
         options.onApplied?.(replica, entry);
       },
     });

@@ -44,6 +44,8 @@ export const features = {
   lockQueues: 3,
   /** Increments and appends in transactions, the bounds of an increment, and initial TTLs. */
   updates: 3,
+  /** The policy `evidence`, and the public keys and proofs in the config. */
+  evidence: 3,
   /** Transactions of more than 1,000 writes. */
   largeTransactions: 3,
   /** Every store answers `keyTurn` frames. Apply does not depend on it. */

@@ -41,7 +41,10 @@ const rows: readonly Row[] = [
     'downtime starts again when a store has been reachable',
     ['repair'],
     repairing,
-    driver('if (down.length === 0) return this.#reset([]);', 'if (down.length === 0) return undefined;'),
+    driver(
+      'if (down.length === 0 && provenFaulty(config).length === 0) return this.#reset([]);',
+      'if (down.length === 0) return undefined;',
+    ),
   ],
   [
     'repair-by-a-new-leader',

@@ -21,6 +21,12 @@ function describe(cause: ConfigCause): Description | undefined {
         action: `replace ${cause.from} by ${cause.to} in ${cause.group}`,
         reason: `store ${cause.from} was down for ${cause.duration}`,
       };
+    case 'proofRepair':
+      return {
+        kind: 'self-repair',
+        action: `replace ${cause.from} by ${cause.to} in ${cause.group}`,
+        reason: `there is a proof against store ${cause.from}`,
+      };
     case 'autoCompaction':
       return {
         kind: 'compact',

@@ -215,6 +215,7 @@ const policy = [
   'autoCompact',
   'replaceAfterMs',
   'maintenance',
+  'evidence',
   'watchRetentionMs',
   'watchRetentionBytes',
   'watchFeeds',
@@ -222,7 +223,7 @@ const policy = [
 
 export const policyRules: OptionRules = {
   names: policy,
-  booleans: ['auto', 'autoCompact', 'maintenance'],
+  booleans: ['auto', 'autoCompact', 'maintenance', 'evidence'],
   essential: policy,
   harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
   suggest: () => 'use, for example, { auto: true }',

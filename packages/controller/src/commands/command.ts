@@ -16,6 +16,7 @@ import { bootstrapCommands } from './bootstrap.ts';
 import { compactCommands } from './compact.ts';
 import { type ControllerView, type Decision, refused } from './decision.ts';
 import { doublingCommands } from './doubling.ts';
+import { evidenceCommands } from './evidence.ts';
 import * as field from './fields.ts';
 import { joinCommands } from './join.ts';
 import { leaveCommands } from './leave.ts';
@@ -53,6 +54,7 @@ export type ControllerCommand = CommandOf<
   | typeof drainCommands
   | typeof forgetCommands
   | typeof repairCommands
+  | typeof evidenceCommands
   | typeof replicaCommands
   | typeof learnerCommands
   | typeof replaceCommands
@@ -79,6 +81,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...drainCommands,
   ...forgetCommands,
   ...repairCommands,
+  ...evidenceCommands,
   ...replicaCommands,
   ...learnerCommands,
   ...replaceCommands,

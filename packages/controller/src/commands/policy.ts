@@ -8,6 +8,7 @@ import {
   type PolicyExtensions,
   samePolicy,
   supports,
+  withPublicKey,
 } from '@flotilla/wire';
 import { formatMs } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
@@ -53,11 +54,16 @@ function readExtensions(value: ControlValue, format: number): PolicyExtensions {
     replaceAfterMs: field.optional(field.count),
     maintenance: field.optional(field.flag),
   })(from);
-  const all = { ...settings, ...(supports(format, 'watchPolicy') ? readWatchSettings(from) : {}) };
+  const all = {
+    ...settings,
+    ...(supports(format, 'watchPolicy') ? readWatchSettings(from) : {}),
+    ...(supports(format, 'evidence') ? field.all({ evidence: field.optional(field.flag) })(from) : {}),
+  };
   return Object.fromEntries(Object.entries(all).filter(([, setting]) => setting !== undefined));
 }
 
 function formatOf(extensions: PolicyExtensions): number {
+  if (extensions.evidence !== undefined) return features.evidence;
   const setsWatches = watchSettings.some((name) => extensions[name] !== undefined);
   return setsWatches ? features.watchPolicy : features.policyExtensions;
 }
@@ -100,9 +106,12 @@ function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
     movesPerStore: command.movesPerStore ?? now.movesPerStore,
   };
   const text = `policy: ${supports(clusterFormat(config), 'policyExtensions') ? policyText(policy) + extensionsText(command) : format1PolicyText(policy)}`;
+  // A store that has lost its key can register another when evidence is next turned on.
+  const stores =
+    policy.evidence === false ? config.stores.map((store) => withPublicKey(store)) : config.stores;
   return samePolicy(policy, now)
     ? unchanged(`${text}, as before`)
-    : { kind: 'changed', cause: text, message: text, policy };
+    : { kind: 'changed', cause: text, message: text, policy, stores };
 }
 
 function policyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy): string {
@@ -119,6 +128,7 @@ function extensionsText({ extensions = {} }: PolicyCommand): string {
   if (replaceAfterMs !== undefined)
     text += `; self-repair ${replaceAfterMs === 0 ? 'off' : `after ${formatMs(replaceAfterMs)}`}`;
   if (maintenance !== undefined) text += `; maintenance mode ${maintenance ? 'on' : 'off'}`;
+  if (extensions.evidence !== undefined) text += `; evidence ${extensions.evidence ? 'on' : 'off'}`;
   if (watchRetentionMs !== undefined) text += `; watch events kept for ${formatMs(watchRetentionMs)}`;
   if (watchRetentionBytes !== undefined)
     text += `; up to ${watchRetentionBytes} bytes of watch events per group`;

@@ -1,5 +1,5 @@
 import { encodeCause, type StoreId } from '@flotilla/base';
-import { type ClusterConfig, type ClusterPolicy, features } from '@flotilla/wire';
+import { type ClusterConfig, type ClusterPolicy, features, provenFaulty } from '@flotilla/wire';
 import { type Decision, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
@@ -9,7 +9,7 @@ import { nameOf } from './members.ts';
 import { checkTarget, retarget } from './set-replicas.ts';
 import { groupOf, intendedStores, targetOf } from './targets.ts';
 
-/** Self-repair: moves a group's replica off a store that is down. */
+/** Self-repair: moves a group's replica off a store that is down, or has a proof against it. */
 export interface RepairCommand {
   readonly kind: 'repair';
   readonly gid: number;
@@ -41,7 +41,9 @@ export function repairDelayMs({
  */
 function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairCommand): Decision {
   const delayMs = repairDelayMs(config.policy);
-  if (delayMs === undefined || downMs < delayMs) return unchanged('the policy does not allow this repair');
+  const isFaulty = provenFaulty(config).some(({ storeId }) => storeId === from);
+  if (delayMs === undefined || (downMs < delayMs && !isFaulty))
+    return unchanged('the policy does not allow this repair');
   const group = groupOf(config, gid);
   const intended = group === undefined ? [] : intendedStores(config, group);
   if (group === undefined || !intended.includes(from)) return unchanged('this repair is no longer needed');
@@ -51,12 +53,11 @@ function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairCommand)
   const unavailable = [from, ...(targetOf(config, gid)?.removeFirst ?? [])];
   const removeFirst = group.replicas.map(({ storeId }) => storeId).filter((id) => unavailable.includes(id));
   const target = { gid, stores, removeFirst };
-  const cause = encodeCause({
-    kind: 'selfRepair',
-    from,
-    to,
-    group: nameOf(group),
-    duration: formatMs(downMs),
-  });
+  const replacement = { from, to, group: nameOf(group) };
+  const cause = encodeCause(
+    isFaulty
+      ? { kind: 'proofRepair', ...replacement }
+      : { kind: 'selfRepair', ...replacement, duration: formatMs(downMs) },
+  );
   return checkTarget(config, group, target) ?? retarget(config, group, target, cause, cause);
 }

@@ -7,6 +7,7 @@ import {
   type StoreInfo,
   type StoreRecord,
   supports,
+  withPublicKey,
 } from '@flotilla/wire';
 import { type ControllerView, type Decision, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
@@ -123,7 +124,10 @@ function newIncarnation(view: ControllerView, known: StoreRecord, store: StoreIn
 
 /** A store that reports no region keeps its last one, because the lookup of its node's labels can fail. */
 function replaced(stores: readonly StoreRecord[], store: StoreInfo): readonly StoreRecord[] {
-  return stores.map((each) => (each.storeId === store.storeId ? { ...each, ...store } : each));
+  return stores.map((each) => {
+    if (each.storeId !== store.storeId) return each;
+    return withPublicKey({ ...each, ...store }, each.incarnation === store.incarnation ? each.publicKey : '');
+  });
 }
 
 function changed(cause: string, message: string, stores: readonly StoreRecord[]) {

@@ -31,7 +31,7 @@ export interface PlacementFacts {
   /** The local store. */
   readonly storeId: StoreId;
   readonly config: ClusterConfig;
-  /** Stores that the config marks as draining. */
+  /** Stores that the config marks as draining, or holds a proof against. */
   readonly draining: ReadonlySet<StoreId>;
   /** By gid, the replica that is about to leave its group. */
   readonly leaving: ReadonlyMap<number, RaftId>;

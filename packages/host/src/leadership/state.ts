@@ -15,6 +15,8 @@ export class LeadershipState {
 
 /** One replica's election schedule. */
 export class FailoverState {
+  /** A member whose messages are dropped for a while; see `Host.ignoreLeader`. */
+  ignored: { readonly raftId: RaftId; readonly untilMs: number } | undefined;
   /** When to start a pre-vote; undefined if none is scheduled. */
   campaignAt: number | undefined;
   /** When to forget the disconnected leader, which is never before the promise to it ends. */

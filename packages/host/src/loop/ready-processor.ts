@@ -1,5 +1,6 @@
-import { APPEND_THREAD, APPLY_THREAD, type Message } from '@flotilla/base';
+import { APPEND_THREAD, APPLY_THREAD, type Message, MessageKind } from '@flotilla/base';
 import type { Failpoints, LogStore } from '@flotilla/ports';
+import type { HostOptions } from '../host-ports.ts';
 import type { LeadershipTracker } from '../leadership/tracker.ts';
 import type { InboundMessages } from '../messaging/inbound.ts';
 import type { OutboundMessages } from '../messaging/outbound.ts';
@@ -23,6 +24,7 @@ interface Dependencies {
   readonly applier: Applier;
   readonly installer: SnapshotInstaller;
   readonly logStore: LogStore;
+  readonly onVote?: HostOptions['onVote'];
   readonly failpoints: Failpoints;
 }
 
@@ -47,13 +49,14 @@ export class ReadyProcessor {
 
   /** Releases the responses that waited for a log commit. */
   onDurable(work: readonly AppendWork[]): void {
-    const { scheduler, runner, installer, outbound, applier } = this.#deps;
+    const { scheduler, runner, installer, outbound, applier, onVote } = this.#deps;
     if (scheduler.isStopped) return;
     for (const { replica, write, responses } of work) {
       if (replica.broken !== undefined) continue;
       runner.guard(replica, () => {
         if (write?.replica !== undefined) installer.install(replica);
         for (const response of responses) {
+          if (response.kind === MessageKind.voteResp && !response.reject) onVote?.(replica, response);
           if (response.to === replica.raftId) replica.raft.step(response);
           else outbound.send(replica, response);
         }

@@ -19,6 +19,7 @@ import {
 } from '@flotilla/ports';
 import { CAMPAIGN_TRANSFER } from '@flotilla/raft';
 import { FrameKind, readRaftMessage, readVoteRefusal, writeVoteRefusal } from '@flotilla/wire';
+import type { HostOptions } from '../host-ports.ts';
 import type { Failover } from '../leadership/failover.ts';
 import type { Rounds } from '../read/lease.ts';
 import type { ReplicaRegistry } from '../replica/registry.ts';
@@ -41,6 +42,7 @@ export class InboundMessages {
   readonly #tuning: HostTuning;
   readonly #incarnationOf: (storeId: StoreId) => string | undefined;
   readonly #stepCore: (replica: Replica, message: Message) => void;
+  readonly #onVote: HostOptions['onVote'];
   readonly #failpoints: Failpoints;
   readonly #heartbeats: HeartbeatHandler;
 
@@ -58,6 +60,7 @@ export class InboundMessages {
     /** Undefined unless the store is connected. */
     readonly incarnationOf: (storeId: StoreId) => string | undefined;
     readonly stepCore: (replica: Replica, message: Message) => void;
+    readonly onVote?: HostOptions['onVote'];
     readonly failpoints?: Failpoints | undefined;
   }) {
     this.#clock = options.clock;
@@ -69,6 +72,7 @@ export class InboundMessages {
     this.#tuning = options.tuning;
     this.#incarnationOf = options.incarnationOf;
     this.#stepCore = options.stepCore;
+    this.#onVote = options.onVote;
     this.#failpoints = options.failpoints ?? noFailpoints;
     this.#heartbeats = new HeartbeatHandler({
       find: (group, from, storeId) => this.recipientOf(group, from, storeId),
@@ -106,6 +110,8 @@ export class InboundMessages {
   recipientOf(group: GroupName, from: RaftId, storeId: StoreId): Replica | undefined {
     const replica = this.#registry.find(group);
     if (replica === undefined || replica.broken !== undefined) return undefined;
+    const { ignored } = replica.failover;
+    if (ignored?.raftId === from && this.#clock.monoMs() < ignored.untilMs) return undefined;
     const place = replica.membership.placeOf(from);
     const isSender = place?.storeId === storeId && place.storeIncarnation === this.#incarnationOf(storeId);
     return isSender ? replica : undefined;
@@ -142,6 +148,9 @@ export class InboundMessages {
         else if (!isUpToDate(replica, message)) this.#failover.preVoteRejected(replica);
         return;
       }
+      case MessageKind.voteResp:
+        if (!message.reject) this.#onVote?.(replica, message);
+        break;
       case MessageKind.preVoteResp:
         if (!message.reject && this.#failover.yields(replica)) return;
         break;

@@ -83,7 +83,9 @@ describe('the alert rules', () => {
     for (const { alert, labels, annotations, for: wait } of alerts) {
       expect(['critical', 'warning']).toContain(labels.severity);
       expect(annotations.summary.length).toBeGreaterThan(20);
-      expect(wait === undefined).toBe(alert === 'FlotillaReplicaQuarantined');
+      expect(wait === undefined).toBe(
+        ['FlotillaReplicaQuarantined', 'FlotillaStoreMisbehaved'].includes(alert),
+      );
     }
   });
 

@@ -84,6 +84,21 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.quarantined,
     ],
     [
+      'evidence_proofs',
+      'Stores of the cluster that have provably signed conflicting statements.',
+      ({ stats }) => stats.evidence?.proofs ?? 0,
+    ],
+    [
+      'evidence_suspicions',
+      'Suspicions that this store has against other stores.',
+      ({ stats }) => stats.evidence?.suspicions ?? 0,
+    ],
+    [
+      'evidence_batches_verified_total',
+      'Signed batches of statements that this store has verified.',
+      ({ stats }) => stats.evidence?.verified ?? 0,
+    ],
+    [
       'certificate_left_seconds',
       'Time until the store or CA certificate expires; absent without TLS.',
       ({ certificateLeftMs }) => (certificateLeftMs === undefined ? [] : certificateLeftMs / 1_000),

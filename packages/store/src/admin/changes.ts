@@ -4,6 +4,7 @@ import {
   type ControllerCommand,
   type ControllerGroup,
   decodeControllerResponse,
+  type EvidenceCommand,
   encodeControllerEntry,
   entryFormatOf,
   movesBetween,
@@ -158,8 +159,8 @@ export class Changes {
     return undefined;
   }
 
-  /** Proposes a repair only on the leader that decided it, because its observations mean nothing to another. */
-  repair(command: RepairCommand): void {
+  /** Proposes a command only on the leader that decided it, because its observations mean nothing to another. */
+  decided(command: RepairCommand | EvidenceCommand): void {
     const replica = this.#leader();
     if (replica !== undefined)
       this.#propose(replica, command, '', `store ${this.#options.storeId}, by policy`, () => {});

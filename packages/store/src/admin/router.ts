@@ -2,6 +2,7 @@ import { DecodeError, type StoreId, UsageError } from '@flotilla/base';
 import {
   type ControllerGroup,
   decodeControllerRequest,
+  type EvidenceCommand,
   type RepairCommand,
   readControllerEntryHead,
 } from '@flotilla/controller';
@@ -15,6 +16,7 @@ import {
   type ClusterOverview,
   CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
+  type EvidenceFindings,
   encodeLoadHistory,
   isSupportedFormat,
   type LoadHistory,
@@ -23,6 +25,7 @@ import {
   parseAdminResult,
   readContention,
   readDigestRequest,
+  readEvidenceFindings,
   type TrafficHistory,
   UnknownMethodError,
 } from '@flotilla/wire';
@@ -33,6 +36,7 @@ import { checkAdmin } from '../auth/check-admin.ts';
 import { CompactionAdmin } from '../compaction/compaction-admin.ts';
 import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { KeySampler } from '../doubling/key-sampler.ts';
+import { mergeFindings } from '../evidence/findings.ts';
 import type { Health } from '../health.ts';
 import { decodeTrafficHistory } from '../history/traffic-recorder.ts';
 import type { Integrity } from '../integrity/integrity.ts';
@@ -100,6 +104,7 @@ export interface AdminRouterOptions {
   readonly keys: KeySampler;
   readonly contention: ContentionLog;
   readonly integrity: Integrity;
+  readonly evidence: () => EvidenceFindings;
   readonly compaction: CompactionDriver;
   readonly tiers: TierAdmin;
   readonly authorizer: Authorizer;
@@ -189,6 +194,7 @@ export class AdminRouter {
         value.internal === 'traffic' ||
         value.internal === 'contention' ||
         value.internal === 'tiering' ||
+        value.internal === 'evidence' ||
         value.internal === 'compaction';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
         const { about } = value;
@@ -214,6 +220,8 @@ export class AdminRouter {
         reply(success({ report: codec.encode({ keys: this.#options.contention.keys() }) }));
       } else if (value.internal === 'traffic') {
         reply(success({ report: this.#options.traffic() }));
+      } else if (value.internal === 'evidence') {
+        reply(success({ report: codec.encode(this.#options.evidence()) }));
       } else if (value.internal === 'digests') {
         reply(this.#options.integrity.digests(readDigestRequest(value)));
       } else if (value.internal === 'command') {
@@ -244,8 +252,8 @@ export class AdminRouter {
     this.#changes.balance(done);
   }
 
-  repair(command: RepairCommand): void {
-    this.#changes.repair(command);
+  decided(command: RepairCommand | EvidenceCommand): void {
+    this.#changes.decided(command);
   }
 
   /** Builds the console's cluster overview from surveys of groups, moves and tiering. */
@@ -330,6 +338,9 @@ export class AdminRouter {
         break;
       case 'status':
         this.#status(params.after, false, reply);
+        break;
+      case 'evidence':
+        this.#evidence(reply);
         break;
       case 'upgradeStatus':
         this.#upgrades.status(reply);
@@ -444,6 +455,14 @@ export class AdminRouter {
       const readable = [...reports.values()].flat().filter(({ key }) => access.rights.read.has(key));
       reply(success({ keys: mostContended(readable) }));
     });
+  }
+
+  #evidence(reply: Respond): void {
+    const { codec, config, evidence } = this.#options;
+    const decode = (report: Uint8Array) => readEvidenceFindings(codec.decode(report));
+    this.#survey.ask({ internal: 'evidence' }, evidence(), decode, (reports) =>
+      reply(success(mergeFindings(config(), reports))),
+    );
   }
 
   #ownMoves(all: boolean): MovesReport {

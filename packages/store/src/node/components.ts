@@ -22,6 +22,7 @@ import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { SplitDriver } from '../doubling/split-driver.ts';
+import { Evidence } from '../evidence/evidence.ts';
 import { ExpiryDriver } from '../expiry/expiry-driver.ts';
 import { WaitingReads } from '../expiry/waiting-reads.ts';
 import { Health } from '../health.ts';
@@ -73,6 +74,7 @@ export class StoreComponents {
   readonly authorizer: Authorizer;
   readonly moves: Moves;
   readonly integrity: Integrity;
+  readonly evidence: Evidence;
   readonly service: RpcService;
   readonly transactions: TransactionRecovery;
   readonly loads: LoadMeter;
@@ -163,7 +165,15 @@ export class StoreComponents {
         ...context,
         diskLowBytes: options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes,
         survey: (done) => this.admin.reports(done),
-        propose: (command) => this.admin.repair(command),
+        propose: (command) => this.admin.decided(command),
+      }),
+    );
+    this.evidence = register(
+      new Evidence({
+        ...context,
+        audit: this.authorizer.audit,
+        propose: (command) => this.admin.decided(command),
+        commitFailed,
       }),
     );
     const compaction = register(new CompactionDriver(context, commitFailed));
@@ -269,6 +279,7 @@ export class StoreComponents {
       authorizer: this.authorizer,
       forwarding: () => forwarding,
       integrity: this.integrity,
+      evidence: () => this.evidence.findings(),
       compaction,
       tiers: tiering.admin,
       health: this.health,

@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import type { Entry, StoreId } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import type { StatusProblem } from '@flotilla/wire';
 import type { StoreStats } from '../stats.ts';
@@ -11,7 +11,7 @@ export interface Component {
   /** Called every 50 ms. Use a `PeriodicTask` for work that is less frequent. */
   tick?(): void;
   /** Called after each entry that a replica applies, so it must be cheap. */
-  applied?(replica: Replica): void;
+  applied?(replica: Replica, entry: Entry): void;
   /** Called at the end of each turn of the host. */
   endTurn?(): void;
   stop?(): void;
@@ -62,8 +62,8 @@ export class Lifecycle {
     for (const component of this.#components) component.tick?.();
   }
 
-  applied(replica: Replica): void {
-    for (const component of this.#withApplied) component.applied?.(replica);
+  applied(replica: Replica, entry: Entry): void {
+    for (const component of this.#withApplied) component.applied?.(replica, entry);
   }
 
   endTurn(): void {

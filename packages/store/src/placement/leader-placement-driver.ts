@@ -1,7 +1,7 @@
 import type { RaftId, StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
-import type { ClusterConfig } from '@flotilla/wire';
+import { type ClusterConfig, provenFaulty } from '@flotilla/wire';
 import type { LogClock } from '../log-clock.ts';
 
 export interface LeaderPlacementDriverOptions {
@@ -25,8 +25,10 @@ export class LeaderPlacementDriver {
   }
 
   reconcile(): void {
-    const { stores, controller, groups } = this.#options.config();
-    this.#draining = new Set(stores.flatMap((store) => (store.draining ? [store.storeId] : [])));
+    const config = this.#options.config();
+    const { stores, controller, groups } = config;
+    const leaving = [...stores.filter(({ draining }) => draining), ...provenFaulty(config)];
+    this.#draining = new Set(leaving.map(({ storeId }) => storeId));
     this.#leaving = new Map([controller, ...groups].map(({ gid, change }) => [gid, change?.remove ?? 0]));
   }
 

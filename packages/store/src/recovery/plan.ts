@@ -21,6 +21,7 @@ import {
   recoveryCount,
   type StoreRecord,
   withLearners,
+  withPublicKey,
 } from '@flotilla/wire';
 import { highest } from './copies.ts';
 import { afterDoublings, pairHalves, reopenDoubling } from './plan-doubling.ts';
@@ -277,7 +278,15 @@ function recoveredConfig(
     const known = former.stores.find((store) => store.storeId === storeId);
     if (known?.incarnation === incarnation) return known;
     // The store registers its address when it starts.
-    return { address: '', zone: '', draining: false, ...known, storeId, incarnation, addressVersion: 0 };
+    return withPublicKey({
+      address: '',
+      zone: '',
+      draining: false,
+      ...known,
+      storeId,
+      incarnation,
+      addressVersion: 0,
+    });
   });
   const lost = former.stores.filter(
     ({ storeId }) => inUse.has(storeId) && !reports.some((report) => report.storeId === storeId),
@@ -290,6 +299,7 @@ function recoveredConfig(
         ...extensions.tiering,
         recoveries: extensions.tiering.recoveries + 1,
       },
+      proofs: extensions?.proofs,
       auth: extensions?.auth,
       placements: extensions?.placements,
     }),

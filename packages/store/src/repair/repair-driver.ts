@@ -2,7 +2,7 @@ import { formatList, type StoreId } from '@flotilla/base';
 import { type ControllerGroup, type RepairCommand, repairDelayMs } from '@flotilla/controller';
 import type { Host } from '@flotilla/host';
 import type { LogSink, PeerLinks } from '@flotilla/ports';
-import type { ClusterConfig, GroupRecord, StatusProblem } from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, provenFaulty, type StatusProblem } from '@flotilla/wire';
 import { formatGroups } from '../admin/findings/context.ts';
 import { unavailableMembers } from '../admin/replicas-check.ts';
 import type { StoreReport } from '../admin/status/report.ts';
@@ -22,6 +22,11 @@ const SURVEYS_PER_DELAY = 10;
 const OVERDUE_SURVEY_MS = 2_000;
 
 type Reports = ReadonlyMap<StoreId, StoreReport>;
+
+interface ActivePolicy {
+  readonly config: ClusterConfig;
+  readonly delayMs: number;
+}
 
 export interface RepairDriverOptions {
   readonly storeId: StoreId;
@@ -63,7 +68,7 @@ export class RepairDriver {
     if (active === undefined || this.#isSurveying) return;
     const { config, delayMs } = active;
     const waitedMs = now() - this.#checkedAtMs;
-    const hasWork = (): boolean => [...this.#overdue(delayMs).keys()].some((id) => holdsReplicas(config, id));
+    const hasWork = (): boolean => [...this.#overdue(active).keys()].some((id) => holdsReplicas(config, id));
     if (waitedMs < delayMs / SURVEYS_PER_DELAY && (waitedMs < OVERDUE_SURVEY_MS || !hasWork())) return;
     this.#isSurveying = true;
     survey((reports) => {
@@ -73,8 +78,8 @@ export class RepairDriver {
     });
   }
 
-  /** Updates the downtimes. Returns undefined unless a store is down and this one may act on it. */
-  #observe(): { readonly config: ClusterConfig; readonly delayMs: number } | undefined {
+  /** Updates the downtimes. Returns undefined unless a store is down or proven faulty, and this one may act on it. */
+  #observe(): ActivePolicy | undefined {
     const { storeId, host, links, now } = this.#options;
     const replica = host.replica(0);
     if (replica?.isServing !== true || replica.raft.term !== this.#term) {
@@ -87,11 +92,11 @@ export class RepairDriver {
     const down = config.stores
       .map((store) => store.storeId)
       .filter((id) => id !== storeId && !links.isUp(id));
-    if (down.length === 0) return this.#reset([]);
+    if (down.length === 0 && provenFaulty(config).length === 0) return this.#reset([]);
     if (isWidespreadOutage(config, down)) return this.#reset([outageProblem(storeId, down)]);
     this.#downtime.observe(now(), down);
     // The next survey may be minutes away.
-    if (this.#overdue(delayMs).size === 0) this.#problems = [];
+    if (this.#overdue({ config, delayMs }).size === 0) this.#problems = [];
     return { config, delayMs };
   }
 
@@ -101,8 +106,11 @@ export class RepairDriver {
     this.#problems = problems;
   }
 
-  #overdue(delayMs: number): ReadonlyMap<StoreId, number> {
-    return new Map([...this.#downtime.byStore].filter(([, downMs]) => downMs >= delayMs));
+  #overdue({ config, delayMs }: ActivePolicy): ReadonlyMap<StoreId, number> {
+    return new Map([
+      ...provenFaulty(config).map(({ storeId }) => [storeId, 0] as const),
+      ...[...this.#downtime.byStore].filter(([, downMs]) => downMs >= delayMs),
+    ]);
   }
 
   #repair(reports: Reports): void {
@@ -114,7 +122,7 @@ export class RepairDriver {
       this.#downtime.answered(storeId);
       live.set(storeId, { node: vitals.node, spareBytes: vitals.diskFreeBytes - diskLowBytes });
     }
-    const overdue = this.#overdue(active.delayMs);
+    const overdue = this.#overdue(active);
     const healthOf = (group: GroupRecord): GroupHealth => groupHealth(group, reports);
     const { repairs, blocked } = planRepairs({ config: active.config, overdue, live, healthOf });
     this.#problems = [...blocked].map(([obstacle, gids]) => blockedProblem(obstacle, gids));

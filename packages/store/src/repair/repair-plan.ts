@@ -32,7 +32,7 @@ export interface GroupHealth {
 
 export interface RepairFacts {
   readonly config: ClusterConfig;
-  /** The stores that have been down for longer than the policy allows, with their downtime in ms. */
+  /** The stores that have been down for longer than the policy allows or have a proof against them, with their downtime in ms. */
   readonly overdue: ReadonlyMap<StoreId, number>;
   readonly live: ReadonlyMap<StoreId, LiveStore>;
   readonly healthOf: (group: GroupRecord) => GroupHealth;
@@ -107,11 +107,11 @@ function mustWait({ config, overdue }: RepairFacts, group: GroupRecord, from: St
   return config.stores.some(({ storeId, draining }) => draining && staying.includes(storeId));
 }
 
-function candidatesOf({ config, live, healthOf }: RepairFacts): readonly Candidate[] {
+function candidatesOf({ config, overdue, live, healthOf }: RepairFacts): readonly Candidate[] {
   const candidates = new Map<StoreId, Candidate>();
   for (const { storeId, zone, region, draining } of config.stores) {
     const store = live.get(storeId);
-    if (store !== undefined && !draining)
+    if (store !== undefined && !draining && !overdue.has(storeId))
       candidates.set(storeId, { storeId, zone, region, ...store, replicas: 0, incoming: 0 });
   }
   for (const group of [config.controller, ...config.groups]) {

@@ -1,6 +1,6 @@
 import type { Network, PeerLinks, Random } from '@flotilla/ports';
 import { StoreNode, type StoreOptions, type StorePorts } from '@flotilla/store';
-import { PeerMesh, type PeerMeshOptions, RunLengthCompressor } from '@flotilla/transport';
+import { nodeSigning, PeerMesh, type PeerMeshOptions, RunLengthCompressor } from '@flotilla/transport';
 import { type AddressEntry, entryFormats } from '@flotilla/wire';
 
 /** The metadata files of a data directory. The process updates them in place, and they are durable at once. */
@@ -66,7 +66,7 @@ export class StoreProcess {
     });
     this.mesh = mesh;
     this.node = new StoreNode(
-      { ...ports, links: parts.observeLinks?.(mesh) ?? mesh },
+      { signing: nodeSigning, ...ports, links: parts.observeLinks?.(mesh) ?? mesh },
       {
         ...options,
         incarnation,

@@ -29,6 +29,7 @@ import {
 import { limits } from '../limits.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
 import { type Contention, readContention } from './contention.ts';
+import { type EvidenceFindings, readEvidenceFindings } from './evidence.ts';
 import { type KeySample, readKeySample } from './key-sample.ts';
 import {
   type ChangeResult,
@@ -111,6 +112,7 @@ export interface AdminParams {
   readonly verify: VerifyParams;
   readonly sampleKeys: { readonly shard: number };
   readonly contention: Record<never, never>;
+  readonly evidence: Record<never, never>;
   /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
   readonly compact: { readonly store: StoreId };
   readonly compaction: CompactionParams;
@@ -160,6 +162,7 @@ export interface AdminResults {
   readonly verify: VerifyStatus;
   readonly sampleKeys: KeySample;
   readonly contention: Contention;
+  readonly evidence: EvidenceFindings;
   readonly compact: ChangeResult;
   readonly compaction: CompactionStatus;
   readonly tierInit: ChangeResult;
@@ -269,6 +272,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     params: { store: storeId, run: textUpTo(64), gid: optionalOf(groupId) },
     result: readVerifyStatus,
   },
+  evidence: { access: 'monitor', params: {}, result: readEvidenceFindings },
   compact: { access: 'change', params: { store: storeId }, result: changeResult },
   compaction: { access: 'monitor', params: { store: storeId, id: count }, result: readCompactionStatus },
 
@@ -293,6 +297,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
       autoCompact: optionalOf(flag),
       replaceAfterMs: optionalOf(count),
       maintenance: optionalOf(flag),
+      evidence: optionalOf(flag),
       watchRetentionMs: optionalOf(count),
       watchRetentionBytes: optionalOf(count),
       watchFeeds: optionalOf(count),

@@ -24,6 +24,7 @@ import {
   STORE_BYTES_MIN,
   type StoreRecord,
   withLearners,
+  withPublicKey,
   writeGroup,
   writeIntent,
   writePolicy,
@@ -126,6 +127,7 @@ function sameStore(left: StoreRecord, right: StoreRecord): boolean {
     left.addressVersion === right.addressVersion &&
     left.zone === right.zone &&
     left.region === right.region &&
+    left.publicKey === right.publicKey &&
     left.draining === right.draining
   );
 }
@@ -204,6 +206,8 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
 function changedExtensions(from: ConfigExtensions = {}, to: ConfigExtensions = {}): ConfigExtensions {
   return {
     ...to,
+    // They change only by gaining a last one.
+    proofs: to.proofs?.at(-1)?.proof === from.proofs?.at(-1)?.proof ? undefined : to.proofs,
     auth: to.auth === from.auth ? undefined : to.auth,
     placements:
       from.placements !== undefined && samePlacements(from.placements, to.placements)
@@ -248,6 +252,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     format: delta.format ?? clusterFormat(config),
     ...(delta.depth === undefined ? {} : { depth: delta.depth }),
     ...extendedBy({
+      proofs: config.extensions?.proofs,
       auth: config.extensions?.auth,
       placements: config.extensions?.placements,
       ...delta.extensions,
@@ -329,6 +334,7 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     extended,
     policy: policyExtensions,
     storeRegions,
+    storeKeys,
     groupLearners,
   } = readExtensions(from, header.format);
   const base = from.u53();
@@ -353,7 +359,7 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     groupsGone: readList(from, limits.groupsMax, 4, (from) => from.u32()),
     controller: from.bool() ? readGroup(from) : undefined,
     stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore).map((store, at) =>
-      inRegion(store, storeRegions[at]),
+      withPublicKey(inRegion(store, storeRegions[at]), storeKeys[at]),
     ),
     storesGone: readList(from, limits.storesMax, 2, (from) => utf8Decode(from.bytes16(64))),
     policy: from.bool() ? { ...readPolicy(from), ...policyExtensions } : undefined,

@@ -1,6 +1,17 @@
-import { concatBytes, type PlacementPolicies, putU32, Reader, type StoreId, Writer } from '@flotilla/base';
+import {
+  concatBytes,
+  hexDecode,
+  hexEncode,
+  must,
+  type PlacementPolicies,
+  putU32,
+  Reader,
+  type StoreId,
+  Writer,
+} from '@flotilla/base';
 import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
+import { evidenceLimits, KEY_BYTES } from '../evidence/statements.ts';
 import { limits } from '../limits.ts';
 import { readTiering, type TieringConfig, writeTiering } from '../tiering/tiering.ts';
 import { supports } from '../versions.ts';
@@ -44,12 +55,22 @@ export interface DoublingRecord {
   readonly paused: boolean;
 }
 
+/** A proof that a store incarnation has signed conflicting statements. */
+interface ProofRecord {
+  readonly storeId: StoreId;
+  readonly incarnation: string;
+  /** Hexadecimal. */
+  readonly proof: string;
+}
+
 /** Every delta repeats these fields, so keep them small. */
 export interface ConfigExtensions {
   /** Ascending gid. */
   readonly replicaTargets?: readonly ReplicaTarget[] | undefined;
   /** The backup that completed last. `timeMs` is the log time of its instant. */
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
+  /** Oldest first. A delta has them only if they changed. Since format 3. */
+  readonly proofs?: readonly ProofRecord[] | undefined;
   readonly compaction?: CompactionRecord | undefined;
   readonly doubling?: DoublingRecord | undefined;
   readonly tiering?: TieringConfig | undefined;
@@ -68,6 +89,23 @@ const configFields: FieldTable<ConfigExtensions> = {
   },
   placements: { tag: 13, write: writePlacements, read: readPlacements },
   tiering: { tag: 50, write: writeTiering, read: readTiering },
+  proofs: {
+    tag: 30,
+    write(out, proofs) {
+      out.u32(proofs.length);
+      for (const { storeId, incarnation, proof } of proofs) {
+        out.text(storeId);
+        out.text(incarnation);
+        writeHex(out, proof);
+      }
+    },
+    read: (from) =>
+      Array.from({ length: from.count(evidenceLimits.proofs, 1) }, () => ({
+        storeId: from.text(64),
+        incarnation: from.text(64),
+        proof: hexEncode(from.bytes16(evidenceLimits.proofBytes)),
+      })),
+  },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {
@@ -118,6 +156,10 @@ const configFields: FieldTable<ConfigExtensions> = {
   },
 };
 
+function writeHex(out: Writer, text: string): void {
+  out.bytes16(must(hexDecode(text), 'keys and proofs are hexadecimal'));
+}
+
 function writeStoreIds(out: Writer, storeIds: readonly StoreId[]): void {
   out.u32(storeIds.length);
   for (const storeId of storeIds) out.text(storeId);
@@ -127,8 +169,20 @@ function readStoreIds(from: Reader): StoreId[] {
   return Array.from({ length: from.count(limits.replicasPerGroup, 1) }, () => from.text(64));
 }
 
-/** The regions of the store records in the same config or delta, which keep their format 1 layout. */
-const storeFields: FieldTable<{ readonly regions?: readonly string[] }> = {
+/** Fields of the store records in the same config or delta, which keep their format 1 layout. */
+const storeFields: FieldTable<{
+  readonly regions?: readonly string[];
+  readonly publicKeys?: readonly string[];
+}> = {
+  publicKeys: {
+    tag: 31,
+    write(out, keys) {
+      out.u32(keys.length);
+      for (const key of keys) writeHex(out, key);
+    },
+    read: (from) =>
+      Array.from({ length: from.count(limits.storesMax, 1) }, () => hexEncode(from.bytes16(KEY_BYTES))),
+  },
   regions: {
     tag: 12,
     write(out, regions) {
@@ -162,6 +216,8 @@ export interface PolicyExtensions {
   readonly replaceAfterMs?: number;
   /** Maintenance mode, which suspends self-repair and automatic compaction. */
   readonly maintenance?: boolean;
+  /** Stores sign and compare their votes and applied entries, to identify a store that misbehaves. */
+  readonly evidence?: boolean;
   /** How long the events of watches are kept. Default: one hour. */
   readonly watchRetentionMs?: number;
   /** The size of the events that a group keeps. Default: 1 GiB. Small disks keep less. */
@@ -175,6 +231,7 @@ const policyFields: FieldTable<PolicyExtensions> = {
   autoCompact: { tag: 128, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
   replaceAfterMs: { tag: 129, write: (out, ms) => out.u53(ms), read: (from) => from.u53() },
   maintenance: { tag: 130, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
+  evidence: { tag: 160, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
   watchRetentionMs: { tag: 140, write: (out, ms) => out.u53(ms), read: (from) => from.u53() },
   watchRetentionBytes: { tag: 141, write: (out, bytes) => out.u53(bytes), read: (from) => from.u53() },
   watchFeeds: { tag: 142, write: (out, count) => out.u53(count), read: (from) => from.u53() },
@@ -235,7 +292,7 @@ export function extendedBy(extensions: ConfigExtensions | undefined): Extended {
 interface SectionSource extends Extended {
   readonly policy: PolicyExtensions | undefined;
   readonly groups: readonly { readonly learners?: Learners }[];
-  readonly stores: readonly { readonly region?: string | undefined }[];
+  readonly stores: readonly { readonly region?: string | undefined; readonly publicKey?: string }[];
 }
 
 /** Format 1 has no section. */
@@ -250,6 +307,8 @@ export function writeExtensions(
   writeFields(section, policyFields, policy);
   const regions = stores.map(({ region = '' }) => region);
   if (regions.some((region) => region !== '')) writeFields(section, storeFields, { regions });
+  const publicKeys = stores.map(({ publicKey = '' }) => publicKey);
+  if (publicKeys.some((key) => key !== '')) writeFields(section, storeFields, { publicKeys });
   const learners = groups.map((group) => group.learners ?? []);
   if (learners.some(({ length }) => length > 0)) writeFields(section, groupFields, { learners });
   out.bytes32(section.take());
@@ -262,15 +321,18 @@ export function readExtensions(
   readonly extended: Extended;
   readonly policy: PolicyExtensions;
   readonly storeRegions: readonly string[];
+  readonly storeKeys: readonly string[];
   readonly groupLearners: readonly Learners[];
 } {
   if (!supports(format, 'configExtensions'))
-    return { extended: {}, policy: {}, storeRegions: [], groupLearners: [] };
+    return { extended: {}, policy: {}, storeRegions: [], storeKeys: [], groupLearners: [] };
   const section = from.bytes32(SECTION_BYTES_MAX);
+  const { regions = [], publicKeys = [] } = readFields(section, storeFields);
   return {
     extended: extendedBy(readFields(section, configFields)),
     policy: readFields(section, policyFields),
-    storeRegions: readFields(section, storeFields).regions ?? [],
+    storeRegions: regions,
+    storeKeys: publicKeys,
     groupLearners: readFields(section, groupFields).learners ?? [],
   };
 }

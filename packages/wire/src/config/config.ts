@@ -157,6 +157,13 @@ export function inRegion<T extends StoreInfo>(store: T, region: string | undefin
 export interface StoreRecord extends StoreInfo {
   /** Its replicas are being moved away, and it receives no new ones. */
   readonly draining: boolean;
+  /** The incarnation's Ed25519 key in hexadecimal, while the policy `evidence` is on. Since format 3. */
+  readonly publicKey?: string;
+}
+
+/** Omits an empty key, so that a record equals its decoded copy. */
+export function withPublicKey({ publicKey: _, ...store }: StoreRecord, publicKey = ''): StoreRecord {
+  return publicKey === '' ? store : { ...store, publicKey };
 }
 
 export interface ClusterConfig extends Extended {
@@ -315,6 +322,7 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
     extended,
     policy: policyExtensions,
     storeRegions,
+    storeKeys,
     groupLearners,
   } = readExtensions(from, header.format);
   const number = from.u53();
@@ -348,7 +356,7 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
   const stores: StoreRecord[] = [];
   const storeCount = from.count(limits.storesMax, STORE_BYTES_MIN);
   for (let at = 0; at < storeCount; at++) {
-    stores.push(inRegion(readStore(from), storeRegions[at]));
+    stores.push(withPublicKey(inRegion(readStore(from), storeRegions[at]), storeKeys[at]));
   }
   const policy = { ...readPolicy(from), ...policyExtensions };
   from.expectEnd();

@@ -75,6 +75,11 @@ export const FrameKind = {
   /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
   recovery: 56,
   recoveryReply: 57,
+  /** Between stores, consensus lane, while the policy `evidence` is on. The last two go to the controller's members. */
+  statementRequests: 70,
+  statements: 71,
+  publicKey: 72,
+  proof: 73,
 } as const;
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind];
 

@@ -62,6 +62,12 @@ import {
 import { beginEntry, EntryBody, readBatchHead, readEntryHead, writeBatchHead } from '../entries/entry.ts';
 import { entryParts } from '../entries/entry-parts.ts';
 import { readTimeBody, writeTimeBody } from '../entries/time-entries.ts';
+import {
+  decodeStatementRequests,
+  encodeStatementRequests,
+  openBatch,
+  signBatch,
+} from '../evidence/statements.ts';
 import { readMoveEntry, readMoveOutcome, writeMoveEntry, writeMoveOutcome } from '../moves/move-entries.ts';
 import {
   decodeCopyRequest,
@@ -498,6 +504,30 @@ export const decoders: readonly Decoder[] = [
       });
       out.bytes16(bytes);
     }),
+  ],
+  [
+    'statement requests',
+    decodeStatementRequests,
+    encodeStatementRequests([{ group: { gid: 1, incarnation: 2 }, first: 3, last: 4 }]),
+  ],
+  [
+    'signed statements',
+    (bytes) => openBatch(bytes, { verify: () => true }),
+    signBatch(
+      { publicKey: new Uint8Array(32), sign: () => new Uint8Array(64) },
+      { clusterId: 'c', storeId: 's1', incarnation: 'i', run: new Uint8Array(16) },
+      [
+        {
+          kind: 'chain',
+          group: { gid: 1, incarnation: 2 },
+          raftId: 1,
+          term: 2,
+          first: 3,
+          last: 4,
+          chain: new Uint8Array(32),
+        },
+      ],
+    ),
   ],
   [
     'restore state',

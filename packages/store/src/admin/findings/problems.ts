@@ -8,6 +8,7 @@ import { findInLearners } from './learners.ts';
 import { findInLinks } from './links.ts';
 import { findInMoves } from './moves.ts';
 import { findInPlacement } from './placement.ts';
+import { findInProofs } from './proofs.ts';
 import { findInReplication } from './replication.ts';
 import { findInShards } from './shards.ts';
 import { findInStores } from './stores.ts';
@@ -29,6 +30,7 @@ export function findProblems(
     reports,
     addProblem: (problem: StatusProblem) => void problems.push(clipped(problem)),
   };
+  findInProofs(context);
   findInGroups(context);
   findInStores(context);
   findInLearners(context);

@@ -1,0 +1,171 @@
+import { CorruptionError, type Entry, hexEncode, type Message, type StoreId } from '@flotilla/base';
+import type { Replica } from '@flotilla/host';
+import type { Random, Signer, Signing } from '@flotilla/ports';
+import {
+  type EvidenceFindings,
+  FrameKind,
+  fingerprintOf,
+  KEY_BYTES,
+  provenFaulty,
+  RUN_BYTES,
+  type StatusProblem,
+  type VoteStatement,
+} from '@flotilla/wire';
+import { PeriodicTask } from '../node/periodic-task.ts';
+import { type EvidenceOptions, SigningRun } from './signing-run.ts';
+
+/** The private key is outside the ranges of the replicas, so no snapshot or backup contains it. */
+const PRIVATE_KEY = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x20);
+const KEY_RETRY_MS = 1_000;
+/** Per replica, for candidates that ask again. */
+const VOTES_KEPT = 4;
+
+const frameKinds: ReadonlySet<number> = new Set([
+  FrameKind.statementRequests,
+  FrameKind.statements,
+  FrameKind.publicKey,
+  FrameKind.proof,
+]);
+
+export interface EvidenceStats {
+  /** Stores of the cluster that this store knows a proof against. */
+  readonly proofs: number;
+  readonly suspicions: number;
+  /** Signed batches that this store has verified since it began to sign. */
+  readonly verified: number;
+}
+
+/** Signed evidence (decision 106). Owns the store's key, and starts and ends a `SigningRun` as the policy says. */
+export class Evidence {
+  readonly #options: EvidenceOptions;
+  readonly #random: Random;
+  readonly #keyAttempts: PeriodicTask;
+  /** Kept even while evidence is off, because a candidate may learn of the policy before its voter. */
+  readonly #lastVotes = new WeakMap<Replica, readonly VoteStatement[]>();
+  #signer: Signer | undefined;
+  #hasOtherKey = false;
+  #run: SigningRun | undefined;
+
+  constructor(options: EvidenceOptions) {
+    this.#options = options;
+    this.#random = options.ports.random.fork('evidence');
+    this.#keyAttempts = new PeriodicTask(options.now, KEY_RETRY_MS);
+  }
+
+  reconcile(): void {
+    const { storeId, incarnation, config, ports } = this.#options;
+    const { signing } = ports;
+    const signer = this.#signer;
+    if (signing === undefined || signer === undefined) return;
+    const own = config().stores.find(
+      (store) => store.storeId === storeId && store.incarnation === incarnation,
+    );
+    this.#hasOtherKey = own?.publicKey !== undefined && own.publicKey !== hexEncode(signer.publicKey);
+    if (config().policy.evidence !== true || this.#hasOtherKey) this.#run = undefined;
+    else {
+      this.#run ??= new SigningRun({
+        ...this.#options,
+        signing,
+        signer,
+        runId: this.#randomBytes(RUN_BYTES),
+        lastVotes: (replica) => this.#lastVotes.get(replica) ?? [],
+      });
+    }
+  }
+
+  tick(): void {
+    const { config, ports } = this.#options;
+    const { signing } = ports;
+    if (this.#signer === undefined && signing !== undefined && config().policy.evidence === true)
+      this.#keyAttempts.runIfDue((done) => this.#loadKey(signing, done));
+    this.#run?.tick();
+  }
+
+  applied(replica: Replica, entry: Entry): void {
+    this.#run?.applied(replica, entry);
+  }
+
+  onVote(replica: Replica, message: Message): void {
+    const { group, raftId } = replica;
+    const { from, to: candidate, term } = message;
+    // A request without a term is answered in any term, so another store could obtain several such votes.
+    if (term === 0) return;
+    if (from !== raftId) {
+      this.#run?.receivedVote(replica, message);
+      return;
+    }
+    const vote = { kind: 'vote', group, raftId, term, candidate } as const;
+    this.#lastVotes.set(replica, [...(this.#lastVotes.get(replica) ?? []), vote].slice(-VOTES_KEPT));
+    this.#run?.voted(replica, vote);
+  }
+
+  onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
+    if (!frameKinds.has(kind)) return false;
+    this.#run?.enqueue(from, kind, body);
+    return true;
+  }
+
+  peerDown(storeId: StoreId): void {
+    this.#run?.peerDown(storeId);
+  }
+
+  findings(): EvidenceFindings {
+    const { suspicions = [], proofs = [] } = this.#run?.findings ?? {};
+    return { suspicions, proofs, unanswered: [] };
+  }
+
+  conditions(): readonly StatusProblem[] {
+    if (!this.#hasOtherKey) return this.#run?.findings.conditions() ?? [];
+    return [
+      {
+        severity: 'warning',
+        what: `store ${this.#options.storeId} signs nothing, because the config holds another key for it`,
+        evidence: 'its disk is a copy from before it had a key, or the key was registered by another store',
+        next: 'unless the disk was restored, distrust the controller; turn evidence off and on to register all keys again',
+        command: 'flotilla evidence list',
+      },
+    ];
+  }
+
+  storeStats(): { readonly evidence: EvidenceStats } {
+    const { suspicions, proofs } = this.findings();
+    const recorded = provenFaulty(this.#options.config());
+    const verified = this.#run?.verified ?? 0;
+    return { evidence: { proofs: recorded.length + proofs.length, suspicions: suspicions.length, verified } };
+  }
+
+  /** A new key is durable before it is used. One that cannot be read is never replaced. */
+  #loadKey(signing: Signing, done: () => void): void {
+    const { ports, host, log, commitFailed, isStopped } = this.#options;
+    const use = (privateKey: Uint8Array): void => {
+      this.#signer = signing.signer(privateKey);
+      log.log('info', 'evidence-key', {
+        fingerprint: fingerprintOf(hexEncode(this.#signer.publicKey), signing),
+      });
+      this.reconcile();
+    };
+    let stored: Uint8Array | undefined;
+    try {
+      stored = ports.stateStore.get(PRIVATE_KEY);
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+      // The attempt never ends, so this is logged once per start.
+      log.log('warn', 'evidence-key-corrupt', { why: cause.message });
+      return;
+    }
+    if (stored !== undefined) use(stored);
+    else if (host.isShortOfRoom) done();
+    else {
+      const privateKey = this.#randomBytes(KEY_BYTES);
+      ports.stateStore.put(PRIVATE_KEY, privateKey);
+      ports.stateStore.commit((failure) => {
+        if (failure !== undefined) commitFailed(failure);
+        else if (!isStopped()) use(privateKey);
+      }, 'soon');
+    }
+  }
+
+  #randomBytes(length: number): Uint8Array {
+    return Uint8Array.from({ length }, () => this.#random.u32() & 0xff);
+  }
+}

@@ -1,0 +1,108 @@
+import { CorruptionError, concatBytes, putU53, Reader } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
+import {
+  type BindingStatement,
+  isBinding,
+  isConflict,
+  isSameRun,
+  openBatch,
+  type SignedBatch,
+  topicOf,
+} from '@flotilla/wire';
+
+export const WINDOW_BATCHES = 2_048;
+/** Followed by a batch's position in the ring. The value is its sequence number u53 and its bytes. */
+const PREFIX = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x21);
+const END = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x22);
+const ALREADY_VERIFIED = { verify: (): boolean => true };
+
+export interface HeldStatement {
+  readonly statement: BindingStatement;
+  readonly batch: SignedBatch;
+}
+
+/** Called with statements of one key. */
+type OnConflict = (earlier: HeldStatement, later: HeldStatement) => void;
+
+/** The last verified batches, in memory by topic, and in the state store as a ring. */
+export class StatementWindow {
+  readonly #stateStore: StateStore;
+  readonly #ring: (readonly HeldStatement[])[] = [];
+  readonly #byTopic = new Map<string, readonly HeldStatement[]>();
+  #next = 0;
+  #unsaved = new Map<number, SignedBatch>();
+
+  constructor(stateStore: StateStore) {
+    this.#stateStore = stateStore;
+  }
+
+  /** Batches of other clusters are left from before a recovery. A corrupt block only shortens the window. */
+  load(clusterId: string, onConflict: OnConflict): void {
+    const stored: { readonly sequence: number; readonly bytes: Uint8Array }[] = [];
+    try {
+      this.#stateStore.scan(PREFIX, END, (_, value) => {
+        stored.push({ sequence: new Reader(value).u53(), bytes: new Uint8Array(value.subarray(8)) });
+        return true;
+      });
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+    }
+    for (const { sequence, bytes } of stored.sort((left, right) => left.sequence - right.sequence)) {
+      const batch = openBatch(bytes, ALREADY_VERIFIED);
+      this.#next = sequence;
+      if (batch.clusterId === clusterId) this.add(batch, onConflict);
+      this.#next = sequence + 1;
+    }
+    this.#unsaved.clear();
+  }
+
+  about(topic: string): readonly HeldStatement[] {
+    return this.#byTopic.get(topic) ?? [];
+  }
+
+  /** Returns the statements of the batch that were not known. */
+  add(batch: SignedBatch, onConflict: OnConflict): readonly BindingStatement[] {
+    const added: HeldStatement[] = [];
+    for (const statement of batch.statements.filter(isBinding)) {
+      const topic = topicOf(statement);
+      const earlier = this.about(topic).filter(
+        (held) => held.batch.publicKey === batch.publicKey && held.statement.raftId === statement.raftId,
+      );
+      if (earlier.some((held) => isSameRun(held.batch, batch) && !isConflict(held.statement, statement)))
+        continue;
+      const held = { statement, batch };
+      for (const other of earlier) if (isConflict(other.statement, statement)) onConflict(other, held);
+      this.#byTopic.set(topic, [...this.about(topic), held]);
+      added.push(held);
+    }
+    if (added.length === 0) return [];
+    const position = this.#next % WINDOW_BATCHES;
+    for (const held of this.#ring[position] ?? []) this.#forget(held);
+    this.#ring[position] = added;
+    this.#unsaved.delete(this.#next - WINDOW_BATCHES);
+    this.#unsaved.set(this.#next++, batch);
+    return added.map(({ statement }) => statement);
+  }
+
+  /** Writes the new batches. They become durable with the next flush. */
+  save(failed: (cause: Error) => void): void {
+    if (this.#unsaved.size === 0) return;
+    for (const [sequence, { bytes }] of this.#unsaved) {
+      const position = sequence % WINDOW_BATCHES;
+      const value = concatBytes(new Uint8Array(8), bytes);
+      putU53(value, 0, sequence);
+      this.#stateStore.put(Uint8Array.of(...PREFIX, position >> 8, position & 0xff), value);
+    }
+    this.#unsaved = new Map();
+    this.#stateStore.commit((failure) => {
+      if (failure !== undefined) failed(failure);
+    });
+  }
+
+  #forget(held: HeldStatement): void {
+    const topic = topicOf(held.statement);
+    const rest = this.about(topic).filter((other) => other !== held);
+    if (rest.length === 0) this.#byTopic.delete(topic);
+    else this.#byTopic.set(topic, rest);
+  }
+}
