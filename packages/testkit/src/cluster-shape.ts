@@ -34,6 +34,8 @@ export interface Shape {
   readonly learnersMax?: number | undefined;
   /** If set, an operator tries to double the shard count from this time under load on. */
   readonly doubleAtMs?: number | undefined;
+  /** If set, an operator turns evidence on. It turns it off and on again with this probability per decision. */
+  readonly evidenceOffChance?: number | undefined;
   /** Mean time that a caller waits between a response and its next call. */
   readonly thinkMs: number;
   /** Calls that each caller starts per turn. The values are assigned to clients round-robin. */
@@ -121,6 +123,7 @@ export function shapeOf(options: ScheduleOptions): Shape {
     pieceBytes: pick(regionRoundTripMs === undefined ? CHUNK_SIZES_BYTES : CHUNK_SIZES_BYTES.slice(-2)),
     regionRoundTripMs,
     learnersMax: drawLearnersMax(options),
+    evidenceOffChance: drawEvidenceOffChance(options),
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     finalizeAtMs: drawFinalizeAtMs(options),
@@ -166,6 +169,12 @@ function drawReplaceAfterMs({ seed, repairPercent = 0 }: ScheduleOptions): numbe
 function drawLearnersMax({ seed, learnersPercent = 0 }: ScheduleOptions): number | undefined {
   const random = new Prng(seed).fork('learners');
   return random.below(100) < learnersPercent ? 1 + random.below(SPARE_STORES) : undefined;
+}
+
+function drawEvidenceOffChance({ seed, evidencePercent = 0 }: ScheduleOptions): number | undefined {
+  const random = new Prng(seed).fork('evidence');
+  if (random.below(100) >= evidencePercent) return undefined;
+  return random.chance(0.5) ? 0 : 0.08;
 }
 
 function drawDoubleAtMs({ seed, seconds, doublingsPercent = 0 }: ScheduleOptions): number | undefined {

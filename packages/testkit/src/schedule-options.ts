@@ -40,6 +40,8 @@ export interface ScheduleOptions {
   readonly regionsPercent?: number;
   /** Percentage of seeds in which an operator doubles the shard count. Default: 0. */
   readonly doublingsPercent?: number;
+  /** Percentage of seeds that turn signed evidence on. Default: 0. */
+  readonly evidencePercent?: number;
   /** Percentage of seeds with read replicas and incremental snapshots. Default: 0. */
   readonly learnersPercent?: number;
   /**

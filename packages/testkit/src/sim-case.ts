@@ -63,6 +63,7 @@ const shapeRow: ShapeRow = {
   replaceAfterMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, limits.replaceAfterMsMin),
   regionRoundTripMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0, 200)),
+  evidenceOffChance: (value, place) => (value === undefined ? undefined : probabilityOf(value, place)),
   doubleAtMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, 0, Number.MAX_SAFE_INTEGER),
   learnersMax: (value, place) =>

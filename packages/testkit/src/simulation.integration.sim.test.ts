@@ -89,7 +89,7 @@ test('a single store keeps its guarantees without failover', () => {
 
 test('the replay command includes every option that affects the run', () => {
   expect(replayCommand({ seed: 7, seconds: 10 })).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 0 --repair 0 --learners 0 --tiering 0 --regions 0 --doublings 0',
+    'npm run sim -- --seed 7 --seconds 10 --moves 0 --repair 0 --learners 0 --tiering 0 --regions 0 --doublings 0 --evidence 0',
   );
   const options = {
     seed: 7,
@@ -100,6 +100,7 @@ test('the replay command includes every option that affects the run', () => {
     tieringPercent: 60,
     regionsPercent: 40,
     doublingsPercent: 50,
+    evidencePercent: 70,
     stores: 5,
     replicas: 4,
     groups: 3,
@@ -110,7 +111,7 @@ test('the replay command includes every option that affects the run', () => {
   } as const;
   const command = replayCommand(options);
   expect(command).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 900 --repair 30 --learners 20 --tiering 60 --regions 40 --doublings 50 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
+    'npm run sim -- --seed 7 --seconds 10 --moves 900 --repair 30 --learners 20 --tiering 60 --regions 40 --doublings 50 --evidence 70 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
   );
   const parsed = simOptions(command.split(' ').slice(4));
   expect(parsed === undefined ? undefined : seedOptions(0, parsed)).toEqual(options);

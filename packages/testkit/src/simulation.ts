@@ -1,5 +1,6 @@
 import { type Prng, sameGroup } from '@flotilla/base';
 import { entryFormats } from '@flotilla/wire';
+import { EvidenceChecker } from './checkers/evidence-checker.ts';
 import { checkAppends, checkCounter } from './checkers/exactly-once.ts';
 import { asFailure, CheckFailure } from './checkers/failure.ts';
 import type { Operation } from './checkers/history.ts';
@@ -24,6 +25,7 @@ import { tierOperator } from './tiering/tier-operator.ts';
 import { TierRun } from './tiering/tier-run.ts';
 import {
   cancelSome,
+  evidenceSwitcher,
   finalizer,
   learnerPlacer,
   moveShard,
@@ -81,6 +83,8 @@ export interface SimulationResult {
   readonly coordination?: Readonly<ReportedCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
   readonly repair?: Readonly<RepairCounts>;
+  /** The signed batches that the last processes verified. Absent unless the run turns evidence on. */
+  readonly signedBatches?: number;
   /** Additions and removals of read replicas that leaders proposed. */
   readonly learnerChanges?: number;
   /** Snapshots that reused some of their receiver's state. */
@@ -121,6 +125,7 @@ const LEARNERS_INTERVAL_MS = 1_000;
 const PLACEMENT_INTERVAL_MS = 1_500;
 const DOUBLING_INTERVAL_MS = 100;
 const TIERING_INTERVAL_MS = 400;
+const EVIDENCE_INTERVAL_MS = 250;
 const RESIZE_INTERVAL_MS = 150;
 /** Operator requests that timed out at a suspended or unreachable store are applied within this time of its repair. */
 const LATE_REQUESTS_MS = 1_000;
@@ -175,6 +180,7 @@ class Simulation {
   #repairs: RepairChecker | undefined;
   #placements: PlacementChecker | undefined;
   readonly #schedule: Schedule;
+  #signedBatches: number | undefined;
   #faults = 0;
   #recoveryMs = 0;
 
@@ -243,6 +249,7 @@ class Simulation {
     if (learnersMax !== undefined)
       this.#startOperator('sites', LEARNERS_INTERVAL_MS, learnerPlacer(learnersMax));
     if (world.links.regions !== undefined) this.#startPlacement();
+    const evidence = this.#startEvidence();
     world.time.advance(500);
     this.#plan(this.#schedule.faults);
     world.time.advance(this.#options.seconds * 1_000);
@@ -281,6 +288,7 @@ class Simulation {
       tiering.finish();
       checks.answer([]);
     }
+    this.#signedBatches = evidence?.finish();
     // Every pass and every collection writes a sample, so some state is always waiting for a flush.
     checks.checkBudgets(tiering === undefined ? [] : ['stateBytes']);
     // Wait for the state of the last entries to be committed, which triggers its comparison.
@@ -423,6 +431,16 @@ class Simulation {
     );
   }
 
+  #startEvidence(): EvidenceChecker | undefined {
+    const { shape, faults } = this.#schedule;
+    if (shape.evidenceOffChance === undefined) return undefined;
+    this.#startOperator('auditor', EVIDENCE_INTERVAL_MS, evidenceSwitcher(shape.evidenceOffChance));
+    return new EvidenceChecker(this.#cluster, {
+      hasSelfRepair: shape.replaceAfterMs !== undefined,
+      losesKeys: faults.some(({ kind }) => kind === 'old-state'),
+    });
+  }
+
   #startPlacement(): void {
     this.#placements = new PlacementChecker(this.#cluster.world);
     this.#startOperator('placer', PLACEMENT_INTERVAL_MS, placer);
@@ -530,6 +548,7 @@ class Simulation {
       ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
       ...(this.#placements === undefined ? {} : { regions: this.#placements.counts }),
       ...(this.#schedule.shape.tiering === undefined ? {} : { tiering: world.references.counts }),
+      ...(this.#signedBatches === undefined ? {} : { signedBatches: this.#signedBatches }),
       rare: Object.fromEntries(world.failpoints.taken),
       recoveryMs: this.#recoveryMs,
       schedule: this.#schedule,

@@ -13,6 +13,7 @@ const names = [
   'snapshots',
   'incrementalSnapshots',
   'learnerChanges',
+  'signedBatches',
   'crashes',
   'powerCuts',
   'faults',
@@ -54,6 +55,7 @@ export class Totals {
     for (const [name, count] of Object.entries(result.coordination ?? {}))
       this.#coordination[name as keyof CoordinationCounts] += count;
     if ((result.learnerChanges ?? 0) > 0) this.#add('withLearners', 1);
+    if (result.signedBatches !== undefined) this.#add('withEvidence', 1);
     if (result.regions !== undefined) this.#add('regional', 1);
     this.#add('doublings', result.doublings ?? 0);
     if ((result.doublings ?? 0) > 0) this.#add('doubled', 1);
@@ -80,6 +82,7 @@ export class Totals {
       `replicas: ${of('added')} added, ${of('removed')} removed, ${of('repairs')} replacements ordered by self-repair`,
       `read replicas: ${of('withLearners')} seeds, ${of('learnerChanges')} additions and removals, ${of('incrementalSnapshots')} incremental snapshots`,
       `doublings: ${of('doublings')} in ${of('doubled')} seeds`,
+      `evidence: ${of('withEvidence')} seeds, at least ${of('signedBatches')} signed batches verified`,
       `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy`,
       `tiering: ${of('tiered')} seeds, ${formatTiering(this.#tiering)}`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,

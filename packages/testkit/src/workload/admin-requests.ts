@@ -238,6 +238,15 @@ export function resizer(replaceAfterMs: number): Decision {
   };
 }
 
+/** Turns evidence on as soon as the cluster's format allows it, and sometimes off for a moment. */
+export function evidenceSwitcher(offChance: number): Decision {
+  return ({ random, config }) => {
+    const evidence = config.policy.evidence !== true;
+    if (!evidence && !random.chance(offChance)) return undefined;
+    return { method: 'policy', params: { ...SAME_POLICY, evidence }, words: `evidence ${evidence}` };
+  };
+}
+
 /** Requests status, transfers leadership and adds groups up to `groupsMax`. */
 export function routineMaintenance(groupsMax: number): Decision {
   return oneOf([70, transferLeader], [15, requestStatus], [15, joinOf(groupsMax)]);

@@ -21,7 +21,7 @@ const consensus: ReadonlySet<number> = new Set([
   FrameKind.voteRefusal,
 ]);
 
-/** Frames of moves and of transaction recovery. Both must tolerate the loss or delay of any message. */
+/** Frames of moves, transaction recovery and evidence. All must tolerate the loss or delay of any message. */
 const ofMoves: ReadonlySet<number> = new Set([
   FrameKind.moveAsk,
   FrameKind.moveReply,
@@ -29,6 +29,9 @@ const ofMoves: ReadonlySet<number> = new Set([
   FrameKind.moveStepReply,
   FrameKind.recovery,
   FrameKind.recoveryReply,
+  FrameKind.statementRequests,
+  FrameKind.statements,
+  FrameKind.publicKey,
 ]);
 
 const ofConfigs: ReadonlySet<number> = new Set([FrameKind.config, FrameKind.configDelta]);

@@ -43,6 +43,7 @@ export class SimWorld {
   readonly logged: Map<string, number> = new Map();
   /** Each receives every change that a command or an expiry makes, once. Add them before the stores start. */
   readonly recordListeners: ((change: RecordChange) => void)[] = [];
+  readonly logListeners: ((node: string, event: string, fields: LogFields) => void)[] = [];
 
   constructor(seed: number) {
     this.seed = seed;
@@ -90,6 +91,7 @@ export class SimWorld {
         this.events.mixText(EventKind.log, event);
         this.logged.set(event, (this.logged.get(event) ?? 0) + 1);
         this.events.tell(() => `${node} ${event} ${formatFields(fields)}`);
+        for (const listener of this.logListeners) listener(node, event, fields);
         if (level !== 'error') return;
         const checker = event === 'move-digest-mismatch' ? 'digest' : 'no error';
         throw new CheckFailure(checker, `${node} logged ${event} ${formatFields(fields)}`);
