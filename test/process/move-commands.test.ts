@@ -118,7 +118,7 @@ test('a move is paused, resumed and cancelled by its id', async () => {
 test('policy prints the current settings using their flag names', async () => {
   await expectSuccess('policy', '--auto', 'on', '--move-rate', '16MB', '--moves-per-store', '3');
   expect(await expectSuccess('policy')).toBe(
-    'auto on\nmove-rate 16MB\nmoves-per-store 3\nauto-compact on\nreplace-after 10m\nwatch-retention 1h\nwatch-history 1GiB\nwatch-feeds 16384',
+    'auto on\nmove-rate 16MB\nmoves-per-store 3\nauto-compact on\nreplace-after 10m\nevidence off\nwatch-retention 1h\nwatch-history 1GiB\nwatch-feeds 16384',
   );
   expect(await cluster.json(['policy'])).toEqual([
     {
@@ -131,7 +131,7 @@ test('policy prints the current settings using their flag names', async () => {
   ]);
   await expectSuccess('policy', '--auto', 'off', '--auto-compact', 'off');
   expect(await expectSuccess('policy')).toBe(
-    'auto off\nmove-rate 16MB\nmoves-per-store 3\nauto-compact off\nreplace-after 10m\nwatch-retention 1h\nwatch-history 1GiB\nwatch-feeds 16384',
+    'auto off\nmove-rate 16MB\nmoves-per-store 3\nauto-compact off\nreplace-after 10m\nevidence off\nwatch-retention 1h\nwatch-history 1GiB\nwatch-feeds 16384',
   );
   await expectSuccess('policy', '--move-rate', 'unlimited');
 });

@@ -11,6 +11,7 @@ import { completionCommand } from './commands/completion.ts';
 import { dataCommands } from './commands/data.ts';
 import { debugCommand } from './commands/debug.ts';
 import { devCommand } from './commands/dev.ts';
+import { evidenceCommand } from './commands/evidence.ts';
 import { gatewayCommand } from './commands/gateway.ts';
 import { healthCommands } from './commands/health.ts';
 import { inspectCommand } from './commands/inspect.ts';
@@ -36,7 +37,10 @@ export const commandTable: readonly Section[] = [
   { heading: 'Read and write keys', commands: [...dataCommands, txnCommand] },
   { heading: 'Watch and coordinate', commands: [watchCommand, ...lockCommands] },
   { heading: 'Import, export and back up', commands: [...transferCommands, backupCommand, restoreCommand] },
-  { heading: 'Monitor a cluster', commands: [...healthCommands, adviseCommand, verifyCommand, debugCommand] },
+  {
+    heading: 'Monitor a cluster',
+    commands: [...healthCommands, adviseCommand, verifyCommand, evidenceCommand, debugCommand],
+  },
   { heading: 'Manage groups and shards', commands: [...clusterCommands, shardsCommand, ...moveCommands] },
   {
     heading: 'Manage replicas and stores',

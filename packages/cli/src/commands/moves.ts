@@ -108,6 +108,7 @@ function policyOf({
   movesPerStore,
   autoCompact,
   replaceAfter,
+  evidence,
   ...others
 }: Options): Partial<ClusterPolicy> {
   return {
@@ -116,13 +117,15 @@ function policyOf({
     ...(moveRate === undefined ? {} : { moveBytesPerSecond: rateOf(String(moveRate)) }),
     ...(movesPerStore === undefined ? {} : { movesPerStore: movesPerStoreOf(String(movesPerStore)) }),
     ...(autoCompact === undefined ? {} : { autoCompact: switchOf('--auto-compact', String(autoCompact)) }),
+    ...(evidence === undefined ? {} : { evidence: switchOf('--evidence', String(evidence)) }),
     ...(replaceAfter === undefined ? {} : { replaceAfterMs: replaceAfterOf(String(replaceAfter)) }),
   };
 }
 
 const policy: CommandSpec = {
   usage: 'policy',
-  summary: 'show or set the policy for rebalancing, shard moves, compaction, self-repair and watches',
+  summary:
+    'show or set the policy for rebalancing, shard moves, compaction, self-repair, evidence and watches',
   examples: ['policy', 'policy --auto on --move-rate 16MB --moves-per-store 2'],
   options: (command: Command) => {
     command
@@ -130,7 +133,8 @@ const policy: CommandSpec = {
       .option('--move-rate <rate>', 'maximum bytes per second copied to each store, or unlimited')
       .option('--moves-per-store <n>', 'maximum concurrent moves to each store')
       .option('--auto-compact <switch>', 'automatic compaction of idle stores: on or off')
-      .option('--replace-after <time>', 'rebuild the replicas of a store that is down for this long, or off');
+      .option('--replace-after <time>', 'rebuild the replicas of a store that is down for this long, or off')
+      .option('--evidence <switch>', 'signed evidence against a store that misbehaves: on or off');
     addWatchOptions(command);
   },
   async run(context, _args, options) {
@@ -153,6 +157,7 @@ const policy: CommandSpec = {
     await output.line(`moves-per-store ${now.movesPerStore}`);
     await output.line(`auto-compact ${now.autoCompact === true ? 'on' : 'off'}`);
     await output.line(`replace-after ${now.replaceAfterMs ? durationText(now.replaceAfterMs) : 'off'}`);
+    await output.line(`evidence ${now.evidence === true ? 'on' : 'off'}`);
     for (const line of watchPolicyLines(config)) await output.line(line);
   },
 };
