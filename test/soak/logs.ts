@@ -15,7 +15,11 @@ export function summarizeLogs(deployment: Deployment): LogSummary {
   const warnings = new Map<string, number>();
   for (const { name, lines } of deployment.logs()) {
     for (const line of lines) {
-      const { level, event } = line.startsWith('{') ? JSON.parse(line) : { level: 'error', event: '' };
+      const { level, event, action, details } = line.startsWith('{')
+        ? JSON.parse(line)
+        : { level: 'error', event: '' };
+      // A store that catches up may be late with its statements. Any other finding blames an honest store.
+      if (action === 'evidence' && details.kind !== 'withheld') errors.push(`${name}: ${line}`);
       if (level === 'info') continue;
       if (level !== 'warn' || FORBIDDEN_WARNINGS.test(event)) errors.push(`${name}: ${line}`);
       else warnings.set(event, (warnings.get(event) ?? 0) + 1);

@@ -14,6 +14,7 @@ import { endAll } from '../process/harness/running.ts';
 import { applicationActivities } from './application-activities.ts';
 import type { Activity, Context } from './context.ts';
 import { Deployment, SERVERS, STORES } from './deployment.ts';
+import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
 import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
@@ -68,6 +69,7 @@ async function step<T>(name: string, work: (signal: AbortSignal) => Promise<T>):
 async function startCluster(deployment: Deployment): Promise<void> {
   await Promise.all(STORES.map((id) => deployment.start(id)));
   await deployment.flotilla('join', '1', '--stores', 's1,s2,s3', '--wait');
+  await deployment.flotilla('policy', '--evidence', 'on');
   await deployment.start('gateway');
 }
 
@@ -99,6 +101,7 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
     }
     if (round === 0) await run('backup and doubling', backupAndDoubling);
     await step('observers', (signal) => observers.check(signal));
+    await run('evidence', checkEvidence);
     await step('doctor', (signal) => context.deployment.untilHealthy(signal));
     await run('audit', audit);
   }

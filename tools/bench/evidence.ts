@@ -1,0 +1,119 @@
+// Measures the cost of signed evidence, as ratios of on to off in one cluster of three stores.
+//
+//   node tools/bootstrap.mjs tools/bench/evidence.ts [--rounds 3] [--seconds 6] [--groups 200]
+import { connect, type Db } from '../../packages/client/src/index.ts';
+import { Cluster } from '../../test/process/harness/cluster.ts';
+import { settled } from '../../test/process/harness/shards.ts';
+import { pause } from '../../test/process/harness/waits.ts';
+import { withCleanUp } from './clean-up.ts';
+import { closedLoop } from './closed-loop.ts';
+import { loadOf, type Measurement } from './load.ts';
+import { positiveOption, progress, readOptions } from './program.ts';
+import { printRatios } from './ratios.ts';
+import { metricsOf } from './vitals.ts';
+
+const options = readOptions('Compares puts and idle groups with signed evidence on and off.', {
+  rounds: { fallback: '3', help: 'pairs of measurements' },
+  seconds: { fallback: '6', help: 'duration of each measurement' },
+  groups: { fallback: '200', help: 'data groups in the idle measurement' },
+});
+const seconds = positiveOption(options, 'seconds');
+const rounds = positiveOption(options, 'rounds');
+const GROUPS_PER_JOIN = 50;
+/** Groups quiesce after five seconds. */
+const QUIESCE_MS = 7_000;
+const VERIFIED = 'flotilla_evidence_batches_verified_total';
+
+interface Pair<T> {
+  readonly on: T;
+  readonly off: T;
+}
+
+async function total(cluster: Cluster, name: string): Promise<number> {
+  const pages = await Promise.all(cluster.stores.map(metricsOf));
+  return pages.reduce((sum, page) => sum + page(name), 0);
+}
+
+/** The order alternates, so that a trend favours neither side. */
+async function pairs<T>(db: Db, measure: (isOn: boolean) => Promise<T>): Promise<Pair<T>[]> {
+  const side = async (evidence: boolean): Promise<T> => {
+    await db.admin.policy({ evidence });
+    while (evidence && (await db.admin.config()).stores.some(({ publicKey }) => publicKey === undefined))
+      await pause(100);
+    const result = await measure(evidence);
+    const { proofs, suspicions } = await db.admin.evidence();
+    if (proofs.length + suspicions.length > 0) throw new Error(JSON.stringify({ proofs, suspicions }));
+    progress(`evidence ${evidence ? 'on' : 'off'}: ${JSON.stringify(result)}`);
+    return result;
+  };
+  const results: Pair<T>[] = [];
+  for (let round = 0; round < rounds; round++)
+    results.push(
+      round % 2 === 0
+        ? { off: await side(false), on: await side(true) }
+        : { on: await side(true), off: await side(false) },
+    );
+  return results;
+}
+
+function puts(db: Db, callers: number): Promise<Measurement> {
+  const { keys, valueBytes } = loadOf('put', callers);
+  const value = new Uint8Array(valueBytes).fill(120);
+  return closedLoop(callers, { warmupSeconds: 1, seconds }, (random) => db.put(`key/${random(keys)}`, value));
+}
+
+async function addGroups(db: Db, count: number): Promise<void> {
+  const { groups, stores } = await db.admin.config();
+  const ids = stores.map(({ storeId }) => storeId);
+  for (let last = groups.length; last < count; last += GROUPS_PER_JOIN) {
+    const length = Math.min(GROUPS_PER_JOIN, count - last);
+    await db.admin.join(Object.fromEntries(Array.from({ length }, (_, at) => [last + 1 + at, ids])));
+    await settled(db);
+  }
+}
+
+await withCleanUp(async () => {
+  const cluster = await Cluster.start();
+  await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+  await puts(db, 512);
+  const busy = await pairs(db, async (isOn) => {
+    const rate = Math.round((await puts(db, 512)).opsPerSecond);
+    const latencyMs = 1_000 / (await puts(db, 1)).opsPerSecond;
+    if (isOn && (await total(cluster, VERIFIED)) === 0) throw new Error('no statement was verified');
+    return { rate, latencyMs };
+  });
+
+  await db.deleteRange({ prefix: 'key/' });
+  await addGroups(db, positiveOption(options, 'groups'));
+  const idle = await pairs(db, async () => {
+    await pause(QUIESCE_MS);
+    const read = (): Promise<number[]> =>
+      Promise.all([total(cluster, 'flotilla_peer_frames_sent_total'), total(cluster, VERIFIED)]);
+    const before = await read();
+    await pause(1_000 * seconds);
+    const [frames = 0, batches = 0] = (await read()).map((count, at) => count - (before[at] ?? 0));
+    const awake =
+      (await total(cluster, 'flotilla_replicas ')) - (await total(cluster, 'flotilla_groups_quiesced'));
+    return { frames, batches, awake };
+  });
+
+  printRatios([
+    {
+      name: 'Puts per second, 512 callers',
+      values: busy.map(({ on, off }) => on.rate / off.rate),
+      target: { least: 0.9 },
+    },
+    {
+      name: 'Mean latency, 1 caller',
+      values: busy.map(({ on, off }) => on.latencyMs / off.latencyMs),
+      target: { most: 1.15 },
+    },
+    {
+      name: 'Frames between idle stores',
+      values: idle.map(({ on, off }) => on.frames / off.frames),
+      target: { most: 1.1 },
+    },
+    { name: 'Batches signed while idle (count)', values: idle.map(({ on }) => on.batches), target: 'none' },
+    { name: 'Replicas not quiesced (count)', values: idle.map(({ on }) => on.awake), target: 'none' },
+  ]);
+});
