@@ -90,11 +90,13 @@ await withCleanUp(async () => {
     const read = (): Promise<number[]> =>
       Promise.all([total(cluster, 'flotilla_peer_frames_sent_total'), total(cluster, VERIFIED)]);
     const before = await read();
+    const startedMs = performance.now();
     await pause(1_000 * seconds);
     const [frames = 0, batches = 0] = (await read()).map((count, at) => count - (before[at] ?? 0));
+    const elapsedMs = performance.now() - startedMs;
     const awake =
       (await total(cluster, 'flotilla_replicas ')) - (await total(cluster, 'flotilla_groups_quiesced'));
-    return { frames, batches, awake };
+    return { framesPerSecond: (1_000 * frames) / elapsedMs, batches, awake };
   });
 
   printRatios([
@@ -110,7 +112,7 @@ await withCleanUp(async () => {
     },
     {
       name: 'Frames between idle stores',
-      values: idle.map(({ on, off }) => on.frames / off.frames),
+      values: idle.map(({ on, off }) => on.framesPerSecond / off.framesPerSecond),
       target: { most: 1.1 },
     },
     { name: 'Batches signed while idle (count)', values: idle.map(({ on }) => on.batches), target: 'none' },

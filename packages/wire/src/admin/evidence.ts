@@ -3,7 +3,7 @@ import { bytes, count, enumOf, listOf, record, resultOf, storeId, text } from '.
 import { evidenceLimits } from '../evidence/statements.ts';
 import { limits } from '../limits.ts';
 
-export const suspicionKinds = ['conflict', 'disagreement', 'invalid', 'withheld'] as const;
+const suspicionKinds = ['conflict', 'disagreement', 'invalid', 'withheld'] as const;
 
 /** What one store has observed of another, and cannot prove. */
 export type Suspicion = {
