@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
-import { objectStoreContract } from '@flotilla/ports/contract';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { objectStoreContract } from '../../packages/ports/contract/object-store.ts';
 import { ObjectStores } from '../../packages/server/src/objects/object-stores.ts';
 import { Cluster } from './harness/cluster.ts';
 import { Destination } from './harness/destination.ts';
@@ -77,7 +77,7 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
 
       await tier('set', 'logs/', '--after', '0s');
       await tier('set', 'mail/', '--after', '0s');
-      await tier('set', '', '--after', '30d');
+      expect((await tier('set', '', '--after', '30d'))?.message).toContain('offloaded 30 days after');
       expect(await tier('run', '--wait')).toMatchObject({ coldBytes: 2 * PREFIX_BYTES });
       expect(recordsOf((await cluster.run(['dump', ''])).out)).toEqual(all);
       expect((await cluster.run(['verify', '--cold'])).out).toMatch(/^Verified: 40 of 40 cold values/);

@@ -1,3 +1,4 @@
+import { HOUR_MS, plural } from '@flotilla/base';
 import {
   type CollectionRecord,
   features,
@@ -36,7 +37,7 @@ export const tierCommands: CommandSpecs<TierCommand> = {
     read: field.all({ prefix, afterMs: count }),
     decide: (view, { prefix, afterMs }) =>
       ifInitialized(view, (tiering) => {
-        const text = `values under "${prefix}" are offloaded ${formatMs(afterMs)} after their last write`;
+        const text = `values under "${prefix}" are offloaded ${ageText(afterMs)} after their last write`;
         const isSet = tiering.rules.some((rule) => rule.prefix === prefix && rule.afterMs === afterMs);
         return isSet ? unchanged(`${text}, as before`) : withRule(tiering, { prefix, afterMs }, text);
       }),
@@ -111,6 +112,12 @@ function initialize({ config, clusterId }: ControllerView, destination: string):
     );
   const tiering = { destination, owner: clusterId, recoveries: 0, rules: [], run: 0, collection: undefined };
   return changed(tiering, `store cold values in ${destination}`);
+}
+
+function ageText(ms: number): string {
+  if (ms === 0 || ms % HOUR_MS !== 0) return formatMs(ms);
+  const hours = ms / HOUR_MS;
+  return hours % 24 === 0 ? plural(hours / 24, 'day') : `${hours} h`;
 }
 
 function ifInitialized({ config }: ControllerView, decide: (tiering: TieringConfig) => Decision): Decision {
