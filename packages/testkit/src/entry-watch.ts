@@ -60,6 +60,7 @@ export class EntryWatch {
   #checkReferences({ group }: Replica, machine: DataGroup, data: Uint8Array, { stubs }: EntryChanges): void {
     const { references } = this.#world;
     references.applied(group, stubs, (shard) => markOf(machine, shard));
+    references.expectInTime(stubs, machine.lastStamp);
     const isActivation = data[1] === EntryBody.move && stepOf(data) === MoveStep.activate;
     if (isActivation || data[1] === EntryBody.split) references.switched();
   }

@@ -12,8 +12,6 @@ const wanted = changeOf('kv/tiering/wanted-values.ts');
 
 /** Three stores and two groups. Only the object store has faults. */
 const tiered: World = { seconds: 4, clients: 2, thinkMs: 20, burst: 1, faults: [], tieringPercent: 100 };
-/** Runs with moves also repeat entries much later. */
-const moving: World = { ...tiered, seconds: 8, thinkMs: 100, stores: 3, groups: 2, movesMs: 300 };
 
 const rows: readonly Row[] = [
   [
@@ -27,7 +25,7 @@ const rows: readonly Row[] = [
     'tier-offload-after-the-deadline',
     'no reference is added after the deadline of its object',
     ['cold references'],
-    moving,
+    tiered,
     applier('group.timeOf(shard) >= objectDeadline(object)', 'false'),
   ],
   [
@@ -84,13 +82,6 @@ const rows: readonly Row[] = [
     sweep('objectDeadline(object) <= sweep.time', 'true'),
   ],
   [
-    'tier-collect-during-a-move',
-    'a slice does not count during an export',
-    ['cold references'],
-    moving,
-    reader('openExport === undefined && mark', 'mark'),
-  ],
-  [
     'tier-collect-during-a-backup',
     'a slice does not count while the shard is marked',
     ['cold references'],
@@ -106,5 +97,5 @@ const rows: readonly Row[] = [
   ],
 ];
 
-/** Offload, recall and collection lose no value. The tier model has more faulty variants of the state machine. */
+/** Offload, recall and collection lose no value. The tier model has the variants that need a rare order of events. */
 export const tiering: readonly Sabotage[] = sabotagesOf(rows);

@@ -1,4 +1,5 @@
 import { binaryText, type GroupName, groupNameText, sameGroup } from '@flotilla/base';
+import { objectDeadline } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { StubChange } from './stub-changes.ts';
 import type { Stub, StubHolder } from './stubs.ts';
@@ -40,6 +41,7 @@ export interface ReferenceCheckerOptions {
  * Follows the stubs in the most advanced state of each group, and checks that:
  *
  * - an offload, a relocation and a recall keep the value;
+ * - no record begins to refer to an object after its deadline;
  * - every stub in the current copy of a shard, or among its images, names an object that exists.
  *
  * Lagging replicas and other copies may refer to deleted objects. A staged copy or a half is checked once it serves.
@@ -61,6 +63,15 @@ export class ReferenceChecker {
       if (!sameGroup(mark.group, group) || markOf(mark.shard) === mark.attempt) continue;
       mark.references.clear();
       this.#marks.delete(mark);
+    }
+  }
+
+  /** `time` is the group's log time after the entry that made the changes. */
+  expectInTime(changes: readonly StubChange[], time: number): void {
+    for (const { shard, name, stub, conversion } of changes) {
+      if (stub === undefined || conversion === undefined || time < objectDeadline(stub.object)) continue;
+      const message = `${name} in shard ${shard} began to refer to object ${stub.object} after its deadline`;
+      throw new CheckFailure('cold references', message);
     }
   }
 
