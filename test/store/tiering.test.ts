@@ -80,7 +80,9 @@ function withColdValues(
 
 async function expectValues(db: Db, keys = KEYS): Promise<void> {
   const records = await Array.fromAsync(db.scan({ prefix: 'old/' }));
-  expect(records.map((record) => [record.key, record.text()])).toEqual(keys.map((key) => [key, valueFor(key)]));
+  expect(records.map((record) => [record.key, record.text()])).toEqual(
+    keys.map((key) => [key, valueFor(key)]),
+  );
 }
 
 describe('reads', () => {
