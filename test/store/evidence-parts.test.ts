@@ -2,7 +2,7 @@ import { type Entry, EntryKind, VirtualTime } from '@flotilla/base';
 import type { LogStore } from '@flotilla/ports';
 import { MemoryStateStore } from '@flotilla/storage';
 import { nodeSigning } from '@flotilla/transport';
-import { openBatch, signBatch, topicOf } from '@flotilla/wire';
+import { openBatch, type Statement, signBatch, topicOf } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { EntryDigests } from '../../packages/store/src/evidence/entry-digests.ts';
 import { StatementWindow, WINDOW_BATCHES } from '../../packages/store/src/evidence/statement-window.ts';
@@ -93,4 +93,26 @@ test('the window keeps its last batches across a restart, and none of another cl
   expect(holds(open('c', [WINDOW_BATCHES + 2]))).toEqual([3, WINDOW_BATCHES + 2]);
   expect(holds(open('c', []))).toEqual([3, WINDOW_BATCHES + 2]);
   expect(holds(open('recovered', []))).toEqual([]);
+});
+
+test('a store that answers one question in many ways causes a few comparisons per statement, also after a restart', () => {
+  const state = new MemoryStateStore({ timers: new VirtualTime(), delayMs: () => 0 });
+  const signer = { publicKey: new Uint8Array(32), sign: () => new Uint8Array(64) };
+  const author = { clusterId: 'c', storeId: 's1', incarnation: 'i', run: new Uint8Array(16) };
+  const vote = (candidate: number, raftId = 1) =>
+    ({ kind: 'vote', group, raftId, term: 1, candidate }) as const;
+  const window = new StatementWindow(state);
+  let conflicts = 0;
+  const add = (statement: Statement) =>
+    window.add(openBatch(signBatch(signer, author, [statement]), { verify: () => true }), () => conflicts++);
+  for (let candidate = 1; candidate <= 200; candidate++) add(vote(candidate));
+  expect(conflicts).toBe(1 + 2 + 3 + 196 * 4);
+  // They do not displace the statements about another replica.
+  expect(add(vote(1, 2))).toHaveLength(1);
+  expect(window.about(topicOf(vote(1)))).toHaveLength(5);
+
+  window.save(() => expect.unreachable());
+  conflicts = 0;
+  new StatementWindow(state).load('c', () => conflicts++);
+  expect(conflicts).toBe(1 + 2 + 3);
 });

@@ -11,6 +11,8 @@ import {
 } from '@flotilla/wire';
 
 export const WINDOW_BATCHES = 2_048;
+/** Per topic and signer. Each statement is compared with those that are held, so more would cost quadratic time. */
+const VERSIONS_MAX = 4;
 /** Followed by a batch's position in the ring. The value is its sequence number u53 and its bytes. */
 const PREFIX = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x21);
 const END = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x22);
@@ -24,11 +26,16 @@ export interface HeldStatement {
 /** Called with statements of one key. */
 type OnConflict = (earlier: HeldStatement, later: HeldStatement) => void;
 
-/** The last verified batches, in memory by topic, and in the state store as a ring. */
+/** A replica, and the key that signs for it. */
+function signerOf({ statement, batch }: HeldStatement): string {
+  return `${batch.publicKey} ${statement.raftId}`;
+}
+
+/** The last verified batches, in memory by topic and signer, and in the state store as a ring. */
 export class StatementWindow {
   readonly #stateStore: StateStore;
   readonly #ring: (readonly HeldStatement[])[] = [];
-  readonly #byTopic = new Map<string, readonly HeldStatement[]>();
+  readonly #byTopic = new Map<string, Map<string, readonly HeldStatement[]>>();
   #next = 0;
   #unsaved = new Map<number, SignedBatch>();
 
@@ -57,22 +64,20 @@ export class StatementWindow {
   }
 
   about(topic: string): readonly HeldStatement[] {
-    return this.#byTopic.get(topic) ?? [];
+    return [...(this.#byTopic.get(topic)?.values() ?? [])].flat();
   }
 
-  /** Returns the statements of the batch that were not known. */
+  /** Returns the statements of the batch that are new to the window. */
   add(batch: SignedBatch, onConflict: OnConflict): readonly BindingStatement[] {
     const added: HeldStatement[] = [];
     for (const statement of batch.statements.filter(isBinding)) {
-      const topic = topicOf(statement);
-      const earlier = this.about(topic).filter(
-        (held) => held.batch.publicKey === batch.publicKey && held.statement.raftId === statement.raftId,
-      );
-      if (earlier.some((held) => isSameRun(held.batch, batch) && !isConflict(held.statement, statement)))
-        continue;
       const held = { statement, batch };
+      const earlier = this.#versionsOf(held);
+      if (earlier.some((other) => isSameRun(other.batch, batch) && !isConflict(other.statement, statement)))
+        continue;
       for (const other of earlier) if (isConflict(other.statement, statement)) onConflict(other, held);
-      this.#byTopic.set(topic, [...this.about(topic), held]);
+      if (earlier.length >= VERSIONS_MAX) continue;
+      this.#setVersions(held, [...earlier, held]);
       added.push(held);
     }
     if (added.length === 0) return [];
@@ -100,9 +105,20 @@ export class StatementWindow {
   }
 
   #forget(held: HeldStatement): void {
+    const rest = this.#versionsOf(held).filter((other) => other !== held);
+    this.#setVersions(held, rest);
+  }
+
+  #versionsOf(held: HeldStatement): readonly HeldStatement[] {
+    return this.#byTopic.get(topicOf(held.statement))?.get(signerOf(held)) ?? [];
+  }
+
+  #setVersions(held: HeldStatement, versions: readonly HeldStatement[]): void {
     const topic = topicOf(held.statement);
-    const rest = this.about(topic).filter((other) => other !== held);
-    if (rest.length === 0) this.#byTopic.delete(topic);
-    else this.#byTopic.set(topic, rest);
+    const bySigner = this.#byTopic.get(topic) ?? new Map<string, readonly HeldStatement[]>();
+    if (versions.length === 0) bySigner.delete(signerOf(held));
+    else bySigner.set(signerOf(held), versions);
+    if (bySigner.size === 0) this.#byTopic.delete(topic);
+    else this.#byTopic.set(topic, bySigner);
   }
 }
