@@ -388,6 +388,10 @@ test('the audit log has changes and denials, at a bounded rate and without keys,
       { identity: 'user bob', action: 'leave', result: 'denied' },
       { result: 'denied', omitted: 490 },
     ]);
+    await expect(root.admin.tierInit('s3://user:secret@bucket')).rejects.toThrow('without credentials');
+    expect(cluster.lines('audit')).toContainEqual(
+      expect.objectContaining({ action: 'tierInit', result: 'bad-request' }),
+    );
     expect(cluster.stores.flatMap(({ events }) => events).join()).not.toMatch(/secret|[0-9a-f]{64}/);
     expect(cluster.config.author).toMatch(/^user root at /);
   }));

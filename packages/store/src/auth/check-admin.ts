@@ -25,14 +25,18 @@ export function checkAdmin(access: Access, request: AdminRequest, reply: Respond
     return undefined;
   }
   if (rule !== 'change' || ('plan' in params && params.plan)) return reply;
-  const details =
-    method === 'changeAuth' ? { requestId: params.requestId, ...changeDetails(params.change) } : params;
   return (answer) => {
     // Without a leader nothing was attempted, and the client retries.
     if (answer.ok || answer.code !== 'no-leader')
-      access.record(action, answer.ok ? 'ok' : answer.code, details);
+      access.record(action, answer.ok ? 'ok' : answer.code, detailsOf(request, answer.ok));
     reply(answer);
   };
+}
+
+function detailsOf({ method, params }: AdminRequest, isAccepted: boolean): LogFields {
+  if (method === 'changeAuth') return { requestId: params.requestId, ...changeDetails(params.change) };
+  // A destination that was not accepted may contain credentials.
+  return method === 'tierInit' && !isAccepted ? { requestId: params.requestId } : params;
 }
 
 function changeDetails(change: AuthChange): LogFields {
