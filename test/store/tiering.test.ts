@@ -3,6 +3,7 @@ import { type Db, openBackup, type TierStatus, type WatchEvent } from '@flotilla
 import type { StateCompactor } from '@flotilla/ports';
 import { MemoryObjectStore } from '@flotilla/ports/testing';
 import type { StoreStats, TierTuning } from '@flotilla/store';
+import { recoveredClusterId } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { ClusterFixture, TWO_GROUPS } from './fixture/cluster.ts';
 import { recover } from './fixture/recovery.ts';
@@ -333,7 +334,11 @@ describe('collection', () => {
 
   test('a cluster that has been recovered elsewhere neither deletes nor uploads', () =>
     withColdValues(async (db, cluster) => {
-      cluster.objectStore.objects.set(`${cluster.store('s1').node.clusterId}/owners/1`, new Uint8Array(0));
+      const { clusterId } = cluster.store('s1').node;
+      cluster.objectStore.objects.set(
+        `${clusterId}/owners/${recoveredClusterId(clusterId, 1)}`,
+        new Uint8Array(0),
+      );
       await db.deleteRange({ prefix: 'old/' });
       await db.admin.tierRun();
       await statusWhen(
@@ -352,9 +357,32 @@ describe('collection', () => {
   test('a recovered cluster claims the destination, and reads the values', async () => {
     const cluster = start();
     await withColdValues((db) => db.close(), cluster);
-    const { formerClusterId } = recover(cluster, 's1');
-    cluster.until(() => cluster.objectStore.objects.has(`${formerClusterId}/owners/1`));
+    const { formerClusterId, clusterId } = recover(cluster, 's1');
+    cluster.until(() => cluster.objectStore.objects.has(`${formerClusterId}/owners/${clusterId}`));
     expect(cluster.get(FIRST)).toBe(valueFor(FIRST));
+  });
+
+  test('of two recoveries of one cluster, the second deletes nothing until the first has been given up', async () => {
+    const cluster = start();
+    const { objects } = cluster.objectStore;
+    await withColdValues((db) => db.close(), cluster);
+    const { formerClusterId, clusterId } = recover(cluster, 's1');
+    const other = `${formerClusterId}/owners/${recoveredClusterId(formerClusterId, 1)}`;
+    objects.set(other, new Uint8Array(0));
+    await cluster.drive(async () => {
+      const db = await cluster.connect();
+      await db.deleteRange({ prefix: 'old/' });
+      const request = await db.admin.tierRun();
+      await statusWhen(cluster, db, ({ collectionProblem }) => collectionProblem?.includes(other) === true);
+      // Its own marker stops the other cluster too.
+      expect([storedBytes(cluster), objects.has(`${formerClusterId}/owners/${clusterId}`)]).toEqual([
+        COLD_BYTES,
+        true,
+      ]);
+      objects.delete(other);
+      await finished(cluster, db, request);
+      expect(storedBytes(cluster)).toBe(0);
+    });
   });
 });
 

@@ -110,7 +110,7 @@ function initialize({ config, clusterId }: ControllerView, destination: string):
       'bad-request',
       `cold values are stored in ${current}, and the destination cannot be changed`,
     );
-  const tiering = { destination, owner: clusterId, recoveries: 0, rules: [], run: 0, collection: undefined };
+  const tiering = { destination, owner: clusterId, rules: [], run: 0, collection: undefined };
   return changed(tiering, `store cold values in ${destination}`);
 }
 

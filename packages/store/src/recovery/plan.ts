@@ -295,10 +295,7 @@ function recoveredConfig(
     ...former,
     ...extendedBy({
       lastBackup: extensions?.lastBackup,
-      tiering: extensions?.tiering && {
-        ...extensions.tiering,
-        recoveries: extensions.tiering.recoveries + 1,
-      },
+      tiering: extensions?.tiering,
       proofs: extensions?.proofs,
       auth: extensions?.auth,
       placements: extensions?.placements,

@@ -41,11 +41,11 @@ export class Collector {
 
   advance(tiering: TieringConfig): void {
     const context = this.#context;
-    const { run, recoveries } = tiering;
+    const { run, owner } = tiering;
     if (!this.#leads || this.#isRunning) return;
     if (this.#period.takeIfDue()) this.#isDue = true;
     if (run !== this.#run) [this.#run, this.#failures, this.#retryAtMs] = [run, 0, 0];
-    const needsMarker = recoveries > 0 && !this.#hasMarker;
+    const needsMarker = owner !== context.clusterId() && !this.#hasMarker;
     if (context.now() < this.#retryAtMs || !(this.#isDue || needsMarker || isRequested(tiering))) return;
     const isWanted = (): boolean => this.#leads && context.tiering()?.run === run;
     const ended = (result: TaskResult<void>): void => {

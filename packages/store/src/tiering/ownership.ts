@@ -1,22 +1,25 @@
 import { must, utf8Encode } from '@flotilla/base';
+import { isRecoveredFrom } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
 import { type Task, TaskFailure } from './task.ts';
 
 /**
- * Ends the task if a recovered cluster has taken over the destination. That cluster may refer to objects that this one would
- * delete, and it would delete those that this one uploads. Otherwise this writes the cluster's own marker, if it needs one.
+ * Writes the marker of a recovered cluster, and ends the task if another has been recovered at least as often. That cluster may
+ * refer to objects that this one would delete, and it would delete those that this one uploads.
  */
 export function* confirmOwnership({ destination, tiering, clusterId }: TierContext): Task {
-  const { owner, recoveries } = must(tiering(), 'the config of tiering');
+  const { owner } = must(tiering(), 'the config of tiering');
+  const own = clusterId();
   const prefix = `${owner}/owners/`;
-  const markers = [...(yield* destination.listAll(prefix)).keys()].map(Number);
-  const later = markers.find((marker) => marker > recoveries);
-  if (later !== undefined) {
-    const what = `a recovered cluster has taken over the destination (see ${prefix}${later})`;
-    throw new TaskFailure(`${what}: this cluster must no longer be used`);
+  const markers = [...(yield* destination.listAll(prefix)).keys()];
+  if (own !== owner && !markers.includes(own)) {
+    const name = prefix + own;
+    yield* succeeded<void>(`write ${name}`, (done) => destination.put(name, utf8Encode(own), done));
   }
-  if (recoveries === 0 || markers.includes(recoveries)) return;
-  const name = `${prefix}${recoveries}`;
-  yield* succeeded<void>(`write ${name}`, (done) => destination.put(name, utf8Encode(clusterId()), done));
+  const other = markers.find((id) => id !== own && isRecoveredFrom(id, owner) && !isRecoveredFrom(own, id));
+  if (other === undefined) return;
+  throw new TaskFailure(
+    `the recovered cluster ${other} has taken over the destination: stop one of the two clusters permanently, and if you keep this one, delete ${prefix}${other}`,
+  );
 }

@@ -39,8 +39,6 @@ export interface TieringConfig {
   readonly destination: string;
   /** The ID of the cluster that initialized tiering. It names the directory of all objects, also after a recovery. */
   readonly owner: string;
-  /** The recoveries since then. A cluster must stop deleting once the destination shows a higher number. */
-  readonly recoveries: number;
   /** Ascending by prefix. */
   readonly rules: readonly TierRule[];
   /** The number of the config that last asked for a pass, or 0. */
@@ -52,7 +50,6 @@ export function writeTiering(out: Writer, tiering: TieringConfig): void {
   const { rules, collection } = tiering;
   out.text(tiering.destination);
   out.text(tiering.owner);
-  out.u53(tiering.recoveries);
   out.u32(rules.length);
   for (const { prefix, afterMs } of rules) {
     out.text(prefix);
@@ -70,7 +67,6 @@ export function readTiering(from: Reader): TieringConfig {
   return {
     destination: from.text(tierLimits.destinationBytes),
     owner: from.text(256),
-    recoveries: from.u53(),
     rules: Array.from({ length: from.count(tierLimits.rules, 2) }, () => ({
       prefix: from.text(tierLimits.prefixBytes),
       afterMs: from.bool() ? from.u53() : undefined,
