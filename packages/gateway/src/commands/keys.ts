@@ -1,7 +1,7 @@
 import { Access, type WorkingSet } from '../execution/working-set.ts';
 import { OK, type Reply, ReplyError, status } from '../resp/reply.ts';
 import { databaseIndex, syntaxError } from './arguments.ts';
-import { type Args, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
+import { type Args, type KeyCommands, UPDATE_WITH_EXPIRY } from './command.ts';
 
 function del(data: WorkingSet, keys: Args): Reply {
   const present = new Set(keys.filter((key) => data.has(key)));
@@ -51,14 +51,14 @@ function copyTarget(args: Args): number | undefined {
 }
 
 export const keyCommands: KeyCommands = {
-  del: { arity: -2, keys: 'all', access: UPDATE, apply: del },
-  unlink: { arity: -2, keys: 'all', access: UPDATE, apply: del },
-  exists: { arity: -2, keys: 'all', access: Access.value, apply: exists },
-  touch: { arity: -2, keys: 'all', access: Access.value, apply: exists },
+  del: { arity: -2, keys: 'all', access: Access.deletion, apply: del },
+  unlink: { arity: -2, keys: 'all', access: Access.deletion, apply: del },
+  exists: { arity: -2, keys: 'all', access: Access.presence, apply: exists },
+  touch: { arity: -2, keys: 'all', access: Access.presence, apply: exists },
   type: {
     arity: 2,
     keys: 1,
-    access: Access.value,
+    access: Access.presence,
     apply: (data, [key]) => status(data.has(key) ? 'string' : 'none'),
   },
   rename: { arity: 3, keys: 2, access: UPDATE_WITH_EXPIRY, apply: rename },

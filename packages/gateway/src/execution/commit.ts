@@ -119,6 +119,13 @@ async function runOnKey(
     if (ttl !== undefined) data.load(key, '', 0).expiresAt = now + ttl;
     return applyAll(data, operations);
   }
+  if (operations.every((each) => (each.access & ~(Access.presence | Access.deletion)) === 0)) {
+    // The value may be in the object store. All operations take effect at the last of these calls.
+    let exists = await db.exists(keyBytes);
+    if (exists && access !== Access.presence) exists = (await db.delete(keyBytes)).version !== 0;
+    if (exists) data.load(key, '', 0);
+    return applyAll(data, operations);
+  }
   const reads = access !== Access.write;
   const readsExpiry = (access & Access.expiry) !== 0;
   if (reads) load(data, key, await db.get(keyBytes));

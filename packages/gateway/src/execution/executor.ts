@@ -4,7 +4,7 @@ import { type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import { commit } from './commit.ts';
 import { failureReply, isIndividual, notRunReply, UnknownOutcome } from './failures.ts';
 import type { ValueBudget } from './value-budget.ts';
-import { Access, type Operation } from './working-set.ts';
+import { Access, isWrite, type Operation } from './working-set.ts';
 
 /** Consecutive operations of one connection. */
 interface Task {
@@ -116,7 +116,7 @@ export class Executor {
       replies = await commit(this.db, operations, this.#timeoutMs, this.#budget);
     } catch (error) {
       if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);
-      replies = operations.map(({ access }) => failureReply(error, (access & Access.write) !== 0));
+      replies = operations.map(({ access }) => failureReply(error, isWrite(access)));
     }
     for (const [at, reply] of replies.entries()) answer((steps[at] as Step).task, reply);
     if (replies.length < steps.length) await this.#runHalves(steps.slice(replies.length));

@@ -4,8 +4,15 @@ import type { Claim } from './value-budget.ts';
 /** The expiry time of a key without a TTL. */
 export const NEVER: number = Number.POSITIVE_INFINITY;
 
-/** Bits that say what an operation does with its keys. One that reads and writes must include `value`. */
-export const Access = { value: 1, expiry: 2, write: 4 } as const;
+/**
+ * Bits that say what an operation does with its keys. One that reads and writes must include `value`. `presence` only asks whether
+ * a key exists, and `deletion` also deletes it.
+ */
+export const Access = { value: 1, expiry: 2, write: 4, presence: 8, deletion: 16 } as const;
+
+export function isWrite(access: number): boolean {
+  return (access & (Access.write | Access.deletion)) !== 0;
+}
 
 /** A command, or the commands of one EXEC. */
 export interface Operation {

@@ -1,7 +1,7 @@
 import { databaseIndex, excerpt, hasArity } from '../commands/arguments.ts';
 import { type Args, type KeyCommand, operationOf } from '../commands/command.ts';
 import { dataCommands } from '../commands/data-commands.ts';
-import { Access, type Entry, WorkingSet } from '../execution/working-set.ts';
+import { type Entry, isWrite, WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import type { ScriptCall } from './messages.ts';
@@ -60,7 +60,7 @@ export class ScriptData {
   #apply(command: KeyCommand, args: Args): Reply {
     const data = this.#data;
     const { keys, access, apply } = operationOf(command, args, this.#database);
-    if (this.#isReadOnly && (access & Access.write) !== 0)
+    if (this.#isReadOnly && isWrite(access))
       throw new ReplyError('ERR Write commands are not allowed from read-only scripts.');
     for (const key of keys) {
       if (data.entries.has(key)) continue;
