@@ -354,12 +354,32 @@ describe('collection', () => {
       expect(storedBytes(cluster)).toBe(COLD_BYTES);
     }));
 
-  test('a recovered cluster claims the destination, and reads the values', async () => {
+  test('a recovered cluster only reads the destination until it has taken it over', async () => {
     const cluster = start();
+    const { objects, requests } = cluster.objectStore;
     await withColdValues((db) => db.close(), cluster);
     const { formerClusterId, clusterId } = recover(cluster, 's1');
-    cluster.until(() => cluster.objectStore.objects.has(`${formerClusterId}/owners/${clusterId}`));
-    expect(cluster.get(FIRST)).toBe(valueFor(FIRST));
+    const before = [requests.put, requests.delete];
+    await cluster.drive(async () => {
+      const db = await cluster.connect();
+      await expectValues(db);
+      await db.deleteRange({ prefix: 'old/' });
+      await db.admin.tierRun();
+      cluster.run(5_000);
+      expect(storedBytes(cluster)).toBe(COLD_BYTES);
+      expect((await db.admin.tierStatus()).collectionProblem).toContain('flotilla tier take-over');
+      await db.put(FIRST, valueFor(FIRST));
+      await db.admin.tierRun();
+      expect((await db.admin.tierTakeOver({ plan: true })).changed).toBe(true);
+      cluster.run(5_000);
+      expect([requests.put, requests.delete]).toEqual(before);
+
+      const { collectionProblem } = await finished(cluster, db, await db.admin.tierTakeOver());
+      expect([storedBytes(cluster), collectionProblem]).toEqual([SIZE, undefined]);
+      expect(objects.has(`${formerClusterId}/owners/${clusterId}`)).toBe(true);
+      expect((await db.admin.tierTakeOver()).changed).toBe(false);
+      await expectValues(db, [FIRST]);
+    });
   });
 
   test('of two recoveries of one cluster, the second deletes nothing until the first has been given up', async () => {
@@ -372,7 +392,7 @@ describe('collection', () => {
     await cluster.drive(async () => {
       const db = await cluster.connect();
       await db.deleteRange({ prefix: 'old/' });
-      const request = await db.admin.tierRun();
+      const request = await db.admin.tierTakeOver();
       await statusWhen(cluster, db, ({ collectionProblem }) => collectionProblem?.includes(other) === true);
       // Its own marker stops the other cluster too.
       expect([storedBytes(cluster), objects.has(`${formerClusterId}/owners/${clusterId}`)]).toEqual([

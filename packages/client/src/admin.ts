@@ -267,6 +267,11 @@ export class Admin {
     return this.#call('tierRun', this.#plannedChange(options), options);
   }
 
+  /** Lets a recovered cluster upload and delete objects, and starts a pass. The former cluster loses its cold values. */
+  tierTakeOver(options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('tierTakeOver', this.#plannedChange(options), options);
+  }
+
   /** Returns the tiering rules, the local and cold bytes of each group, and the result of the last collection. */
   tierStatus(options: CallOptions = {}): Promise<TierStatus> {
     return this.#call('tierStatus', {}, options);

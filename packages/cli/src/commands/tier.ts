@@ -16,6 +16,7 @@ const syntaxes = {
   unset: { argument: PREFIX, options: ['plan'] },
   run: { options: ['wait', 'plan'] },
   recall: { argument: PREFIX, options: ['wait', 'plan'] },
+  'take-over': { options: ['plan'] },
   status: { options: [] },
 } as const satisfies Record<string, Syntax>;
 type Action = keyof typeof syntaxes;
@@ -36,7 +37,8 @@ function actionOf(text: string, given: string | undefined, options: Options): Ac
 
 export const tierCommand: CommandSpec = {
   usage: 'tier <action> [argument]',
-  summary: 'keep old values in an object store: init DEST, set, unset or recall PREFIX, run, status',
+  summary:
+    'keep old values in an object store: init DEST, set, unset or recall PREFIX, run, take-over, status',
   examples: ['tier init s3://cold/flotilla', 'tier set logs/ --after 30d'],
   choices: Object.keys(syntaxes),
   options: (command) => {

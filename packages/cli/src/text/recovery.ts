@@ -74,7 +74,7 @@ export function planLines(plan: RecoveryPlan): string[] {
     ...(plan.config.extensions?.tiering === undefined
       ? []
       : [
-          `to be taken over: the cold values in ${plan.config.extensions.tiering.destination}`,
+          `read-only until flotilla tier take-over: the cold values in ${plan.config.extensions.tiering.destination}`,
           'an older replica may refer to deleted objects: run flotilla verify --cold after the start',
         ]),
     ...(excluded.length > 0 ? [`to be fenced: ${formatList(excluded)}`] : []),

@@ -64,6 +64,9 @@ const recall: Action = (context, prefix, options) =>
     timeoutMs: CHECK_TIMEOUT_MS,
   });
 
+const takeOver: Action = (context, _, options) =>
+  change(context, options, (admin, planned) => admin.tierTakeOver(planned));
+
 const status: Action = async (context) => {
   const { output } = context;
   const found = await (await context.database()).admin.tierStatus();
@@ -77,11 +80,14 @@ const status: Action = async (context) => {
   if (problemsOf(found).length > 0) throw new QuietExit(ExitCode.degraded);
 };
 
-export const tierActions: Readonly<Record<'init' | 'set' | 'unset' | 'run' | 'recall' | 'status', Action>> = {
+export const tierActions: Readonly<
+  Record<'init' | 'set' | 'unset' | 'run' | 'recall' | 'take-over' | 'status', Action>
+> = {
   init,
   set,
   unset,
   run,
   recall,
+  'take-over': takeOver,
   status,
 };

@@ -27,7 +27,7 @@ const finished: TierStatus = {
 };
 
 test.each([
-  [['start'], 'use tier init, set, unset, run, recall or status'],
+  [['start'], 'use tier init, set, unset, run, recall, take-over or status'],
   [['init'], 'tier init takes a destination'],
   [['init', 'gs://bucket'], '"gs://bucket" is not a destination'],
   [['init', 's3://key:secret@bucket'], 'error: a destination cannot contain credentials'],

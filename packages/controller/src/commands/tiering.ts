@@ -17,6 +17,7 @@ export type TierCommand =
   | { readonly kind: 'tierUnset'; readonly prefix: string }
   | { readonly kind: 'tierRecall'; readonly prefix: string }
   | { readonly kind: 'tierRun' }
+  | { readonly kind: 'tierTakeOver' }
   | { readonly kind: 'tierCollected'; readonly collection: CollectionRecord };
 
 const since = features.tiering;
@@ -75,6 +76,20 @@ export const tierCommands: CommandSpecs<TierCommand> = {
       ifInitialized(view, (tiering) =>
         changed({ ...tiering, run: view.config.number + 1 }, 'start a tiering pass'),
       ),
+  },
+  tierTakeOver: {
+    since,
+    read: () => ({}),
+    decide: (view) =>
+      ifInitialized(view, (tiering) => {
+        const { destination, owner, takenOverBy = owner } = tiering;
+        if (takenOverBy === view.clusterId)
+          return unchanged(`this cluster already owns its objects in ${destination}`);
+        return changed(
+          { ...tiering, takenOverBy: view.clusterId, run: view.config.number + 1 },
+          `take over the objects of cluster ${takenOverBy} in ${destination}, and delete those that this cluster does not need`,
+        );
+      }),
   },
   tierCollected: {
     since,

@@ -122,6 +122,7 @@ export interface AdminParams {
   /** Like `tierRun`, it asks for a pass. The result's config number is the `run` to wait for. */
   readonly tierRecall: Change & Planned & { readonly prefix: string };
   readonly tierRun: Change & Planned;
+  readonly tierTakeOver: Change & Planned;
   readonly tierStatus: Record<never, never>;
   /** The cursor of the first slice is empty. */
   readonly verifyCold: { readonly shard: number; readonly cursor: Uint8Array };
@@ -170,6 +171,7 @@ export interface AdminResults {
   readonly tierUnset: ChangeResult;
   readonly tierRecall: ChangeResult;
   readonly tierRun: ChangeResult;
+  readonly tierTakeOver: ChangeResult;
   readonly tierStatus: TierStatus;
   readonly verifyCold: ColdCheck;
   readonly whoami: Identity;
@@ -282,6 +284,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   tierUnset: { access: 'change', params: { ...planned, prefix: text }, result: changeResult },
   tierRecall: { access: 'change', params: { ...planned, prefix: text }, result: changeResult },
   tierRun: { access: 'change', params: planned, result: changeResult },
+  tierTakeOver: { access: 'change', params: planned, result: changeResult },
   tierStatus: { access: 'monitor', params: {}, result: readTierStatus },
   // The reply contains keys.
   verifyCold: { access: 'admin', params: { shard, cursor: bytes }, result: readColdCheck },

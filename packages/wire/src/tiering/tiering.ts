@@ -39,6 +39,8 @@ export interface TieringConfig {
   readonly destination: string;
   /** The ID of the cluster that initialized tiering. It names the directory of all objects, also after a recovery. */
   readonly owner: string;
+  /** The ID of the recovered cluster that last took over the destination. */
+  readonly takenOverBy?: string;
   /** Ascending by prefix. */
   readonly rules: readonly TierRule[];
   /** The number of the config that last asked for a pass, or 0. */
@@ -50,6 +52,7 @@ export function writeTiering(out: Writer, tiering: TieringConfig): void {
   const { rules, collection } = tiering;
   out.text(tiering.destination);
   out.text(tiering.owner);
+  out.text(tiering.takenOverBy ?? '');
   out.u32(rules.length);
   for (const { prefix, afterMs } of rules) {
     out.text(prefix);
@@ -64,9 +67,13 @@ export function writeTiering(out: Writer, tiering: TieringConfig): void {
 }
 
 export function readTiering(from: Reader): TieringConfig {
+  const destination = from.text(tierLimits.destinationBytes);
+  const owner = from.text(256);
+  const takenOverBy = from.text(256);
   return {
-    destination: from.text(tierLimits.destinationBytes),
-    owner: from.text(256),
+    destination,
+    owner,
+    ...(takenOverBy === '' ? {} : { takenOverBy }),
     rules: Array.from({ length: from.count(tierLimits.rules, 2) }, () => ({
       prefix: from.text(tierLimits.prefixBytes),
       afterMs: from.bool() ? from.u53() : undefined,
