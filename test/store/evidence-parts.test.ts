@@ -116,3 +116,23 @@ test('a store that answers one question in many ways causes a few comparisons pe
   new StatementWindow(state).load('c', () => conflicts++);
   expect(conflicts).toBe(1 + 2 + 3);
 });
+
+test('a store that sends many batches displaces only its own, also across a restart', () => {
+  const state = new MemoryStateStore({ timers: new VirtualTime(), delayMs: () => 0 });
+  const signer = { publicKey: new Uint8Array(32), sign: () => new Uint8Array(64) };
+  const vote = (term: number) => ({ kind: 'vote', group, raftId: 1, term, candidate: 1 }) as const;
+  let term = 0;
+  for (const storeIds of [['s1'], Array(WINDOW_BATCHES).fill('s2'), ['s2', 's3'], []]) {
+    const window = new StatementWindow(state);
+    window.load('c', () => expect.unreachable());
+    for (const storeId of storeIds) {
+      const author = { clusterId: 'c', storeId, incarnation: 'i', run: new Uint8Array(16) };
+      const batch = openBatch(signBatch(signer, author, [vote(++term)]), { verify: () => true });
+      window.add(batch, () => expect.unreachable());
+    }
+    window.save(() => expect.unreachable());
+    const held = Array.from({ length: term }, (_, at) => window.about(topicOf(vote(at + 1))).length);
+    expect([held[0], held.at(-1)]).toEqual([1, 1]);
+    expect(held.filter(Boolean)).toHaveLength(Math.min(term, WINDOW_BATCHES));
+  }
+});

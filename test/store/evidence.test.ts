@@ -5,6 +5,7 @@ import { nodeSigning } from '@flotilla/transport';
 import {
   type ClusterPolicy,
   encodeProof,
+  encodeStatementRequests,
   FrameKind,
   openBatch,
   provenFaulty,
@@ -12,8 +13,9 @@ import {
   signBatch,
   writeRaftMessage,
 } from '@flotilla/wire';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { plainMessage } from '../../packages/host/src/replication/heartbeats.ts';
+import { AdminRouter } from '../../packages/store/src/admin/router.ts';
 import { EntryDigests } from '../../packages/store/src/evidence/entry-digests.ts';
 import { ClusterFixture, type ClusterOptions } from './fixture/cluster.ts';
 import { recover } from './fixture/recovery.ts';
@@ -184,6 +186,106 @@ test('a faulty leader that ignores the config is deposed, but only if the others
   // No other store could take its replicas.
   expect(storesOf(cluster)).toEqual(['s1 s2 s3', 's1 s2 s3']);
   expect(problems(cluster).join()).toContain('self-repair cannot rebuild');
+});
+
+test.each(['no signatures', 'another key', 'another store'])(
+  'a recorded proof with %s has no effect on the store that it names',
+  (flaw) => {
+    const cluster = start({ count: 4 });
+    const [victim, tampered] = [cluster.store('s1'), cluster.store('s2')];
+    const { group, raft } = replicaOf(victim);
+    const { term } = raft;
+    const { storeId, incarnation } = must(cluster.config.stores[flaw === 'another store' ? 1 : 0], 'a store');
+    const author = { clusterId: victim.node.clusterId, storeId, incarnation, run: new Uint8Array(16) };
+    const vote = (candidate: number): Uint8Array =>
+      signAs(tampered.state, author, [{ kind: 'vote', group, raftId: 1, term, candidate }]);
+    const proof = flaw === 'no signatures' ? Uint8Array.of(1) : encodeProof(vote(2), vote(3));
+    const named = must(cluster.config.stores[0], 'a store');
+    const overview = vi.spyOn(AdminRouter.prototype, 'overview');
+    tampered.node.overview(() => {});
+    const router = overview.mock.contexts[0] as AdminRouter;
+    overview.mockRestore();
+    router.decided({ kind: 'recordProof', storeId: 's1', incarnation: named.incarnation, proof });
+    cluster.until(() => proven(cluster).length > 0);
+    cluster.run(7_000);
+    expect(replicaOf(victim).raft).toMatchObject({ role: 'leader', term });
+    expect(storesOf(cluster)).toEqual(['s1 s2 s3', 's1 s2 s3']);
+    expect(problems(cluster).filter((each) => /proof|misbehaved/.test(each))).toEqual([
+      'critical: the config holds a false proof against store s1',
+    ]);
+    expect(cluster.store('s3').node.stats().evidence?.proofs).toBe(0);
+  },
+);
+
+test('a faulty leader is deposed although its followers began to count apart, and again if it returns', () => {
+  const cluster = start();
+  cluster.store('s1').node.host.placement.reconcile = () => {};
+  const { host } = cluster.store('s2').node;
+  const ignoring = vi.spyOn(host, 'ignoreLeader').mockImplementation(() => {});
+  const other = vi.spyOn(cluster.store('s3').node.host, 'ignoreLeader').mockImplementation(() => {});
+  equivocate(cluster);
+  cluster.until(() => other.mock.calls.length > 0, 20_000);
+  cluster.run(4_000);
+  ignoring.mockRestore();
+  cluster.store('s3').crash();
+  cluster.store('s3').start();
+  cluster.until(() => replicaOf(cluster.store('s1')).raft.role !== 'leader', 75_000);
+  cluster.run(5_000);
+  cluster.lead(1, 's1');
+  cluster.until(() => replicaOf(cluster.store('s1')).raft.role !== 'leader', NAMED_WITHIN_MS);
+  expect(cluster.leader(1).id).not.toBe('s1');
+});
+
+test('the requests of one store cause a bounded amount of hashing per second', () => {
+  const cluster = start();
+  const { group } = replicaOf(cluster.store('s1'));
+  const chain = { kind: 'chain', group, raftId: 1, term: 1, chain: new Uint8Array(32) } as const;
+  // Stands for a replica that has applied many entries.
+  const statements = vi.spyOn(EntryDigests.prototype, 'statements');
+  statements.mockReturnValue([{ ...chain, first: 4_097, last: 8_192 }]);
+  const body = encodeStatementRequests(Array(64).fill({ group, first: 4_097, last: 8_192 }));
+  for (let frame = 0; frame < 8; frame++)
+    cluster.store('s3').links.send('s1', Lane.consensus, FrameKind.statementRequests, body, 'normal');
+  cluster.run(500);
+  const answered = statements.mock.calls.length;
+  statements.mockRestore();
+  expect(answered).toBeGreaterThanOrEqual(64);
+  expect(answered).toBeLessThanOrEqual(128);
+});
+
+test('a leader that declares its false entries skipped is suspected', () => {
+  const cluster = start();
+  const { links, state } = cluster.store('s1');
+  const index = replicaOf(cluster.store('s1')).applied.index;
+  sendConflictingEntries(cluster);
+  const falseTo = replicaOf(cluster.store('s1')).applied.index;
+  rewriteBatches(links, (batch) => {
+    const statements = batch.statements.map((each) =>
+      each.kind === 'chain' && each.group.gid === 1 && each.first <= falseTo && each.last > index
+        ? { ...each, kind: 'skipped' as const }
+        : each,
+    );
+    return [batch.storeId === 's1' ? signAs(state, batch, statements) : batch.bytes];
+  });
+  writeFor(cluster, NAMED_WITHIN_MS - 1_000);
+  expect(suspicions(cluster)).toEqual(expect.arrayContaining(['s2: s1 disagreement', 's3: s1 disagreement']));
+});
+
+test('a store that signs one entry per request is suspected', () => {
+  const cluster = start();
+  const { links, state, log } = cluster.store('s3');
+  rewriteBatches(links, (batch) => {
+    const statements = batch.statements.map((each) => {
+      if (each.kind !== 'chain' || each.group.gid !== 1) return each;
+      const digests = new EntryDigests(replicaOf(cluster.store('s3')), nodeSigning, each.first + 1);
+      digests.extendFromLog(log, each.first);
+      return must(digests.statements({ first: each.first, last: each.first })[0], 'the log has the entry');
+    });
+    return [signAs(state, batch, statements)];
+  });
+  for (let at = 0; at < 20; at++) cluster.put('key', `${at}`);
+  cluster.run(NAMED_WITHIN_MS - 1_000);
+  expect(suspicions(cluster)).toEqual(['s1: s3 withheld']);
 });
 
 test('a proof that the controller does not record is still reported, also after a restart', () => {

@@ -58,7 +58,7 @@ export function verifyProof(
   }
 }
 
-/** Omits proofs that do not verify. One that the controller has not recorded must also match the registered key. */
+/** Omits proofs that do not verify or contradict a registered key. One that is not recorded needs a registered key. */
 export function evidenceReport(config: ClusterConfig, findings: EvidenceFindings): EvidenceReport {
   const keys = config.stores.flatMap(({ storeId, publicKey }) =>
     publicKey === undefined ? [] : { storeId, fingerprint: fingerprintOf(publicKey, nodeSigning) },
@@ -67,7 +67,15 @@ export function evidenceReport(config: ClusterConfig, findings: EvidenceFindings
     const result = verifyProof(HEADER + hex);
     return result.isValid ? [result.proof] : [];
   };
-  const recorded = (config.extensions?.proofs ?? []).flatMap(({ proof }) => verified(proof));
+  const recorded = (config.extensions?.proofs ?? [])
+    .flatMap(({ proof }) => verified(proof))
+    .filter((proof) => {
+      const store = config.stores.find(({ storeId }) => storeId === proof.storeId);
+      const key = keys.find(({ storeId }) => storeId === proof.storeId);
+      return (
+        key === undefined || store?.incarnation !== proof.incarnation || key.fingerprint === proof.fingerprint
+      );
+    });
   const unrecorded = findings.proofs
     .flatMap((bytes) => verified(hexEncode(bytes)))
     .filter((proof) =>

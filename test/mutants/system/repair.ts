@@ -42,7 +42,7 @@ const rows: readonly Row[] = [
     ['repair'],
     repairing,
     driver(
-      'if (down.length === 0 && provenFaulty(config).length === 0) return this.#reset([]);',
+      'if (down.length === 0 && this.#options.proven(config).length === 0) return this.#reset([]);',
       'if (down.length === 0) return undefined;',
     ),
   ],

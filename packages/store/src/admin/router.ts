@@ -37,6 +37,7 @@ import { CompactionAdmin } from '../compaction/compaction-admin.ts';
 import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { KeySampler } from '../doubling/key-sampler.ts';
 import { mergeFindings } from '../evidence/findings.ts';
+import type { ProvenStores } from '../evidence/proven-stores.ts';
 import type { Health } from '../health.ts';
 import { decodeTrafficHistory } from '../history/traffic-recorder.ts';
 import type { Integrity } from '../integrity/integrity.ts';
@@ -104,6 +105,7 @@ export interface AdminRouterOptions {
   readonly keys: KeySampler;
   readonly contention: ContentionLog;
   readonly integrity: Integrity;
+  readonly proven: ProvenStores;
   readonly evidence: () => EvidenceFindings;
   readonly compaction: CompactionDriver;
   readonly tiers: TierAdmin;
@@ -258,12 +260,12 @@ export class AdminRouter {
 
   /** Builds the console's cluster overview from surveys of groups, moves and tiering. */
   overview(done: (overview: ClusterOverview) => void): void {
-    const { clusterId, config, accessFlags, tiers } = this.#options;
+    const { clusterId, config, accessFlags, proven, tiers } = this.#options;
     const request = { internal: 'report', usage: true };
     this.#survey.ask(request, this.#ownReport(request), decodeReport, (reports) => {
       this.#allMoves(true, (moveReports) => {
         const survey = { config: config(), reports };
-        const status = wholeStatus({ ...survey, clusterId: clusterId(), accessFlags });
+        const status = wholeStatus({ ...survey, clusterId: clusterId(), accessFlags, proven });
         const moves = listMoves({ config: survey.config, reports: moveReports, all: true });
         const overview = makeOverview({ ...survey, status, moves });
         if (survey.config.extensions?.tiering === undefined) done(overview);
@@ -436,14 +438,21 @@ export class AdminRouter {
   }
 
   #status(after: string, showsPaths: boolean, reply: Respond): void {
-    const { clusterId, config, accessFlags, now } = this.#options;
+    const { clusterId, config, accessFlags, proven, now } = this.#options;
     const last = this.#lastStatus;
     if (after !== '' && last !== undefined && now() - last.atMs < PAGING_MS) {
       reply(success(makeStatus({ ...last, after, showsPaths })));
       return;
     }
     this.reports((reports) => {
-      this.#lastStatus = { clusterId: clusterId(), config: config(), reports, accessFlags, atMs: now() };
+      this.#lastStatus = {
+        clusterId: clusterId(),
+        config: config(),
+        reports,
+        accessFlags,
+        proven,
+        atMs: now(),
+      };
       reply(success(makeStatus({ ...this.#lastStatus, after, showsPaths })));
     });
   }

@@ -90,7 +90,9 @@ export class Disputes {
     const { window, findings } = this.#context;
     const replica = this.#replica;
     const differing = new Map<RaftId, SignedBatch>();
+    const signers = new Set([replica.raftId]);
     for (const { statement: other, batch } of window.about(topicOf(statement))) {
+      if (isFromMember(replica, other.raftId, batch)) signers.add(other.raftId);
       if (other.kind !== 'chain' || equalBytes(other.chain, ownChain)) continue;
       // The others may have received their entries from that store.
       if (findings.hasProof(batch.storeId)) return;
@@ -106,6 +108,14 @@ export class Disputes {
       );
       return;
     }
+    // Honest members never disagree, so a leader that skips the range is the likely source of both versions.
+    const leaderStore = replica.storeOf(leaderId);
+    if (leaderStore !== undefined && !signers.has(leaderId))
+      findings.suspect(
+        leaderStore,
+        'disagreement',
+        `as leader, it does not sign ${entries}, on which its followers differ`,
+      );
     // A majority that differs from this replica reports it instead.
     const { voters } = replica.confState;
     if (2 * voters.filter((id) => differing.has(id)).length > voters.length) return;

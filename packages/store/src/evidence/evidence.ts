@@ -6,7 +6,6 @@ import {
   FrameKind,
   fingerprintOf,
   KEY_BYTES,
-  provenFaulty,
   RUN_BYTES,
   type StatusProblem,
   type VoteStatement,
@@ -129,7 +128,7 @@ export class Evidence {
 
   storeStats(): { readonly evidence: EvidenceStats } {
     const { suspicions, proofs } = this.findings();
-    const recorded = provenFaulty(this.#options.config());
+    const recorded = this.#options.proven(this.#options.config());
     const verified = this.#run?.verified ?? 0;
     return { evidence: { proofs: recorded.length + proofs.length, suspicions: suspicions.length, verified } };
   }

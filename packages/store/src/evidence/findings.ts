@@ -3,12 +3,12 @@ import {
   type ClusterConfig,
   type EvidenceFindings,
   evidenceLimits,
-  provenFaulty,
   type SignedBatch,
   type StatusProblem,
   type Suspicion,
 } from '@flotilla/wire';
 import type { AuditLog } from '../auth/audit-log.ts';
+import type { ProvenStores } from './proven-stores.ts';
 
 /** A suspicion ends this long after its last observation. The audit log keeps it. */
 const SUSPICION_MS = 86_400_000;
@@ -17,6 +17,7 @@ export interface FindingsOptions {
   readonly storeId: StoreId;
   readonly audit: Pick<AuditLog, 'record'>;
   readonly config: () => ClusterConfig;
+  readonly proven: ProvenStores;
   readonly now: () => number;
   readonly wallMs: () => number;
 }
@@ -109,7 +110,7 @@ export class Findings {
   }
 
   #isRecorded(storeId: StoreId): boolean {
-    return provenFaulty(this.#options.config()).some((store) => store.storeId === storeId);
+    return this.#options.proven(this.#options.config()).some((store) => store.storeId === storeId);
   }
 
   #incarnationOf(storeId: StoreId): string | undefined {

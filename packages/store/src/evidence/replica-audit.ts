@@ -13,7 +13,9 @@ const VOTE_REQUESTS_MAX = 60;
 interface Peer {
   /** Its statements cover the entries up to this index. */
   coveredTo: number;
-  /** Requests since its last new chain, counted only when it had the entries. */
+  /** The entries that it had at the first unanswered request end here. Signing only a part of them is no answer. */
+  owedTo: number;
+  /** Requests since it last signed what it owed, counted only when it had the entries. */
   unanswered: number;
   /** A vote that it has granted to this replica and not signed. */
   vote: { readonly term: number; unanswered: number } | undefined;
@@ -76,7 +78,7 @@ export class ReplicaAudit {
     if (ownChain === undefined) return;
     if (isNext) {
       peer.coveredTo = last;
-      peer.unanswered = 0;
+      if (last >= peer.owedTo) peer.unanswered = 0;
     }
     this.#disputes.compare(statement, ownChain, batch);
   }
@@ -116,11 +118,13 @@ export class ReplicaAudit {
     if (first > last || broken !== undefined) return undefined;
     this.#context.outbox.request(storeId, { group, first, last });
     const hasEntries = isLeader ? raft.matchOf(raftId) >= first : raft.leaderId === raftId;
+    if (peer.unanswered === 0 || peer.owedTo < first)
+      peer.owedTo = isLeader ? Math.min(last, raft.matchOf(raftId)) : last;
     return hasEntries && peer.unanswered++ >= UNANSWERED_MAX ? `entries ${first} to ${last}` : undefined;
   }
 
   #peer(raftId: RaftId): Peer {
-    const peer = this.#peers.get(raftId) ?? { coveredTo: 0, unanswered: 0, vote: undefined };
+    const peer = this.#peers.get(raftId) ?? { coveredTo: 0, owedTo: 0, unanswered: 0, vote: undefined };
     this.#peers.set(raftId, peer);
     return peer;
   }

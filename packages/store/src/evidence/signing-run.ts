@@ -35,6 +35,7 @@ import { EntryDigests } from './entry-digests.ts';
 import { FaultyLeaders } from './faulty-leaders.ts';
 import { Findings } from './findings.ts';
 import { EvidenceOutbox } from './outbox.ts';
+import type { ProvenStores } from './proven-stores.ts';
 import { ReplicaAudit } from './replica-audit.ts';
 import { type HeldStatement, StatementWindow } from './statement-window.ts';
 
@@ -45,11 +46,15 @@ const UNRESPONSIVE_MS = 2_500;
 const TICK_MS_MAX = 5;
 /** Per sender, so that one store cannot crowd out the others. */
 const INBOX_LIMITS = { itemsMax: 1_024, bytesMax: 1 << 20 };
+/** Per sender and round, the entries whose chains are computed on request: 10 MiB of digests. The rest is requested again. */
+const REQUESTED_ENTRIES_MAX = 1 << 18;
 /** The digests that a store keeps at least, shared by its replicas, and the bounds of one replica's share. */
 const DIGESTS = { perStore: 1 << 18, min: 256, max: 1 << 15 };
 
 export interface EvidenceOptions extends StoreContext {
   readonly audit: AuditLog;
+  readonly proven: ProvenStores;
+  readonly logTime: () => number;
   /** Has an effect only on the controller's leader. */
   readonly propose: (command: EvidenceCommand) => void;
   readonly commitFailed: (cause: Error) => void;
@@ -78,6 +83,7 @@ export class SigningRun {
   readonly #faultyLeaders: FaultyLeaders;
   readonly #audits = new Map<Replica, ReplicaAudit>();
   readonly #inboxes = new Map<StoreId, BoundedQueue<Frame>>();
+  readonly #requestedEntries = new Map<StoreId, number>();
 
   constructor(options: RunOptions) {
     const { storeId, incarnation, links, ports, signer, runId } = options;
@@ -90,7 +96,7 @@ export class SigningRun {
       findings: this.findings,
     };
     this.#rounds = new PeriodicTask(options.now, ROUND_MS);
-    this.#faultyLeaders = new FaultyLeaders(options.host);
+    this.#faultyLeaders = new FaultyLeaders(options.host, options.logTime);
     // A restart may have interrupted the recording of a proof. Suspicions were reported before.
     this.#context.window.load(author.clusterId, (earlier, later) => {
       if (isSameRun(earlier.batch, later.batch)) this.#onConflict(earlier, later);
@@ -148,7 +154,8 @@ export class SigningRun {
           unansweredMs < UNRESPONSIVE_MS ? storeId : [],
         ),
     );
-    const faulty = new Set(provenFaulty(config()).map((store) => store.storeId));
+    const faulty = new Set(this.#options.proven(config()).map((store) => store.storeId));
+    this.#requestedEntries.clear();
     const withholding = new Map<StoreId, string>();
     const share = Math.max(
       DIGESTS.min,
@@ -204,10 +211,15 @@ export class SigningRun {
         this.#context.outbox.state(from, lastVotes(replica));
         continue;
       }
+      let entries = this.#requestedEntries.get(from) ?? 0;
+      if (entries >= REQUESTED_ENTRIES_MAX) continue;
       const { digests } = this.#auditOf(replica);
       digests.continueAfter(replica.applied.index);
       host.attempt(replica, () => digests.extendFromLog(ports.logStore, request.first));
-      this.#context.outbox.state(from, digests.statements(request));
+      const statements = digests.statements(request);
+      for (const each of statements) if (each.kind === 'chain') entries += each.last - each.first + 1;
+      this.#requestedEntries.set(from, entries);
+      this.#context.outbox.state(from, statements);
     }
   }
 

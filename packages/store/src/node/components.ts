@@ -23,6 +23,7 @@ import { ConfigSubscriber } from '../config/subscriber.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { SplitDriver } from '../doubling/split-driver.ts';
 import { Evidence } from '../evidence/evidence.ts';
+import { provenStores } from '../evidence/proven-stores.ts';
 import { ExpiryDriver } from '../expiry/expiry-driver.ts';
 import { WaitingReads } from '../expiry/waiting-reads.ts';
 import { Health } from '../health.ts';
@@ -90,6 +91,7 @@ export class StoreComponents {
     const { ports, options, host, config, now } = context;
     const register = lifecycle.register.bind(lifecycle);
     this.logClock = new LogClock(ports.clock, ports.links, context.failpoints);
+    const proven = provenStores(ports.signing);
     const format = new StoreFormat(options.storageFormat, options.formatMax);
     const forwarding = register(
       new Forwarding(context, ports.random.fork('forwarding'), ({ payload, hops }, answer, from) =>
@@ -143,7 +145,7 @@ export class StoreComponents {
     );
     const splits = register(new SplitDriver(context));
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
-    register(new LeaderPlacementDriver({ ...context, stamps: this.logClock }));
+    register(new LeaderPlacementDriver({ ...context, proven, stamps: this.logClock }));
     register(
       new MemberDriver({ ...context, mayRestartRebuild: (gid) => this.integrity.mayRestartRebuild(gid) }),
     );
@@ -163,6 +165,7 @@ export class StoreComponents {
     register(
       new RepairDriver({
         ...context,
+        proven,
         diskLowBytes: options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes,
         survey: (done) => this.admin.reports(done),
         propose: (command) => this.admin.decided(command),
@@ -171,6 +174,8 @@ export class StoreComponents {
     this.evidence = register(
       new Evidence({
         ...context,
+        proven,
+        logTime: () => this.logClock.nowMs(),
         audit: this.authorizer.audit,
         propose: (command) => this.admin.decided(command),
         commitFailed,
@@ -279,6 +284,7 @@ export class StoreComponents {
       authorizer: this.authorizer,
       forwarding: () => forwarding,
       integrity: this.integrity,
+      proven,
       evidence: () => this.evidence.findings(),
       compaction,
       tiers: tiering.admin,

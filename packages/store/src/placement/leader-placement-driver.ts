@@ -1,7 +1,8 @@
 import type { RaftId, StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
-import { type ClusterConfig, provenFaulty } from '@flotilla/wire';
+import type { ClusterConfig } from '@flotilla/wire';
+import type { ProvenStores } from '../evidence/proven-stores.ts';
 import type { LogClock } from '../log-clock.ts';
 
 export interface LeaderPlacementDriverOptions {
@@ -9,6 +10,7 @@ export interface LeaderPlacementDriverOptions {
   readonly host: Host;
   readonly stamps: Pick<LogClock, 'isTrusted' | 'storesOff'>;
   readonly log: LogSink;
+  readonly proven: ProvenStores;
   readonly config: () => ClusterConfig;
 }
 
@@ -27,7 +29,7 @@ export class LeaderPlacementDriver {
   reconcile(): void {
     const config = this.#options.config();
     const { stores, controller, groups } = config;
-    const leaving = [...stores.filter(({ draining }) => draining), ...provenFaulty(config)];
+    const leaving = [...stores.filter(({ draining }) => draining), ...this.#options.proven(config)];
     this.#draining = new Set(leaving.map(({ storeId }) => storeId));
     this.#leaving = new Map([controller, ...groups].map(({ gid, change }) => [gid, change?.remove ?? 0]));
   }

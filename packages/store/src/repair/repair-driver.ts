@@ -2,10 +2,11 @@ import { formatList, type StoreId } from '@flotilla/base';
 import { type ControllerGroup, type RepairCommand, repairDelayMs } from '@flotilla/controller';
 import type { Host } from '@flotilla/host';
 import type { LogSink, PeerLinks } from '@flotilla/ports';
-import { type ClusterConfig, type GroupRecord, provenFaulty, type StatusProblem } from '@flotilla/wire';
+import type { ClusterConfig, GroupRecord, StatusProblem } from '@flotilla/wire';
 import { formatGroups } from '../admin/findings/context.ts';
 import { unavailableMembers } from '../admin/replicas-check.ts';
 import type { StoreReport } from '../admin/status/report.ts';
+import type { ProvenStores } from '../evidence/proven-stores.ts';
 import { Downtime } from './downtime.ts';
 import {
   type GroupHealth,
@@ -33,6 +34,7 @@ export interface RepairDriverOptions {
   readonly host: Host;
   readonly links: PeerLinks;
   readonly log: LogSink;
+  readonly proven: ProvenStores;
   readonly now: () => number;
   /** The free space below which a store refuses new replicas. */
   readonly diskLowBytes: number;
@@ -92,7 +94,7 @@ export class RepairDriver {
     const down = config.stores
       .map((store) => store.storeId)
       .filter((id) => id !== storeId && !links.isUp(id));
-    if (down.length === 0 && provenFaulty(config).length === 0) return this.#reset([]);
+    if (down.length === 0 && this.#options.proven(config).length === 0) return this.#reset([]);
     if (isWidespreadOutage(config, down)) return this.#reset([outageProblem(storeId, down)]);
     this.#downtime.observe(now(), down);
     // The next survey may be minutes away.
@@ -108,7 +110,7 @@ export class RepairDriver {
 
   #overdue({ config, delayMs }: ActivePolicy): ReadonlyMap<StoreId, number> {
     return new Map([
-      ...provenFaulty(config).map(({ storeId }) => [storeId, 0] as const),
+      ...this.#options.proven(config).map(({ storeId }) => [storeId, 0] as const),
       ...[...this.#downtime.byStore].filter(([, downMs]) => downMs >= delayMs),
     ]);
   }

@@ -84,7 +84,7 @@ export function fingerprintOf(publicKey: string, signing: Pick<Signing, 'sha256'
   return hexEncode(signing.sha256(must(hexDecode(publicKey), 'a public key is hexadecimal')));
 }
 
-/** The stores whose current incarnation has a proof against it. */
+/** The stores whose current incarnation has a recorded proof against it. The proofs are not verified here. */
 export function provenFaulty({ stores, extensions }: ClusterConfig): readonly StoreRecord[] {
   return (extensions?.proofs ?? []).flatMap((proof) =>
     stores.filter(

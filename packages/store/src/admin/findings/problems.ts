@@ -1,5 +1,11 @@
 import type { StoreId } from '@flotilla/base';
-import { type ClusterConfig, type GroupStatus, type StatusProblem, severities } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type GroupStatus,
+  type StatusProblem,
+  type StoreRecord,
+  severities,
+} from '@flotilla/wire';
 import type { StoreReport } from '../status/report.ts';
 import { findAdvice } from './advice.ts';
 import type { StartOptions } from './context.ts';
@@ -21,6 +27,7 @@ export function findProblems(
   groups: readonly GroupStatus[],
   reports: ReadonlyMap<StoreId, StoreReport>,
   start: StartOptions = {},
+  proven: readonly StoreRecord[] = [],
 ): StatusProblem[] {
   const problems: StatusProblem[] = [];
   const context = {
@@ -30,7 +37,7 @@ export function findProblems(
     reports,
     addProblem: (problem: StatusProblem) => void problems.push(clipped(problem)),
   };
-  findInProofs(context);
+  findInProofs(context, proven);
   findInGroups(context);
   findInStores(context);
   findInLearners(context);

@@ -1,10 +1,30 @@
-import { provenFaulty } from '@flotilla/wire';
+import { provenFaulty, type StoreRecord } from '@flotilla/wire';
 import { holdsReplicas } from '../../repair/repair-plan.ts';
 import type { FindingContext } from './context.ts';
 
 /** Stores report their suspicions and unrecorded proofs as conditions. */
-export function findInProofs({ config, addProblem }: FindingContext): void {
-  for (const { storeId } of provenFaulty(config)) {
+export function findInProofs({ config, addProblem }: FindingContext, proven: readonly StoreRecord[]): void {
+  for (const { storeId, publicKey } of provenFaulty(config)) {
+    if (proven.some((store) => store.storeId === storeId)) continue;
+    addProblem(
+      publicKey === undefined
+        ? {
+            severity: 'warning',
+            what: `the config holds a proof against store ${storeId} that cannot be verified`,
+            evidence: 'the store has no registered key, so the proof has no effect',
+            next: 'turn evidence on, so that the store registers its key',
+            command: 'flotilla policy --evidence on',
+          }
+        : {
+            severity: 'critical',
+            what: `the config holds a false proof against store ${storeId}`,
+            evidence: 'it does not verify with the registered key of the store, so it has no effect',
+            next: 'compare the fingerprints with your record; if they match, distrust the store that led the controller when it was recorded',
+            command: 'flotilla evidence list',
+          },
+    );
+  }
+  for (const { storeId } of proven) {
     addProblem({
       severity: 'critical',
       what: `store ${storeId} has misbehaved`,

@@ -15,6 +15,7 @@ import {
   type StoreRecord,
   type StoreStatus,
 } from '@flotilla/wire';
+import type { ProvenStores } from '../../evidence/proven-stores.ts';
 import type { StartOptions } from '../findings/context.ts';
 import { findProblems } from '../findings/problems.ts';
 import { shardReports } from '../moves/move-plan.ts';
@@ -33,6 +34,7 @@ export interface StatusSurvey extends StartOptions {
   readonly clusterId: string;
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
+  readonly proven?: ProvenStores;
 }
 
 /** Builds the cluster status by comparing the stores' reports with the config. */
@@ -40,12 +42,13 @@ export function wholeStatus({
   clusterId,
   config,
   reports,
+  proven,
   ...start
 }: StatusSurvey): Omit<StatusPage, 'next'> {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
   const groups = records.map((record) => groupStatus(record, config, reports));
   const stores = config.stores.map((store) => storeStatus(store, groups, reports.get(store.storeId)));
-  const problems = findProblems(config, groups, reports, start);
+  const problems = findProblems(config, groups, reports, start, proven?.(config));
   return {
     ...summarizeHealth({ config, groups, stores, problems }),
     clusterId,
