@@ -1,4 +1,4 @@
-import { formatList } from '@flotilla/base';
+import { formatChoices, formatList } from '@flotilla/base';
 import { type EvidenceReport, type Proof, verifyProof } from '@flotilla/client';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode } from '../failure.ts';
@@ -67,12 +67,16 @@ async function verify({ output, io }: Context, file: string): Promise<void> {
   else for (const line of lines) await output.line(line);
 }
 
+const actions = ['list', 'export', 'verify'];
+
 export const evidenceCommand: CommandSpec = {
   usage: 'evidence <action> [id-or-file]',
   summary: 'list proofs and suspicions against stores; export a proof; verify an exported one offline',
   examples: ['evidence list', 'evidence verify proof.txt'],
-  choices: ['list', 'export', 'verify'],
-  async run(context, [action, argument]) {
+  choices: actions,
+  async run(context, [action = '', argument]) {
+    if (!actions.includes(action))
+      throw new CommandFailure(`unknown action "${action}": use evidence ${formatChoices(actions)}`);
     if (action === 'list' && argument === undefined) await list(context);
     else if (action === 'export' && argument !== undefined) await exportProof(context, argument);
     else if (action === 'verify' && argument !== undefined) await verify(context, argument);
