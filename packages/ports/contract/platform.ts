@@ -91,15 +91,16 @@ export function timersContract(name: string, makeHarness: () => TimeHarness): vo
     test('a timer may clear another one that is due at the same time', async () => {
       const { timers, until } = makeHarness();
       const called: string[] = [];
-      let second = 0;
-      timers.set(3, () => {
-        called.push('first');
-        timers.clear(second);
-      });
-      second = timers.set(3, () => called.push('second'));
+      // Either may fire first.
+      const ids: number[] = [1, 0].map((other) =>
+        timers.set(3, () => {
+          called.push('due');
+          timers.clear(ids[other] as number);
+        }),
+      );
       timers.set(20, () => called.push('end'));
       await until(() => called.includes('end'));
-      expect(called).toEqual(['first', 'end']);
+      expect(called).toEqual(['due', 'end']);
     });
 
     test('timer ids are unique', () => {
