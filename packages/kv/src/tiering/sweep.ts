@@ -23,7 +23,7 @@ export function beginSweep(depth: number, shardCount: number): Sweep {
   return { depth, shardCount, shard: 0, cursor: EMPTY_BYTES, revision: 0, time: Number.MAX_SAFE_INTEGER };
 }
 
-/** Accepts the next slice. After `repeat` ask for it again later. After `restart` begin anew, once the config shows the split. */
+/** Accepts the next slice. After `repeat` ask for it again later. After `restart` start again, once the config shows the split. */
 export function advanceSweep(
   sweep: Sweep,
   slice: Omit<ReferenceSlice, 'references'>,

@@ -43,7 +43,7 @@ export class EntryDigests {
     this.#write(this.#records, entry);
   }
 
-  /** Starts anew if a snapshot has taken the replica beyond the last digest. */
+  /** Starts again if a snapshot has taken the replica beyond the last digest. */
   continueAfter(index: number): void {
     if (index <= this.last) return;
     this.#records.reset();

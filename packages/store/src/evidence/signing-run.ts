@@ -197,7 +197,7 @@ export class SigningRun {
       else this.#onProof(body);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
-      // Stores forward only what they have verified, so the sender is at fault, whoever the message names.
+      // Stores forward only what they have verified, so the sender is at fault, even if the message names another store.
       this.findings.suspect(from, 'invalid', `it sent an invalid message: ${cause.message}`);
     }
   }
