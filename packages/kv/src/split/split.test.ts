@@ -24,11 +24,12 @@ import {
 import { describe, expect, test } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
 import { backupEntry, splitEntry, upgradeEntry } from '../entries.ts';
-import { ShardCheck, ShardMismatchError } from '../integrity/shard-check.ts';
+import { ShardMismatchError } from '../integrity/shard-check.ts';
 import { KeySpace, Kind, keyUnder } from '../records/keys.ts';
 import { storedShards } from '../shards/stored-shards.ts';
 import { Move } from '../testing/move.ts';
 import { batchOf, bytes, command, Rig, sessionOf } from '../testing/rig.ts';
+import { scrub } from '../testing/scrub.ts';
 
 // The split model covers the orders of retries, transactions and watches. These tests cover time, limits and storage.
 
@@ -71,20 +72,6 @@ function contents(rig: Rig): string[] {
       return page.records.map(({ key, value }) => `${utf8Decode(key)}=${utf8Decode(value)}`);
     })
     .sort();
-}
-
-function scrub({ group: machine, store, prefix }: Rig): void {
-  machine.flush();
-  for (const { shard } of machine.shards()) {
-    const check = must(ShardCheck.next(store, prefix, hasher, shard), 'a stored shard');
-    for (const [from, to] of check.ranges) {
-      store.scan(from, to, (key, value) => {
-        check.visit(key, value);
-        return true;
-      });
-    }
-    check.finish();
-  }
 }
 
 function randomAction(random: Prng): (rig: Rig) => void {

@@ -23,11 +23,12 @@ import {
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { backupEntry, splitEntry, tierEntry, upgradeEntry } from '../entries.ts';
-import { ShardCheck, ShardMismatchError } from '../integrity/shard-check.ts';
+import { ShardMismatchError } from '../integrity/shard-check.ts';
 import { storedRecords } from '../offline/offline-shards.ts';
 import { KeySpace, Kind, keyUnder } from '../records/keys.ts';
 import { Move } from '../testing/move.ts';
 import { batchOf, bytes, command, Rig, read, sessionOf } from '../testing/rig.ts';
+import { scrub } from '../testing/scrub.ts';
 import { type ColdHole, isColdValue } from './stub.ts';
 import type { Candidate } from './tier-reader.ts';
 
@@ -95,20 +96,6 @@ function readThrough(rig: Rig, part: Partial<Read>): [Uint8Array, number] {
     out.bytes.set(fetched, at);
   }
   return [out.finish(), holes.length];
-}
-
-function scrub({ group: machine, store, prefix, hasher }: Rig): void {
-  machine.flush();
-  for (const { shard } of machine.shards()) {
-    const check = must(ShardCheck.next(store, prefix, hasher, shard), 'a stored shard');
-    for (const [from, to] of check.ranges) {
-      store.scan(from, to, (key, value) => {
-        check.visit(key, value);
-        return true;
-      });
-    }
-    check.finish();
-  }
 }
 
 function split(rig: Rig, bytesMax: number): void {
