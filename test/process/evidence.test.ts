@@ -38,7 +38,7 @@ async function startTamperedStore(seeds: readonly string[]): Promise<() => void>
   return () =>
     rewriteBatches(starts.mock.contexts[0] as PeerMesh, (batch) => {
       const others = batch.statements.map((each) =>
-        each.kind === 'chain' ? { ...each, chain: new Uint8Array(32) } : each,
+        each.kind === 'applied' ? { ...each, chain: new Uint8Array(32) } : each,
       );
       const signer = signers.mock.results[0]?.value as Signer;
       return batch.storeId === 's4' ? [batch.bytes, signBatch(signer, batch, others)] : [batch.bytes];

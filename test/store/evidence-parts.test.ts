@@ -1,68 +1,44 @@
-import { type Entry, EntryKind, VirtualTime } from '@flotilla/base';
-import type { LogStore } from '@flotilla/ports';
+import { EMPTY_BYTES, type Entry, EntryKind, hexEncode, must, VirtualTime } from '@flotilla/base';
+import type { GroupMachine } from '@flotilla/host';
 import { MemoryStateStore } from '@flotilla/storage';
 import { nodeSigning } from '@flotilla/transport';
-import { openBatch, type Statement, signBatch, topicOf } from '@flotilla/wire';
+import { type ClusterConfig, openBatch, type Statement, signBatch, topicOf } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { EntryDigests } from '../../packages/store/src/evidence/entry-digests.ts';
+import { chainOf, chainsAfter, startChainEntry } from '../../packages/store/src/evidence/chains.ts';
 import { StatementWindow, WINDOW_BATCHES } from '../../packages/store/src/evidence/statement-window.ts';
 
 const group = { gid: 1, incarnation: 1 };
-const replica = { group, raftId: 1, applied: { index: 4_100, term: 2 } };
 
-function entryAt(index: number): Entry {
-  return { index, term: index < 4_099 ? 1 : 2, kind: EntryKind.normal, data: Uint8Array.of(index) };
+/** Applies a log, in which a number stands for the entry that starts that epoch. */
+function annotationAfter(
+  log: readonly (number | string)[],
+  [number, evidenceEpoch]: readonly [number, number?],
+  before: Uint8Array = EMPTY_BYTES,
+): Uint8Array {
+  const config = { number, extensions: { evidenceEpoch } } as ClusterConfig;
+  return log.reduce((annotation, each, at) => {
+    const data = typeof each === 'number' ? startChainEntry(each) : Buffer.from(each);
+    const entry: Entry = { index: at + 1, term: 1, kind: EntryKind.normal, data };
+    return chainsAfter(nodeSigning, config, { annotation, machine: {} as GroupMachine }, entry);
+  }, before);
 }
 
-function digestsFrom(first: number): EntryDigests {
-  const digests = new EntryDigests(replica, nodeSigning, first);
-  for (let index = first; index <= replica.applied.index; index++) digests.add(entryAt(index));
-  return digests;
-}
-
-function logFrom(first: number, termAtEnd = 2): LogStore {
-  const log: Partial<LogStore> = {
-    span: () => ({ first, last: 4_100 }),
-    term: () => termAtEnd,
-    entries: (_, lo) => [entryAt(lo)],
-  };
-  return log as LogStore;
-}
-
-function ranges(digests: EntryDigests, first = 4_080, last = 9_999): string[] {
-  return digests
-    .statements({ first, last })
-    .map((each) => ('first' in each ? `${each.kind} ${each.first}-${each.last}` : ''));
-}
-
-test('chains end at fixed indexes and with their term, whatever range is requested', () => {
-  const digests = digestsFrom(4_090);
-  expect(ranges(digests)).toEqual([
-    'skipped 4080-4089',
-    'chain 4090-4096',
-    'chain 4097-4098',
-    'chain 4099-4100',
-  ]);
-  expect(ranges(digests, 0, 1)).toEqual(['skipped 1-1']);
-  expect([ranges(digests, 4_095, 4_094), ranges(digests, 4_101)]).toEqual([[], []]);
+test('a chain covers every entry from its start, whichever config the store knows', () => {
+  const chain = (log: readonly (number | string)[], config: readonly [number, number?] = [12, 12]): string =>
+    hexEncode(must(chainOf(annotationAfter(log, config), 12), 'a chain'));
+  const log = ['a', 5, 9, 12, 'b', 9, 12, 'c'];
+  for (const config of [[0], [5, 5], [7], [9, 9], [11], [20, 12]] as const)
+    expect(chain(log, config)).toBe(chain(log));
+  expect(chain(log.with(0, 'x'))).toBe(chain(log));
+  expect(chain(log.with(4, 'x'))).not.toBe(chain(log));
+  expect(annotationAfter(log, [0])).toHaveLength(88);
 });
 
-test('after a restart the log yields the same chains, unless it is about to be truncated', () => {
-  const digests = digestsFrom(4_101);
-  digests.extendFromLog(logFrom(4_090, 1), 4_080);
-  expect(ranges(digests)).toEqual(['skipped 4080-4100']);
-  digests.extendFromLog(logFrom(4_090), 4_080);
-  const range = { first: 4_080, last: 4_100 };
-  expect(digests.statements(range)).toEqual(digestsFrom(4_090).statements(range));
-});
-
-test('a digest that was dropped is never computed again', () => {
-  const digests = digestsFrom(4_090);
-  const kept = digests.chainOf({ first: 4_099, last: 4_100 });
-  digests.trim(2);
-  digests.extendFromLog(logFrom(1), 4_080);
-  expect(ranges(digests)).toEqual(['skipped 4080-4098', 'chain 4099-4100']);
-  expect(digests.chainOf({ first: 4_099, last: 4_100 })).toEqual(kept);
+test('an epoch that has ended does not start again on a store with an older config', () => {
+  const ended = annotationAfter([5, 'a'], [7]);
+  expect(chainOf(annotationAfter([5, 'b'], [5, 5], ended), 5)).toBeUndefined();
+  expect(chainOf(annotationAfter([9, 'b'], [5, 5], ended), 9)).toHaveLength(32);
+  expect(annotationAfter(['a', 'b'], [7])).toHaveLength(0);
 });
 
 test('the window keeps its last batches across a restart, and none of another cluster', () => {

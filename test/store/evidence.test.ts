@@ -1,11 +1,11 @@
-import { EMPTY_BYTES, MessageKind, must, Prng, utf8Encode, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, hexEncode, MessageKind, must, Prng, utf8Encode, Writer } from '@flotilla/base';
 import { verifyProof } from '@flotilla/client';
 import { Lane } from '@flotilla/ports';
 import { nodeSigning } from '@flotilla/transport';
 import {
+  type ChainStatement,
   type ClusterPolicy,
   encodeProof,
-  encodeStatementRequests,
   FrameKind,
   openBatch,
   provenFaulty,
@@ -16,7 +16,9 @@ import {
 import { expect, test, vi } from 'vitest';
 import { plainMessage } from '../../packages/host/src/replication/heartbeats.ts';
 import { AdminRouter } from '../../packages/store/src/admin/router.ts';
-import { EntryDigests } from '../../packages/store/src/evidence/entry-digests.ts';
+import { propose } from '../../packages/store/src/calls/propose.ts';
+import { FIXED_INTERVAL } from '../../packages/store/src/evidence/chain-history.ts';
+import { chainOf, startChainEntry } from '../../packages/store/src/evidence/chains.ts';
 import { ClusterFixture, type ClusterOptions } from './fixture/cluster.ts';
 import { recover } from './fixture/recovery.ts';
 import type { StoreFixture } from './fixture/store.ts';
@@ -31,7 +33,7 @@ function start(options: ClusterOptions = {}, policy: Partial<ClusterPolicy> = {}
   cluster.lead(0, 's2');
   cluster.policy({ evidence: true, ...policy });
   cluster.until(() => cluster.config.stores.every(({ publicKey }) => publicKey !== undefined));
-  cluster.run(2_500);
+  cluster.run(3_500);
   return cluster;
 }
 
@@ -84,21 +86,46 @@ function sendConflictingEntries(cluster: ClusterFixture): void {
   cluster.put('key', 'true');
 }
 
-/** The leader s1 sends s3 another entry than s2, and signs for each the chain that it expects. */
-function equivocate(cluster: ClusterFixture): void {
-  const [leader, victim] = [cluster.store('s1'), cluster.store('s3')];
-  const forVictim = (statement: Statement): Statement => {
-    if (statement.kind !== 'chain' || statement.group.gid !== 1) return statement;
-    const digests = new EntryDigests(replicaOf(victim), nodeSigning, statement.last + 1);
-    digests.extendFromLog(victim.log, statement.first);
-    return { ...statement, chain: digests.chainOf(statement) ?? statement.chain };
+function chainHex(cluster: ClusterFixture, store: StoreFixture): string | undefined {
+  const chain = chainOf(replicaOf(store).annotation, cluster.config.extensions?.evidenceEpoch ?? 0);
+  return chain && hexEncode(chain);
+}
+
+/** Records a store's chain of group 1 at each index that it applies from now on. */
+function recordChains(cluster: ClusterFixture, id: string): Map<number, Uint8Array> {
+  const chains = new Map<number, Uint8Array>();
+  cluster.onApplied = (store, { group, annotation }, { index }) => {
+    const chain = chainOf(annotation, cluster.config.extensions?.evidenceEpoch ?? 0);
+    if (store.id === id && group.gid === 1 && chain !== undefined) chains.set(index, chain);
   };
-  rewriteBatches(leader.links, (batch, to) => [
-    to === 's3' && batch.storeId === 's1'
-      ? signAs(leader.state, batch, batch.statements.map(forVictim))
-      : batch.bytes,
-  ]);
+  return chains;
+}
+
+function isChainOfGroup(statement: Statement): statement is ChainStatement {
+  return statement.kind !== 'vote' && statement.group.gid === 1;
+}
+
+/** The leader s1 sends s3 another entry than s2, and signs for each the chain that it expects. */
+function equivocate(cluster: ClusterFixture, { feignsRestart = false } = {}): void {
+  const leader = cluster.store('s1');
+  const chains = recordChains(cluster, 's3');
+  const forVictim = (each: Statement): Statement =>
+    isChainOfGroup(each) ? { ...each, chain: chains.get(each.index) ?? each.chain } : each;
+  rewriteBatches(leader.links, (batch, to) => {
+    const author = feignsRestart ? { ...batch, run: new Uint8Array(16) } : batch;
+    const isForVictim = to === 's3' && batch.storeId === 's1';
+    return [isForVictim ? signAs(leader.state, author, batch.statements.map(forVictim)) : batch.bytes];
+  });
   sendConflictingEntries(cluster);
+}
+
+/** Proposes a command as a tampered leader of the controller could. */
+function decide(leader: StoreFixture, command: Parameters<AdminRouter['decided']>[0]): void {
+  const overview = vi.spyOn(AdminRouter.prototype, 'overview');
+  leader.node.overview(() => {});
+  const router = overview.mock.contexts[0] as AdminRouter;
+  overview.mockRestore();
+  router.decided(command);
 }
 
 /** The leader s1 makes both followers campaign in one term, and grants both requests. Returns the term. */
@@ -201,21 +228,155 @@ test.each(['no signatures', 'another key', 'another store'])(
       signAs(tampered.state, author, [{ kind: 'vote', group, raftId: 1, term, candidate }]);
     const proof = flaw === 'no signatures' ? Uint8Array.of(1) : encodeProof(vote(2), vote(3));
     const named = must(cluster.config.stores[0], 'a store');
-    const overview = vi.spyOn(AdminRouter.prototype, 'overview');
-    tampered.node.overview(() => {});
-    const router = overview.mock.contexts[0] as AdminRouter;
-    overview.mockRestore();
-    router.decided({ kind: 'recordProof', storeId: 's1', incarnation: named.incarnation, proof });
+    decide(tampered, {
+      kind: 'recordProof',
+      storeId: 's1',
+      incarnation: named.incarnation,
+      proof,
+      isReplacement: false,
+    });
     cluster.until(() => proven(cluster).length > 0);
     cluster.run(7_000);
     expect(replicaOf(victim).raft).toMatchObject({ role: 'leader', term });
     expect(storesOf(cluster)).toEqual(['s1 s2 s3', 's1 s2 s3']);
     expect(problems(cluster).filter((each) => /proof|misbehaved/.test(each))).toEqual([
-      'critical: the config holds a false proof against store s1',
+      'critical: the config holds a proof against store s1 that may be false',
     ]);
     expect(cluster.store('s3').node.stats().evidence?.proofs).toBe(0);
+
+    // It does not keep a true proof out of the config.
+    equivocate(cluster);
+    cluster.until(() => cluster.store('s3').node.stats().evidence?.proofs === 1, NAMED_WITHIN_MS);
+    cluster.until(() => storesOf(cluster).every((stores) => stores === 's2 s3 s4'));
+    expect(cluster.config.extensions?.proofs).toHaveLength(1);
   },
 );
+
+test('a controller leader cannot incriminate a store by registering its own key for it', () => {
+  const cluster = start({ count: 4 });
+  const [victim, tampered] = [cluster.store('s1'), cluster.store('s2')];
+  const { group, raft } = replicaOf(victim);
+  const { term } = raft;
+  const { incarnation } = victim.metadata;
+  const author = { clusterId: victim.node.clusterId, storeId: 's1', incarnation, run: new Uint8Array(16) };
+  const votes = [2, 3].map((candidate) =>
+    signAs(tampered.state, author, [{ kind: 'vote', group, raftId: 1, term, candidate }]),
+  ) as [Uint8Array, Uint8Array];
+  const publicKey = Buffer.from(must(cluster.config.stores[1]?.publicKey, 'a key'), 'hex');
+  cluster.policy({ evidence: false });
+  decide(tampered, { kind: 'policy', extensions: { evidence: true } } as never);
+  decide(tampered, { kind: 'registerKey', storeId: 's1', incarnation, publicKey });
+  decide(tampered, {
+    kind: 'recordProof',
+    storeId: 's1',
+    incarnation,
+    proof: encodeProof(...votes),
+    isReplacement: false,
+  });
+  cluster.run(2_000);
+  for (const body of votes) tampered.links.send('s3', Lane.consensus, FrameKind.statements, body, 'normal');
+  cluster.lead(0, 's3');
+  writeFor(cluster, NAMED_WITHIN_MS);
+
+  expect([proven(cluster), cluster.config.stores[0]?.publicKey]).toEqual([['s1'], hexEncode(publicKey)]);
+  expect(replicaOf(victim).raft).toMatchObject({ role: 'leader', term });
+  expect(storesOf(cluster)).toEqual(['s1 s2 s3', 's1 s2 s3']);
+  expect(cluster.admin('evidence', {})).toMatchObject({ proofs: [], unconfirmed: ['s1'] });
+  expect(problems(cluster).filter((each) => /proof|misbehaved|another key/.test(each))).toEqual([
+    'critical: the config holds a proof against store s1 that may be false',
+    'warning: store s1 signs nothing, because the config holds another key for it',
+  ]);
+});
+
+test('a store cannot disown its key by falling silent, even if the others restart', () => {
+  const cluster = start({ count: 4 }, { maintenance: true });
+  equivocate(cluster);
+  cluster.until(() => proven(cluster).length > 0, NAMED_WITHIN_MS);
+  rewriteFrames(cluster.store('s1').links, FrameKind.publicKey, () => []);
+  for (const store of cluster.stores.slice(1)) {
+    store.crash();
+    store.start();
+  }
+  cluster.policy({ maintenance: false });
+  cluster.until(() => storesOf(cluster).every((stores) => stores === 's2 s3 s4'));
+  expect(problems(cluster)).toContain('critical: store s1 has misbehaved');
+});
+
+test('a leader cannot avoid a proof by feigning a restart', () => {
+  const cluster = start();
+  equivocate(cluster, { feignsRestart: true });
+  cluster.until(() => proven(cluster).length > 0, NAMED_WITHIN_MS);
+  expect(verifyProof(`flotilla-proof-1 ${cluster.config.extensions?.proofs?.[0]?.proof}`)).toMatchObject({
+    proof: { storeId: 's1', what: expect.stringContaining('two versions of its log as the leader') },
+  });
+});
+
+test('a leader is suspected of a conflicting entry that is never committed', () => {
+  const cluster = start();
+  for (const id of ['s2', 's3'])
+    rewriteMessages(cluster.store(id).links, 1, (message) =>
+      message.kind === MessageKind.appResp ? { ...message, index: 1 } : message,
+    );
+  const leader = cluster.store('s1');
+  const { index } = replicaOf(leader).applied;
+  rewriteMessages(leader.links, 1, (message, to) =>
+    to === 's3'
+      ? { ...message, entries: message.entries.map((entry) => ({ ...entry, data: startChainEntry(1) })) }
+      : message,
+  );
+  propose({ host: leader.node.host, stampFor: () => 0 }, replicaOf(leader), startChainEntry(2), () => {});
+  cluster.run(NAMED_WITHIN_MS - 1_000);
+  expect(replicaOf(leader).applied.index).toBe(index);
+  expect(suspicions(cluster)).toEqual(['s3: s1 disagreement']);
+});
+
+test('a leader is suspected if it alters an entry of an earlier term for a follower that is far behind', () => {
+  const cluster = start();
+  const s3 = cluster.store('s3');
+  s3.crash();
+  cluster.put('key', 'true');
+  cluster.lead(1, 's2');
+  for (let at = 0; at < FIXED_INTERVAL + 10; at++) cluster.put('other', `${at}`);
+  rewriteMessages(cluster.store('s2').links, 1, (message) => ({
+    ...message,
+    entries: message.entries.map((entry) => ({ ...entry, data: altered(entry.data) })),
+  }));
+  s3.start();
+  cluster.run(NAMED_WITHIN_MS - 1_000);
+  expect(suspicions(cluster)).toEqual(['s1: s3 disagreement', 's2: s3 disagreement', 's3: s2 disagreement']);
+});
+
+test('a false entry shows in every later chain, whatever happened since', () => {
+  const cluster = start({ tuning: { logKeepBytes: 4_096 } });
+  const [s1, s3] = [cluster.store('s1'), cluster.store('s3')];
+  for (const { links } of cluster.stores) rewriteBatches(links, () => []);
+  sendConflictingEntries(cluster);
+  const { index } = replicaOf(s1).applied;
+  // The leader tries to end the chain by starting another, and then the first one again.
+  for (const epoch of [1e9, 2e9, cluster.config.extensions?.evidenceEpoch ?? 0])
+    propose({ host: s1.node.host, stampFor: () => 0 }, replicaOf(s1), startChainEntry(epoch), () => {});
+  for (let at = 0; at < 20; at++) cluster.put(`key ${at}`, 'x'.repeat(500));
+  cluster.until(() => cluster.stores.every((store) => replicaOf(store).raft.firstIndex > index));
+  for (const store of cluster.stores) store.crash();
+  for (const store of cluster.stores) store.start();
+  cluster.run(NAMED_WITHIN_MS);
+  expect(suspicions(cluster)).toEqual(expect.arrayContaining(['s1: s3 disagreement', 's2: s3 disagreement']));
+  expect(chainHex(cluster, s3)).not.toBe(chainHex(cluster, s1));
+});
+
+test('a busy group signs at fixed indexes', () => {
+  const cluster = start();
+  const signed = new Set<number>();
+  rewriteBatches(cluster.store('s3').links, ({ statements, bytes }) => {
+    for (const { index } of statements.filter(isChainOfGroup)) signed.add(index);
+    return [bytes];
+  });
+  for (let at = 0; at < FIXED_INTERVAL; at++) cluster.put('key', `${at}`);
+  cluster.run(3_000);
+  expect([...signed]).toEqual(
+    expect.arrayContaining([FIXED_INTERVAL, replicaOf(cluster.store('s3')).applied.index]),
+  );
+});
 
 test('a faulty leader is deposed although its followers began to count apart, and again if it returns', () => {
   const cluster = start();
@@ -236,54 +397,80 @@ test('a faulty leader is deposed although its followers began to count apart, an
   expect(cluster.leader(1).id).not.toBe('s1');
 });
 
-test('the requests of one store cause a bounded amount of hashing per second', () => {
-  const cluster = start();
-  const { group } = replicaOf(cluster.store('s1'));
-  const chain = { kind: 'chain', group, raftId: 1, term: 1, chain: new Uint8Array(32) } as const;
-  // Stands for a replica that has applied many entries.
-  const statements = vi.spyOn(EntryDigests.prototype, 'statements');
-  statements.mockReturnValue([{ ...chain, first: 4_097, last: 8_192 }]);
-  const body = encodeStatementRequests(Array(64).fill({ group, first: 4_097, last: 8_192 }));
-  for (let frame = 0; frame < 8; frame++)
-    cluster.store('s3').links.send('s1', Lane.consensus, FrameKind.statementRequests, body, 'normal');
-  cluster.run(500);
-  const answered = statements.mock.calls.length;
-  statements.mockRestore();
-  expect(answered).toBeGreaterThanOrEqual(64);
-  expect(answered).toBeLessThanOrEqual(128);
-});
-
-test('a leader that declares its false entries skipped is suspected', () => {
+test('a leader that does not sign its log is suspected', () => {
   const cluster = start();
   const { links, state } = cluster.store('s1');
-  const index = replicaOf(cluster.store('s1')).applied.index;
-  sendConflictingEntries(cluster);
-  const falseTo = replicaOf(cluster.store('s1')).applied.index;
   rewriteBatches(links, (batch) => {
-    const statements = batch.statements.map((each) =>
-      each.kind === 'chain' && each.group.gid === 1 && each.first <= falseTo && each.last > index
-        ? { ...each, kind: 'skipped' as const }
-        : each,
-    );
+    const statements = batch.statements.filter(({ kind }) => kind !== 'log');
     return [batch.storeId === 's1' ? signAs(state, batch, statements) : batch.bytes];
   });
+  sendConflictingEntries(cluster);
   writeFor(cluster, NAMED_WITHIN_MS - 1_000);
-  expect(suspicions(cluster)).toEqual(expect.arrayContaining(['s2: s1 disagreement', 's3: s1 disagreement']));
+  expect(suspicions(cluster)).toEqual(
+    expect.arrayContaining([
+      's2: s1 disagreement',
+      's2: s1 withheld',
+      's3: s1 disagreement',
+      's3: s1 withheld',
+    ]),
+  );
+});
+
+test.each([
+  ['s3', 's1: s3 withheld'],
+  ['s1', 's2: s1 withheld', 's3: s1 withheld'],
+])('%s is suspected if it signs only indexes that the others do not have', (id, ...expected) => {
+  const cluster = start();
+  const { links, state } = cluster.store(id);
+  rewriteBatches(links, (batch) => {
+    const later = batch.statements.map((each) =>
+      isChainOfGroup(each) ? { ...each, index: each.index + 1e9 } : each,
+    );
+    return [signAs(state, batch, later)];
+  });
+  writeFor(cluster, NAMED_WITHIN_MS - 1_000);
+  expect(suspicions(cluster)).toEqual(expected);
+});
+
+test('a follower that catches up slowly and its restarted leader do not suspect each other', () => {
+  const cluster = start();
+  cluster.store('s3').crash();
+  for (let at = 0; at < 40; at++) cluster.put('key', `${at}`);
+  cluster.run(60_000);
+  for (const id of ['s1', 's2']) {
+    cluster.store(id).crash();
+    cluster.store(id).start();
+    rewriteMessages(cluster.store(id).links, 1, (message, to) =>
+      to === 's3'
+        ? {
+            ...message,
+            entries: message.entries.slice(0, 1),
+            commit: Math.min(message.commit, message.index + 1),
+          }
+        : message,
+    );
+  }
+  cluster.delayMs = (from, to) => ([from, to].includes('s3') ? 150 : 0.3);
+  cluster.store('s3').start();
+  writeFor(cluster, NAMED_WITHIN_MS);
+  expect(replicaOf(cluster.store('s3')).applied.index).toBeLessThan(
+    replicaOf(cluster.store('s1')).applied.index - 5,
+  );
+  expect(findingsLogged(cluster)).toEqual([]);
 });
 
 test('a store that signs one entry per request is suspected', () => {
   const cluster = start();
-  const { links, state, log } = cluster.store('s3');
-  rewriteBatches(links, (batch) => {
-    const statements = batch.statements.map((each) => {
-      if (each.kind !== 'chain' || each.group.gid !== 1) return each;
-      const digests = new EntryDigests(replicaOf(cluster.store('s3')), nodeSigning, each.first + 1);
-      digests.extendFromLog(log, each.first);
-      return must(digests.statements({ first: each.first, last: each.first })[0], 'the log has the entry');
-    });
-    return [signAs(state, batch, statements)];
+  const s3 = cluster.store('s3');
+  const chains = recordChains(cluster, 's3');
+  let { index } = replicaOf(s3).applied;
+  for (let at = 0; at < 40; at++) cluster.put('key', `${at}`);
+  rewriteBatches(s3.links, (batch) => {
+    const statements = batch.statements.map((each) =>
+      isChainOfGroup(each) ? { ...each, index: ++index, chain: must(chains.get(index), 'a chain') } : each,
+    );
+    return [signAs(s3.state, batch, statements)];
   });
-  for (let at = 0; at < 20; at++) cluster.put('key', `${at}`);
   cluster.run(NAMED_WITHIN_MS - 1_000);
   expect(suspicions(cluster)).toEqual(['s1: s3 withheld']);
 });
@@ -297,7 +484,7 @@ test('a proof that the controller does not record is still reported, also after 
   dropProofs();
   rewriteBatches(leader.links, (batch, to) => {
     const others = batch.statements.map((each) =>
-      each.kind === 'chain' ? { ...each, chain: new Uint8Array(32) } : each,
+      isChainOfGroup(each) ? { ...each, chain: new Uint8Array(32) } : each,
     );
     return to === 's3' ? [batch.bytes, signAs(leader.state, batch, others)] : [batch.bytes];
   });
@@ -330,7 +517,7 @@ const misbehaviours: readonly [
     (cluster, store) => {
       const replica = replicaOf(store);
       const apply = replica.applyEntry.bind(replica);
-      replica.applyEntry = (entry) => apply(Object.assign(entry, { data: altered(entry.data) }));
+      replica.applyEntry = (entry) => apply({ ...entry, data: altered(entry.data) });
       cluster.put('key', 'true');
     },
     's1: s3 disagreement',
@@ -398,30 +585,19 @@ const misbehaviours: readonly [
   ],
   ['stays silent', (_, { links }) => rewriteBatches(links, () => []), 's1: s3 withheld'],
   [
-    'claims that it has no digests',
+    'signs other applied entries after an apparent restart',
     (_, { links, state }) =>
       rewriteBatches(links, (batch) => {
-        const skipped = batch.statements.map((each) =>
-          each.kind === 'chain' ? { ...each, kind: 'skipped' as const } : each,
-        );
-        return [signAs(state, batch, skipped)];
-      }),
-    's1: s3 withheld',
-  ],
-  [
-    'contradicts itself after an apparent restart, as on a restored disk',
-    (cluster, { links, state }) => {
-      rewriteBatches(links, (batch) => {
         const others = batch.statements.map((each) =>
-          each.kind === 'vote' ? { ...each, candidate: 1 } : each,
+          isChainOfGroup(each) ? { ...each, chain: new Uint8Array(32) } : each,
         );
         const author = { ...batch, run: new Uint8Array(16) };
         return batch.storeId === 's3' ? [batch.bytes, signAs(state, author, others)] : [batch.bytes];
-      });
-      cluster.lead(1, 's2');
-    },
+      }),
     's1: s3 conflict',
+    's1: s3 disagreement',
     's2: s3 conflict',
+    's2: s3 disagreement',
   ],
 ];
 
@@ -480,9 +656,12 @@ test('honest stores keep signing through restarts, snapshots, outages and policy
   s3.start();
   writeFor(cluster, 2_000);
   expect(cluster.lines('snapshot-installed', [s3])).not.toEqual([]);
+  const chain = must(chainHex(cluster, s3), 'the snapshot carried the chain');
+  expect(cluster.stores.map((store) => chainHex(cluster, store))).toEqual([chain, chain, chain]);
   cluster.policy({ evidence: false });
   expect(cluster.config.stores.filter(({ publicKey }) => publicKey !== undefined)).toEqual([]);
   writeFor(cluster, 1_000);
+  expect(replicaOf(s3).annotation).toHaveLength(8);
   cluster.policy({ evidence: true });
   writeFor(cluster, 2_000);
   expect(cluster.config.stores.map(({ publicKey }) => publicKey)).toEqual(keys);
@@ -496,8 +675,7 @@ test('honest stores keep signing through restarts, snapshots, outages and policy
   cluster.unblock();
   s3.start();
   rewriteBatches(s3.links, ({ statements, bytes }) => {
-    for (const each of statements)
-      if (each.kind === 'chain' && each.group.gid === 1) signedTo.push(each.last);
+    for (const each of statements) if (isChainOfGroup(each)) signedTo.push(each.index);
     return [bytes];
   });
   cluster.run(8_000);
@@ -541,7 +719,7 @@ test('a store whose key differs from the registered one signs nothing until the 
   expect(s3.node.stats().evidence?.verified).toBeGreaterThan(0);
 });
 
-test('a proof needs one process, one replica and one question, and fails if any byte changes', () => {
+test('a proof needs one key, one replica and one question, and fails if any byte changes', () => {
   const signer = nodeSigning.signer(nodeSigning.sha256(utf8Encode('key')));
   const author = { clusterId: 'c', storeId: 's1', incarnation: 'i', run: new Uint8Array(16) };
   const vote = { kind: 'vote', group: { gid: 1, incarnation: 2 }, raftId: 1, term: 3, candidate: 2 } as const;
@@ -556,13 +734,20 @@ test('a proof needs one process, one replica and one question, and fails if any 
   const groups = [{ group: { gid: 2, incarnation: 2 } }, { group: { gid: 1, incarnation: 3 } }];
   for (const change of [{ candidate: 2 }, { term: 4 }, { raftId: 4 }, ...groups])
     expect(isValid(proofWith(change))).toBe(false);
-  for (const change of [
-    { clusterId: 'd' },
-    { storeId: 's2' },
-    { incarnation: 'j' },
-    { run: new Uint8Array(16).fill(1) },
-  ])
+  for (const change of [{ clusterId: 'd' }, { storeId: 's2' }, { incarnation: 'j' }])
     expect(isValid(proofWith({}, change))).toBe(false);
+  const restarted = { ...author, run: new Uint8Array(16).fill(1) };
+  expect(isValid(proofWith({}, restarted))).toBe(true);
+  const chainProof = (kind: 'log' | 'applied', change: object, other = author): boolean => {
+    const one = { ...vote, kind, epoch: 4, index: 5, chain: new Uint8Array(32) };
+    const another = { ...one, chain: new Uint8Array(32).fill(1), ...change };
+    return isValid(encodeProof(signBatch(signer, author, [one]), signBatch(signer, other, [another])));
+  };
+  const changes = [{}, { term: 4 }, { epoch: 5 }, { index: 6 }, { chain: new Uint8Array(32) }];
+  expect(changes.map((change) => chainProof('log', change))).toEqual([true, false, false, false, false]);
+  expect(changes.map((change) => chainProof('applied', change))).toEqual([true, true, false, false, false]);
+  expect([chainProof('log', {}, restarted), chainProof('applied', {}, restarted)]).toEqual([true, false]);
+  expect(chainProof('log', { kind: 'applied' })).toBe(false);
   expect(isValid(proofWith({}, {}, nodeSigning.signer(new Uint8Array(32))))).toBe(false);
   for (const [at, byte] of proof.entries())
     expect(isValid(proof.with(at, byte ^ (1 << (at % 8))))).toBe(false);
@@ -584,5 +769,8 @@ test('a recovered cluster keeps its keys and proofs, and the statements of the f
   expect(cluster.config.stores[0]).toMatchObject({ storeId: 's2', publicKey: stores[1]?.publicKey });
   expect(cluster.config.extensions?.proofs).toEqual(extensions?.proofs);
   expect(cluster.store('s3').node.stats().evidence?.verified).toBeGreaterThan(0);
+  expect(chainHex(cluster, cluster.store('s3'))).toBe(
+    must(chainHex(cluster, cluster.store('s2')), 'a chain'),
+  );
   expect(findingsLogged(cluster)).toHaveLength(logged);
 });

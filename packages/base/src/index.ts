@@ -47,7 +47,7 @@ export {
   parseStoreId,
   sameGroup,
 } from './ids.ts';
-export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u64BigAt } from './integers.ts';
+export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u53At, u64BigAt } from './integers.ts';
 export type { PlacementPolicies, PlacementPolicy, PlacementScope } from './placement-policy.ts';
 export {
   bestReplacements,

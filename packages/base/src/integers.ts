@@ -33,6 +33,11 @@ export function putU53(bytes: Uint8Array, at: number, value: number): void {
   putU32(bytes, at + 4, Math.floor(value / TWO_32));
 }
 
+/** Reads eight bytes without a range check. */
+export function u53At(bytes: Uint8Array, at: number): number {
+  return u32At(bytes, at) + u32At(bytes, at + 4) * TWO_32;
+}
+
 /** Big-endian, so that keys sort in numeric order. */
 export function u32BigAt(bytes: Uint8Array, at: number): number {
   return (

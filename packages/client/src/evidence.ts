@@ -26,8 +26,12 @@ export interface Proof {
 /** The result of `admin.evidence`. */
 export interface EvidenceReport {
   readonly isOn: boolean;
-  /** The stores that have registered a key. */
-  readonly keys: readonly { readonly storeId: string; readonly fingerprint: string }[];
+  /** The stores that have a registered key. A proof has an effect only if the store itself has confirmed the key. */
+  readonly keys: readonly {
+    readonly storeId: string;
+    readonly fingerprint: string;
+    readonly isConfirmed: boolean;
+  }[];
   readonly proofs: readonly Proof[];
   readonly suspicions: readonly Suspicion[];
   /** The stores whose suspicions are missing. */
@@ -61,7 +65,13 @@ export function verifyProof(
 /** Omits proofs that do not verify or contradict a registered key. One that is not recorded needs a registered key. */
 export function evidenceReport(config: ClusterConfig, findings: EvidenceFindings): EvidenceReport {
   const keys = config.stores.flatMap(({ storeId, publicKey }) =>
-    publicKey === undefined ? [] : { storeId, fingerprint: fingerprintOf(publicKey, nodeSigning) },
+    publicKey === undefined
+      ? []
+      : {
+          storeId,
+          fingerprint: fingerprintOf(publicKey, nodeSigning),
+          isConfirmed: !findings.unconfirmed.includes(storeId),
+        },
   );
   const verified = (hex: string): Proof[] => {
     const result = verifyProof(HEADER + hex);

@@ -47,6 +47,8 @@ export interface HostOptions {
   readonly onFrame?: (storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void;
   readonly onPeer?: (storeId: StoreId, isUp: boolean) => void;
   readonly onLeadership?: (replica: Replica, leads: boolean) => void;
+  /** Returns the replica's `annotation` after an entry that it has just applied. */
+  readonly annotate?: (replica: Replica, entry: Entry) => Uint8Array;
   readonly onApplied?: (replica: Replica, entry: Entry) => void;
   /** Observes each granted vote: those of local replicas once they are durable, and those that they receive. */
   readonly onVote?: (replica: Replica, vote: Message) => void;

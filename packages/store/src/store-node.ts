@@ -184,6 +184,7 @@ export class StoreNode {
       onFrame: (storeId, _lane, kind, body) => this.#lifecycle.onFrame(storeId, kind, body),
       onPeer: (storeId, isUp) => this.#lifecycle.onPeer(storeId, isUp),
       onVote: (replica, vote) => this.#components.evidence.onVote(replica, vote),
+      annotate: (replica, entry) => this.#components.evidence.chainsAfter(replica, entry),
       onApplied: (replica, entry) => {
         // Clients wait for followers too.
         if (!replica.isLeader && isDataReplica(replica) && isClientBatch(entry.data))

@@ -44,7 +44,7 @@ export const features = {
   lockQueues: 3,
   /** Increments and appends in transactions, the bounds of an increment, and initial TTLs. */
   updates: 3,
-  /** The policy `evidence`, and the public keys and proofs in the config. */
+  /** The policy `evidence`, its fields in the config, and the entry that starts a chain. */
   evidence: 3,
   /** Transactions of more than 1,000 writes. */
   largeTransactions: 3,

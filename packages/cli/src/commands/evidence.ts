@@ -22,13 +22,17 @@ function reportLines({ isOn, keys, proofs, suspicions, unanswered }: EvidenceRep
     timestampText(Math.min(sinceMs, Date.UTC(9999))),
     what.replace(/[^ -~]/g, '?'),
   ]);
-  const keyRows = keys.map(({ storeId, fingerprint }) => [storeId, fingerprint]);
+  const keyRows = keys.map(({ storeId, fingerprint, isConfirmed }) => [
+    storeId,
+    fingerprint,
+    isConfirmed ? 'yes' : 'no',
+  ]);
   return [
     isOn ? 'evidence is on' : 'evidence is off; turn it on with: flotilla policy --evidence on',
     ...(unanswered.length === 0 ? [] : [`no answer from ${formatList(unanswered)}`]),
     ...section('Proofs', ['ID', 'STORE', 'INCARNATION', 'CONFLICT'], proofRows),
     ...section('Suspicions', ['STORE', 'KIND', 'REPORTER', 'SINCE', 'OBSERVATION'], suspicionRows),
-    ...section('Keys', ['STORE', 'FINGERPRINT'], keyRows),
+    ...section('Keys', ['STORE', 'FINGERPRINT', 'CONFIRMED'], keyRows),
   ];
 }
 

@@ -45,7 +45,12 @@ test('a key is registered once per incarnation, and only while evidence is on', 
 test('at the limit, a proof replaces only one against an incarnation that has left', () => {
   const harness = started(evidenceLimits.proofs + 1);
   const record = (number: number) =>
-    harness.run({ kind: 'recordProof', ...incarnationOf(`s${number}`), proof: Uint8Array.of(number) });
+    harness.run({
+      kind: 'recordProof',
+      ...incarnationOf(`s${number}`),
+      proof: Uint8Array.of(number),
+      isReplacement: false,
+    });
   for (let number = 1; number <= evidenceLimits.proofs; number++) record(number);
   expect([record(1), record(33)]).toMatchObject([{ changed: false }, { code: 'limit-reached' }]);
   harness.ok({ kind: 'registerStore', ...storeRecord('s5'), incarnation: 'new', format: 3 });
@@ -59,7 +64,7 @@ test('at the limit, a proof replaces only one against an incarnation that has le
 test('self-repair skips its delay only for a store with a proof, and never in maintenance mode', () => {
   const harness = started(4);
   const repair = (from: string) => harness.ok({ kind: 'repair', gid: 0, from, to: 's4', downMs: 0 }).changed;
-  harness.ok({ kind: 'recordProof', ...incarnationOf('s1'), proof: Uint8Array.of(1) });
+  harness.ok({ kind: 'recordProof', ...incarnationOf('s1'), proof: Uint8Array.of(1), isReplacement: false });
   harness.ok({ ...SAME, extensions: { maintenance: true } });
   expect(repair('s1')).toBe(false);
   harness.ok({ ...SAME, extensions: { maintenance: false } });

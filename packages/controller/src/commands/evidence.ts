@@ -28,6 +28,8 @@ interface RegisterKeyCommand extends Incarnation {
 interface RecordProofCommand extends Incarnation {
   readonly kind: 'recordProof';
   readonly proof: Uint8Array;
+  /** The config holds a proof against this incarnation that does not verify. */
+  readonly isReplacement: boolean;
 }
 
 export type EvidenceCommand = RegisterKeyCommand | RecordProofCommand;
@@ -52,7 +54,11 @@ export const evidenceCommands: CommandSpecs<EvidenceCommand> = {
   },
   recordProof: {
     since: features.evidence,
-    read: field.all({ ...incarnationFields, proof: bytes(1, evidenceLimits.proofBytes) }),
+    read: field.all({
+      ...incarnationFields,
+      proof: bytes(1, evidenceLimits.proofBytes),
+      isReplacement: field.flag,
+    }),
     decide: ({ config }, command) => recordProof(config, command),
   },
 };
@@ -78,9 +84,12 @@ function registerKey(config: ClusterConfig, command: RegisterKeyCommand): Decisi
 /** Keeps one proof per incarnation. At the limit, it replaces the oldest one against an incarnation that has left. */
 function recordProof(config: ClusterConfig, command: RecordProofCommand): Decision {
   const { storeId, incarnation } = command;
-  if (find(config.stores, command) === undefined || find(provenFaulty(config), command) !== undefined)
+  const isRecorded = !command.isReplacement && find(provenFaulty(config), command) !== undefined;
+  if (find(config.stores, command) === undefined || isRecorded)
     return unchanged(`no proof against store ${storeId} is needed`);
-  let kept = config.extensions?.proofs ?? [];
+  let kept = (config.extensions?.proofs ?? []).filter(
+    (proof) => proof.storeId !== storeId || proof.incarnation !== incarnation,
+  );
   if (kept.length >= evidenceLimits.proofs) {
     const oldest = kept.findIndex((proof) => find(config.stores, proof) === undefined);
     if (oldest < 0) return refused('limit-reached', `a config holds at most ${evidenceLimits.proofs} proofs`);

@@ -106,12 +106,15 @@ function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
     movesPerStore: command.movesPerStore ?? now.movesPerStore,
   };
   const text = `policy: ${supports(clusterFormat(config), 'policyExtensions') ? policyText(policy) + extensionsText(command) : format1PolicyText(policy)}`;
+  if (samePolicy(policy, now)) return unchanged(`${text}, as before`);
+  const changed = { kind: 'changed', cause: text, message: text, policy } as const;
+  if (policy.evidence === now.evidence) return changed;
   // A store that has lost its key can register another when evidence is next turned on.
-  const stores =
-    policy.evidence === false ? config.stores.map((store) => withPublicKey(store)) : config.stores;
-  return samePolicy(policy, now)
-    ? unchanged(`${text}, as before`)
-    : { kind: 'changed', cause: text, message: text, policy, stores };
+  return {
+    ...changed,
+    stores: config.stores.map((store) => withPublicKey(store)),
+    extensions: { evidenceEpoch: policy.evidence === true ? config.number + 1 : undefined },
+  };
 }
 
 function policyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy): string {

@@ -70,6 +70,8 @@ function withArea(group: GroupName, generation: number, area: number): Uint8Arra
 export interface ReplicaMeta extends MembershipState {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
+  /** See `Replica.annotation`. Absent if empty. */
+  readonly annotation?: Uint8Array;
 }
 
 const META_FORMAT = 2;
@@ -82,7 +84,12 @@ export class MetaEncoder {
   #state: MembershipState | undefined;
   #membership: Uint8Array = EMPTY_BYTES;
 
-  encode(appliedIndex: number, appliedTerm: number, state: MembershipState): Uint8Array {
+  encode(
+    appliedIndex: number,
+    appliedTerm: number,
+    state: MembershipState,
+    annotation: Uint8Array = EMPTY_BYTES,
+  ): Uint8Array {
     if (state !== this.#state) {
       const out = new Writer(128);
       writeConfState(out, state.confState);
@@ -91,11 +98,12 @@ export class MetaEncoder {
       this.#membership = out.finish();
       this.#state = state;
     }
-    const record = new Uint8Array(META_HEAD_BYTES + this.#membership.length);
+    const record = new Uint8Array(META_HEAD_BYTES + this.#membership.length + annotation.length);
     record[0] = META_FORMAT;
     putU53(record, 1, appliedIndex);
     putU53(record, 9, appliedTerm);
     record.set(this.#membership, META_HEAD_BYTES);
+    record.set(annotation, record.length - annotation.length);
     return record;
   }
 }
@@ -115,5 +123,6 @@ export function decodeMeta(bytes: Uint8Array): ReplicaMeta {
     confState: readConfState(from),
     members: readReplicas(from),
     settledChange: from.u53(),
+    ...(from.remaining === 0 ? {} : { annotation: new Uint8Array(from.raw(from.remaining)) }),
   };
 }

@@ -195,6 +195,7 @@ export class ReplicaRegistry {
       logStore,
       stateStore,
       machines: this.#options.machines,
+      annotate: this.#options.annotate,
       random: random.fork(`replica ${groupNameText(group)}`),
       tuning: this.#tuning,
       holdBackUntil,

@@ -1,6 +1,7 @@
 import {
   assert,
   type ConfState,
+  EMPTY_BYTES,
   type Entry,
   EntryKind,
   type GroupName,
@@ -38,6 +39,7 @@ export interface ReplicaOptions {
   readonly logStore: LogStore;
   readonly stateStore: StateStore;
   readonly machines: MachineFactory;
+  readonly annotate?: ((replica: Replica, entry: Entry) => Uint8Array) | undefined;
   readonly random: Random;
   readonly tuning: HostTuning;
   readonly holdBackUntil: number;
@@ -61,6 +63,8 @@ export class Replica extends DeprecatedReplicaMembers {
   generation: number;
   membership: Membership;
   applied: { index: number; term: number };
+  /** Bytes that `HostOptions.annotate` derives from the applied entries. They are stored and sent with the applied index. */
+  annotation: Uint8Array;
   /** Why the replica has stopped; undefined while it runs. Set by the registry. */
   broken: string | undefined;
   /** It has stopped at data of a newer format, and is intact. Set by the registry. */
@@ -104,6 +108,7 @@ export class Replica extends DeprecatedReplicaMembers {
     this.generation = options.record.generation;
     this.staging = new SnapshotStaging(options.generationsUsed);
     this.applied = { index: options.meta.appliedIndex, term: options.meta.appliedTerm };
+    this.annotation = options.meta.annotation ?? EMPTY_BYTES;
     this.durableIndex = options.meta.appliedIndex;
     this.membership = new Membership(options.meta, this.applied.index);
     this.promise = new VotePromise(options.holdBackUntil);
@@ -213,6 +218,7 @@ export class Replica extends DeprecatedReplicaMembers {
     if (entry.kind !== EntryKind.normal) this.#applyConfChange(entry);
     else if (entry.data.length > 0) proposal = this.#applyCommand(entry);
     this.applied = { index: entry.index, term: entry.term };
+    this.annotation = this.#options.annotate?.(this, entry) ?? this.annotation;
     // This comes last, because the callback may commit the state transaction, which records the applied
     // index.
     proposal?.applied(entry.index);
@@ -249,7 +255,7 @@ export class Replica extends DeprecatedReplicaMembers {
     this.machine.flush();
     this.#options.stateStore.put(
       metaKey(this.group, this.generation),
-      this.#metaEncoder.encode(this.applied.index, this.applied.term, this.membership.state),
+      this.#metaEncoder.encode(this.applied.index, this.applied.term, this.membership.state, this.annotation),
     );
   }
 
@@ -259,6 +265,7 @@ export class Replica extends DeprecatedReplicaMembers {
     this.generation = staged.generation;
     this.staging.clear();
     this.applied = { index: meta.appliedIndex, term: meta.appliedTerm };
+    this.annotation = meta.annotation ?? EMPTY_BYTES;
     this.durableIndex = meta.appliedIndex;
     this.membership = this.membership.switchedTo(meta, meta.appliedIndex);
     this.machine = this.#openMachine();

@@ -99,6 +99,8 @@ export class EntryApplier {
       case EntryBody.upgrade:
         group.format = Math.max(group.format, format);
         break;
+      case EntryBody.startChain:
+        break;
       default:
         unreachable(kind);
     }

@@ -470,7 +470,7 @@ export class AdminRouter {
     const { codec, config, evidence } = this.#options;
     const decode = (report: Uint8Array) => readEvidenceFindings(codec.decode(report));
     this.#survey.ask({ internal: 'evidence' }, evidence(), decode, (reports) =>
-      reply(success(mergeFindings(config(), reports))),
+      reply(success(mergeFindings(config(), reports, evidence().unconfirmed))),
     );
   }
 

@@ -1,7 +1,7 @@
 import { equalBytes, type RaftId } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { type ChainStatement, type ReplicaPlace, type SignedBatch, topicOf } from '@flotilla/wire';
-import type { EntryDigests } from './entry-digests.ts';
+import type { ChainHistory } from './chain-history.ts';
 import type { Findings } from './findings.ts';
 import type { EvidenceOutbox } from './outbox.ts';
 import type { StatementWindow } from './statement-window.ts';
@@ -15,14 +15,14 @@ export interface AuditContext {
   readonly outbox: EvidenceOutbox;
   readonly window: StatementWindow;
   readonly findings: Findings;
+  readonly now: () => number;
 }
 
 interface Dispute {
-  /** The statement that began it. */
-  readonly statement: ChainStatement;
+  readonly index: number;
   readonly ownChain: Uint8Array;
-  /** The leader of the entries' term; 0 if that term has ended. */
-  readonly leaderId: RaftId;
+  /** This replica's term when the dispute began. */
+  readonly term: number;
   roundsLeft: number;
 }
 
@@ -37,89 +37,120 @@ export function isFromMember(replica: Replica, raftId: RaftId, batch: SignedBatc
 }
 
 /**
- * The ranges for which a member has signed another chain than this replica's. All members are asked for exactly that
- * range and receive each other's answers, so that a store which tells them different things contradicts itself.
+ * The indexes at which a member has signed another chain than this replica's. All members are asked for exactly that index and
+ * receive each other's answers, so that a store which tells them different things contradicts itself.
  */
 export class Disputes {
   readonly #replica: Replica;
-  readonly #digests: EntryDigests;
+  readonly #history: ChainHistory;
   readonly #context: AuditContext;
-  readonly #open = new Map<string, Dispute>();
+  readonly #open = new Map<number, Dispute>();
+  /** The leaders that may have sent an entry on which the members have not agreed yet, each with its last index. */
+  readonly #leaders = new Map<RaftId, number>();
+  /** A false entry changes all later chains. Only the leaders at the time are suspected of it. */
+  #hasSuspectedLeaders = false;
 
-  constructor(replica: Replica, digests: EntryDigests, context: AuditContext) {
+  constructor(replica: Replica, history: ChainHistory, context: AuditContext) {
     this.#replica = replica;
-    this.#digests = digests;
+    this.#history = history;
     this.#context = context;
   }
 
-  /** Takes a statement that is new to this replica, and this replica's chain for its range. */
-  compare(statement: ChainStatement, ownChain: Uint8Array, batch: SignedBatch): void {
-    const topic = topicOf(statement);
-    if (this.#open.has(topic)) {
+  noteLeader(): void {
+    const { raft, raftId } = this.#replica;
+    if (raft.leaderId !== 0 && raft.leaderId !== raftId) this.#leaders.set(raft.leaderId, raft.lastIndex);
+  }
+
+  /** Takes a statement that is new to this replica, and this replica's chain at its index. */
+  compared(statement: ChainStatement, ownChain: Uint8Array, batch: SignedBatch): void {
+    const { index } = statement;
+    if (this.#open.has(index)) {
       for (const { storeId } of otherMembers(this.#replica)) this.#context.outbox.forward(storeId, batch);
-    } else if (!equalBytes(statement.chain, ownChain) && this.#open.size < DISPUTES_MAX) {
-      const { raft } = this.#replica;
-      const leaderId = this.#digests.termAt(statement.last) === raft.term ? raft.leaderId : 0;
-      this.#open.set(topic, { statement, ownChain, leaderId, roundsLeft: ROUNDS });
-      this.#share(statement);
+    } else if (equalBytes(statement.chain, ownChain)) {
+      if (statement.kind === 'log' && this.#open.size === 0) this.#hasSuspectedLeaders = false;
+    } else if (this.#open.size < DISPUTES_MAX) {
+      const dispute = { index, ownChain, term: this.#replica.raft.term, roundsLeft: ROUNDS };
+      this.#open.set(index, dispute);
+      this.#share(dispute);
     }
   }
 
-  round(): void {
-    for (const [topic, dispute] of this.#open) {
-      if (dispute.roundsLeft-- > 0) this.#share(dispute.statement);
+  /** All members that respond have signed this replica's chain at `agreedTo`. */
+  round(agreedTo: number): void {
+    this.noteLeader();
+    for (const [raftId, last] of this.#leaders)
+      if (last <= agreedTo || this.#replica.storeOf(raftId) === undefined) this.#leaders.delete(raftId);
+    for (const dispute of this.#open.values()) {
+      if (dispute.roundsLeft-- > 0) this.#share(dispute);
       else {
-        this.#open.delete(topic);
+        this.#open.delete(dispute.index);
         this.#decide(dispute);
       }
     }
   }
 
-  #share(statement: ChainStatement): void {
-    const { outbox, window } = this.#context;
-    const { group, first, last } = statement;
-    const own = this.#digests.statements(statement);
-    for (const { storeId } of otherMembers(this.#replica)) {
-      outbox.request(storeId, { group, first, last });
+  /** The members' statements about the index. */
+  #held({ index, term, ownChain: chain }: Dispute): { statement: ChainStatement; batch: SignedBatch }[] {
+    const { group, raftId } = this.#replica;
+    const { epoch } = this.#history;
+    return (['log', 'applied'] as const)
+      .flatMap((kind) =>
+        this.#context.window.about(topicOf({ kind, group, raftId, term, epoch, index, chain })),
+      )
+      .flatMap(({ statement, batch }) =>
+        statement.kind !== 'vote' && isFromMember(this.#replica, statement.raftId, batch)
+          ? { statement, batch }
+          : [],
+      );
+  }
+
+  #share(dispute: Dispute): void {
+    const { outbox } = this.#context;
+    const { group, raft } = this.#replica;
+    const { index } = dispute;
+    const own = this.#history.statements('applied', index, index);
+    const held = this.#held(dispute);
+    for (const { raftId, storeId } of otherMembers(this.#replica)) {
+      outbox.request(storeId, { kind: 'applied', group, first: index, last: index });
+      if (raftId === raft.leaderId)
+        outbox.request(storeId, { kind: 'log', group, first: index, last: index });
       outbox.state(storeId, own);
-      for (const { batch } of window.about(topicOf(statement))) outbox.forward(storeId, batch);
+      for (const { batch } of held) outbox.forward(storeId, batch);
     }
   }
 
-  #decide({ statement, ownChain, leaderId }: Dispute): void {
-    const { window, findings } = this.#context;
-    const replica = this.#replica;
-    const differing = new Map<RaftId, SignedBatch>();
-    const signers = new Set([replica.raftId]);
-    for (const { statement: other, batch } of window.about(topicOf(statement))) {
-      if (isFromMember(replica, other.raftId, batch)) signers.add(other.raftId);
-      if (other.kind !== 'chain' || equalBytes(other.chain, ownChain)) continue;
-      // The others may have received their entries from that store.
-      if (findings.hasProof(batch.storeId)) return;
-      if (isFromMember(replica, other.raftId, batch)) differing.set(other.raftId, batch);
-    }
-    const entries = `entries ${statement.first} to ${statement.last} of group ${statement.group.gid}`;
-    const leader = differing.get(leaderId);
-    if (leader !== undefined) {
+  #decide(dispute: Dispute): void {
+    const { findings } = this.#context;
+    const { group, raft, confState, isLeader } = this.#replica;
+    const held = this.#held(dispute);
+    const differing = held.filter(({ statement }) => !equalBytes(statement.chain, dispute.ownChain));
+    const differs = (raftId: RaftId): boolean =>
+      differing.some(({ statement }) => statement.raftId === raftId);
+    const suspect = (raftId: RaftId, what: string): void => {
+      const storeId = this.#replica.storeOf(raftId);
+      if (storeId === undefined) return;
       findings.suspect(
-        leader.storeId,
+        storeId,
         'disagreement',
-        `as leader, it signed other ${entries} than this store applied`,
+        `in group ${group.gid} up to index ${dispute.index}, ${what}`,
       );
-      return;
+    };
+    const isOutvoted = 2 * confState.voters.filter(differs).length > confState.voters.length;
+    const hasProof = differing.some(({ batch }) => findings.hasProof(batch.storeId));
+    if (isOutvoted || differs(raft.leaderId)) {
+      if (!this.#hasSuspectedLeaders && !hasProof)
+        for (const leader of this.#leaders.keys())
+          suspect(
+            leader,
+            'it led while this store received other entries than the leader or the majority signs',
+          );
+      this.#hasSuspectedLeaders = true;
     }
-    // Honest members never disagree, so a leader that skips the range is the likely source of both versions.
-    const leaderStore = replica.storeOf(leaderId);
-    if (leaderStore !== undefined && !signers.has(leaderId))
-      findings.suspect(
-        leaderStore,
-        'disagreement',
-        `as leader, it does not sign ${entries}, on which its followers differ`,
-      );
-    // A majority that differs from this replica reports it instead.
-    const { voters } = replica.confState;
-    if (2 * voters.filter((id) => differing.has(id)).length > voters.length) return;
-    for (const { storeId } of differing.values())
-      findings.suspect(storeId, 'disagreement', `it signed other ${entries} than this store applied`);
+    // A store with a proof against it is the likely source of both versions. A majority reports this replica instead.
+    if (hasProof || isOutvoted) return;
+    for (const { statement } of differing)
+      suspect(statement.raftId, 'it signed other entries than this store has');
+    if (!isLeader && raft.term === dispute.term && held.every(({ statement }) => statement.kind !== 'log'))
+      suspect(raft.leaderId, 'its followers differ, and it does not sign its log');
   }
 }

@@ -11,6 +11,7 @@ import {
   type VoteStatement,
 } from '@flotilla/wire';
 import { PeriodicTask } from '../node/periodic-task.ts';
+import { chainsAfter } from './chains.ts';
 import { type EvidenceOptions, SigningRun } from './signing-run.ts';
 
 /** The private key is outside the ranges of the replicas, so no snapshot or backup contains it. */
@@ -60,12 +61,14 @@ export class Evidence {
       (store) => store.storeId === storeId && store.incarnation === incarnation,
     );
     this.#hasOtherKey = own?.publicKey !== undefined && own.publicKey !== hexEncode(signer.publicKey);
-    if (config().policy.evidence !== true || this.#hasOtherKey) this.#run = undefined;
-    else {
-      this.#run ??= new SigningRun({
+    const epoch = config().extensions?.evidenceEpoch;
+    if (epoch === undefined || this.#hasOtherKey) this.#run = undefined;
+    else if (this.#run?.epoch !== epoch) {
+      this.#run = new SigningRun({
         ...this.#options,
         signing,
         signer,
+        epoch,
         runId: this.#randomBytes(RUN_BYTES),
         lastVotes: (replica) => this.#lastVotes.get(replica) ?? [],
       });
@@ -80,8 +83,14 @@ export class Evidence {
     this.#run?.tick();
   }
 
-  applied(replica: Replica, entry: Entry): void {
-    this.#run?.applied(replica, entry);
+  /** Chains are extended even before the key is loaded, because they must cover every entry. */
+  chainsAfter(replica: Replica, entry: Entry): Uint8Array {
+    const { ports, config } = this.#options;
+    return chainsAfter(ports.signing, config(), replica, entry);
+  }
+
+  applied(replica: Replica): void {
+    this.#run?.applied(replica);
   }
 
   onVote(replica: Replica, message: Message): void {
@@ -110,7 +119,9 @@ export class Evidence {
 
   findings(): EvidenceFindings {
     const { suspicions = [], proofs = [] } = this.#run?.findings ?? {};
-    return { suspicions, proofs, unanswered: [] };
+    const { keys, config } = this.#options;
+    const unconfirmed = keys.missingFrom(config()).map(({ storeId }) => storeId);
+    return { suspicions, proofs, unconfirmed, unanswered: [] };
   }
 
   conditions(): readonly StatusProblem[] {

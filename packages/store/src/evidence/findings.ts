@@ -127,6 +127,7 @@ export class Findings {
 export function mergeFindings(
   config: ClusterConfig,
   reports: ReadonlyMap<StoreId, EvidenceFindings>,
+  unconfirmed: readonly StoreId[],
 ): EvidenceFindings {
   const inTurns = <T>(lists: readonly (readonly T[])[], max: number): T[] =>
     Array.from({ length: max }, (_, at) => lists.flatMap((list) => list.slice(at, at + 1)))
@@ -141,6 +142,7 @@ export function mergeFindings(
   return {
     suspicions: inTurns(suspicions, evidenceLimits.suspicions),
     proofs: inTurns(proofs, evidenceLimits.proofs),
+    unconfirmed,
     unanswered: config.stores.map(({ storeId }) => storeId).filter((storeId) => !reports.has(storeId)),
   };
 }

@@ -1,12 +1,13 @@
 import { DecodeError, hexDecode } from '@flotilla/base';
 import type { Signing } from '@flotilla/ports';
 import { type ClusterConfig, openProof, type SignedBatch, type StoreRecord } from '@flotilla/wire';
+import type { ConfirmedKeys } from './confirmed-keys.ts';
 
-/** Returns the stores against which the config holds a proof that this store has verified with their registered key. */
+/** Returns the stores against which the config holds a proof that this store has verified with a confirmed key. */
 export type ProvenStores = (config: ClusterConfig) => readonly StoreRecord[];
 
 /** The controller's leader may be the store that is tampered with, so a recorded proof is only a claim. */
-export function provenStores(signing: Signing | undefined): ProvenStores {
+export function provenStores(signing: Signing | undefined, keys: ConfirmedKeys): ProvenStores {
   const authors = new WeakMap<object, SignedBatch | undefined>();
   return ({ stores, extensions }) =>
     (extensions?.proofs ?? []).flatMap((record) => {
@@ -15,8 +16,11 @@ export function provenStores(signing: Signing | undefined): ProvenStores {
       if (author?.storeId !== record.storeId || author.incarnation !== record.incarnation) return [];
       // The cluster ID is not compared, because a recovered cluster keeps its keys and proofs.
       return stores.filter(
-        ({ storeId, incarnation, publicKey }) =>
-          storeId === author.storeId && incarnation === author.incarnation && publicKey === author.publicKey,
+        (store) =>
+          store.storeId === author.storeId &&
+          store.incarnation === author.incarnation &&
+          store.publicKey === author.publicKey &&
+          keys.has(store),
       );
     });
 }

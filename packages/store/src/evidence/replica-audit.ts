@@ -1,46 +1,66 @@
-import type { RaftId, StoreId } from '@flotilla/base';
+import { equalBytes, type RaftId, type StoreId } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import { LAST_VOTES, type ReplicaPlace, type SignedBatch, type Statement } from '@flotilla/wire';
+import type { ChainStatement, ReplicaPlace, SignedBatch, Statement } from '@flotilla/wire';
+import type { ChainHistory } from './chain-history.ts';
 import { type AuditContext, Disputes, isFromMember, otherMembers } from './disputes.ts';
-import type { EntryDigests } from './entry-digests.ts';
 
 /** A store that leaves this many requests unanswered withholds its statements. */
-const UNANSWERED_MAX = 5;
+export const UNANSWERED_MAX = 5;
 /** A voter that has restarted no longer knows its vote, so the requests must end. */
 const VOTE_REQUESTS_MAX = 60;
+/** A follower that lags by more than this is catching up. */
+const BEHIND_MS = 2_000;
 
-/** What another member has signed, and still has to. */
-interface Peer {
-  /** Its statements cover the entries up to this index. */
-  coveredTo: number;
-  /** The entries that it had at the first unanswered request end here. Signing only a part of them is no answer. */
+/** How far another member has signed one kind of chain. */
+interface Progress {
+  /** The last index at which its chain was compared. */
+  signedTo: number;
+  /** The index of the first unanswered request. Signing only earlier entries is no answer. */
   owedTo: number;
   /** Requests since it last signed what it owed, counted only when it had the entries. */
   unanswered: number;
+}
+
+interface Peer {
+  readonly applied: Progress;
+  /** As the leader of `logTerm`. */
+  log: Progress;
+  logTerm: number;
+  /** The last index at which its applied chain was equal to this replica's. */
+  agreedTo: number;
   /** A vote that it has granted to this replica and not signed. */
   vote: { readonly term: number; unanswered: number } | undefined;
 }
 
-/** Obtains the statements of one replica's peers, and compares them with the entries that it applied. */
+function noProgress(): Progress {
+  return { signedTo: 0, owedTo: 0, unanswered: 0 };
+}
+
+/** Obtains the statements of one replica's peers, and compares them with its own chain. */
 export class ReplicaAudit {
   readonly replica: Replica;
-  readonly digests: EntryDigests;
+  readonly history: ChainHistory;
   readonly #context: AuditContext;
   readonly #disputes: Disputes;
   readonly #peers = new Map<RaftId, Peer>();
-  /** The last applied index in the last two rounds, the earlier one first. */
-  #requestedTo: readonly [number, number] = [0, 0];
+  /** The applied index in the last three rounds, the earliest first. */
+  #requestedTo: readonly number[] = [0, 0, 0];
 
-  constructor(replica: Replica, digests: EntryDigests, context: AuditContext) {
+  constructor(replica: Replica, history: ChainHistory, context: AuditContext) {
     this.replica = replica;
-    this.digests = digests;
+    this.history = history;
     this.#context = context;
-    this.#disputes = new Disputes(replica, digests, context);
+    this.#disputes = new Disputes(replica, history, context);
   }
 
-  /** Whether the member has signed what the last round but one asked for. */
+  applied(): void {
+    this.history.update();
+    this.#disputes.noteLeader();
+  }
+
+  /** Whether the member has signed what was requested two rounds ago. */
   isUpToDate(raftId: RaftId): boolean {
-    return (this.#peers.get(raftId)?.coveredTo ?? 0) >= this.#requestedTo[0];
+    return this.#peer(raftId).applied.signedTo >= (this.#requestedTo[0] ?? 0);
   }
 
   expectVote(voter: RaftId, term: number): void {
@@ -51,7 +71,8 @@ export class ReplicaAudit {
   disconnected(storeId: StoreId): void {
     for (const [raftId, peer] of this.#peers) {
       if (this.replica.storeOf(raftId) !== storeId) continue;
-      peer.unanswered = 0;
+      peer.applied.unanswered = 0;
+      peer.log.unanswered = 0;
       peer.vote = undefined;
     }
   }
@@ -61,43 +82,60 @@ export class ReplicaAudit {
     const { replica } = this;
     if (statement.raftId === replica.raftId || !isFromMember(replica, statement.raftId, batch)) return;
     const peer = this.#peer(statement.raftId);
-    if (statement.kind === 'vote') {
-      if (statement.candidate !== replica.raftId) return;
+    if (statement.kind !== 'vote') this.#receiveChain(peer, statement, batch, isNew);
+    else if (statement.candidate === replica.raftId) {
       if (peer.vote?.term === statement.term) peer.vote = undefined;
       if (isNew)
         for (const { storeId } of otherMembers(replica)) this.#context.outbox.forward(storeId, batch);
-      return;
     }
-    const { first, last } = statement;
-    const isNext = first <= peer.coveredTo + 1 && last > peer.coveredTo && last <= this.digests.last;
-    if (statement.kind === 'skipped') {
-      if (isNext) peer.coveredTo = last;
-      return;
-    }
-    const ownChain = isNext || isNew ? this.digests.chainOf(statement) : undefined;
-    if (ownChain === undefined) return;
-    if (isNext) {
-      peer.coveredTo = last;
-      if (last >= peer.owedTo) peer.unanswered = 0;
-    }
-    this.#disputes.compare(statement, ownChain, batch);
   }
 
   /** Asks the responsive stores for what they have not signed, and adds those that keep ignoring it to `withholding`. */
   round(responsive: ReadonlySet<StoreId>, withholding: Map<StoreId, string>): void {
-    const { replica, digests } = this;
-    digests.continueAfter(replica.applied.index);
-    this.#requestedTo = [this.#requestedTo[1], digests.last];
+    const { replica } = this;
+    this.#requestedTo = [...this.#requestedTo.slice(1), replica.applied.index];
     for (const raftId of this.#peers.keys())
       if (replica.storeOf(raftId) === undefined) this.#peers.delete(raftId);
-    for (const place of otherMembers(replica)) {
-      if (!responsive.has(place.storeId)) continue;
-      const vote = this.#requestVote(place);
-      const withheld = this.#requestChains(place) ?? vote;
+    const places = otherMembers(replica).filter(({ storeId }) => responsive.has(storeId));
+    for (const place of places) {
+      const withheld = [
+        this.#requestChain('applied', place),
+        place.raftId === replica.raft.leaderId ? this.#requestChain('log', place) : undefined,
+        this.#requestVote(place),
+      ].find((what) => what !== undefined);
       if (withheld !== undefined)
-        withholding.set(place.storeId, `it does not sign ${withheld} of group ${replica.group.gid}`);
+        withholding.set(place.storeId, `in group ${replica.group.gid}, it does not sign ${withheld}`);
     }
-    this.#disputes.round();
+    const agreed = places.map(({ raftId }) => this.#peer(raftId).agreedTo);
+    this.#disputes.round(agreed.length === 0 ? 0 : Math.min(...agreed));
+  }
+
+  #receiveChain(peer: Peer, statement: ChainStatement, batch: SignedBatch, isNew: boolean): void {
+    const { replica, history } = this;
+    const { kind, index } = statement;
+    if (statement.epoch !== history.epoch) return;
+    if (
+      kind === 'log' &&
+      (statement.raftId !== replica.raft.leaderId || statement.term !== replica.raft.term)
+    )
+      return;
+    const progress = this.#progressOf(peer, kind);
+    if (index <= progress.signedTo && !isNew) return;
+    const own = history.at(kind, index);
+    // Chains cannot be compared while one replica is far behind the other. The later ones cover these entries too.
+    const isAnswer = own !== undefined || history.isForgotten(index) || this.#isCatchingUpTo(index);
+    if (isAnswer && index >= progress.owedTo) progress.unanswered = 0;
+    if (own === undefined) return;
+    progress.signedTo = Math.max(progress.signedTo, index);
+    const isEqual = equalBytes(own.chain, statement.chain);
+    if (isEqual && kind === 'applied') peer.agreedTo = Math.max(peer.agreedTo, index);
+    this.#disputes.compared(statement, own.chain, batch);
+  }
+
+  #isCatchingUpTo(index: number): boolean {
+    const { replica } = this;
+    if (index <= replica.applied.index || replica.isLeader || replica.quiet.isQuiesced) return false;
+    return replica.stalenessMs(this.#context.now()) > BEHIND_MS;
   }
 
   /** Like the next method, returns a description of what the member withholds. */
@@ -105,27 +143,36 @@ export class ReplicaAudit {
     const { group, raft } = this.replica;
     const peer = this.#peer(raftId);
     if (peer.vote?.term !== raft.term || peer.vote.unanswered >= VOTE_REQUESTS_MAX) return undefined;
-    this.#context.outbox.request(storeId, { group, ...LAST_VOTES });
+    this.#context.outbox.request(storeId, { kind: 'vote', group, first: 0, last: 0 });
     return peer.vote.unanswered++ >= UNANSWERED_MAX ? `its vote in term ${raft.term}` : undefined;
   }
 
-  #requestChains({ raftId, storeId }: ReplicaPlace): string | undefined {
+  #requestChain(kind: ChainStatement['kind'], { raftId, storeId }: ReplicaPlace): string | undefined {
     const { group, raft, isLeader, broken } = this.replica;
-    const peer = this.#peer(raftId);
-    const first = Math.max(peer.coveredTo + 1, this.digests.first);
-    const { last } = this.digests;
-    peer.coveredTo = first - 1;
-    if (first > last || broken !== undefined) return undefined;
-    this.#context.outbox.request(storeId, { group, first, last });
-    const hasEntries = isLeader ? raft.matchOf(raftId) >= first : raft.leaderId === raftId;
-    if (peer.unanswered === 0 || peer.owedTo < first)
-      peer.owedTo = isLeader ? Math.min(last, raft.matchOf(raftId)) : last;
-    return hasEntries && peer.unanswered++ >= UNANSWERED_MAX ? `entries ${first} to ${last}` : undefined;
+    const progress = this.#progressOf(this.#peer(raftId), kind);
+    const last = this.history.lastIndex(kind);
+    if (progress.signedTo >= last || broken !== undefined) return undefined;
+    this.#context.outbox.request(storeId, { kind, group, first: progress.signedTo + 1, last });
+    if (progress.unanswered === 0) progress.owedTo = last;
+    const hasEntries = isLeader ? raft.matchOf(raftId) >= progress.owedTo : raft.leaderId === raftId;
+    // The first request always counts, which fixes what is owed until the member has it.
+    if (!hasEntries) progress.unanswered = 1;
+    if (!hasEntries || progress.unanswered++ < UNANSWERED_MAX) return undefined;
+    return `${kind === 'log' ? 'its log' : 'the entries'} up to index ${progress.owedTo}`;
+  }
+
+  #progressOf(peer: Peer, kind: ChainStatement['kind']): Progress {
+    const { term } = this.replica.raft;
+    if (peer.logTerm !== term) Object.assign(peer, { log: noProgress(), logTerm: term });
+    return peer[kind];
   }
 
   #peer(raftId: RaftId): Peer {
-    const peer = this.#peers.get(raftId) ?? { coveredTo: 0, owedTo: 0, unanswered: 0, vote: undefined };
-    this.#peers.set(raftId, peer);
+    let peer = this.#peers.get(raftId);
+    if (peer === undefined) {
+      peer = { applied: noProgress(), log: noProgress(), logTerm: 0, agreedTo: 0, vote: undefined };
+      this.#peers.set(raftId, peer);
+    }
     return peer;
   }
 }

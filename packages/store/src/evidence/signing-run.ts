@@ -1,8 +1,9 @@
 import {
   BoundedQueue,
   DecodeError,
-  type Entry,
+  EMPTY_BYTES,
   type GroupName,
+  hexEncode,
   type Message,
   type StoreId,
   sameGroup,
@@ -16,13 +17,14 @@ import {
   encodeProof,
   evidenceLimits,
   FrameKind,
-  isSameRun,
+  isProof,
   KEY_BYTES,
-  LAST_VOTES,
   openBatch,
   openProof,
   provenFaulty,
   type SignedBatch,
+  type Statement,
+  type StatementRequest,
   type StoreRecord,
   signBatch,
   type VoteStatement,
@@ -30,13 +32,15 @@ import {
 import type { AuditLog } from '../auth/audit-log.ts';
 import type { StoreContext } from '../node/context.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
+import { ChainHistory } from './chain-history.ts';
+import { ChainStarter } from './chain-starter.ts';
+import type { ConfirmedKeys } from './confirmed-keys.ts';
 import { type AuditContext, otherMembers } from './disputes.ts';
-import { EntryDigests } from './entry-digests.ts';
 import { FaultyLeaders } from './faulty-leaders.ts';
 import { Findings } from './findings.ts';
 import { EvidenceOutbox } from './outbox.ts';
 import type { ProvenStores } from './proven-stores.ts';
-import { ReplicaAudit } from './replica-audit.ts';
+import { ReplicaAudit, UNANSWERED_MAX } from './replica-audit.ts';
 import { type HeldStatement, StatementWindow } from './statement-window.ts';
 
 const ROUND_MS = 1_000;
@@ -46,13 +50,10 @@ const UNRESPONSIVE_MS = 2_500;
 const TICK_MS_MAX = 5;
 /** Per sender, so that one store cannot crowd out the others. */
 const INBOX_LIMITS = { itemsMax: 1_024, bytesMax: 1 << 20 };
-/** Per sender and round, the entries whose chains are computed on request: 10 MiB of digests. The rest is requested again. */
-const REQUESTED_ENTRIES_MAX = 1 << 18;
-/** The digests that a store keeps at least, shared by its replicas, and the bounds of one replica's share. */
-const DIGESTS = { perStore: 1 << 18, min: 256, max: 1 << 15 };
 
 export interface EvidenceOptions extends StoreContext {
   readonly audit: AuditLog;
+  readonly keys: ConfirmedKeys;
   readonly proven: ProvenStores;
   readonly logTime: () => number;
   /** Has an effect only on the controller's leader. */
@@ -63,6 +64,7 @@ export interface EvidenceOptions extends StoreContext {
 export interface RunOptions extends EvidenceOptions {
   readonly signing: Signing;
   readonly signer: Signer;
+  readonly epoch: number;
   readonly runId: Uint8Array;
   readonly lastVotes: (replica: Replica) => readonly VoteStatement[];
 }
@@ -74,37 +76,43 @@ interface Frame {
 
 /** Signs and checks statements, from when evidence is turned on or the store starts until either ends. */
 export class SigningRun {
+  readonly epoch: number;
   readonly findings: Findings;
   /** Batches of other stores that passed verification. */
   verified = 0;
   readonly #options: RunOptions;
   readonly #context: AuditContext;
   readonly #rounds: PeriodicTask;
+  readonly #starter: ChainStarter;
   readonly #faultyLeaders: FaultyLeaders;
   readonly #audits = new Map<Replica, ReplicaAudit>();
   readonly #inboxes = new Map<StoreId, BoundedQueue<Frame>>();
-  readonly #requestedEntries = new Map<StoreId, number>();
+  /** The requests for its key that each store has left unanswered. */
+  readonly #keyRequests = new Map<StoreId, number>();
 
   constructor(options: RunOptions) {
     const { storeId, incarnation, links, ports, signer, runId } = options;
     const author = { clusterId: options.clusterId(), storeId, incarnation, run: runId };
     this.#options = options;
+    this.epoch = options.epoch;
     this.findings = new Findings({ ...options, wallMs: () => ports.clock.wallMs() });
     this.#context = {
       outbox: new EvidenceOutbox(links, (statements) => signBatch(signer, author, statements)),
       window: new StatementWindow(ports.stateStore),
       findings: this.findings,
+      now: options.now,
     };
     this.#rounds = new PeriodicTask(options.now, ROUND_MS);
+    this.#starter = new ChainStarter(options, options.epoch);
     this.#faultyLeaders = new FaultyLeaders(options.host, options.logTime);
     // A restart may have interrupted the recording of a proof. Suspicions were reported before.
     this.#context.window.load(author.clusterId, (earlier, later) => {
-      if (isSameRun(earlier.batch, later.batch)) this.#onConflict(earlier, later);
+      if (isProof(later.statement, earlier.batch, later.batch)) this.#onConflict(earlier, later);
     });
   }
 
-  applied(replica: Replica, entry: Entry): void {
-    this.#auditOf(replica, entry.index).digests.add(entry);
+  applied(replica: Replica): void {
+    this.#auditOf(replica).applied();
   }
 
   voted(replica: Replica, vote: VoteStatement): void {
@@ -116,6 +124,7 @@ export class SigningRun {
   }
 
   peerDown(storeId: StoreId): void {
+    this.#keyRequests.delete(storeId);
     for (const audit of this.#audits.values()) audit.disconnected(storeId);
   }
 
@@ -146,7 +155,7 @@ export class SigningRun {
   }
 
   #round(): void {
-    const { storeId, host, links, config, signer, commitFailed } = this.#options;
+    const { host, links, config, commitFailed } = this.#options;
     const responsive = new Set(
       links
         .peers()
@@ -155,46 +164,57 @@ export class SigningRun {
         ),
     );
     const faulty = new Set(this.#options.proven(config()).map((store) => store.storeId));
-    this.#requestedEntries.clear();
     const withholding = new Map<StoreId, string>();
-    const share = Math.max(
-      DIGESTS.min,
-      Math.min(DIGESTS.max, Math.floor(DIGESTS.perStore / this.#audits.size)),
-    );
-    for (const [replica, audit] of this.#audits) {
-      if (this.#find(replica.group) !== replica) {
-        this.#audits.delete(replica);
-        continue;
-      }
+    for (const replica of this.#audits.keys())
+      if (this.#find(replica.group) !== replica) this.#audits.delete(replica);
+    for (const replica of host.replicas()) {
+      const audit = this.#auditOf(replica);
+      this.#starter.round(replica);
       this.#faultyLeaders.round(audit, faulty, responsive);
-      audit.digests.trim(share);
       audit.round(responsive, withholding);
     }
-    // An idle group must lose its faulty leader too.
-    if (faulty.size > 0) for (const replica of host.replicas()) this.#auditOf(replica);
+    this.#requestKeys(responsive, withholding);
     this.findings.update(withholding);
-    if (this.#recordOf(storeId)?.publicKey === undefined)
-      this.#toController(FrameKind.publicKey, signer.publicKey);
-    for (const proof of this.findings.proofs) this.#toController(FrameKind.proof, proof);
+    for (const proof of this.findings.proofs)
+      for (const { storeId } of config().controller.replicas) this.#send(storeId, FrameKind.proof, proof);
     if (!host.isShortOfRoom) this.#context.window.save(commitFailed);
   }
 
-  /** These frames are never relayed, so the leader knows their sender from its link. */
-  #toController(kind: FrameKind, body: Uint8Array): void {
-    const { storeId: self, links, config } = this.#options;
-    for (const { storeId } of config().controller.replicas) {
-      if (storeId === self) this.enqueue(self, kind, body);
-      else links.send(storeId, Lane.consensus, kind, body, 'normal');
+  /** Each store asks for the keys that it has yet to confirm. The controller's leader also asks for those that it must register. */
+  #requestKeys(responsive: ReadonlySet<StoreId>, withholding: Map<StoreId, string>): void {
+    const { storeId: self, keys, config } = this.#options;
+    for (const store of config().stores) {
+      const { storeId } = store;
+      const isNeeded = store.publicKey === undefined ? this.#leadsController() : !keys.has(store);
+      if (!isNeeded || (storeId !== self && !responsive.has(storeId))) {
+        this.#keyRequests.delete(storeId);
+        continue;
+      }
+      this.#send(storeId, FrameKind.publicKey, EMPTY_BYTES);
+      const unanswered = this.#keyRequests.get(storeId) ?? 0;
+      this.#keyRequests.set(storeId, store.publicKey === undefined ? 0 : unanswered + 1);
+      if (unanswered >= UNANSWERED_MAX && storeId !== self)
+        withholding.set(storeId, 'it does not confirm the key that the config holds for it');
     }
+  }
+
+  /** These frames are never relayed, so the receiver knows their sender from its link. */
+  #send(to: StoreId, kind: FrameKind, body: Uint8Array): void {
+    const { storeId: self, links } = this.#options;
+    if (to === self) this.enqueue(self, kind, body);
+    else links.send(to, Lane.consensus, kind, body, 'normal');
+  }
+
+  #leadsController(): boolean {
+    return this.#options.host.replica(0)?.isServing === true;
   }
 
   #handle(from: StoreId, { kind, body }: Frame): void {
     try {
       if (kind === FrameKind.statementRequests) this.#onRequests(from, body);
       else if (kind === FrameKind.statements) this.#onBatch(body);
-      else if (this.#options.host.replica(0)?.isServing !== true) return;
       else if (kind === FrameKind.publicKey) this.#onPublicKey(from, body);
-      else this.#onProof(body);
+      else if (this.#leadsController()) this.#onProof(body);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       // Stores forward only what they have verified, so the sender is at fault, even if the message names another store.
@@ -203,24 +223,18 @@ export class SigningRun {
   }
 
   #onRequests(from: StoreId, body: Uint8Array): void {
-    const { host, ports, lastVotes } = this.#options;
     for (const request of decodeStatementRequests(body)) {
       const replica = this.#find(request.group);
-      if (replica === undefined) continue;
-      if (request.last === LAST_VOTES.last) {
-        this.#context.outbox.state(from, lastVotes(replica));
-        continue;
-      }
-      let entries = this.#requestedEntries.get(from) ?? 0;
-      if (entries >= REQUESTED_ENTRIES_MAX) continue;
-      const { digests } = this.#auditOf(replica);
-      digests.continueAfter(replica.applied.index);
-      host.attempt(replica, () => digests.extendFromLog(ports.logStore, request.first));
-      const statements = digests.statements(request);
-      for (const each of statements) if (each.kind === 'chain') entries += each.last - each.first + 1;
-      this.#requestedEntries.set(from, entries);
-      this.#context.outbox.state(from, statements);
+      if (replica !== undefined) this.#context.outbox.state(from, this.#answer(replica, request));
     }
+  }
+
+  #answer(replica: Replica, { kind, first, last }: StatementRequest): readonly Statement[] {
+    const votes = this.#options.lastVotes(replica);
+    if (kind === 'vote') return votes;
+    // A replica that lost its own vote in a crash could lead the same term again, with another log.
+    if (kind === 'log' && !(replica.isLeader && votes.at(-1)?.term === replica.raft.term)) return [];
+    return this.#auditOf(replica).history.statements(kind, first, last);
   }
 
   #onBatch(body: Uint8Array): void {
@@ -237,39 +251,44 @@ export class SigningRun {
 
   #onConflict(earlier: HeldStatement, { statement, batch }: HeldStatement): void {
     const what = conflictText(statement);
-    if (isSameRun(earlier.batch, batch))
+    if (isProof(statement, earlier.batch, batch))
       this.findings.prove({ author: batch, what, bytes: encodeProof(earlier.batch.bytes, batch.bytes) });
-    else
-      this.findings.suspect(
-        batch.storeId,
-        'conflict',
-        `across a restart, its ${what}; its disk may be an older copy`,
-      );
+    else this.findings.suspect(batch.storeId, 'conflict', `across a restart, its ${what}`);
   }
 
   #onPublicKey(storeId: StoreId, publicKey: Uint8Array): void {
-    const { host, propose, storeId: self } = this.#options;
+    const { host, keys, config, signer, propose, commitFailed, storeId: self } = this.#options;
+    if (publicKey.length === 0) {
+      this.#send(storeId, FrameKind.publicKey, signer.publicKey);
+      return;
+    }
     if (publicKey.length !== KEY_BYTES) throw new DecodeError('a public key has the wrong length');
     const { incarnation } = (storeId === self ? this.#options : host.peer(storeId)) ?? {};
     const known = this.#recordOf(storeId);
-    if (incarnation !== undefined && known?.incarnation === incarnation && known.publicKey === undefined)
+    if (incarnation === undefined || known?.incarnation !== incarnation) return;
+    if (known.publicKey === hexEncode(publicKey) && !keys.has(known)) {
+      keys.add(known, config());
+      if (!host.isShortOfRoom) keys.save(commitFailed);
+    } else if (known.publicKey === undefined && this.#leadsController())
       propose({ kind: 'registerKey', storeId, incarnation, publicKey });
   }
 
   #onProof(proof: Uint8Array): void {
-    const { signing, config, propose } = this.#options;
+    const { signing, config, proven, propose } = this.#options;
     const { author } = openProof(proof, signing);
     const { storeId, incarnation } = author;
-    if (this.#isRegistered(author) && !provenFaulty(config()).some((store) => store.storeId === storeId))
-      propose({ kind: 'recordProof', storeId, incarnation, proof });
+    const isAuthor = (store: StoreRecord): boolean => store.storeId === storeId;
+    if (!this.#isRegistered(author) || proven(config()).some(isAuthor)) return;
+    const isReplacement = provenFaulty(config()).some(isAuthor);
+    propose({ kind: 'recordProof', storeId, incarnation, proof, isReplacement });
   }
 
-  /** Returns false if the config does not know the author's key yet, or any more. Throws if it contradicts the batch. */
+  /** Returns false if the author has no confirmed key yet, or any more. Throws if that key contradicts the batch. */
   #isRegistered({ clusterId, storeId, incarnation, publicKey }: SignedBatch): boolean {
     if (clusterId !== this.#options.clusterId())
       throw new DecodeError('the statements belong to another cluster');
     const known = this.#recordOf(storeId);
-    if (known?.incarnation !== incarnation || known.publicKey === undefined) return false;
+    if (known?.incarnation !== incarnation || !this.#options.keys.has(known)) return false;
     if (known.publicKey !== publicKey) throw new DecodeError(`the key is not that of store ${storeId}`);
     return true;
   }
@@ -284,14 +303,10 @@ export class SigningRun {
     return replica !== undefined && sameGroup(replica.group, group) ? replica : undefined;
   }
 
-  #auditOf(replica: Replica, next: number = replica.applied.index + 1): ReplicaAudit {
+  #auditOf(replica: Replica): ReplicaAudit {
     let audit = this.#audits.get(replica);
     if (audit === undefined) {
-      audit = new ReplicaAudit(
-        replica,
-        new EntryDigests(replica, this.#options.signing, next),
-        this.#context,
-      );
+      audit = new ReplicaAudit(replica, new ChainHistory(replica, this.#options), this.#context);
       this.#audits.set(replica, audit);
     }
     return audit;

@@ -1,14 +1,6 @@
 import { CorruptionError, concatBytes, must, putU53, Reader, type StoreId } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import {
-  type BindingStatement,
-  isBinding,
-  isConflict,
-  isSameRun,
-  openBatch,
-  type SignedBatch,
-  topicOf,
-} from '@flotilla/wire';
+import { isConflict, isProof, openBatch, type SignedBatch, type Statement, topicOf } from '@flotilla/wire';
 
 export const WINDOW_BATCHES = 2_048;
 /** Per topic and signer. Each statement is compared with those that are held, so more would cost quadratic time. */
@@ -19,7 +11,7 @@ const END = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x22);
 const ALREADY_VERIFIED = { verify: (): boolean => true };
 
 export interface HeldStatement {
-  readonly statement: BindingStatement;
+  readonly statement: Statement;
   readonly batch: SignedBatch;
 }
 
@@ -77,20 +69,20 @@ export class StatementWindow {
   }
 
   /** Returns the statements of the batch that are new to the window. */
-  add(batch: SignedBatch, onConflict: OnConflict): readonly BindingStatement[] {
+  add(batch: SignedBatch, onConflict: OnConflict): readonly Statement[] {
     return this.#add(batch, onConflict, undefined);
   }
 
-  #add(
-    batch: SignedBatch,
-    onConflict: OnConflict,
-    storedAt: number | undefined,
-  ): readonly BindingStatement[] {
+  #add(batch: SignedBatch, onConflict: OnConflict, storedAt: number | undefined): readonly Statement[] {
     const added: HeldStatement[] = [];
-    for (const statement of batch.statements.filter(isBinding)) {
+    for (const statement of batch.statements) {
       const held = { statement, batch };
       const earlier = this.#versionsOf(held);
-      if (earlier.some((other) => isSameRun(other.batch, batch) && !isConflict(other.statement, statement)))
+      if (
+        earlier.some(
+          (other) => isProof(statement, other.batch, batch) && !isConflict(other.statement, statement),
+        )
+      )
         continue;
       for (const other of earlier) if (isConflict(other.statement, statement)) onConflict(other, held);
       if (earlier.length >= VERSIONS_MAX) continue;

@@ -22,6 +22,7 @@ import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { SplitDriver } from '../doubling/split-driver.ts';
+import { ConfirmedKeys } from '../evidence/confirmed-keys.ts';
 import { Evidence } from '../evidence/evidence.ts';
 import { provenStores } from '../evidence/proven-stores.ts';
 import { ExpiryDriver } from '../expiry/expiry-driver.ts';
@@ -91,7 +92,8 @@ export class StoreComponents {
     const { ports, options, host, config, now } = context;
     const register = lifecycle.register.bind(lifecycle);
     this.logClock = new LogClock(ports.clock, ports.links, context.failpoints);
-    const proven = provenStores(ports.signing);
+    const keys = new ConfirmedKeys(ports.stateStore);
+    const proven = provenStores(ports.signing, keys);
     const format = new StoreFormat(options.storageFormat, options.formatMax);
     const forwarding = register(
       new Forwarding(context, ports.random.fork('forwarding'), ({ payload, hops }, answer, from) =>
@@ -174,6 +176,7 @@ export class StoreComponents {
     this.evidence = register(
       new Evidence({
         ...context,
+        keys,
         proven,
         logTime: () => this.logClock.nowMs(),
         audit: this.authorizer.audit,

@@ -297,6 +297,7 @@ function recoveredConfig(
       lastBackup: extensions?.lastBackup,
       tiering: extensions?.tiering,
       proofs: extensions?.proofs,
+      evidenceEpoch: extensions?.evidenceEpoch,
       auth: extensions?.auth,
       placements: extensions?.placements,
     }),

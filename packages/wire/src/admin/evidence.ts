@@ -12,7 +12,7 @@ export type Suspicion = {
   /** The store that reports it. */
   readonly reporter: string;
   /**
-   * `conflict`: two processes signed conflicting statements with its key. `disagreement`: it signed other entries than
+   * `conflict`: it signed other applied entries after a restart than before. `disagreement`: it signed other entries than
    * the reporter applied. `invalid`: it sent a forged or malformed message. `withheld`: it does not sign when asked.
    */
   readonly kind: (typeof suspicionKinds)[number];
@@ -27,6 +27,8 @@ export type EvidenceFindings = {
   readonly suspicions: readonly Suspicion[];
   /** Proofs that the controller has not recorded yet. */
   readonly proofs: readonly Uint8Array[];
+  /** The stores that have not confirmed their registered key to the reporting store. */
+  readonly unconfirmed: readonly string[];
   /** The stores whose findings are missing. */
   readonly unanswered: readonly string[];
 };
@@ -43,5 +45,6 @@ export const readEvidenceFindings: (value: ControlValue) => EvidenceFindings = r
     }),
   ),
   proofs: listOf(evidenceLimits.proofs, bytes),
+  unconfirmed: listOf(limits.storesMax, storeId),
   unanswered: listOf(limits.storesMax, storeId),
 });

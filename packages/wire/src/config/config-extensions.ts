@@ -71,6 +71,8 @@ export interface ConfigExtensions {
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
   /** Oldest first. A delta has them only if they changed. Since format 3. */
   readonly proofs?: readonly ProofRecord[] | undefined;
+  /** While evidence is on, the number of the config that turned it on. Since format 3. */
+  readonly evidenceEpoch?: number | undefined;
   readonly compaction?: CompactionRecord | undefined;
   readonly doubling?: DoublingRecord | undefined;
   readonly tiering?: TieringConfig | undefined;
@@ -89,6 +91,7 @@ const configFields: FieldTable<ConfigExtensions> = {
   },
   placements: { tag: 13, write: writePlacements, read: readPlacements },
   tiering: { tag: 50, write: writeTiering, read: readTiering },
+  evidenceEpoch: { tag: 32, write: (out, epoch) => out.u53(epoch), read: (from) => from.u53() },
   proofs: {
     tag: 30,
     write(out, proofs) {

@@ -75,7 +75,7 @@ export const FrameKind = {
   /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
   recovery: 56,
   recoveryReply: 57,
-  /** Between stores, consensus lane, while the policy `evidence` is on. The last two go to the controller's members. */
+  /** Between stores, consensus lane, while the policy `evidence` is on. An empty `publicKey` frame asks for the key. */
   statementRequests: 70,
   statements: 71,
   publicKey: 72,

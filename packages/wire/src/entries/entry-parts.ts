@@ -78,6 +78,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
     case EntryBody.upgrade:
     case EntryBody.backup:
     case EntryBody.watchPolicy:
+    case EntryBody.startChain:
       return [];
     case undefined:
       throw new DecodeError(`entry body ${kind} is not known`, { kind });

@@ -35,6 +35,8 @@ export const EntryBody = {
   watchPolicy: 7,
   /** Moves values to or from the object store, or samples the age of records. Since format 3. */
   tier: 8,
+  /** Starts the hash chains of signed evidence. It changes no data. Since format 3. */
+  startChain: 9,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -48,6 +50,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.split]: features.doubling,
   [EntryBody.watchPolicy]: features.watchPolicy,
   [EntryBody.tier]: features.tiering,
+  [EntryBody.startChain]: features.evidence,
 };
 
 /** Undefined if the entry's format has no such kind. */

@@ -1,18 +1,9 @@
 import { DecodeError, equalBytes, hexDecode, hexEncode, must, Reader, Writer } from '@flotilla/base';
 import type { Signing } from '@flotilla/ports';
 import type { ClusterConfig, StoreRecord } from '../config/config.ts';
-import {
-  type ChainStatement,
-  evidenceLimits,
-  openBatch,
-  type SignedBatch,
-  type Statement,
-  type VoteStatement,
-} from './statements.ts';
+import { evidenceLimits, openBatch, type SignedBatch, type Statement } from './statements.ts';
 
-/** A proof is two batches, each after its length u16, that one process signed and that contain conflicting statements. */
-
-export type BindingStatement = VoteStatement | ChainStatement;
+/** A proof is two batches, each after its length u16, that one key signed and that contain conflicting statements. */
 
 export interface OpenedProof {
   /** Either batch; they have the same author. */
@@ -21,39 +12,43 @@ export interface OpenedProof {
   readonly what: string;
 }
 
-export function isBinding(statement: Statement): statement is BindingStatement {
-  return statement.kind !== 'skipped';
-}
-
 /** Statements with the same topic answer the same question, each for its own replica. */
-export function topicOf(statement: BindingStatement): string {
-  const { gid, incarnation } = statement.group;
-  const about = statement.kind === 'vote' ? statement.term : `${statement.first}-${statement.last}`;
-  return `${gid} ${incarnation} ${about}`;
+export function topicOf(statement: Statement): string {
+  const { kind, group, term } = statement;
+  const subject = `${kind} ${group.gid} ${group.incarnation}`;
+  if (statement.kind === 'vote') return `${subject} ${term}`;
+  // A committed entry is the same in every term, but a log may be truncated between terms.
+  return `${subject} ${kind === 'log' ? term : ''} ${statement.epoch} ${statement.index}`;
 }
 
 /** Whether one replica answers a question in two ways. */
-export function isConflict(left: BindingStatement, right: BindingStatement): boolean {
+export function isConflict(left: Statement, right: Statement): boolean {
   if (left.raftId !== right.raftId || topicOf(left) !== topicOf(right)) return false;
   if (left.kind === 'vote') return right.kind === 'vote' && left.candidate !== right.candidate;
-  return right.kind === 'chain' && !equalBytes(left.chain, right.chain);
+  return right.kind !== 'vote' && !equalBytes(left.chain, right.chain);
 }
 
-export function conflictText(statement: BindingStatement): string {
-  const signed =
-    statement.kind === 'vote'
-      ? `votes for two candidates in term ${statement.term}`
-      : `two versions of entries ${statement.first} to ${statement.last} of term ${statement.term}`;
-  return `replica ${statement.raftId} of group ${statement.group.gid} signed ${signed}`;
+export function conflictText(statement: Statement): string {
+  const signer = `replica ${statement.raftId} of group ${statement.group.gid} signed`;
+  if (statement.kind === 'vote') return `${signer} votes for two candidates in term ${statement.term}`;
+  const entries =
+    statement.kind === 'log'
+      ? `its log as the leader of term ${statement.term}`
+      : 'the entries that it applied';
+  return `${signer} two versions of ${entries}, up to index ${statement.index}`;
 }
 
-export function isSameRun(left: SignedBatch, right: SignedBatch): boolean {
+/**
+ * Whether a conflict about this statement, in these batches, is a proof. Applied chains must come from one process: a replica may
+ * lose applied entries in a crash, and a tampered leader could then send it others.
+ */
+export function isProof({ kind }: Statement, left: SignedBatch, right: SignedBatch): boolean {
   return (
     left.publicKey === right.publicKey &&
     left.clusterId === right.clusterId &&
     left.storeId === right.storeId &&
     left.incarnation === right.incarnation &&
-    equalBytes(left.run, right.run)
+    (kind !== 'applied' || equalBytes(left.run, right.run))
   );
 }
 
@@ -70,12 +65,12 @@ export function openProof(bytes: Uint8Array, signing: Pick<Signing, 'verify'>): 
   const left = openBatch(from.bytes16(evidenceLimits.batchBytes), signing);
   const right = openBatch(from.bytes16(evidenceLimits.batchBytes), signing);
   from.expectEnd();
-  if (!isSameRun(left, right)) throw new DecodeError('the statements were not signed by one process');
-  const others = right.statements.filter(isBinding);
-  const statement = left.statements
-    .filter(isBinding)
-    .find((each) => others.some((other) => isConflict(each, other)));
-  if (statement === undefined) throw new DecodeError('the statements do not conflict');
+  const conflicts = left.statements.filter((each) =>
+    right.statements.some((other) => isConflict(each, other)),
+  );
+  if (conflicts.length === 0) throw new DecodeError('the statements do not conflict');
+  const statement = conflicts.find((each) => isProof(each, left, right));
+  if (statement === undefined) throw new DecodeError('the statements have different authors');
   return { author: left, what: conflictText(statement) };
 }
 

@@ -16,9 +16,8 @@ import type { Signer, Signing } from '@flotilla/ports';
  * The signed statements of decision 106, and the requests for them.
  *
  *   batch:      cluster text · store text · incarnation text · public key · run · count u32 · statement* · signature
- *   statement:  kind u8 · gid u32 · group incarnation u53 · Raft ID u53 · term u53 · (candidate u53 | range · chain?)
- *   range:      first u53 · last u53
- *   requests:   count u32 · (gid u32 · group incarnation u53 · range)*
+ *   statement:  kind u8 · gid u32 · group incarnation u53 · Raft ID u53 · term u53 · (candidate u53 | epoch u53 · index u53 · chain)
+ *   requests:   count u32 · (kind u8 · gid u32 · group incarnation u53 · first u53 · last u53)*
  */
 
 export const evidenceLimits = {
@@ -30,8 +29,6 @@ export const evidenceLimits = {
   /** In a config, and in a report. */
   proofs: 32,
   suspicions: 128,
-  /** A chain ends at the latest at each multiple of this index. */
-  chainEntries: 4_096,
 } as const;
 
 export const KEY_BYTES = 32;
@@ -40,13 +37,7 @@ export const DIGEST_BYTES = 32;
 const SIGNATURE_BYTES = 64;
 /** Precedes the signed bytes, so that a signature is valid for no other purpose or format. */
 const DOMAIN = utf8Encode('flotilla evidence 1\0');
-const kinds = ['vote', 'chain', 'skipped'] as const;
-
-/** Log indexes, both inclusive. */
-export interface IndexRange {
-  readonly first: number;
-  readonly last: number;
-}
+const kinds = ['vote', 'log', 'applied'] as const;
 
 interface Subject {
   readonly group: GroupName;
@@ -55,11 +46,20 @@ interface Subject {
 }
 
 export type VoteStatement = Subject & { readonly kind: 'vote'; readonly candidate: RaftId };
-/** The replica has applied these entries, which are all of this term. */
-export type ChainStatement = Subject & IndexRange & { readonly kind: 'chain'; readonly chain: Uint8Array };
-/** The replica has no digests of these entries, for example because it received them in a snapshot. */
-type SkippedStatement = Subject & IndexRange & { readonly kind: 'skipped' };
-export type Statement = VoteStatement | ChainStatement | SkippedStatement;
+
+/**
+ * `log`: as the leader of this term, the replica has a log with this chain. `applied`: it has applied entries with this chain, and
+ * the last one is of this term.
+ */
+export interface ChainStatement extends Subject {
+  readonly kind: 'log' | 'applied';
+  readonly epoch: number;
+  readonly index: number;
+  /** The hash of all entries from the start of the epoch to the index. */
+  readonly chain: Uint8Array;
+}
+
+export type Statement = VoteStatement | ChainStatement;
 
 export interface BatchAuthor {
   readonly clusterId: string;
@@ -89,8 +89,11 @@ export function signBatch(signer: Signer, author: BatchAuthor, statements: reado
     out.u53(statement.raftId);
     out.u53(statement.term);
     if (statement.kind === 'vote') out.u53(statement.candidate);
-    else writeRange(out, statement);
-    if (statement.kind === 'chain') out.raw(statement.chain);
+    else {
+      out.u53(statement.epoch);
+      out.u53(statement.index);
+      out.raw(statement.chain);
+    }
   }
   out.raw(signer.sign(concatBytes(DOMAIN, out.finish())));
   return out.finish();
@@ -115,33 +118,35 @@ export function openBatch(bytes: Uint8Array, signing: Pick<Signing, 'verify'>): 
   return { clusterId, storeId, incarnation, publicKey: hexEncode(key), run, statements, bytes };
 }
 
-function readStatement(from: Reader): Statement {
+function readKind(from: Reader): Statement['kind'] {
   const kind = kinds[from.u8()];
   if (kind === undefined) throw new DecodeError('a statement has an unknown kind');
+  return kind;
+}
+
+function readStatement(from: Reader): Statement {
+  const kind = readKind(from);
   const subject = { group: readGroupName(from), raftId: from.u53(), term: from.u53() };
   if (kind === 'vote') return { kind, ...subject, candidate: from.u53() };
-  const range = { first: from.u53(), last: from.u53() };
-  const entriesMax = kind === 'chain' ? evidenceLimits.chainEntries : Number.POSITIVE_INFINITY;
-  if (range.first === 0 || range.last < range.first || range.last - range.first >= entriesMax)
-    throw new DecodeError('a statement has an invalid range');
-  if (kind === 'skipped') return { kind, ...subject, ...range };
-  return { kind, ...subject, ...range, chain: from.raw(DIGEST_BYTES) };
+  return { kind, ...subject, epoch: from.u53(), index: from.u53(), chain: from.raw(DIGEST_BYTES) };
 }
 
-/** Asks the group's replica for its chains over a range. */
-export interface StatementRequest extends IndexRange {
+/** Asks the group's replica for its last votes, or for a chain at an index from `first` to `last`. */
+export interface StatementRequest {
+  readonly kind: Statement['kind'];
   readonly group: GroupName;
+  readonly first: number;
+  readonly last: number;
 }
-
-/** The range that asks for the replica's last votes instead. */
-export const LAST_VOTES: IndexRange = { first: 0, last: 0 };
 
 export function encodeStatementRequests(requests: readonly StatementRequest[]): Uint8Array {
   const out = new Writer(256);
   out.u32(requests.length);
-  for (const request of requests) {
-    writeGroupName(out, request.group);
-    writeRange(out, request);
+  for (const { kind, group, first, last } of requests) {
+    out.u8(kinds.indexOf(kind));
+    writeGroupName(out, group);
+    out.u53(first);
+    out.u53(last);
   }
   return out.take();
 }
@@ -149,6 +154,7 @@ export function encodeStatementRequests(requests: readonly StatementRequest[]): 
 export function decodeStatementRequests(bytes: Uint8Array): StatementRequest[] {
   const from = new Reader(bytes);
   const requests = Array.from({ length: from.count(evidenceLimits.requestsPerFrame, 1) }, () => ({
+    kind: readKind(from),
     group: readGroupName(from),
     first: from.u53(),
     last: from.u53(),
@@ -164,9 +170,4 @@ function writeGroupName(out: Writer, { gid, incarnation }: GroupName): void {
 
 function readGroupName(from: Reader): GroupName {
   return { gid: from.u32(), incarnation: from.u53() };
-}
-
-function writeRange(out: Writer, { first, last }: IndexRange): void {
-  out.u53(first);
-  out.u53(last);
 }

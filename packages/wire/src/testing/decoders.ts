@@ -508,7 +508,7 @@ export const decoders: readonly Decoder[] = [
   [
     'statement requests',
     decodeStatementRequests,
-    encodeStatementRequests([{ group: { gid: 1, incarnation: 2 }, first: 3, last: 4 }]),
+    encodeStatementRequests([{ kind: 'log', group: { gid: 1, incarnation: 2 }, first: 3, last: 4 }]),
   ],
   [
     'signed statements',
@@ -518,12 +518,12 @@ export const decoders: readonly Decoder[] = [
       { clusterId: 'c', storeId: 's1', incarnation: 'i', run: new Uint8Array(16) },
       [
         {
-          kind: 'chain',
+          kind: 'applied',
           group: { gid: 1, incarnation: 2 },
           raftId: 1,
           term: 2,
-          first: 3,
-          last: 4,
+          epoch: 3,
+          index: 4,
           chain: new Uint8Array(32),
         },
       ],

@@ -17,9 +17,10 @@ export function findInProofs({ config, addProblem }: FindingContext, proven: rea
           }
         : {
             severity: 'critical',
-            what: `the config holds a false proof against store ${storeId}`,
-            evidence: 'it does not verify with the registered key of the store, so it has no effect',
-            next: 'compare the fingerprints with your record; if they match, distrust the store that led the controller when it was recorded',
+            what: `the config holds a proof against store ${storeId} that may be false`,
+            evidence:
+              'it does not verify with a key that the store itself has confirmed, so it has no effect',
+            next: 'unless the proof is listed with the fingerprint that you recorded, distrust the store that led the controller when it was added',
             command: 'flotilla evidence list',
           },
     );
