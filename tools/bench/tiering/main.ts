@@ -29,21 +29,21 @@ function ratiosOf(before: DiskBytes, rounds: readonly Round[]): RatioRow[] {
     values: rounds.map(of),
     ...(target === undefined ? {} : { target }),
   });
-  const hot = (['tiered', 'down'] as const).flatMap((when) =>
-    (['gets', 'puts'] as const).map((calls) =>
-      row(
-        `hot ${calls}, ${when === 'down' ? 'destination down' : 'tiered'} / local`,
-        ({ rates }) => rates[when][calls] / rates.local[calls],
-        { least: 0.95 },
-      ),
-    ),
-  );
+  const hot = (['gets', 'puts'] as const).flatMap((calls) => [
+    row(`hot ${calls}, tiered / local`, ({ rates }) => rates.tiered[calls] / rates.local[calls], {
+      least: 0.95,
+    }),
+    row(`hot ${calls}, destination down / up`, ({ rates }) => rates.down[calls] / rates.tiered[calls], {
+      least: 0.95,
+    }),
+  ]);
   return [
     row('state on disk, tiered / local', ({ disk }) => disk.state / before.state, { most: 0.15 }),
     row('the same with the log and the reserve file', ({ disk }) => disk.total / before.total),
     row('destination / cold bytes, after collection', ({ overhead }) => overhead, { most: 1.2 }),
     row('requests per cold get', ({ coldGet }) => coldGet.requests, { most: 1 }),
     row('median cold get / ranged read', ({ coldGet }) => coldGet.ms / coldGet.directMs, { most: 1.3 }),
+    row('median hot get / ranged read', ({ coldGet }) => coldGet.hotMs / coldGet.directMs),
     ...hot,
     row('time of join, local / tiered', ({ joinMs }) => joinMs.local / joinMs.tiered, { least: 4 }),
   ];

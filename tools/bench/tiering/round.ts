@@ -27,7 +27,7 @@ export interface Round {
   readonly disk: DiskBytes;
   /** The bytes in the destination, relative to the cold bytes. */
   readonly overhead: number;
-  readonly coldGet: { readonly requests: number; readonly ms: number; readonly directMs: number };
+  readonly coldGet: Readonly<Record<'requests' | 'ms' | 'directMs' | 'hotMs', number>>;
   readonly rates: Readonly<Record<'local' | 'tiered' | 'down', Rates>>;
   readonly joinMs: Readonly<Record<'local' | 'tiered', number>>;
   readonly offloadMs: number;
@@ -35,6 +35,8 @@ export interface Round {
 
 const CALLERS = 64;
 const COLD_GETS = 1_000;
+/** Each follows a measurement with the destination up. */
+const OUTAGES = 3;
 /** The group that joins. `flotilla dev` starts with two. */
 const GID = 3;
 const TIMEOUT_MS = 600_000;
@@ -64,6 +66,10 @@ async function hotRates(db: Db, { hot }: TierData, seconds: number): Promise<Rat
   };
 }
 
+function medianRates(all: readonly Rates[]): Rates {
+  return { gets: median(all.map(({ gets }) => gets)), puts: median(all.map(({ puts }) => puts)) };
+}
+
 /** Measures while one more caller keeps asking for cold values. */
 async function ratesInOutage(db: Db, data: TierData, seconds: number): Promise<Rates> {
   let isDone = false;
@@ -84,8 +90,8 @@ function timeJoin({ stores }: Cluster, db: Db): Promise<number> {
   });
 }
 
-/** Alternates gets of distinct keys, which no cache holds, with direct reads of the same size. */
-async function coldGets(cluster: Cluster, db: Db, { cold }: TierData): Promise<Round['coldGet']> {
+/** Alternates gets of distinct keys, which no cache holds, with direct reads of the same size and with hot gets. */
+async function coldGets(cluster: Cluster, db: Db, { cold, hot }: TierData): Promise<Round['coldGet']> {
   const requests = async (): Promise<number> =>
     (await Promise.all(cluster.stores.map(metricsOf))).reduce(
       (sum, metric) => sum + metric('flotilla_tier_requests_total'),
@@ -94,7 +100,7 @@ async function coldGets(cluster: Cluster, db: Db, { cold }: TierData): Promise<R
   const destination = await Destination.of(db);
   const objects = await destination.objects();
   const count = Math.min(COLD_GETS, cold.length >> 1);
-  const [gets, reads]: [number[], number[]] = [[], []];
+  const [gets, reads, hotGets]: [number[], number[], number[]] = [[], [], []];
   const before = await requests();
   for (let at = 0; at < count; at++) {
     const key = cold[at * Math.floor(cold.length / count)] as string;
@@ -102,8 +108,14 @@ async function coldGets(cluster: Cluster, db: Db, { cold }: TierData): Promise<R
     const { name, bytes } = must(objects[at % objects.length], 'an object');
     const offset = VALUE_BYTES * Math.floor((Math.random() * bytes) / VALUE_BYTES);
     reads.push(await timed(() => destination.read(name, offset, VALUE_BYTES)));
+    hotGets.push(await timed(() => db.get(hot[at % hot.length] as string)));
   }
-  return { requests: ((await requests()) - before) / count, ms: median(gets), directMs: median(reads) };
+  return {
+    requests: ((await requests()) - before) / count,
+    ms: median(gets),
+    directMs: median(reads),
+    hotMs: median(hotGets),
+  };
 }
 
 /** The first run relocates the values of partly used objects, and the second deletes those objects. */
@@ -142,10 +154,13 @@ export async function measureRound(place: ClusterOptions, data: TierData, second
   await settled(db, TIMEOUT_MS);
   const disk = await compactedDisk(cluster, db);
   progress('hot calls and cold gets');
-  const tiered = await hotRates(db, data, seconds);
   const coldGet = await coldGets(cluster, db, data);
-  server.signal('SIGSTOP');
-  const down = await ratesInOutage(db, data, seconds).finally(() => server.signal('SIGCONT'));
+  const [up, down]: [Rates[], Rates[]] = [[], []];
+  for (let pair = 0; pair < OUTAGES; pair++) {
+    up.push(await hotRates(db, data, seconds));
+    server.signal('SIGSTOP');
+    down.push(await ratesInOutage(db, data, seconds).finally(() => server.signal('SIGCONT')));
+  }
   progress('join with cold values');
   const tieredJoinMs = await timeJoin(cluster, db);
   progress('collection');
@@ -154,5 +169,12 @@ export async function measureRound(place: ClusterOptions, data: TierData, second
   await cluster.stop();
   await server.stop('SIGKILL');
   const joinMs = { local: localJoinMs, tiered: tieredJoinMs };
-  return { disk, overhead, coldGet, rates: { local, tiered, down }, joinMs, offloadMs };
+  return {
+    disk,
+    overhead,
+    coldGet,
+    rates: { local, tiered: medianRates(up), down: medianRates(down) },
+    joinMs,
+    offloadMs,
+  };
 }
