@@ -27,6 +27,10 @@ const ETCD_RESPONSE = /^\{\s*("count":\s*\d+,\s*)?"header":\s*\{\s*"cluster_id"/
 /** An array or an indented object, as opposed to one object per line. */
 const JSON_DOCUMENT = /^(\[(?!\w)|\{\s*[\r\n])/;
 
+const GUESSED_MAP =
+  'this object is read as a map, so each member becomes a key: --format map confirms this. ' +
+  'To store it as one record, use --whole-record and name its key with --key-field';
+
 const LIST_IN_MAP =
   'this object is read as a map, so a list of objects is stored as one value: --format map confirms this. ' +
   'To load each object as a record, extract the list first, for example with jq';
@@ -74,7 +78,7 @@ async function dialectOf(input: Chunks, start: string, options: InputOptions): P
   if (format === 'jsonl' || selectsFields || ETCD_RESPONSE.test(start)) return [fallback, input];
   const { finding, input: again } = await examineJson(input);
   if ((finding === 'map' || finding === 'maybe-map') && !/\.(jsonl|ndjson)(\.gz)?$/i.test(fileName)) {
-    if (finding === 'maybe-map') warn(LIST_IN_MAP);
+    warn(finding === 'map' ? GUESSED_MAP : LIST_IN_MAP);
     return ['map', again];
   }
   if (format === undefined && finding === 'consul') {
