@@ -147,6 +147,21 @@ test('a mirror keeps the order of changes under a slow schema, and survives one 
     expect([seen, mirror.get('a')?.value]).toEqual([[300, 'the schema threw: broken', 1], 1]);
   }));
 
+test('a mirror does not report a record whose validation ends after the close', () =>
+  withClient(async (db, cluster) => {
+    const validate = async () => {
+      mirror.close();
+      return { issues: [{ message: 'invalid' }] };
+    };
+    const onInvalid = vi.fn();
+    const schema: StandardSchema<number> = { '~standard': { version: 1, validate } };
+    const mirror = await db.json('', { schema }).mirror({ onInvalid });
+    await db.put('a', '1');
+    await cluster.advance(100);
+    expect(() => mirror.size).toThrow('closed');
+    expect(onInvalid).not.toHaveBeenCalled();
+  }));
+
 test('the schema gives the types, and transforms values on each read', () =>
   withClient(async (db) => {
     const schema = z.object({

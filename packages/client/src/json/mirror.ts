@@ -65,10 +65,10 @@ export class JsonMirror<T>
     onInvalid: (error: InvalidValueError) => void = warnOfFirst(),
   ): Promise<JsonMirror<T>> {
     const decoded = new WeakMap<KeyRecord, Decoded<T>>();
-    const opening = Mirror.open(scope, options, async (record) => {
+    const opening = Mirror.open(scope, options, async (record, stop) => {
       const result = await codec.decode(record);
       decoded.set(record, result);
-      if (result instanceof InvalidValueError) onInvalid(result);
+      if (result instanceof InvalidValueError && !stop.aborted) onInvalid(result);
     });
     return new JsonMirror(await traced(scope, 'mirror', opening, options?.prefix), decoded);
   }

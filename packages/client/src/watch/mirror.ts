@@ -50,8 +50,8 @@ export interface MirrorEvents {
   readonly close: Error | undefined;
 }
 
-/** Sees each record before the mirror has it. The mirror waits for it, and stops after an error. */
-type Prepare = (record: KeyRecord) => Promise<void>;
+/** Sees each record before the mirror has it. The mirror waits for it, and stops after an error. The signal says that it has stopped. */
+type Prepare = (record: KeyRecord, stop: AbortSignal) => Promise<void>;
 
 /**
  * A local copy of the keys with a prefix, which a watch keeps current. Created by `db.mirror`. It emits two events:
@@ -187,14 +187,15 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
     while (stream.startCursor === undefined) await this.#changeOf(stream);
     const table = new MirrorTable(this.#limits);
     for await (const record of scan(this.#scope, { prefix: this.#prefix, signal: this.#stop.signal })) {
-      if (this.#prepare !== undefined) await this.#prepare(record);
+      if (this.#prepare !== undefined) await this.#prepare(record, this.#stop.signal);
       table.set(record.keyBytes, record);
     }
     // Polling begins only now, so any confirmation is later than the scan.
     for (let deadlineMs = core.deadlineMs(undefined); ; ) {
       for (let event = takeVisible(stream, keys); event !== undefined; event = takeVisible(stream, keys)) {
         const record = recordOf(event);
-        if (record !== undefined && this.#prepare !== undefined) await this.#prepare(record);
+        if (record !== undefined && this.#prepare !== undefined)
+          await this.#prepare(record, this.#stop.signal);
         table.set(event.key, record);
         deadlineMs = core.deadlineMs(undefined);
       }
@@ -229,7 +230,8 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
     for (;;) {
       for (let event = takeVisible(stream, keys); event !== undefined; event = takeVisible(stream, keys)) {
         const record = recordOf(event);
-        if (record !== undefined && this.#prepare !== undefined) await this.#prepare(record);
+        if (record !== undefined && this.#prepare !== undefined)
+          await this.#prepare(record, this.#stop.signal);
         this.#report(record, this.#table.set(event.key, record));
       }
       this.#checkOpen();
