@@ -280,7 +280,7 @@ async function compose(
     traffic: (done) => node.traffic(done),
     electionsSince: (ms) => electionsSince(node.host.replicas(), ms),
   });
-  const browser = new KeyBrowser(node, {
+  const browser = new KeyBrowser(node, address, {
     timers,
     clock,
     hasher,

@@ -16,8 +16,6 @@ import { HttpError } from '../http-error.ts';
 const PAGE_KEYS = 50;
 const REQUESTS_MAX = 8;
 const TIMEOUT_MS = 5_000;
-/** The name of this store in a request's network. */
-const OWN_ADDRESS = 'this-store:1';
 
 export interface KeyCaller {
   readonly credential: Credential;
@@ -30,12 +28,19 @@ export interface KeyCaller {
  */
 export class KeyBrowser {
   readonly #node: Pick<StoreNode, 'acceptClient' | 'config'>;
+  /** The advertised address of this store, which errors name. */
+  readonly #address: string;
   readonly #ports: Omit<ClientPorts, 'network'>;
   /** For each open request, a function that cuts it off from the store. */
   readonly #open = new Set<() => void>();
 
-  constructor(node: Pick<StoreNode, 'acceptClient' | 'config'>, ports: Omit<ClientPorts, 'network'>) {
+  constructor(
+    node: Pick<StoreNode, 'acceptClient' | 'config'>,
+    address: string,
+    ports: Omit<ClientPorts, 'network'>,
+  ) {
     this.#node = node;
+    this.#address = address;
     this.#ports = ports;
   }
 
@@ -80,9 +85,9 @@ export class KeyBrowser {
     hub.credentials.set(remoteAddress, credential);
     // A node without a listener refuses at once, so the client asks for a relay without waiting.
     for (const { address } of this.#node.config.stores) hub.network(address);
-    const own = hub.network(OWN_ADDRESS);
+    const own = hub.network(this.#address);
     own.listen(
-      OWN_ADDRESS,
+      this.#address,
       (socket) => this.#node.acceptClient(socket),
       () => {},
     );
@@ -91,7 +96,7 @@ export class KeyBrowser {
     try {
       await using db = await connectOver(
         { ...this.#ports, network: hub.network(remoteAddress) },
-        { endpoints: [OWN_ADDRESS], timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS },
+        { endpoints: [this.#address], timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS },
       );
       return await read(db);
     } catch (error) {
