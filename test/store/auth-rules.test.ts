@@ -10,6 +10,7 @@ import {
   encodeFilter,
   FilterKind,
   FrameKind,
+  isKeyRead,
   Op,
   type Part,
   ReadKind,
@@ -117,7 +118,7 @@ test.each(Object.entries(ReadKind))('read %s has a rule', (_, kind) => {
       });
   });
   const statuses = alice.results(request).map(({ status }) => status);
-  expect(statuses).toEqual([Status.denied, kind === ReadKind.get ? Status.absent : Status.page]);
+  expect(statuses).toEqual([Status.denied, isKeyRead(kind) ? Status.absent : Status.page]);
 });
 
 test('only two admin methods need no role', () => {

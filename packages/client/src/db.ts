@@ -2,10 +2,17 @@ import { EMPTY_BYTES } from '@flotilla/base';
 import { type Identity, Op } from '@flotilla/wire';
 import { Admin } from './admin.ts';
 import { adminCall } from './calls/admin-call.ts';
-import { deleteMany, type Entries, getMany, type PutManyOptions, putMany } from './calls/many-keys.ts';
-import { count, deleteRange, exists, type ScanRange, scan, scanKeys, ttlOf } from './calls/ranges.ts';
+import {
+  deleteMany,
+  type Entries,
+  getMany,
+  type PutManyOptions,
+  peekMany,
+  putMany,
+} from './calls/many-keys.ts';
+import { count, deleteRange, type ScanRange, scan, scanKeys, ttlOf } from './calls/ranges.ts';
 import type { Scope } from './calls/scope.ts';
-import { get, write } from './calls/single-key.ts';
+import { get, peek, write } from './calls/single-key.ts';
 import type { ClientCore } from './core/index.ts';
 import type { JsonOptions } from './json/types.ts';
 import { JsonView } from './json/view.ts';
@@ -23,6 +30,7 @@ import type { AtomicRequest, OpenTx, Tx } from './transactions/types.ts';
 import {
   type Bytes,
   bytesOf,
+  type ColdRecord,
   type KeyInfo,
   type KeyRecord,
   type RangeOptions,
@@ -160,12 +168,30 @@ export class Db implements AsyncDisposable {
 
   /** Returns whether a key exists. */
   exists(key: Bytes, options?: ReadOptions): Promise<boolean> {
-    return traced(this.#scope, 'exists', exists(this.#scope, key, options), key);
+    return traced(
+      this.#scope,
+      'exists',
+      peek(this.#scope, key, options).then((record) => record !== undefined),
+      key,
+    );
   }
 
   /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */
   getMany(keys: Iterable<Bytes>, options: ReadOptions = {}): Promise<(KeyRecord | undefined)[]> {
     return traced(this.#scope, 'getMany', getMany(this.#scope, keys, options), keys);
+  }
+
+  /** Like `get`, but never waits for the object store of tiered storage. The record of a cold value has no `value`. */
+  peek(key: Bytes, options?: ReadOptions): Promise<KeyRecord | ColdRecord | undefined> {
+    return traced(this.#scope, 'peek', peek(this.#scope, key, options), key);
+  }
+
+  /** Like `getMany`, but without cold values. See `peek`. */
+  peekMany(
+    keys: Iterable<Bytes>,
+    options: ReadOptions = {},
+  ): Promise<(KeyRecord | ColdRecord | undefined)[]> {
+    return traced(this.#scope, 'peekMany', peekMany(this.#scope, keys, options), keys);
   }
 
   /**

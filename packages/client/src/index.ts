@@ -122,7 +122,7 @@ export type {
 } from './promise-operations.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
 export type { AtomicRequest, Check, OpenTx, Tx, TxRange, Write } from './transactions/types.ts';
-export { type Bytes, type KeyInfo, KeyRecord, type RangeOptions } from './values.ts';
+export { type Bytes, type ColdRecord, type KeyInfo, KeyRecord, type RangeOptions } from './values.ts';
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';
 export type { Mirror, MirrorChange, MirrorOptions } from './watch/mirror.ts';
 export type { Watch, WatchEvent, WatchOptions } from './watch/watch.ts';

@@ -9,9 +9,10 @@ import {
 } from './core/index.ts';
 import { ConflictError, type Expectation, errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
 import type { KeySpace } from './key-space.ts';
+import { printable } from './printable.ts';
 import { rejection } from './rejection.ts';
 import { updateError } from './update-errors.ts';
-import { type Bytes, KeyRecord, textOf, wholeNumber } from './values.ts';
+import { type Bytes, type ColdRecord, KeyRecord, textOf, wholeNumber } from './values.ts';
 
 /**
  * The consistency level of a read.
@@ -184,7 +185,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
 }
 
 export class PromisedGet extends ReadOperation implements Cancellable {
-  resolve!: (record: KeyRecord | undefined | PromiseLike<never>) => void;
+  resolve!: (record: KeyRecord | ColdRecord | undefined | PromiseLike<never>) => void;
   unwatch: () => void = noop;
   /** The original key, if the caller passed a string. */
   readonly #name: string | undefined;
@@ -210,8 +211,25 @@ export class PromisedGet extends ReadOperation implements Cancellable {
     else if (result?.status === Status.absent) this.resolve(undefined);
     else if (result?.status === Status.record)
       this.resolve(recordOf(this.#keys.visible(this.key), this.#name, result));
+    else if (result?.status === Status.coldRecord)
+      this.resolve(coldRecordOf(this.#keys.visible(this.key), this.#name, result));
     else this.resolve(rejection(unexpectedStatus(result)));
   }
+}
+
+export function coldRecordOf(
+  keyBytes: Uint8Array,
+  name: string | undefined,
+  { version, createVersion, size }: Pick<ColdRecord, 'version' | 'createVersion' | 'size'>,
+): ColdRecord {
+  return printable({
+    key: name ?? textOf(keyBytes),
+    keyBytes,
+    value: undefined,
+    size,
+    version,
+    createVersion,
+  });
 }
 
 /** Copies the value, because the core returns a view of the whole frame. */

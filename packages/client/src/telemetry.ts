@@ -14,6 +14,8 @@ export interface OperationMessage {
   readonly operation:
     | 'get'
     | 'getMany'
+    | 'peek'
+    | 'peekMany'
     | 'put'
     | 'append'
     | 'delete'
@@ -40,7 +42,7 @@ export interface OperationMessage {
   readonly endpoint: string;
   /** The key, prefix or lock name, including the namespace, if the call has one. */
   readonly key?: string;
-  /** The number of keys of `getMany`, `putMany` and `deleteMany`, unless they came from an iterator. */
+  /** The number of keys of `getMany`, `peekMany`, `putMany` and `deleteMany`, unless they came from an iterator. */
   readonly batchSize?: number;
   /** The duration of the call, including all retries. That of a scan includes the time that its loop takes. */
   readonly durationMs: number;

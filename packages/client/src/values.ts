@@ -148,6 +148,14 @@ export interface KeyInfo {
   readonly ttl?: number;
 }
 
+/** From `peek`: a record whose value is in the object store of tiered storage. */
+export interface ColdRecord extends Omit<KeyInfo, 'ttl'> {
+  /** Undefined, unlike the value of a {@link KeyRecord}. */
+  readonly value: undefined;
+  /** The length of the value in bytes. */
+  readonly size: number;
+}
+
 /** A record returned by a read. */
 export class KeyRecord {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */

@@ -175,7 +175,7 @@ export class DataGroup {
     this.locks = locks;
     this.backups = backups;
     this.prefetcher = new Prefetcher(store, lookup);
-    this.tier = new TierReader(store, group, shards, items);
+    this.tier = new TierReader(store, group, shards, items, wanted);
     this.wanted = wanted;
     this.#store = store;
     this.#group = group;

@@ -35,7 +35,7 @@ export { storedShards } from './shards/stored-shards.ts';
 export { type ColdHole, type ColdValue, isColdValue } from './tiering/stub.ts';
 export { advanceSweep, beginSweep, isCollectable, type Sweep } from './tiering/sweep.ts';
 export type { Candidate, Reference, ReferenceSlice } from './tiering/tier-reader.ts';
-export type { WantedValue } from './tiering/wanted-values.ts';
+export { AWAITED_MS, type WantedValue } from './tiering/wanted-values.ts';
 export type { TransactionCounts } from './transactions/applier.ts';
 export type { Decision, Intent } from './transactions/shard-transactions.ts';
 export { feedName } from './watch/filter-pool.ts';

@@ -60,6 +60,8 @@ export const features = {
   chunkDigests: 3,
   /** Stubs, age samples, tier entries and the tiering field of the config. */
   tiering: 3,
+  /** The session row records that a command has met a cold value. The retry needs a new sequence number. */
+  recordedColdWaits: 3,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -1,18 +1,19 @@
 import { binaryText, EMPTY_BYTES } from '@flotilla/base';
-import { Op, Status } from '@flotilla/wire';
-import { type BulkWrite, GetMany, WriteMany } from '../core/index.ts';
+import { Op, ReadKind, Status } from '@flotilla/wire';
+import { type BulkWrite, GetMany, peekKind, WriteMany } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { deleteManyRules, putManyRules, readRules } from '../options/rules.ts';
 import {
   type CallOptions,
+  coldRecordOf,
   levelOf,
   type ReadOptions,
   recordOf,
   runToEnd,
   timeoutOf,
 } from '../promise-operations.ts';
-import { type Bytes, type KeyRecord, valueBytes, wholeNumber } from '../values.ts';
+import { type Bytes, type ColdRecord, type KeyRecord, valueBytes, wholeNumber } from '../values.ts';
 import type { Scope } from './scope.ts';
 
 /** Calls that take a list of keys. They validate the whole list before they send anything. */
@@ -56,27 +57,43 @@ export function pairsOf<V>(
   );
 }
 
-export async function getMany(
-  { core, keys }: Scope,
+export function getMany(
+  scope: Scope,
   given: Iterable<Bytes>,
   options: ReadOptions,
 ): Promise<(KeyRecord | undefined)[]> {
-  const names = listOf('getMany', given);
+  return readKeys('getMany', scope, given, options, ReadKind.get) as Promise<(KeyRecord | undefined)[]>;
+}
+
+export function peekMany(
+  scope: Scope,
+  given: Iterable<Bytes>,
+  options: ReadOptions,
+): Promise<(KeyRecord | ColdRecord | undefined)[]> {
+  return readKeys('peekMany', scope, given, options, peekKind(scope.core));
+}
+
+async function readKeys(
+  call: string,
+  { core, keys }: Scope,
+  given: Iterable<Bytes>,
+  options: ReadOptions,
+  kind: ReadKind,
+): Promise<(KeyRecord | ColdRecord | undefined)[]> {
+  const names = listOf(call, given);
   checkOptions('a read', options, readRules);
   const stored = names.map((name) => keys.stored(name));
   const deadlineMs = core.deadlineMs(timeoutOf(options));
   const { results } = await runToEnd(
     options.signal,
-    (done) => new GetMany(core, stored, levelOf(options), deadlineMs, done),
+    (done) => new GetMany(core, stored, levelOf(options), deadlineMs, done, kind),
   );
   return results.map((result, at) => {
-    if (result?.status !== Status.record) return undefined;
+    if (result?.status !== Status.record && result?.status !== Status.coldRecord) return undefined;
+    const key = keys.visible(stored[at] as Uint8Array);
     const name = names[at];
-    return recordOf(
-      keys.visible(stored[at] as Uint8Array),
-      typeof name === 'string' ? name : undefined,
-      result,
-    );
+    const text = typeof name === 'string' ? name : undefined;
+    return result.status === Status.record ? recordOf(key, text, result) : coldRecordOf(key, text, result);
   });
 }
 

@@ -24,7 +24,6 @@ import {
   wholeNumber,
 } from '../values.ts';
 import type { Scope } from './scope.ts';
-import { get } from './single-key.ts';
 
 /** Calls that read or delete a range of keys. */
 
@@ -134,13 +133,6 @@ export async function ttlOf(
   const open = (): ScanCursor => new ScanCursor(core, boundedRange(shardKey, keyAfter(shardKey)), choice);
   for await (const ttl of iterate(open, options, (record) => record.ttl)) return ttl;
   return undefined;
-}
-
-/** A get would fetch a cold value from the object store, but is otherwise cheaper than a scan. */
-export function exists(scope: Scope, key: Bytes, options: ReadOptions | undefined): Promise<boolean> {
-  const mayBeCold = scope.core.routes.config?.extensions?.tiering !== undefined;
-  const found: Promise<unknown> = mayBeCold ? ttlOf(scope, key, options ?? {}) : get(scope, key, options);
-  return found.then((result) => result !== undefined);
 }
 
 /** Returns the number of deleted records. */

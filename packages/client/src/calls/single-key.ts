@@ -1,4 +1,5 @@
-import { Op } from '@flotilla/wire';
+import { Op, ReadKind } from '@flotilla/wire';
+import { peekKind } from '../core/index.ts';
 import { ConflictError, type Expectation } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { readRules } from '../options/rules.ts';
@@ -19,19 +20,45 @@ import {
   type WriteResult,
   watchSignal,
 } from '../promise-operations.ts';
-import { type Bytes, bytesOf, type KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
+import {
+  type Bytes,
+  bytesOf,
+  type ColdRecord,
+  type KeyRecord,
+  textOf,
+  valueBytes,
+  wholeNumber,
+} from '../values.ts';
 import type { Scope } from './scope.ts';
 import { TimeLimit } from './time-limit.ts';
 
 /** Calls that read or write one key. */
 
 export function get(
-  { core, keys }: Scope,
+  scope: Scope,
   key: Bytes,
   options: ReadOptions | undefined,
 ): Promise<KeyRecord | undefined> {
+  return readKey(scope, key, options, ReadKind.get) as Promise<KeyRecord | undefined>;
+}
+
+export function peek(
+  scope: Scope,
+  key: Bytes,
+  options: ReadOptions | undefined,
+): Promise<KeyRecord | ColdRecord | undefined> {
+  return readKey(scope, key, options, peekKind(scope.core));
+}
+
+function readKey(
+  { core, keys }: Scope,
+  key: Bytes,
+  options: ReadOptions | undefined,
+  kind: ReadKind,
+): Promise<KeyRecord | ColdRecord | undefined> {
   return new Promise((resolve) => {
     const read = new PromisedGet(core, keys, key);
+    read.kind = kind;
     read.resolve = resolve;
     let timeoutMs: number | undefined;
     if (options !== undefined) {

@@ -7,7 +7,7 @@ export { type ClientFailure, type FailureCode, failure, type RetryReason } from 
 export { hasLockQueues, LockWaiter } from './locks/lock-waiter.ts';
 export { AdminCall } from './operations/admin-call.ts';
 export { DeleteRange } from './operations/delete-range.ts';
-export { GetMany, type ReadChoice } from './operations/get-many.ts';
+export { GetMany, peekKind, type ReadChoice } from './operations/get-many.ts';
 export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operations/operation.ts';
 export { boundedRange, isEmptyRange, type KeyRange, prefixRange } from './operations/range.ts';
 export { ScanCursor, type ScannedPage, type ScanOptions } from './operations/scan.ts';

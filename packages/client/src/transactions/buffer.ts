@@ -1,6 +1,6 @@
 import { binaryText, compareBytes, keyAfter } from '@flotilla/base';
 import { CheckKind, foldWrites, hasUpdates, ReadLevel, type TransactionWrite } from '@flotilla/wire';
-import { getMany, listOf } from '../calls/many-keys.ts';
+import { getMany, listOf, peekMany } from '../calls/many-keys.ts';
 import { iterate } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
@@ -18,7 +18,7 @@ import {
 import type { WriteOptions } from '../options/write.ts';
 import { type CallOptions, recordOf } from '../promise-operations.ts';
 import { updateError } from '../update-errors.ts';
-import { type Bytes, KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
+import { type Bytes, type ColdRecord, KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
 import { waitOf } from './contention.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
 import type { Check, Tx, TxRange } from './types.ts';
@@ -28,6 +28,10 @@ const CONDITIONS = ['version', 'createVersion', 'value'];
 /** The caller may reuse its bytes before the commit. A `Buffer`'s own `slice` would not copy. */
 function copyOf(bytes: Uint8Array, given: Bytes): Uint8Array {
   return bytes === given ? new Uint8Array(bytes) : bytes;
+}
+
+function isCold(record: KeyRecord | ColdRecord | undefined): record is ColdRecord {
+  return record !== undefined && record.value === undefined;
 }
 
 /** One run of a transaction: it performs the reads and collects the checks and writes. */
@@ -90,6 +94,35 @@ export class TransactionBuffer implements Tx {
     return wanted.map(({ key, known, writes }) =>
       known === undefined ? this.#view(key, this.reads.addGet(key, records[next++]), writes) : known.record,
     );
+  }
+
+  async peekMany(keys: readonly Bytes[]): Promise<(KeyRecord | ColdRecord | undefined)[]> {
+    const wanted = listOf('peekMany', keys).map((name) => {
+      const key = this.#stored(name);
+      const known = this.#find(key);
+      const cold = known === undefined ? this.reads.findCold(key) : undefined;
+      return { name, key, known, cold, writes: this.#writesOf(key) };
+    });
+    const missing = wanted.filter(({ known, cold }) => known === undefined && cold === undefined);
+    if (this.#contender?.turns.wantHot(missing.map(({ key }) => key))) await this.#turns(this.#contender);
+    const names = missing.map(({ name }) => name);
+    const records = await peekMany(this.#scope, names, this.#callOptions());
+    const results: (KeyRecord | ColdRecord | undefined)[] = [];
+    let next = 0;
+    for (const { name, key, known, cold, writes } of wanted) {
+      if (known !== undefined) {
+        results.push(known.record);
+        continue;
+      }
+      let record = cold ?? records[next++];
+      if (isCold(record) && writes.length > 0) record = await get(this.#scope, name, this.#callOptions());
+      results.push(
+        isCold(record)
+          ? this.reads.addCold(key, record)
+          : this.#view(key, this.reads.addGet(key, record), writes),
+      );
+    }
+    return results;
   }
 
   scan(options: TxRange = {}): AsyncGenerator<KeyRecord, void, undefined> {
@@ -224,6 +257,7 @@ export class TransactionBuffer implements Tx {
     const writes = this.#writesOf(key);
     if (hasUpdates(writes)) return 'keep';
     const known = this.#find(key);
+    if (known === undefined && this.reads.findCold(key) !== undefined) return 'keep';
     if (known === undefined)
       throw new InvalidArgumentError('keepTtl needs a key that the transaction has read: call get() first');
     return writes[0]?.ttl ?? (known.record === undefined ? 0 : 'keep');

@@ -5,6 +5,7 @@ import {
   type Conflict,
   checksToReread,
   GetMany,
+  peekKind,
   TransactionCommit,
   type TransactionRequest,
 } from '../core/index.ts';
@@ -64,9 +65,11 @@ export async function validate(
   const choice = { level: ReadLevel.linearizable, maxAgeMs: 0 };
   const { results } = await runToEnd(
     options.signal,
-    (done) => new GetMany(core, keys, choice, core.deadlineMs(options.timeout), done),
+    (done) => new GetMany(core, keys, choice, core.deadlineMs(options.timeout), done, peekKind(core)),
   );
-  const versions = results.map((result) => (result?.status === Status.record ? result.version : 0));
+  const versions = results.map((result) =>
+    result?.status === Status.record || result?.status === Status.coldRecord ? result.version : 0,
+  );
   const at = present.findIndex(({ version }, index) => version !== versions[index]);
   const check = present[at];
   return check && { check, version: versions[at] as number };

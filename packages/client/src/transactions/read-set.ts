@@ -1,7 +1,7 @@
 import { binaryText, compareBytes } from '@flotilla/base';
 import { CheckKind } from '@flotilla/wire';
 import { type PlacedCheck, pageCheck, type ScannedPage } from '../core/index.ts';
-import type { KeyRecord } from '../values.ts';
+import type { ColdRecord, KeyRecord } from '../values.ts';
 
 export type Bounds = Pick<ScannedPage, 'from' | 'to'>;
 
@@ -25,6 +25,8 @@ export interface ScanLog {
 /** Everything that a transaction has read. It answers repeated reads, and yields the checks that validate them. */
 export class ReadSet {
   readonly #known = new Map<string, Known>();
+  /** Records that were read without their values. */
+  readonly #cold = new Map<string, ColdRecord>();
   readonly #keyChecks: PlacedCheck[] = [];
   readonly #scans: ScanLog[] = [];
 
@@ -37,6 +39,10 @@ export class ReadSet {
       : undefined;
   }
 
+  findCold(key: Uint8Array): ColdRecord | undefined {
+    return this.#cold.size === 0 ? undefined : this.#cold.get(binaryText(key));
+  }
+
   within(bounds: Bounds): Known[] {
     return [...this.#known.values()].filter(({ key }) => contains(bounds, key));
   }
@@ -46,7 +52,21 @@ export class ReadSet {
     const earlier = this.find(key);
     if (earlier !== undefined) return earlier.record;
     this.#known.set(binaryText(key), { key, record });
-    this.#keyChecks.push({ kind: CheckKind.version, key, version: record?.version ?? 0 });
+    const version = record?.version ?? 0;
+    // If the key has changed since its peek, one of the two checks fails.
+    if (this.findCold(key)?.version !== version)
+      this.#keyChecks.push({ kind: CheckKind.version, key, version });
+    return record;
+  }
+
+  /** Like `addGet`, for a peek that has found a cold value. */
+  addCold(key: Uint8Array, record: ColdRecord): KeyRecord | ColdRecord | undefined {
+    const earlier = this.find(key);
+    if (earlier !== undefined) return earlier.record;
+    const first = this.findCold(key);
+    if (first !== undefined) return first;
+    this.#cold.set(binaryText(key), record);
+    this.#keyChecks.push({ kind: CheckKind.version, key, version: record.version });
     return record;
   }
 

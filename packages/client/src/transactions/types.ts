@@ -1,6 +1,6 @@
 import type { IncrementBounds, UpdateOptions } from '../options/update.ts';
 import type { WriteOptions } from '../options/write.ts';
-import type { Bytes, KeyRecord, RangeOptions } from '../values.ts';
+import type { Bytes, ColdRecord, KeyRecord, RangeOptions } from '../values.ts';
 
 /** A condition of a transaction. A version of 0 means that the key is absent. */
 export type Check = { readonly key: Bytes } & (
@@ -37,6 +37,8 @@ export interface Tx {
   get(key: Bytes): Promise<KeyRecord | undefined>;
   /** Returns the records in the order of `keys`. */
   getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]>;
+  /** Like `getMany`, but does not fetch cold values, except one that the transaction has incremented or appended to. */
+  peekMany(keys: readonly Bytes[]): Promise<(KeyRecord | ColdRecord | undefined)[]>;
   /** Iterates over a range in key order. */
   scan(range: TxRange): AsyncIterable<KeyRecord>;
   /** Sets the value of a key. `keepTtl` keeps the expiry of a key that the transaction has read or written. */

@@ -21,7 +21,6 @@ import {
   sessionOpenedAt,
   shardOfField,
   supports,
-  tierLimits,
   writeRefused,
   writeStatus,
   writeWait,
@@ -36,7 +35,7 @@ import { commandSpan, isPlaced } from '../transactions/admission.ts';
 import type { TransactionApplier } from '../transactions/applier.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import type { Executor, SessionCommand } from './executor.ts';
-import { writeOutcome } from './outcome.ts';
+import { COLD_OUTCOME, writeOutcome } from './outcome.ts';
 import { isInShard } from './prepare.ts';
 import { writeLocked } from './shard-reads.ts';
 
@@ -49,7 +48,8 @@ export function writeRestoring(out: Writer): void {
 
 /**
  * Applies the commands of a client batch in order. Each command passes ownership, limit and session checks
- * before it executes. A failed check changes no state, and its result applies only to this attempt.
+ * before it executes. A failed check changes no state, and its result applies only to this attempt. Only a wait for
+ * a cold value can be recorded.
  */
 export class BatchApplier {
   readonly #lookup: ShardLookup;
@@ -137,7 +137,7 @@ export class BatchApplier {
       this.#applyWithoutSession(shard, format, stamp, out);
       return;
     }
-    this.#applyInSession(shard, now, out);
+    this.#applyInSession(shard, format, now, out);
     // Count the work rather than the command size: even a short append rewrites the whole value.
     shard.trafficBytes += command.key.length + this.#executor.work - work;
   }
@@ -189,12 +189,12 @@ export class BatchApplier {
     }
     const body = readTransactionCommand(command, this.#shardCount, format);
     if (typeof body !== 'string')
-      this.#executor.work += this.#transactions.apply(shard, body, command.value, stamp, out);
+      this.#executor.work += this.#transactions.apply(shard, body, command.value, format, stamp, out);
     else if (out !== undefined) writeRefused(out, body);
   }
 
   /** Runs the session checks, whose order is part of the protocol, and executes the command if they pass. */
-  #applyInSession(shard: Shard, now: number, out: Writer | undefined): void {
+  #applyInSession(shard: Shard, format: number, now: number, out: Writer | undefined): void {
     const command = this.#command;
     const openedAt = this.#openedAt;
     const seq = this.#floor + command.seqOffset;
@@ -231,7 +231,8 @@ export class BatchApplier {
       return;
     }
     if (shard.coldBytes > 0 && this.#wanted.blocksCommand(shard, command, now)) {
-      if (out !== undefined) writeWait(out, Status.notReady, tierLimits.recallRetry);
+      if (supports(format, 'recordedColdWaits')) this.#recordColdWait(shard, row, seq);
+      if (out !== undefined) writeOutcome(out, COLD_OUTCOME);
       return;
     }
     row ??= this.#sessions.create(shard, this.#session, this.#sessionMix);
@@ -240,5 +241,13 @@ export class BatchApplier {
     row.storeResult(seq, this.#floor, shard.revision, executor.outcome);
     this.#sessions.touch(row);
     if (out !== undefined) writeOutcome(out, executor.outcome);
+  }
+
+  /** Takes a revision like any other result, so that a move copies the row. */
+  #recordColdWait(shard: Shard, found: SessionRow | undefined, seq: number): void {
+    const row = found ?? this.#sessions.create(shard, this.#session, this.#sessionMix);
+    shard.advanceRevision();
+    row.storeResult(seq, this.#floor, shard.revision, COLD_OUTCOME);
+    this.#sessions.touch(row);
   }
 }

@@ -1,6 +1,14 @@
 import type { Writer } from '@flotilla/base';
 import { assert, EMPTY_BYTES, unreachable } from '@flotilla/base';
-import { Status, type TransactionFailure, writeConflict, writeOk, writeStatus } from '@flotilla/wire';
+import {
+  Status,
+  type TransactionFailure,
+  tierLimits,
+  writeConflict,
+  writeOk,
+  writeStatus,
+  writeWait,
+} from '@flotilla/wire';
 import { setU16, setU32 } from '../records/fields.ts';
 
 /**
@@ -11,6 +19,7 @@ import { setU16, setU32 } from '../records/fields.ts';
 export type StoredStatus =
   | typeof Status.ok
   | typeof Status.conflict
+  | typeof Status.notReady
   | typeof Status.notANumber
   | typeof Status.overflow
   | typeof Status.outOfRange
@@ -29,6 +38,9 @@ export function emptyOutcome(): Outcome {
   return { status: Status.ok, version: 0, extra: EMPTY_BYTES };
 }
 
+/** The command has met a cold value. Once this is recorded, no delayed copy can execute it. */
+export const COLD_OUTCOME: Readonly<Outcome> = { status: Status.notReady, version: 0, extra: EMPTY_BYTES };
+
 export function failedTransaction(reason: TransactionFailure, shard = 0, index = 0, number = 0): Outcome {
   const extra = new Uint8Array(7);
   extra[0] = reason;
@@ -44,6 +56,9 @@ export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
       return;
     case Status.conflict:
       writeConflict(out, outcome.version);
+      return;
+    case Status.notReady:
+      writeWait(out, Status.notReady, tierLimits.recallRetry);
       return;
     case Status.rangeDeleted:
       out.u8(Status.rangeDeleted);
@@ -70,6 +85,7 @@ export function isStoredStatus(status: number): status is StoredStatus {
   return (
     status === Status.ok ||
     status === Status.conflict ||
+    status === Status.notReady ||
     (status >= Status.notANumber && status <= Status.tooLarge) ||
     status === Status.outOfRange ||
     status === Status.rangeDeleted ||

@@ -6,8 +6,8 @@ import {
   emptyRead,
   entryBodyOf,
   isFeedOp,
+  isKeyRead,
   isSupportedFormat,
-  ReadKind,
   readBatchHead,
   readCommand,
   readEntryHead,
@@ -58,7 +58,7 @@ export class Prefetcher {
       const read = emptyRead();
       for (let left = count; left > 0; left--) {
         readRead(from, read);
-        if (read.kind === ReadKind.get) add(read);
+        if (isKeyRead(read.kind)) add(read);
       }
     });
   }

@@ -3,11 +3,13 @@ import type { StateStore } from '@flotilla/ports';
 import {
   beginPage,
   endPage,
+  isKeyRead,
   limits,
   type Read,
   ReadKind,
   Status,
   transactionLimits,
+  writeColdRecord,
   writeGap,
   writePageRecord,
   writeRecord,
@@ -17,6 +19,7 @@ import {
 } from '@flotilla/wire';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import {
+  isCold,
   isExpired,
   recordCreateVersion,
   recordExpiresAt,
@@ -85,7 +88,7 @@ export function executeRead(
     transactions === undefined || transactions.isUncontended || context?.isStale === true
       ? undefined
       : transactions;
-  if (read.kind === ReadKind.get) executeGet(records, shard, read, now, context, locks, out);
+  if (isKeyRead(read.kind)) executeGet(records, shard, read, now, context, locks, out);
   else if (read.kind >= ReadKind.scan && read.kind <= ReadKind.scanWithTtl)
     executeScan(store, shard, read, now, context, locks, out);
   else writeRefused(out, `a read of kind ${read.kind}`);
@@ -114,6 +117,8 @@ function executeGet(
   } else if (records.version === 0) {
     noteExpired(context, records.storedExpiresAt, now);
     writeStatus(out, Status.absent);
+  } else if (read.kind === ReadKind.peek && isCold(records.stored)) {
+    writeColdRecord(out, records.version, records.createVersion, recordValueBytes(records.stored));
   } else {
     writeRecord(out, records.version, records.createVersion, valueOrPlaceholder(records.stored));
     noteHole(context?.holes, out, read.key, records.stored);

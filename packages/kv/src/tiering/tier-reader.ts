@@ -20,6 +20,7 @@ import type { SystemItems } from '../system/system-items.ts';
 import { eventKey, eventStub } from '../watch/history.ts';
 import { versionsByTime } from './age-samples.ts';
 import { type ColdValue, coldValueOf, itemHashOf } from './stub.ts';
+import type { WantedValues } from './wanted-values.ts';
 
 /** The work of visiting one item, apart from its bytes. */
 const ITEM_WEIGHT = 64;
@@ -72,12 +73,20 @@ export class TierReader {
   readonly #group: GroupRecord;
   readonly #shards: ShardTable;
   readonly #items: SystemItems;
+  readonly #wanted: WantedValues;
 
-  constructor(store: StateStore, group: GroupRecord, shards: ShardTable, items: SystemItems) {
+  constructor(
+    store: StateStore,
+    group: GroupRecord,
+    shards: ShardTable,
+    items: SystemItems,
+    wanted: WantedValues,
+  ) {
     this.#store = store;
     this.#group = group;
     this.#shards = shards;
     this.#items = items;
+    this.#wanted = wanted;
   }
 
   /** Lists the local values that the rules allow to be offloaded at log time `now`. Also undefined during a move or a restore. */
@@ -97,6 +106,7 @@ export class TierReader {
       const afterMs = ruleOf(key)?.afterMs;
       if (afterMs === undefined || recordVersion(record) > versionAt(now - afterMs)) return true;
       if (isExpired(recordExpiresAt(record), now + LIFE_MS_MIN)) return true;
+      if (this.#wanted.isAwaited(key, record, now)) return true;
       const value = new Uint8Array(recordValue(record));
       candidates.push({ key: new Uint8Array(key), hash: itemHashOf(record), value });
       return true;

@@ -31,6 +31,7 @@ import { batchOf, bytes, command, Rig, read, sessionOf } from '../testing/rig.ts
 import { scrub } from '../testing/scrub.ts';
 import { type ColdHole, isColdValue } from './stub.ts';
 import type { Candidate } from './tier-reader.ts';
+import { AWAITED_MS } from './wanted-values.ts';
 
 // The tiering model covers the orders of entries, moves, splits, backups, watches and collection.
 
@@ -153,7 +154,7 @@ test.each<[string, Partial<Command>, boolean]>([
   ['a range delete', { op: Op.deleteRange }, false],
 ])('%s has the same effect as on a local value', (_, part, needsValue) => {
   const [hot, rig] = [filled(), cold()];
-  const run = (each: Rig) => each.run({ key: bytes('b'), ...part }, { format: 3, floor: 9 });
+  const run = (each: Rig) => each.run({ key: bytes('b'), ...part }, { format: 2, floor: 9 });
   if (needsValue) {
     expect(run(rig).status).toBe(Status.notReady);
     expect(rig.group.wanted.take()).toMatchObject([{ shard: 0, value: { object: OBJECT, offset: SIZE } }]);
@@ -163,6 +164,31 @@ test.each<[string, Partial<Command>, boolean]>([
   expect(rig.group.wanted.isEmpty).toBe(true);
   expect(rig.group.digest(0)).toEqual(hot.group.digest(0));
   scrub(rig);
+});
+
+test('in format 3, a command that has met a cold value never executes under the same sequence number', () => {
+  const rig = cold();
+  const append = (format: number, floor: number) =>
+    rig.run({ op: Op.append, key: bytes('b'), value: bytes('x') }, { format, floor }).status;
+  expect([append(2, 9), append(3, 9)]).toEqual([Status.notReady, Status.notReady]);
+  apply(rig, recallOf(['b']));
+  // Delayed copies of both attempts, before and after the retry.
+  expect([append(2, 9), append(3, 9)]).toEqual([Status.notReady, Status.notReady]);
+  scrub(rig);
+  expect([append(3, 10), append(3, 9)]).toEqual([Status.ok, Status.belowFloor]);
+  expect(rig.get('b')).toMatchObject({ value: bytes(`${valueFor('b')}x`) });
+});
+
+test('a recalled value is not offloaded again before the command that asked for it can be retried', () => {
+  const rig = cold();
+  for (const key of ['a', 'c']) rig.run({ op: Op.append, key: bytes(key), value: bytes('x') });
+  apply(rig, recallOf(['a', 'c', 'd']));
+  rig.run({ op: Op.append, key: bytes('c'), value: bytes('x') });
+  apply(rig, { step: TierStep.sample });
+  const keys = () => candidates(rig).map(({ key }) => key);
+  expect(keys()).toEqual(['c', 'd'].map(bytes));
+  rig.now += AWAITED_MS;
+  expect(keys()).toEqual(['a', 'c', 'd'].map(bytes));
 });
 
 test('a transaction asks for all the values that it needs at once', () => {
@@ -175,20 +201,21 @@ test('a transaction asks for all the values that it needs at once', () => {
       { key: bytes('c'), value: bytes('x'), ttl: 0 },
     ],
   };
-  const attempt = { session: sessionOf(rig.now, 50), floor: 0, seq: 0 };
-  const fields = transactionFields(0, {
-    op: Op.commit,
-    attempt,
-    priority: 1,
-    participants: [],
-    parts: [part],
-  });
-  const commit = () =>
-    readResult(rig.apply(batchOf([command({ ...fields, epoch: 1 })], NO_SESSION, 0, 3))).status;
-  expect(commit()).toBe(Status.notReady);
+  const commit = (seq: number) => {
+    const attempt = { session: sessionOf(rig.now, 50), floor: 0, seq };
+    const fields = transactionFields(0, {
+      op: Op.commit,
+      attempt,
+      priority: 1,
+      participants: [],
+      parts: [part],
+    });
+    return readResult(rig.apply(batchOf([command({ ...fields, epoch: 1 })], NO_SESSION, 0, 3))).status;
+  };
+  expect(commit(0)).toBe(Status.notReady);
   expect(rig.group.wanted.take().map(({ value }) => value.key)).toEqual([bytes('a'), bytes('b')]);
   apply(rig, recallOf(['a', 'b']));
-  expect(commit()).toBe(Status.ok);
+  expect([commit(0), commit(1)]).toEqual([Status.notReady, Status.ok]);
   expect(rig.get('b')).toMatchObject({ value: bytes(`${valueFor('b')}x`) });
 });
 

@@ -1,8 +1,14 @@
 import { binaryText, type Writer } from '@flotilla/base';
 import { CheckKind, type Command, Flag, Op, type Part, tierLimits } from '@flotilla/wire';
+import { recordVersion } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ColdValue } from './stub.ts';
+
+/** A value stays local for this long after a command has asked for it. Longer than a client's backoff. */
+export const AWAITED_MS = 3_000;
+/** More than one transaction can write. */
+const AWAITED_MAX = 16_384;
 
 export interface WantedValue {
   readonly shard: number;
@@ -20,6 +26,8 @@ export class WantedValues {
   results: Writer | undefined;
   readonly #records: RecordTable;
   readonly #wanted: Map<string, WantedValue> = new Map();
+  /** By key. The least recently wanted comes first. */
+  readonly #awaited: Map<string, { readonly version: number; readonly until: number }> = new Map();
 
   constructor(records: RecordTable) {
     this.#records = records;
@@ -33,6 +41,12 @@ export class WantedValues {
     const wanted = [...this.#wanted.values()];
     this.#wanted.clear();
     return wanted;
+  }
+
+  /** Whether a retry will probably need this record's value. It is as old as before its recall, so a pass would offload it again. */
+  isAwaited(key: Uint8Array, record: Uint8Array, now: number): boolean {
+    const awaited = this.#awaited.size === 0 ? undefined : this.#awaited.get(binaryText(key));
+    return awaited !== undefined && awaited.version === recordVersion(record) && now < awaited.until;
   }
 
   /** `expire` needs the value because the item hash of the new version covers it. */
@@ -62,6 +76,17 @@ export class WantedValues {
     const wanted = this.#wanted.get(name) ?? { shard: shard.number, value, resultsAt: [] };
     wanted.resultsAt.push(this.results.length);
     this.#wanted.set(name, wanted);
+    this.#await(name, now);
     return true;
+  }
+
+  #await(name: string, now: number): void {
+    const awaited = this.#awaited;
+    awaited.delete(name);
+    for (const [oldest, { until }] of awaited) {
+      if (now < until && awaited.size < AWAITED_MAX) break;
+      awaited.delete(oldest);
+    }
+    awaited.set(name, { version: this.#records.version, until: now + AWAITED_MS });
   }
 }

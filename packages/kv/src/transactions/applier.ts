@@ -12,6 +12,7 @@ import {
   Status,
   sessionLimits,
   sessionOpenedAt,
+  supports,
   type TransactionCommand,
   TransactionFailure,
   tierLimits,
@@ -20,7 +21,13 @@ import {
   writeStatus,
   writeWait,
 } from '@flotilla/wire';
-import { emptyOutcome, failedTransaction, type Outcome, writeOutcome } from '../commands/outcome.ts';
+import {
+  COLD_OUTCOME,
+  emptyOutcome,
+  failedTransaction,
+  type Outcome,
+  writeOutcome,
+} from '../commands/outcome.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
@@ -84,6 +91,7 @@ export class TransactionApplier {
   readonly #sharedCounts: TransactionCounts | undefined;
   /** Set while a caller awaits the answer. */
   #counts: TransactionCounts | undefined;
+  #entryFormat = 0;
   #stamp = 0;
   #work = 0;
 
@@ -112,9 +120,11 @@ export class TransactionApplier {
     shard: Shard,
     command: TransactionCommand,
     body: Uint8Array,
+    entryFormat: number,
     stamp: number,
     out: Writer | undefined,
   ): number {
+    this.#entryFormat = entryFormat;
     this.#stamp = stamp;
     this.#work = body.length;
     this.#counts = out && this.#sharedCounts;
@@ -249,7 +259,8 @@ export class TransactionApplier {
     // No short circuit: every younger holder is wounded now.
     const locked = parts.filter((part) => this.#meetsLocks(part, priority));
     if (locked.length > 0) return LOCKED;
-    if (parts.filter((part) => this.#needsColdValues(part)).length > 0) return COLD;
+    if (parts.filter((part) => this.#needsColdValues(part)).length > 0)
+      return supports(this.#entryFormat, 'recordedColdWaits') ? COLD_OUTCOME : COLD;
     for (const part of parts) {
       const shard = this.#shards.get(part.shard) as Shard;
       const verdict = this.#validator.validate(shard, part, this.#now(shard));

@@ -1,9 +1,9 @@
 import { Reader, type Writer } from '@flotilla/base';
 import {
   BatchStatus,
+  isKeyRead,
   type Poll,
   type Read,
-  ReadKind,
   writeBatchDenied,
   writeBatchWait,
   writeDenied,
@@ -37,7 +37,7 @@ export function checkFrame(connection: ClientConnection, kind: number, body: Uin
 export function checkRead({ access, protocol }: Caller, read: Read, out: Writer): boolean {
   const need = readRules[read.kind](access.rights, read);
   if (need === undefined) return true;
-  writeDenied(out, access.deny(read.kind === ReadKind.get ? 'get' : 'scan', need), protocol);
+  writeDenied(out, access.deny(isKeyRead(read.kind) ? 'get' : 'scan', need), protocol);
   return false;
 }
 

@@ -129,4 +129,5 @@ export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
   [ReadKind.scan]: scans,
   [ReadKind.scanKeys]: scans,
   [ReadKind.scanWithTtl]: scans,
+  [ReadKind.peek]: readsKey,
 };

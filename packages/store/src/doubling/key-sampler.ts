@@ -5,11 +5,11 @@ import {
   emptyCommand,
   emptyRead,
   hashTag,
+  isKeyRead,
   type KeySample,
   limits,
   Op,
   partsOf,
-  ReadKind,
   readBatchHead,
   readCommand,
   readEntryHead,
@@ -101,7 +101,7 @@ function* readKeys(from: Reader): Generator<Access> {
   while (from.remaining > 0) {
     readRead(from, read);
     // A scan within a hash tag goes to one shard; any other goes to all.
-    if (read.kind === ReadKind.get || hashTag(read.key) !== read.key) yield read;
+    if (isKeyRead(read.kind) || hashTag(read.key) !== read.key) yield read;
   }
 }
 

@@ -6,8 +6,8 @@ import {
   beginResults,
   emptyRead,
   endResults,
+  isKeyRead,
   type ReadHead,
-  ReadKind,
   ReadLevel,
   readRead,
   Status,
@@ -131,7 +131,7 @@ export class ClientReadBatch implements ReadBatch {
           cold.results.push({ from: resultAt, to: out.length, holes: holes.splice(0) });
         }
         // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
-        if (read.kind !== ReadKind.get || machine.expiredBytesRead >= timedFrom)
+        if (!isKeyRead(read.kind) || machine.expiredBytesRead >= timedFrom)
           isLate = this.#owner.now() >= stopAt;
       }
       from.expectEnd();

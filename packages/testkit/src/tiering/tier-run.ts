@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, must, type Prng } from '@flotilla/base';
-import { DataGroup } from '@flotilla/kv';
+import { AWAITED_MS, DataGroup } from '@flotilla/kv';
 import {
   type AdminMethod,
   type AdminParams,
@@ -52,9 +52,13 @@ export class TierRun {
 
   /** Recalls everything, waits for the collection, and offloads everything again. No call or move may be open. */
   finish(): void {
+    const { time } = this.#cluster.world;
+    const awaitedUntilMs = time.monoMs() + AWAITED_MS;
     this.enable();
     this.#recallAll();
     this.#collect();
+    // A pass skips the values that the last commands asked for.
+    time.advance(Math.max(0, awaitedUntilMs - time.monoMs()));
     this.#offloadAll();
     this.#cluster.world.events.tell('all passes of tiering have ended');
   }

@@ -39,6 +39,7 @@ describe('reads', () => {
   test('round-trip', () => {
     for (const read of [
       get,
+      { ...get, kind: ReadKind.peek },
       scan,
       { ...scan, hasEnd: false, to: EMPTY_BYTES, reverse: false, key: EMPTY_BYTES },
     ]) {
@@ -56,7 +57,7 @@ describe('reads', () => {
   });
 
   test('are rejected if their kind is unknown', () => {
-    expect(() => readBack({ ...scan, kind: 5 as ReadKind })).toThrow(/read kind 5/);
+    expect(() => readBack({ ...scan, kind: 6 as ReadKind })).toThrow(/read kind 6/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
   });
 

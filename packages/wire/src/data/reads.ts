@@ -7,7 +7,7 @@ import { shardField } from './placement.ts';
  *
  *   request u32 · gid u32 · level u8 · maxAge ms u32 · time left ms u32 · count u16 · reads
  *
- * and one read: kind u8 · shard u16 · epoch u32, then for a get: key bytes16; for a scan of one shard: from
+ * and one read: kind u8 · shard u16 · epoch u32, then for a get or a peek: key bytes16; for a scan of one shard: from
  * bytes16 · hasEnd u8 · to bytes16 · reverse u8 · limit u16 · bytes u32. A scan continues after the last key
  * of its page: forward from that key + 0x00, reverse up to that key exclusive.
  *
@@ -25,8 +25,14 @@ export const ReadKind = {
   scanKeys: 3,
   /** A scan whose records have their TTLs and values. Since protocol 2. */
   scanWithTtl: 4,
+  /** A get that does not fetch a cold value. Only for a cluster with tiering, because older stores do not know it. */
+  peek: 5,
 } as const;
 export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
+
+export function isKeyRead(kind: number): boolean {
+  return kind === ReadKind.get || kind === ReadKind.peek;
+}
 
 export const ReadLevel = { linearizable: 0, follower: 1, stale: 2 } as const;
 export type ReadLevel = (typeof ReadLevel)[keyof typeof ReadLevel];
@@ -116,7 +122,7 @@ export function writeRead(out: Writer, read: Read): void {
   out.u16(shardField(read));
   out.u32(read.epoch);
   out.bytes16(read.key);
-  if (read.kind === ReadKind.get) return;
+  if (isKeyRead(read.kind)) return;
   out.bool(read.hasEnd);
   out.bytes16(read.to);
   out.bool(read.reverse);
@@ -133,7 +139,7 @@ export function readRead(from: Reader, read: Read): void {
   read.shard = from.u16();
   read.epoch = from.u32();
   read.key = from.bytes16(limits.keyBytes + 1);
-  if (kind === ReadKind.get) return;
+  if (isKeyRead(kind)) return;
   // An unknown kind has an unknown length, so it cannot be skipped.
   if (read.kind < ReadKind.scan || read.kind > ReadKind.scanWithTtl)
     throw new DecodeError(`unknown read kind ${kind}`);

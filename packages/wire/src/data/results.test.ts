@@ -7,6 +7,7 @@ import {
   type Result,
   readResult,
   Status,
+  writeColdRecord,
   writeConflict,
   writeGap,
   writeOk,
@@ -45,6 +46,11 @@ describe('a result', () => {
   const cases: readonly [string, (out: Writer) => void, Result][] = [
     ['ok', (out) => writeOk(out, top), { status: Status.ok, version: top, value: EMPTY_BYTES }],
     ['ok with a value', (out) => writeOk(out, 3, value), { status: Status.ok, version: 3, value }],
+    [
+      'coldRecord',
+      (out) => writeColdRecord(out, top, 2, 300),
+      { status: Status.coldRecord, version: top, createVersion: 2, size: 300 },
+    ],
     ['conflict', (out) => writeConflict(out, 9), { status: Status.conflict, version: 9 }],
     [
       'wrongGroup',
@@ -125,7 +131,7 @@ describe('a result', () => {
   });
 
   test('is rejected if its status is unknown', () => {
-    expect(() => readBack((out) => out.u8(Status.notMerged + 1))).toThrow(/status 22 is not known/);
+    expect(() => readBack((out) => out.u8(Status.coldRecord + 1))).toThrow(/status 23 is not known/);
     expect(() => readBack((out) => out.u8(255))).toThrow(DecodeError);
   });
 });

@@ -48,6 +48,8 @@ export const Status = {
   split: 20,
   /** Read: a merged scan is not possible now; scan each of its shards separately. Since protocol 2. */
   notMerged: 21,
+  /** Peek: the value is cold: version u53 · createVersion u53 · length of the value u32. */
+  coldRecord: 22,
   /** The caller lacks a permission: reason text. Since protocol 2. */
   denied: 28,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
@@ -124,6 +126,12 @@ export type Result =
       readonly version: number;
       readonly createVersion: number;
       readonly value: Uint8Array;
+    }
+  | {
+      readonly status: typeof Status.coldRecord;
+      readonly version: number;
+      readonly createVersion: number;
+      readonly size: number;
     }
   | { readonly status: typeof Status.page; readonly records: readonly PageRecord[]; readonly more: boolean }
   | { readonly status: typeof Status.gap; readonly next: Uint8Array }
@@ -236,6 +244,13 @@ export function writeRecord(out: Writer, version: number, createVersion: number,
   out.bytes32(value);
 }
 
+export function writeColdRecord(out: Writer, version: number, createVersion: number, size: number): void {
+  out.u8(Status.coldRecord);
+  out.u53(version);
+  out.u53(createVersion);
+  out.u32(size);
+}
+
 export function writeGap(out: Writer, next: Uint8Array): void {
   out.u8(Status.gap);
   out.bytes16(next);
@@ -299,6 +314,8 @@ export function readResult(from: Reader): Result {
         createVersion: from.u53(),
         value: from.bytes32(limits.batchBytes),
       };
+    case Status.coldRecord:
+      return { status, version: from.u53(), createVersion: from.u53(), size: from.u32() };
     case Status.page:
     case Status.pageWithTtl: {
       const count = from.count(limits.scanPageRecords, 22);

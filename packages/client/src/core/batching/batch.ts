@@ -7,6 +7,7 @@ import {
   commandFormat,
   ENTRY_FORMAT,
   EntryBody,
+  features,
   NO_SESSION,
   type Result,
   readResult,
@@ -53,6 +54,8 @@ export class Batch implements Pending {
   list: readonly Operation[];
   /** The responding replica has not applied a move yet. */
   isBehind = false;
+  /** The entry format of a batch of writes. */
+  format: number = ENTRY_FORMAT;
   readonly #owner: BatchOwner;
   #handled = 0;
 
@@ -119,10 +122,18 @@ function timeLeftMs(list: readonly Operation[], nowMs: number): number {
   return Math.min(0xffff_ffff, Math.max(1, Math.floor(deadlineMs - nowMs)));
 }
 
+/** The oldest entry format that can express the commands. With tiering, one in which a wait for a cold value is recorded. */
+export function formatOfBatch(list: readonly WriteOperation[], routes: Routes): number {
+  let format: number = routes.hasTiering ? features.recordedColdWaits : ENTRY_FORMAT;
+  for (const operation of list) format = Math.max(format, commandFormat(operation));
+  return format;
+}
+
 /** Encodes the commands in final log entry format, reserving space for the leader's header. */
 export function encodeWrites(
   list: readonly WriteOperation[],
   session: Session | undefined,
+  format: number,
   gid: number,
   request: number,
   routes: Routes,
@@ -132,8 +143,6 @@ export function encodeWrites(
   const out = new Writer(bytes);
   beginFrame(out);
   writeWriteHead(out, { request, gid, timeLeftMs: timeLeftMs(list, nowMs) });
-  let format = ENTRY_FORMAT;
-  for (const operation of list) format = Math.max(format, commandFormat(operation));
   beginEntry(out, EntryBody.clientBatch, list.length, format);
   const floor = session?.floor ?? 0;
   writeBatchHead(out, { session: session?.id ?? NO_SESSION, floor });

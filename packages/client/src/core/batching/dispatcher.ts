@@ -18,7 +18,7 @@ import { Group, type Lane } from '../routing/group.ts';
 import { chooseFallbacks } from '../routing/move-fallback.ts';
 import type { Routes } from '../routing/routes.ts';
 import { chooseTarget } from '../routing/targets.ts';
-import { Batch, encodeReads, encodeWrites, largeReadCount } from './batch.ts';
+import { Batch, encodeReads, encodeWrites, formatOfBatch, largeReadCount } from './batch.ts';
 import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { OperationQueue } from './operation-queue.ts';
@@ -30,6 +30,13 @@ export function outcomeOf(operation: Operation): Outcome {
     operation.changesData &&
     (operation.doubtful || operation.phase === Phase.sent);
   return isDoubtful ? 'unknown' : 'not-applied';
+}
+
+/** Whatever holds a sequence number, as a transaction does, must not wait behind writes that wait for the window. */
+function goesFirst(operation: Operation, isRetry: boolean): boolean {
+  if (!(operation instanceof WriteOperation)) return isRetry;
+  if (!hasSession(operation.op)) return true;
+  return isRetry && (operation.session !== undefined || operation.trouble !== retryReasons.cold);
 }
 
 function endFallback(operation: Operation): void {
@@ -208,8 +215,7 @@ export class Dispatcher implements DispatchContext {
       const reason = operation.trouble?.kind ?? 'route';
       this.ports.observe?.({ event: 'retry', shard: operation.shard, gid, reason });
     }
-    // A transaction holds a sequence number already, so it must not wait behind writes that wait for the window.
-    (isRetry || (isWrite && !hasSession(operation.op)) ? lane.retries : lane.fresh).push(operation);
+    (goesFirst(operation, isRetry) ? lane.retries : lane.fresh).push(operation);
     if (!isWrite && lane.length % largeReadCount(operation as ReadOperation) === 0)
       this.#earlyLanes.push(lane);
     this.#backlog.add(lane);
@@ -450,8 +456,9 @@ export class Dispatcher implements DispatchContext {
       const writes = collectWrites(this, lane, link, maxOperations, now);
       if (writes === undefined) return false;
       const { list, session, bytes } = writes;
-      const out = encodeWrites(list, session, lane.group.gid, request, this.routes, bytes, now);
       const batch = new Batch(this.#replyHandler, lane, link, list);
+      batch.format = formatOfBatch(list, this.routes);
+      const out = encodeWrites(list, session, batch.format, lane.group.gid, request, this.routes, bytes, now);
       this.#batches.add(batch);
       link.request(out, FrameKind.write, request, batch);
       return true;

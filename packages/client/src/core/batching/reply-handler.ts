@@ -4,13 +4,20 @@ import {
   type Result,
   restoreLimits,
   Status,
+  supports,
   tierLimits,
   transactionLimits,
 } from '@flotilla/wire';
 import { type RetryReason, retryReasons } from '../failure.ts';
 import { BY_KEY, type Operation, Phase, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
-import { conflictDelayMs, fullJitterMs, seekDelayMs, throttleDelayMs } from '../retry/backoff.ts';
+import {
+  coldDelayMs,
+  conflictDelayMs,
+  fullJitterMs,
+  seekDelayMs,
+  throttleDelayMs,
+} from '../retry/backoff.ts';
 import { isReachable } from '../routing/targets.ts';
 import type { Batch, BatchOwner } from './batch.ts';
 import { failExpired } from './collect.ts';
@@ -229,17 +236,40 @@ export class ReplyHandler implements BatchOwner {
       dispatcher.pause(operation, delayMs, retryReasons.locked);
       return;
     }
-    let delayMs = retryAfterMs;
     const now = this.#now();
     // Only the store that is fetching a cold value will have it.
     if (retryAfterMs !== tierLimits.fetchRetry) batch.isBehind = true;
     if (operation.arrivingSinceMs < 0) operation.arrivingSinceMs = now;
     const elapsedMs = now - operation.arrivingSinceMs;
-    const isCold = retryAfterMs === tierLimits.fetchRetry || retryAfterMs === tierLimits.recallRetry;
-    if (isCold) delayMs = Math.max(delayMs, Math.min(elapsedMs, tuning.arrival) / 4);
-    if (elapsedMs >= tuning.arrival)
-      delayMs = Math.max(delayMs, seekDelayMs(dispatcher.ports.random, elapsedMs));
-    dispatcher.pause(operation, delayMs, isCold ? retryReasons.cold : retryReasons.notReady);
+    if (retryAfterMs === tierLimits.fetchRetry || retryAfterMs === tierLimits.recallRetry) {
+      this.#cold(batch, operation, retryAfterMs, elapsedMs);
+      return;
+    }
+    const seekMs = elapsedMs < tuning.arrival ? 0 : seekDelayMs(dispatcher.ports.random, elapsedMs);
+    dispatcher.pause(operation, Math.max(retryAfterMs, seekMs), retryReasons.notReady);
+  }
+
+  /**
+   * An outage of the object store can be long, so a write must not keep its sequence number, which would hold back the floor.
+   * Giving it up is safe only if the shard has recorded the wait: no copy of any earlier attempt can then execute.
+   */
+  #cold(batch: Batch, operation: Operation, retryAfterMs: number, elapsedMs: number): void {
+    const dispatcher = this.#dispatcher;
+    if (operation instanceof WriteOperation) {
+      // The cached config does not show tiering yet.
+      if (!supports(batch.format, 'recordedColdWaits')) dispatcher.needConfig();
+      else if (operation.session === undefined) {
+        // The number belongs to a transaction, which starts a new attempt.
+        operation.result = { status: Status.notReady, retryAfterMs };
+        dispatcher.settle(operation);
+        return;
+      } else {
+        operation.doubtful = false;
+        dispatcher.forgetSession(operation);
+      }
+    }
+    const delayMs = coldDelayMs(dispatcher.ports.random, retryAfterMs, elapsedMs);
+    dispatcher.pause(operation, delayMs, retryReasons.cold);
   }
 
   /** Both halves inherit the session rows, so a write keeps its sequence number. */

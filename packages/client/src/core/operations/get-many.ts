@@ -1,4 +1,4 @@
-import { type ReadLevel, type Result, Status } from '@flotilla/wire';
+import { ReadKind, type ReadLevel, type Result, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { Bulk } from './bulk.ts';
@@ -24,9 +24,15 @@ export interface ReadChoice {
   readonly maxAgeMs: number;
 }
 
+/** The kind of read that does not wait for a cold value. Without tiering that is a get, which every store knows. */
+export function peekKind({ routes }: ClientCore): ReadKind {
+  return routes.hasTiering ? ReadKind.peek : ReadKind.get;
+}
+
 export class GetMany extends Bulk<Item> {
   readonly #keys: readonly Uint8Array[];
   readonly #choice: ReadChoice;
+  readonly #kind: ReadKind;
   readonly #results: (Result | undefined)[];
   readonly #done: (all: GetMany) => void;
 
@@ -37,10 +43,12 @@ export class GetMany extends Bulk<Item> {
     choice: ReadChoice,
     deadlineMs: number,
     done: (all: GetMany) => void,
+    kind: ReadKind = ReadKind.get,
   ) {
     super(core, keys.length, deadlineMs - core.ports.clock.monoMs());
     this.#keys = keys;
     this.#choice = choice;
+    this.#kind = kind;
     this.#results = keys.map(() => undefined);
     this.#done = done;
   }
@@ -52,6 +60,7 @@ export class GetMany extends Bulk<Item> {
 
   protected create(index: number): Item {
     const item = new Item(this, index);
+    item.kind = this.#kind;
     item.key = this.#keys[index] as Uint8Array;
     item.level = this.#choice.level;
     item.maxAgeMs = this.#choice.maxAgeMs;
@@ -62,6 +71,7 @@ export class GetMany extends Bulk<Item> {
     this.#results[index] = result;
     if (result === undefined || result.status === Status.record || result.status === Status.absent)
       return undefined;
+    if (result.status === Status.coldRecord && this.#kind === ReadKind.peek) return undefined;
     return unexpectedStatus('get', result.status);
   }
 

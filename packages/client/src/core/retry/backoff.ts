@@ -29,6 +29,12 @@ export function seekDelayMs(random: Random, elapsedMs: number): number {
   return bound / 2 + random.below(Math.ceil(bound / 2));
 }
 
+/** Backoff of a call that has waited for a cold value for `elapsedMs`. */
+export function coldDelayMs(random: Random, retryAfterMs: number, elapsedMs: number): number {
+  const delayMs = Math.max(retryAfterMs, Math.min(elapsedMs, tuning.arrival) / 4);
+  return elapsedMs < tuning.arrival ? delayMs : Math.max(delayMs, seekDelayMs(random, elapsedMs));
+}
+
 /**
  * Backoff for a throttled write: `retryAfterMs` plus jitter. The jitter range starts at `retryAfterMs` and
  * doubles with each attempt, so that throttled writes do not retry together.

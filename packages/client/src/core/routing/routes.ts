@@ -34,6 +34,11 @@ export class Routes {
   depth = 0;
   #depths: Uint32Array = new Uint32Array(0);
 
+  /** Tiering is never turned off, and implies that every store supports it. */
+  get hasTiering(): boolean {
+    return this.config?.extensions?.tiering !== undefined;
+  }
+
   /** Sets the shard and the depth for a key. */
   locate(key: Uint8Array, hasher: Hasher, into: { shard: number; depth: number }): void {
     const hash = hasher.hash(hashTag(key));

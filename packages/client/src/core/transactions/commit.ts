@@ -12,6 +12,7 @@ import {
   type TransactionCheck,
   type TransactionCommand,
   TransactionFailure,
+  tierLimits,
   transactionLimits,
 } from '@flotilla/wire';
 import { NEEDS_NEWER_FORMAT } from '../batching/collect.ts';
@@ -20,7 +21,7 @@ import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure, retryReasons } from '../failure.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
 import { tuning } from '../options.ts';
-import { conflictDelayMs } from '../retry/backoff.ts';
+import { coldDelayMs, conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
 import { busiestKey, homeOf, partsByShard, type TransactionRequest } from './parts.ts';
@@ -68,6 +69,8 @@ export class TransactionCommit {
   #attempt: OpenAttempt | undefined;
   #timer: TimerId | undefined;
   #retries = 0;
+  /** When an attempt first met a cold value. */
+  #coldSinceMs: number | undefined;
   #patienceMs: number = transactionLimits.patienceMin;
   /** The cached routes were wrong, so every shard but the home is prepared and finds its own group. */
   #preparesAll = false;
@@ -129,7 +132,7 @@ export class TransactionCommit {
       const why = core.links.isConnected
         ? 'no attempt succeeded in time'
         : `no store is reachable (${core.links.describe()})`;
-      this.#fail(failure('deadline', `the deadline of the transaction passed: ${why}; nothing was applied`));
+      this.#expire(why);
       return;
     }
     const session = core.openSession();
@@ -202,6 +205,8 @@ export class TransactionCommit {
       if (turns !== undefined && step.trouble === retryReasons.locked) this.#noteLocked(turns, step);
       if (step.failure.code === 'denied' && !step.doubtful) attempt.mayCommit = false;
       this.#fail(step.failure);
+    } else if (result?.status === Status.notReady && result.retryAfterMs === tierLimits.recallRetry) {
+      this.#retryAfterRecall(attempt);
     } else if (result?.status === Status.notReady && turns !== undefined && turnKey !== undefined) {
       // Polling the lock would put every contender's prepare into the log, again and again.
       this.#endAttempt();
@@ -301,6 +306,22 @@ export class TransactionCommit {
       this.#patienceMs = Math.min(2 * this.#patienceMs, transactionLimits.patienceMax);
     this.#endAttempt();
     this.#after(conflictDelayMs(random, this.#retries++), () => this.start());
+  }
+
+  /** The shard has recorded that the attempt failed. The transaction waits without locks or a sequence number. */
+  #retryAfterRecall(attempt: OpenAttempt): void {
+    const { clock, random } = this.#core.ports;
+    const nowMs = clock.monoMs();
+    attempt.mayCommit = false;
+    this.#endAttempt();
+    this.#coldSinceMs ??= nowMs;
+    const delayMs = coldDelayMs(random, tierLimits.recallRetry, nowMs - this.#coldSinceMs);
+    if (nowMs + delayMs < this.#deadlineMs) this.#after(delayMs, () => this.start());
+    else this.#after(Math.max(0, this.#deadlineMs - nowMs), () => this.#expire(retryReasons.cold.text));
+  }
+
+  #expire(why: string): void {
+    this.#fail(failure('deadline', `the deadline of the transaction passed: ${why}; nothing was applied`));
   }
 
   /** An attempt reveals only one split, and the config shows none until a doubling ends, so this asks all the shards. */

@@ -17,6 +17,7 @@ import {
   sessionLimits,
   sessionOpenedAt,
   shardOfField,
+  supports,
 } from '@flotilla/wire';
 
 /** The shard state that, with the session, determines whether a command executes. */
@@ -114,11 +115,13 @@ export class SessionModel {
       if (now >= openedAt + sessionLimits.life) continue;
       const length = coldLength(command.key);
       hasRangeDelete ||= command.op === Op.deleteRange;
-      if (length !== undefined && needsValue(command, length)) {
+      const waits = length !== undefined && needsValue(command, length);
+      // A wait that is recorded takes the sequence number and a revision, as an execution does.
+      if (waits && !supports(head.format, 'recordedColdWaits')) {
         if (hasRangeDelete || replaced.has(binaryText(command.key))) this.#unpredicted.add(shard);
         continue;
       }
-      if (length !== undefined) replaced.add(binaryText(command.key));
+      if (length !== undefined && !waits) replaced.add(binaryText(command.key));
       if (this.#executes(`${shard} ${name}`, floor, floor + seqOffset)) executed.set(shard, count + 1);
     }
     for (const shard of executed.keys())

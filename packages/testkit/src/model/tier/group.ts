@@ -12,6 +12,7 @@ import {
   features,
   type MoveEntry,
   type MoveOutcome,
+  Op,
   ReadKind,
   readBackupPageResult,
   readMoveOutcome,
@@ -84,7 +85,13 @@ export class Group {
     const { place } = this;
     if (place === undefined) return false;
     const out = new Writer(512);
-    beginEntry(out, EntryBody.clientBatch, 1, features.tiering);
+    // As from a released client, whose command keeps its sequence number while it waits for a recall.
+    beginEntry(
+      out,
+      EntryBody.clientBatch,
+      1,
+      fields.op === Op.openFeed ? features.tiering : features.doubling,
+    );
     writeBatchHead(out, { session: sessionOf(0), floor: 0 });
     writeCommand(out, {
       ...emptyCommand(),
