@@ -40,11 +40,14 @@ async function archive(context: Context, signal: AbortSignal): Promise<void> {
   const offloaded = await coldBytes(context);
   assert(offloaded >= keys.length * VALUE_BYTES, `only ${offloaded} bytes are cold`);
 
+  const peeked = await db.peek(shared);
+  assert.equal(peeked?.value === undefined ? peeked?.size : peeked.value.length, VALUE_BYTES);
   await expectOthers();
   await together(CALLERS, async () => assert.equal((await db.get(shared))?.text(), textOf(shared)));
   await together(CALLERS, () => db.append(appended, '+'));
   assert.equal((await db.get(appended))?.text(), textOf(appended) + '+'.repeat(CALLERS));
   using gateway = new RespClient(deployment.portOf('gateway'));
+  assert.equal(await gateway.call(`STRLEN ${viaGateway}`), `:${VALUE_BYTES}`);
   assert.equal(await gateway.call(`GET ${viaGateway}`), `$${textOf(viaGateway)}`);
   const watch = db.watch({ prefix: replaced, previous: true, signal });
   await watch.ready;

@@ -385,8 +385,9 @@ test.each([
 
 test('a client that resends a pipeline after TRYAGAIN, as go-redis does, repeats no write', async () => {
   const failing = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
-  const get = failing.get.bind(failing);
-  failing.get = (key) => (String(key) === 'down' ? Promise.reject(new DeadlineError('no leader')) : get(key));
+  const peek = failing.peek.bind(failing);
+  failing.peek = (key) =>
+    String(key) === 'down' ? Promise.reject(new DeadlineError('no leader')) : peek(key);
   using client = await open({ connect: async () => failing });
   // The reads fill the first batch.
   const pipeline = [...times(128, () => 'GET down'), 'INCR resent'];

@@ -24,11 +24,11 @@ function expire(name: string, unit: TimeUnit): KeyCommand {
     apply(data, [key, text, ...words]) {
       const conditions = parseConditions(words);
       const time = expiryTime(name, unit, text, data.now);
-      const value = data.get(key);
       const old = data.expiresAt(key);
       const holds = { nx: old === NEVER, xx: old !== NEVER, gt: time > old, lt: time < old };
-      if (value === undefined || !conditions.every((condition) => holds[condition])) return 0;
-      data.set(key, value, time);
+      if (!data.has(key) || !conditions.every((condition) => holds[condition])) return 0;
+      if (time <= data.now) data.delete(key);
+      else data.set(key, data.get(key) as string, time);
       return 1;
     },
   };
@@ -50,9 +50,8 @@ function report(unit: TimeUnit): KeyCommand {
 }
 
 function persist(data: WorkingSet, [key]: Args): Reply {
-  const value = data.get(key);
-  if (value === undefined || data.expiresAt(key) === NEVER) return 0;
-  data.set(key, value, NEVER);
+  if (data.expiresAt(key) === NEVER) return 0;
+  data.set(key, data.get(key) as string, NEVER);
   return 1;
 }
 

@@ -1,7 +1,7 @@
 import { Access, type WorkingSet } from '../execution/working-set.ts';
 import { OK, type Reply, ReplyError, status } from '../resp/reply.ts';
 import { databaseIndex, syntaxError } from './arguments.ts';
-import { type Args, type KeyCommands, UPDATE_WITH_EXPIRY } from './command.ts';
+import { type Args, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
 
 function del(data: WorkingSet, keys: Args): Reply {
   const present = new Set(keys.filter((key) => data.has(key)));
@@ -14,10 +14,9 @@ function exists(data: WorkingSet, keys: Args): Reply {
 }
 
 function rename(data: WorkingSet, [source, target]: Args): Reply {
-  const value = data.get(source);
-  if (value === undefined) throw new ReplyError('ERR no such key');
+  if (!data.has(source)) throw new ReplyError('ERR no such key');
   if (source === target) return OK;
-  data.set(target, value, data.expiresAt(source));
+  data.set(target, data.get(source) as string, data.expiresAt(source));
   data.delete(source);
   return OK;
 }
@@ -37,9 +36,8 @@ function copy(data: WorkingSet, [source, target, ...words]: Args): Reply {
     else throw syntaxError();
   }
   if (source === target) throw new ReplyError('ERR source and destination objects are the same');
-  const value = data.get(source);
-  if (value === undefined || (data.has(target) && !replaces)) return 0;
-  data.set(target, value, data.expiresAt(source));
+  if (!data.has(source) || (data.has(target) && !replaces)) return 0;
+  data.set(target, data.get(source) as string, data.expiresAt(source));
   return 1;
 }
 
@@ -51,14 +49,14 @@ function copyTarget(args: Args): number | undefined {
 }
 
 export const keyCommands: KeyCommands = {
-  del: { arity: -2, keys: 'all', access: Access.deletion, apply: del },
-  unlink: { arity: -2, keys: 'all', access: Access.deletion, apply: del },
-  exists: { arity: -2, keys: 'all', access: Access.presence, apply: exists },
-  touch: { arity: -2, keys: 'all', access: Access.presence, apply: exists },
+  del: { arity: -2, keys: 'all', access: UPDATE, apply: del },
+  unlink: { arity: -2, keys: 'all', access: UPDATE, apply: del },
+  exists: { arity: -2, keys: 'all', access: Access.value, apply: exists },
+  touch: { arity: -2, keys: 'all', access: Access.value, apply: exists },
   type: {
     arity: 2,
     keys: 1,
-    access: Access.presence,
+    access: Access.value,
     apply: (data, [key]) => status(data.has(key) ? 'string' : 'none'),
   },
   rename: { arity: 3, keys: 2, access: UPDATE_WITH_EXPIRY, apply: rename },

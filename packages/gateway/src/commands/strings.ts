@@ -53,8 +53,8 @@ function expiryOf(name: string, { expiry, time = '' }: SetOptions, now: number):
 function set(name: string, data: WorkingSet, key: string, value: string, options: SetOptions): Reply {
   const expiresAt = expiryOf(name, options, data.now);
   checkLength(value.length);
-  const previous = data.get(key) ?? null;
-  const isAllowed = options.condition !== (previous === null ? 'xx' : 'nx');
+  const previous = options.get ? (data.get(key) ?? null) : null;
+  const isAllowed = options.condition !== (data.has(key) ? 'nx' : 'xx');
   if (isAllowed) data.set(key, value, expiresAt);
   if (options.get) return previous;
   return isAllowed ? OK : null;
@@ -124,9 +124,9 @@ function getrange(data: WorkingSet, [key, from, to]: Args): Reply {
 function setrange(data: WorkingSet, [key, from, part]: Args): Reply {
   const offset = Number(int64(from));
   if (offset < 0) throw new ReplyError('ERR offset is out of range');
-  const old = data.get(key) ?? '';
-  if (part === '') return old.length;
+  if (part === '') return data.length(key);
   checkLength(offset + part.length);
+  const old = data.get(key) ?? '';
   const value = old.slice(0, offset).padEnd(offset, '\0') + part + old.slice(offset + part.length);
   data.set(key, value);
   return value.length;
@@ -161,7 +161,7 @@ export const stringCommands: KeyCommands = {
   mset: { arity: -3, keys: 'pairs', access: Access.write, apply: mset },
   msetnx: { arity: -3, keys: 'pairs', access: UPDATE, apply: msetnx },
   append: { arity: 3, keys: 1, access: UPDATE, apply: append },
-  strlen: { arity: 2, keys: 1, access: Access.value, apply: (data, [key]) => data.get(key)?.length ?? 0 },
+  strlen: { arity: 2, keys: 1, access: Access.value, apply: (data, [key]) => data.length(key) },
   getrange: { arity: 4, keys: 1, access: Access.value, apply: getrange },
   substr: { arity: 4, keys: 1, access: Access.value, apply: getrange },
   setrange: { arity: 4, keys: 1, access: UPDATE, apply: setrange },

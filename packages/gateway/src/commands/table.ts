@@ -1,4 +1,4 @@
-import { isWrite } from '../execution/working-set.ts';
+import { Access } from '../execution/working-set.ts';
 import type { Request } from '../resp/parser.ts';
 import { type Reply, ReplyError, status } from '../resp/reply.ts';
 import { arityError, excerpt, hasArity } from './arguments.ts';
@@ -45,7 +45,7 @@ function describe(name: string): Reply {
   const command = commands.get(name);
   if (command === undefined && !parents.has(name)) return null;
   const { keys = 0, access = 0 } = command !== undefined && 'keys' in command ? command : {};
-  const isReadOnly = typeof access === 'number' && !isWrite(access);
+  const isReadOnly = typeof access === 'number' && (access & Access.write) === 0;
   const flags = keys === 0 ? [] : [status(isReadOnly ? 'readonly' : 'write')];
   return [name, command?.arity ?? -2, flags, ...KEY_POSITIONS[keys], [], [], [], []];
 }

@@ -1,4 +1,5 @@
 import {
+  type ColdRecord,
   ConflictError,
   type Db,
   DeadlineError,
@@ -9,6 +10,7 @@ import {
 import { toBinary, toBytes } from '../binary.ts';
 import { limits } from '../limits.ts';
 import { checkResultSize, type Reply, sizeOf } from '../resp/reply.ts';
+import { type ColdKey, type ColdValues, NeedsColdValues } from './cold-values.ts';
 import { Claim, type ValueBudget } from './value-budget.ts';
 import { Access, type Entry, NEVER, NeedsTransaction, type Operation, WorkingSet } from './working-set.ts';
 
@@ -17,13 +19,15 @@ const CONDITIONAL_ATTEMPTS = 2;
 
 /**
  * Runs operations in order, as one atomic step. Returns their replies once it is durable. After slow scripts, it leaves
- * out the remaining operations, so that together they cannot exceed the timeout.
+ * out the remaining operations, so that together they cannot exceed the timeout. It never waits for the object store, but
+ * throws `NeedsColdValues`.
  */
 export async function commit(
   db: Db,
   operations: readonly Operation[],
   timeoutMs: number,
   budget: ValueBudget,
+  cold: ColdValues,
 ): Promise<Reply[]> {
   const uses = new Map<string, number>();
   for (const { keys, access } of operations)
@@ -36,8 +40,10 @@ export async function commit(
   for (let attempt = 0; ; attempt++) {
     try {
       return await (only !== undefined && attempt < CONDITIONAL_ATTEMPTS
-        ? runOnKey(db, new WorkingSet(counted), ...only, operations)
-        : db.transaction((tx) => runInTransaction(db, new WorkingSet(counted), claim, tx, uses, operations)));
+        ? runOnKey(db, cold, new WorkingSet(counted), ...only, operations)
+        : db.transaction((tx) =>
+            runInTransaction(db, cold, new WorkingSet(counted), claim, tx, uses, operations),
+          ));
     } catch (error) {
       if (error instanceof NeedsTransaction) only = undefined;
       else if (!(error instanceof ConflictError)) throw error;
@@ -50,28 +56,38 @@ export async function commit(
 
 /** Reads in portions, because the size of the values is not known in advance. */
 export async function readEach(
-  source: Pick<Tx, 'getMany'>,
+  source: Pick<Tx, 'peekMany'>,
   keys: readonly string[],
   claim: Claim,
-  visit: (key: string, record: KeyRecord | undefined) => void,
+  visit: (key: string, record: KeyRecord | ColdRecord | undefined) => void,
 ): Promise<void> {
   let done = 0;
   let bytes = 0;
-  const read = (count: number) => source.getMany(keys.slice(done, done + count).map(toBytes));
+  const read = (count: number) => source.peekMany(keys.slice(done, done + count).map(toBytes));
   while (done < keys.length) {
     const count = Math.min(limits.batchKeys, keys.length - done);
     const records = await (done === 0
       ? claim.readSample(count, read)
       : claim.readExpecting(Math.ceil((count * bytes) / done), () => read(count)));
     for (const record of records) {
-      bytes += record?.value.length ?? 0;
+      bytes += record?.value?.length ?? 0;
       visit(keys[done++] as string, record);
     }
   }
 }
 
-function load(data: WorkingSet, key: string, record: KeyRecord | undefined): void {
-  data.load(key, record && toBinary(record.value), record?.version ?? 0);
+function load(
+  data: WorkingSet,
+  cold: ColdValues,
+  key: string,
+  record: KeyRecord | ColdRecord | undefined,
+): void {
+  if (record === undefined) data.load(key, undefined, 0);
+  else if (record.value !== undefined) data.load(key, toBinary(record.value), record.version);
+  else {
+    const value = cold.find(key, record.version);
+    data.load(key, value ?? '', record.version, value === undefined ? record.size : 0);
+  }
   data.checkSize();
 }
 
@@ -89,15 +105,30 @@ async function applyAll(data: WorkingSet, operations: readonly Operation[]): Pro
   data.now = Date.now();
   const end = performance.now() + limits.scriptCommitMs;
   const replies: Reply[] = [];
+  let wanted: Map<number, ColdKey[]> | undefined;
   for (const operation of operations) {
     const result = operation.apply(data);
     const reply = result instanceof Promise ? await result : result;
     checkResultSize(sizeOf(reply));
     data.checkSize();
+    if (data.wanted.size > 0) {
+      wanted ??= new Map();
+      wanted.set(replies.length, takeWanted(data));
+    }
     replies.push(reply);
     if (operation.isScript && performance.now() > end) break;
   }
+  if (wanted !== undefined) throw new NeedsColdValues(wanted);
   return replies;
+}
+
+function takeWanted({ entries, wanted }: WorkingSet): ColdKey[] {
+  const keys = Array.from(wanted, (key) => {
+    const { version, coldBytes: size } = entries.get(key) as Entry;
+    return { key, version, size };
+  });
+  wanted.clear();
+  return keys;
 }
 
 function ttlOptions({ keepsExpiry, expiresAt = NEVER }: Entry, now: number): WriteOptions | undefined {
@@ -107,6 +138,7 @@ function ttlOptions({ keepsExpiry, expiresAt = NEVER }: Entry, now: number): Wri
 
 async function runOnKey(
   db: Db,
+  cold: ColdValues,
   data: WorkingSet,
   key: string,
   access: number,
@@ -119,16 +151,9 @@ async function runOnKey(
     if (ttl !== undefined) data.load(key, '', 0).expiresAt = now + ttl;
     return applyAll(data, operations);
   }
-  if (operations.every((each) => (each.access & ~(Access.presence | Access.deletion)) === 0)) {
-    // The value may be in the object store. All operations take effect at the last of these calls.
-    let exists = await db.exists(keyBytes);
-    if (exists && access !== Access.presence) exists = (await db.delete(keyBytes)).version !== 0;
-    if (exists) data.load(key, '', 0);
-    return applyAll(data, operations);
-  }
   const reads = access !== Access.write;
   const readsExpiry = (access & Access.expiry) !== 0;
-  if (reads) load(data, key, await db.get(keyBytes));
+  if (reads) load(data, cold, key, await db.peek(keyBytes));
   if (readsExpiry) await loadExpiries(db, data.entries);
   const replies = await applyAll(data, operations);
   const entry = data.entries.get(key);
@@ -146,13 +171,14 @@ async function runOnKey(
 
 async function validate(db: Db, key: string, entry: Entry | undefined): Promise<void> {
   if (entry?.value === undefined) return;
-  const version = (await db.get(toBytes(key)))?.version ?? 0;
+  const version = (await db.peek(toBytes(key)))?.version ?? 0;
   if (version !== entry.version) throw new ConflictError(key, entry.version, version);
 }
 
 /** `uses` has the access bits of each key. */
 async function runInTransaction(
   db: Db,
+  cold: ColdValues,
   data: WorkingSet,
   claim: Claim,
   tx: Tx,
@@ -163,7 +189,7 @@ async function runInTransaction(
   const timed = new Map<string, Entry>();
   const read = async (keys: readonly string[], needExpiry: readonly string[]): Promise<void> => {
     readCount += keys.length;
-    await readEach(tx, keys, claim, (key, record) => load(data, key, record));
+    await readEach(tx, keys, claim, (key, record) => load(data, cold, key, record));
     for (const key of needExpiry) timed.set(key, data.entries.get(key) as Entry);
     await loadExpiries(db, timed);
   };

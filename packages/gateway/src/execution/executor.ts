@@ -1,14 +1,15 @@
 import type { Db } from '@flotilla/client';
 import { limits } from '../limits.ts';
 import { type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
+import { type ColdKey, ColdValues, type Fetch, NeedsColdValues } from './cold-values.ts';
 import { commit } from './commit.ts';
 import { failureReply, isIndividual, notRunReply, UnknownOutcome } from './failures.ts';
 import type { ValueBudget } from './value-budget.ts';
-import { Access, isWrite, type Operation } from './working-set.ts';
+import { Access, type Operation } from './working-set.ts';
 
 /** Consecutive operations of one connection. */
 interface Task {
-  readonly operations: readonly Operation[];
+  operations: readonly Operation[];
   readonly hasScripts: boolean;
   readonly keys: readonly string[];
   /** Its keys, and possibly `OVERWRITES`. Tasks with a common link form a group. */
@@ -16,12 +17,25 @@ interface Task {
   readonly replies: Reply[];
   /** Counted only with scripts. The keys of a batch limit the replies of other commands. */
   replyBytes: number;
+  /** How often it has left a group to wait for cold values. */
+  round: number;
+  wait: Wait | undefined;
   readonly done: (replies: Reply[]) => void;
+}
+
+/** The cold values that a task has asked for since its last reply. */
+interface Wait {
+  readonly fetches: Fetch[];
+  readonly replyCount: number;
+  /** No further fetch starts after this time. */
+  readonly deadline: number;
 }
 
 interface Step {
   readonly task: Task;
   readonly operation: Operation;
+  /** If the task's own differs, the task has left the group. */
+  readonly round: number;
 }
 
 /** Tasks that commit together. */
@@ -44,12 +58,14 @@ const SCRIPTED = '\u0100';
 
 /**
  * Runs the operations of all connections that use one credential. A key is in one commit at a time, and the tasks
- * that have waited for it share the next, so they never conflict with each other.
+ * that have waited for it share the next, so they never conflict with each other. A task that needs a cold value waits
+ * for it outside of any commit, so that it holds back no other connection.
  */
 export class Executor {
   readonly db: Db;
   readonly #timeoutMs: number;
   readonly #budget: ValueBudget;
+  readonly #cold: ColdValues;
   /** The keys of the commits in progress. */
   readonly #busy = new Set<string>();
   /** In order of arrival; at most one per connection. */
@@ -60,6 +76,7 @@ export class Executor {
     this.db = db;
     this.#timeoutMs = timeoutMs;
     this.#budget = budget;
+    this.#cold = new ColdValues(db, budget);
   }
 
   /** The operations take effect in order. After one with an unknown outcome, no further commit is started for them. */
@@ -70,12 +87,25 @@ export class Executor {
     const overwrites =
       keys.length > 1 && operations.length > 1 && operations.every(({ access }) => access === Access.write);
     const links = overwrites ? [OVERWRITES, ...keys] : keys;
-    return new Promise((done) => {
-      const task = { operations, hasScripts, keys, links, replies: [], replyBytes: 0, done };
-      if (keys.length === 0) void this.#runGroup({ tasks: [task], keys: new Set() });
-      else this.#waiting.push(task);
-      this.#schedule();
-    });
+    return new Promise((done) =>
+      this.#enqueue({
+        operations,
+        hasScripts,
+        keys,
+        links,
+        replies: [],
+        replyBytes: 0,
+        round: 0,
+        wait: undefined,
+        done,
+      }),
+    );
+  }
+
+  #enqueue(task: Task): void {
+    if (task.keys.length === 0) void this.#runGroup({ tasks: [task], keys: new Set() });
+    else this.#waiting.push(task);
+    this.#schedule();
   }
 
   /** Waits for the input of the other sockets that are ready. */
@@ -103,7 +133,7 @@ export class Executor {
 
   async #runGroup({ tasks, keys }: Group): Promise<void> {
     for (const key of keys) this.#busy.add(key);
-    await this.#runSteps(tasks.flatMap((task) => task.operations.map((operation) => ({ task, operation }))));
+    await this.#runSteps(tasks.flatMap(stepsOf));
     for (const key of keys) this.#busy.delete(key);
     this.#schedule();
   }
@@ -113,12 +143,13 @@ export class Executor {
     const operations = steps.map(({ operation }) => operation);
     let replies: Reply[];
     try {
-      replies = await commit(this.db, operations, this.#timeoutMs, this.#budget);
+      replies = await commit(this.db, operations, this.#timeoutMs, this.#budget, this.#cold);
     } catch (error) {
+      if (error instanceof NeedsColdValues) return this.#runWithout(steps, error);
       if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);
-      replies = operations.map(({ access }) => failureReply(error, isWrite(access)));
+      replies = operations.map(({ access }) => failureReply(error, (access & Access.write) !== 0));
     }
-    for (const [at, reply] of replies.entries()) answer((steps[at] as Step).task, reply);
+    for (const [at, reply] of replies.entries()) this.#answer((steps[at] as Step).task, reply);
     if (replies.length < steps.length) await this.#runHalves(steps.slice(replies.length));
   }
 
@@ -126,20 +157,85 @@ export class Executor {
     const middle = steps.length >> 1;
     for (const half of [steps.slice(0, middle), steps.slice(middle)]) {
       const allowed: Step[] = [];
-      for (const step of half) {
+      for (const step of half.filter(isCurrent)) {
         const refusal = refusalOf(step.task);
         if (refusal === undefined) allowed.push(step);
-        else answer(step.task, refusal);
+        else this.#answer(step.task, refusal);
       }
       if (allowed.length > 0) await this.#runSteps(allowed);
     }
   }
+
+  /** Commits the steps of the tasks that need no cold value. The others leave the group. */
+  async #runWithout(steps: readonly Step[], { wanted }: NeedsColdValues): Promise<void> {
+    const byTask = new Map<Task, Map<Operation, readonly ColdKey[]>>();
+    for (const [at, keys] of wanted) {
+      const { task, operation } = steps[at] as Step;
+      byTask.set(task, (byTask.get(task) ?? new Map<Operation, readonly ColdKey[]>()).set(operation, keys));
+    }
+    for (const [task, needs] of byTask) void this.#wait(task, needs);
+    const rest = steps.filter(isCurrent);
+    if (rest.length > 0) await this.#runSteps(rest);
+  }
+
+  /** Queues the task again once its fetches have ended. An operation whose value has not arrived fails alone. */
+  async #wait(task: Task, needs: ReadonlyMap<Operation, readonly ColdKey[]>): Promise<void> {
+    const replyCount = task.replies.length;
+    if (task.wait?.replyCount !== replyCount) this.#release(task);
+    task.round++;
+    task.wait ??= { fetches: [], replyCount, deadline: performance.now() + this.#timeoutMs };
+    const { wait } = task;
+    task.operations = await Promise.all(
+      task.operations.map(async (operation) => {
+        const keys = needs.get(operation);
+        const reply = keys && (await this.#fetch(wait, keys));
+        return reply === undefined ? operation : { keys: [], access: 0, apply: () => reply };
+      }),
+    );
+    this.#enqueue(task);
+  }
+
+  /** Returns the reply to an operation that cannot have these values. */
+  async #fetch({ fetches, deadline }: Wait, keys: readonly ColdKey[]): Promise<ReplyError | undefined> {
+    if (performance.now() > deadline)
+      return new ReplyError(
+        'TRYAGAIN a cold value has not arrived from the object store in time: nothing was applied',
+      );
+    const start = fetches.length;
+    let failure: unknown;
+    try {
+      for (const key of keys) fetches.push(this.#cold.acquire(key));
+    } catch (error) {
+      failure = error;
+    }
+    // Also after a failure, so that a read counts towards the budget for as long as it is open.
+    const errors = await Promise.all(fetches.slice(start).map(({ ended }) => ended));
+    failure ??= errors.find((error) => error !== undefined);
+    return failure === undefined ? undefined : failureReply(failure, false);
+  }
+
+  #release(task: Task): void {
+    for (const fetch of task.wait?.fetches ?? []) this.#cold.release(fetch);
+    task.wait = undefined;
+  }
+
+  /** A task ends with its last reply, so that its group does not accumulate replies. */
+  #answer(task: Task, reply: Reply): void {
+    if (task.hasScripts) task.replyBytes += sizeOf(reply);
+    if (task.replies.push(reply) < task.operations.length) return;
+    if (task.wait !== undefined) this.#release(task);
+    task.done(task.replies);
+  }
 }
 
-/** A task ends with its last reply, so that its group does not accumulate replies. */
-function answer(task: Task, reply: Reply): void {
-  if (task.hasScripts) task.replyBytes += sizeOf(reply);
-  if (task.replies.push(reply) === task.operations.length) task.done(task.replies);
+function stepsOf(task: Task): Step[] {
+  const { operations, replies, round } = task;
+  const rest = replies.length === 0 ? operations : operations.slice(replies.length);
+  return rest.map((operation) => ({ task, operation, round }));
+}
+
+function isCurrent({ task, round }: Step): boolean {
+  return task.round === round;
 }
 
 /** Returns the reply to the remaining operations of a task, if they must not run. */

@@ -11,7 +11,7 @@ async function readTogether(valueBytes: number): Promise<{ succeeded: number; pe
   const budget = new ValueBudget(limits.runningBytes);
   const record = { value: { length: valueBytes } } as KeyRecord;
   let [reading, peakKeys] = [0, 0];
-  async function getMany({ length }: readonly unknown[]): Promise<KeyRecord[]> {
+  async function peekMany({ length }: readonly unknown[]): Promise<KeyRecord[]> {
     reading += length;
     peakKeys = Math.max(peakKeys, reading);
     for (let turn = 0; turn < 20; turn++) await Promise.resolve();
@@ -22,7 +22,7 @@ async function readTogether(valueBytes: number): Promise<{ succeeded: number; pe
     Array.from({ length: 20 }, async () => {
       using claim = new Claim(budget);
       const visited: string[] = [];
-      await readEach({ getMany }, keys, claim, (key) => claim.resize(visited.push(key) * valueBytes));
+      await readEach({ peekMany }, keys, claim, (key) => claim.resize(visited.push(key) * valueBytes));
       return visited;
     }),
   );

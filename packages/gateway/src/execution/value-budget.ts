@@ -11,6 +11,8 @@ const SAMPLE_KEYS = 4;
 export class ValueBudget {
   readonly limit: number;
   usedBytes = 0;
+  /** The cold values that commands wait for. They have the same limit apart, so that an outage cannot fail other commands. */
+  coldBytes = 0;
   /** Keys that are being read without an estimate of their size. */
   unsizedKeys = 0;
 

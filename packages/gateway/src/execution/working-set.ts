@@ -4,15 +4,8 @@ import type { Claim } from './value-budget.ts';
 /** The expiry time of a key without a TTL. */
 export const NEVER: number = Number.POSITIVE_INFINITY;
 
-/**
- * Bits that say what an operation does with its keys. One that reads and writes must include `value`. `presence` only asks whether
- * a key exists, and `deletion` also deletes it.
- */
-export const Access = { value: 1, expiry: 2, write: 4, presence: 8, deletion: 16 } as const;
-
-export function isWrite(access: number): boolean {
-  return (access & (Access.write | Access.deletion)) !== 0;
-}
+/** Bits that say what an operation does with its keys. One that reads and writes must include `value`. */
+export const Access = { value: 1, expiry: 2, write: 4 } as const;
 
 /** A command, or the commands of one EXEC. */
 export interface Operation {
@@ -36,7 +29,10 @@ export function needsCommit({ keys, isScript }: Operation): boolean {
 export class NeedsTransaction extends Error {}
 
 export interface Entry {
+  /** Empty in place of a cold value. */
   value: string | undefined;
+  /** The size of a cold value that has not been fetched; otherwise 0. */
+  coldBytes: number;
   /** Undefined if it has been neither read nor set. */
   expiresAt: number | undefined;
   /** The version that was read; 0 if the key was absent or not read. */
@@ -54,7 +50,14 @@ export class WorkingSet {
   fetch: (keys: readonly string[]) => Promise<void> = () => Promise.reject(new NeedsTransaction());
   /** How long the scripts have run so far, and the size of their replies. */
   readonly scripts = { ms: 0, replyBytes: 0 };
+  /**
+   * The keys whose cold values the running operation has asked for. It is then void: it changes nothing more, and must
+   * run again with those values.
+   */
+  readonly wanted: Set<string> = new Set();
   readonly #claim: Claim | undefined;
+  /** The cold values that count towards `bytes`, because some operation has asked for them. */
+  #counted: Set<string> | undefined;
   #bytes = 0;
 
   constructor(claim?: Claim) {
@@ -65,10 +68,11 @@ export class WorkingSet {
     return this.#bytes;
   }
 
-  load(key: string, value: string | undefined, version: number): Entry {
+  load(key: string, value: string | undefined, version: number, coldBytes = 0): Entry {
     const keepsExpiry = value !== undefined;
     const entry = {
       value,
+      coldBytes,
       version,
       expiresAt: keepsExpiry ? undefined : NEVER,
       isChanged: false,
@@ -80,11 +84,19 @@ export class WorkingSet {
   }
 
   get(key: string): string | undefined {
-    return this.entries.get(key)?.value;
+    const entry = this.entries.get(key);
+    if (entry !== undefined && entry.coldBytes > 0) this.#want(key, entry.coldBytes);
+    return entry?.value;
+  }
+
+  /** The length of a value, or 0. Like `has`, it needs no cold value. */
+  length(key: string): number {
+    const entry = this.entries.get(key);
+    return (entry?.coldBytes || entry?.value?.length) ?? 0;
   }
 
   has(key: string): boolean {
-    return this.get(key) !== undefined;
+    return this.entries.get(key)?.value !== undefined;
   }
 
   /** Needs `Access.expiry`. */
@@ -112,10 +124,19 @@ export class WorkingSet {
     this.#claim?.resize(this.#bytes + this.scripts.replyBytes);
   }
 
+  #want(key: string, bytes: number): void {
+    this.wanted.add(key);
+    this.#counted ??= new Set();
+    if (!this.#counted.has(key)) this.#bytes += bytes;
+    this.#counted.add(key);
+  }
+
   #change(key: string, value: string | undefined, expiresAt: number | undefined): void {
+    if (this.wanted.size > 0) return;
     const entry = this.entries.get(key) ?? this.load(key, undefined, 0);
     this.#bytes += (value?.length ?? 0) - (entry.value?.length ?? 0);
     entry.value = value;
+    entry.coldBytes = 0;
     entry.isChanged = true;
     if (expiresAt === undefined) return;
     entry.expiresAt = expiresAt;

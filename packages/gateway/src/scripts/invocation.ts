@@ -71,6 +71,10 @@ export class Invocation {
         return reply;
       }
       keys = outcome.missing;
+      const cold = keys.filter((key) => entries.has(key));
+      // Asking for these values makes the operation void, so its reply does not matter.
+      for (const key of cold) data.get(key);
+      if (cold.length > 0) return null;
       if (entries.size + keys.length > limits.transactionKeys)
         throw this.#exceed(`uses more than ${limits.transactionKeys} keys`);
       await data.fetch(keys);

@@ -26,7 +26,7 @@ export type FlatReply = readonly (string | number | bigint)[];
 
 export type Outcome =
   | { readonly kind: 'returned'; readonly reply: FlatReply; readonly changes: ReadonlyMap<string, Entry> }
-  /** The script used keys that the job did not have, so the run is void. */
+  /** The script used keys or cold values that the job did not have, so the run is void. */
   | { readonly kind: 'incomplete'; readonly missing: readonly string[] }
   | { readonly kind: 'invalid'; readonly message: string }
   /** The message continues "the script". */

@@ -1,7 +1,7 @@
 import { databaseIndex, excerpt, hasArity } from '../commands/arguments.ts';
 import { type Args, type KeyCommand, operationOf } from '../commands/command.ts';
 import { dataCommands } from '../commands/data-commands.ts';
-import { type Entry, isWrite, WorkingSet } from '../execution/working-set.ts';
+import { Access, type Entry, WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import type { ScriptCall } from './messages.ts';
@@ -10,8 +10,8 @@ const commands: ReadonlyMap<string, KeyCommand> = new Map(Object.entries(dataCom
 
 /** Runs the commands of one script on the worker's copy of its keys. */
 export class ScriptData {
-  /** They count as absent for the rest of the run, so that it finds as many of them as possible. */
-  readonly missing: string[] = [];
+  /** They count as absent, or as empty if they are cold, for the rest of the run, so that it finds as many of them as possible. */
+  readonly missing: Set<string> = new Set();
   /** The limit that the script has exceeded. It fails even if it catches the error. */
   excess: string | undefined;
   readonly #data = new WorkingSet();
@@ -23,7 +23,8 @@ export class ScriptData {
     this.#isReadOnly = isReadOnly;
     this.#database = database;
     this.#data.now = now;
-    for (const [key, { value, expiresAt }] of entries) this.#data.load(key, value, 0).expiresAt = expiresAt;
+    for (const [key, { value, coldBytes, expiresAt }] of entries)
+      this.#data.load(key, value, 0, coldBytes).expiresAt = expiresAt;
   }
 
   get changes(): Map<string, Entry> {
@@ -32,7 +33,7 @@ export class ScriptData {
 
   run(words: readonly string[]): Reply {
     // A loop may wait for a value that this run cannot see.
-    const isVoid = this.missing.length > 0 && ++this.#voidCommands > limits.transactionKeys;
+    const isVoid = this.missing.size > 0 && ++this.#voidCommands > limits.transactionKeys;
     if (isVoid || this.excess !== undefined) return new ReplyError('ERR the script cannot continue');
     try {
       return this.#run(words);
@@ -60,14 +61,16 @@ export class ScriptData {
   #apply(command: KeyCommand, args: Args): Reply {
     const data = this.#data;
     const { keys, access, apply } = operationOf(command, args, this.#database);
-    if (this.#isReadOnly && isWrite(access))
+    if (this.#isReadOnly && (access & Access.write) !== 0)
       throw new ReplyError('ERR Write commands are not allowed from read-only scripts.');
     for (const key of keys) {
       if (data.entries.has(key)) continue;
-      this.missing.push(key);
+      this.missing.add(key);
       data.load(key, undefined, 0);
     }
     const reply = apply(data);
+    for (const key of data.wanted) this.missing.add(key);
+    data.wanted.clear();
     if (data.entries.size > limits.transactionKeys)
       this.excess = `uses more than ${limits.transactionKeys} keys`;
     else if (data.bytes > limits.resultBytes)

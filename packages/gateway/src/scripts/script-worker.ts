@@ -56,7 +56,8 @@ function run(lua: Interpreter, { source, call }: Job): Outcome {
         : `exceeded a limit of Lua (${message})`,
     };
   }
-  const { missing = [], excess } = data ?? {};
+  const missing = [...(data?.missing ?? [])];
+  const excess = data?.excess;
   data = undefined;
   if (missing.length > 0) return { kind: 'incomplete', missing };
   return excess === undefined ? outcome : { kind: 'exceeded', message: excess };

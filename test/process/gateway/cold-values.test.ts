@@ -1,0 +1,44 @@
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { Cluster } from '../harness/cluster.ts';
+import { startGateway } from '../harness/redis.ts';
+import { removeDirectories, temporaryDirectory } from '../harness/resources.ts';
+import { endAll } from '../harness/running.ts';
+import { until } from '../harness/waits.ts';
+import { RespClient } from './resp-client.ts';
+
+// test/store/tiering-outage.test.ts has the commands other than scripts.
+
+const VALUE = 'v'.repeat(300);
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+test('a script fetches only the cold values that it reads', async () => {
+  const cluster = await Cluster.start({ stores: 1, args: ['--shards', '4'] });
+  const destination = join(temporaryDirectory(), 'cold');
+  const { port } = await startGateway(cluster.endpoints, '--timeout', '3s');
+  using client = new RespClient(port);
+  const keys = ['a', 'b', 'c', 'd'];
+  await client.call(['MSET', ...keys.flatMap((key) => [key, VALUE])]);
+  for (const args of [['init', destination], ['set', '', '--after', '0s'], ['run']])
+    await cluster.json(['tier', ...args]);
+  await until('the offload', async () => {
+    const [status] = await cluster.json(['tier', 'status']);
+    return status?.coldBytes === keys.length * VALUE.length || undefined;
+  });
+  const run = (source: string, ...declared: string[]) =>
+    client.call(['EVAL', source, String(declared.length), ...declared]);
+  const append = "redis.call('incr', 'n'); return redis.call('append', KEYS[1], redis.call('get', 'd'))";
+
+  renameSync(destination, `${destination}.away`);
+  expect(await run("return redis.call('strlen', KEYS[1]) + redis.call('del', KEYS[2], 'c')", 'a', 'b')).toBe(
+    ':302',
+  );
+  expect(await run(append, 'a')).toMatch(/^-TRYAGAIN .*has not arrived from the object store/);
+  renameSync(`${destination}.away`, destination);
+  expect([await run(append, 'a'), await client.call('GET n')]).toEqual([':600', '$1']);
+});
