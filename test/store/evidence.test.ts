@@ -378,6 +378,18 @@ test('a busy group signs at fixed indexes', () => {
   );
 });
 
+test('a replica whose chain starts after the last fixed index does not suspect its idle leader', () => {
+  const cluster = start({ tuning: { logKeepBytes: 4_096 } });
+  const s3 = cluster.store('s3');
+  s3.crash();
+  for (let at = 0; at < FIXED_INTERVAL; at++) cluster.put('key', 'x'.repeat(100));
+  cluster.run(5_000);
+  s3.start();
+  cluster.run(NAMED_WITHIN_MS);
+  expect(cluster.lines('snapshot-installed', [s3])).not.toEqual([]);
+  expect(findingsLogged(cluster)).toEqual([]);
+});
+
 test('a faulty leader is deposed although its followers began to count apart, and again if it returns', () => {
   const cluster = start();
   cluster.store('s1').node.host.placement.reconcile = () => {};

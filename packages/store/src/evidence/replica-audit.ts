@@ -13,7 +13,7 @@ const BEHIND_MS = 2_000;
 
 /** How far another member has signed one kind of chain. */
 interface Progress {
-  /** The last index at which its chain was compared. */
+  /** The last index at which its chain was compared, or can no longer be. */
   signedTo: number;
   /** The index of the first unanswered request. Signing only earlier entries is no answer. */
   owedTo: number;
@@ -123,10 +123,12 @@ export class ReplicaAudit {
     if (index <= progress.signedTo && !isNew) return;
     const own = history.at(kind, index);
     // Chains cannot be compared while one replica is far behind the other. The later ones cover these entries too.
-    const isAnswer = own !== undefined || history.isForgotten(index) || this.#isCatchingUpTo(index);
+    const isPassed = own !== undefined || history.isForgotten(index);
+    const isAnswer = isPassed || this.#isCatchingUpTo(index);
     if (isAnswer && index >= progress.owedTo) progress.unanswered = 0;
+    // A forgotten index counts too, or the member would answer every request with the same fixed index.
+    if (isPassed) progress.signedTo = Math.max(progress.signedTo, index);
     if (own === undefined) return;
-    progress.signedTo = Math.max(progress.signedTo, index);
     const isEqual = equalBytes(own.chain, statement.chain);
     if (isEqual && kind === 'applied') peer.agreedTo = Math.max(peer.agreedTo, index);
     this.#disputes.compared(statement, own.chain, batch);
