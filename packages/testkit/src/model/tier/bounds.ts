@@ -35,15 +35,8 @@ export const allBounds: readonly Bounds[] = [
   { ...base, name: 'split', about: 'a put and a split', splits: true },
   { ...base, name: 'backup', about: 'a put and a backup', backsUp: true },
   { ...base, name: 'watch', about: 'a put, a watch and a lagging replica', watches: true, lags: true },
-  {
-    ...base,
-    name: 'lagging-move',
-    about: 'a move and a lagging replica',
-    commands: [],
-    moves: 1,
-    lags: true,
-    isLarge: true,
-  },
+  { ...base, name: 'lagging-move', about: 'a put, a move and a lagging replica', moves: 1, lags: true },
+  { ...base, name: 'lagging-split', about: 'a put, a split and a lagging replica', splits: true, lags: true },
   {
     ...base,
     name: 'all',

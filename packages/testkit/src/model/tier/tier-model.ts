@@ -34,6 +34,8 @@ import { FILTER, Group, KEY, type Observation, UPLOADED } from './group.ts';
  * An object counts as deleted from the moment at which a collector may delete it. That covers every delay of the request, a lost
  * reply, and a deposed collector that continues. Collectors only read, so one stands for any number. The entries of uploaders
  * are always in flight, with the oldest timestamp, which covers deposed leaders and repeated proposals.
+ *
+ * A lost value needs only one deleted object. Each sweep therefore decides about one, and none follows a deletion.
  */
 
 /** The targets of the offload and of the relocation. Their deadlines are 1 and 2. */
@@ -41,23 +43,29 @@ const OBJECTS = [1, 2].map((deadline) => makeObjectId(deadline, { u32: () => 0 }
 const SPLIT_ID = 20;
 const MARK_INDEX = 30;
 
+/** A sweep that has found no reference to its object so far. */
+type OpenSweep = Omit<Sweep, 'cursor'> & { readonly cursor: readonly number[]; readonly object: string };
+
 /** Groups are numbers of their stored bytes. */
 export interface State {
   readonly groups: readonly [number, number];
   readonly lagging: number | null;
-  /** What a get must return, and the commands that have succeeded. */
-  readonly value: string;
-  readonly done: readonly string[];
+  /** The commands that have succeeded, in their order. */
+  readonly done: Bounds['commands'];
   readonly move: {
     readonly id: number;
     readonly source: 0 | 1;
     readonly stage: 'none' | 'exported' | 'staged' | 'frozen';
   };
-  readonly backup: { readonly revision: number; readonly value: string } | null;
-  readonly sweep:
-    | (Omit<Sweep, 'cursor'> & { readonly cursor: readonly number[]; readonly seen: readonly string[] })
-    | null;
-  readonly deleted: readonly string[];
+  readonly backup: { readonly revision: number; readonly done: Bounds['commands'] } | null;
+  readonly sweep: OpenSweep | null;
+  readonly deleted: string | null;
+}
+
+const OPERANDS = { put: 'b'.repeat(UPLOADED.length), append: '+' } as const;
+
+export function valueAfter(done: Bounds['commands']): string {
+  return done.reduce((value, name) => (name === 'put' ? '' : value) + OPERANDS[name], UPLOADED);
 }
 
 type Transition = readonly [words: string, next: () => State];
@@ -66,7 +74,8 @@ export class TierModel {
   readonly initial: State;
   readonly #bounds: Bounds;
   readonly #stored = new Interner();
-  readonly #results = new Map<string, readonly [number, unknown]>();
+  /** By the state of a group, and the name of an action. */
+  readonly #results: Map<string, readonly [number, unknown]>[] = [];
   /** By name. */
   readonly #entries: Record<string, (shard: number) => Uint8Array>;
 
@@ -82,12 +91,11 @@ export class TierModel {
     this.initial = {
       groups,
       lagging: null,
-      value: UPLOADED,
       done: [],
       move,
       backup: null,
       sweep: null,
-      deleted: [],
+      deleted: null,
     };
 
     first.apply(tierEntry({ step: TierStep.sample }, 0));
@@ -123,53 +131,62 @@ export class TierModel {
         yield [`group ${at + 1} applies ${name}`, () => this.#at(state, at, name, apply)[0]];
       }
       yield* this.#commands(state, at);
-      yield* this.#slice(state, state.groups[at], `group ${at + 1}`);
-      if (this.#bounds.lags && state.lagging === null)
-        yield [`a replica of group ${at + 1} falls behind`, () => ({ ...state, lagging: state.groups[at] })];
     }
-    if (state.lagging !== null) yield* this.#slice(state, state.lagging, 'the lagging replica');
-    for (const depth of this.#depthOf(state) > 0 ? [0, 1] : [0]) {
-      const sweep = { ...beginSweep(depth, 1 << depth), cursor: [], seen: [] };
-      yield [`a sweep begins at depth ${depth}`, () => ({ ...state, sweep })];
-    }
+    if (state.deleted === null) yield* this.#collect(state);
     yield* this.#move(state);
     yield* this.#splitAndBackup(state);
+  }
+
+  *#collect(state: State): Generator<Transition> {
+    const { groups, lagging } = state;
+    const replicas = new Map(groups.map((id, at) => [id, `group ${at + 1}`]));
+    if (lagging !== null) replicas.set(lagging, 'the lagging replica');
+    else if (this.#bounds.lags)
+      for (const [id, who] of replicas)
+        yield [`a replica of ${who} falls behind`, () => ({ ...state, lagging: id })];
+    // A new sweep begins with its first slice.
+    const sweeps =
+      state.sweep !== null
+        ? [state.sweep]
+        : (this.#depthOf(state) > 0 ? [0, 1] : [0]).flatMap((depth) =>
+            OBJECTS.map((object) => ({ ...beginSweep(depth, 1 << depth), cursor: [], object })),
+          );
+    for (const sweep of sweeps) for (const [id, who] of replicas) yield* this.#slice(state, sweep, id, who);
   }
 
   *#commands(state: State, at: 0 | 1): Generator<Transition> {
     for (const name of this.#bounds.commands.filter((each) => !state.done.includes(each))) {
       const isPut = name === 'put';
-      const operand = isPut ? 'b'.repeat(UPLOADED.length) : '+';
-      const fields = { op: Op[name], value: utf8Encode(operand) };
       yield [
         `group ${at + 1} applies ${name}`,
         () => {
-          const [next, isDone] = this.#at(state, at, name, (group) => group.command(isPut ? 1 : 2, fields));
-          return isDone
-            ? { ...next, value: isPut ? operand : state.value + operand, done: [...state.done, name].sort() }
-            : next;
+          const [next, isDone] = this.#at(state, at, name, (group) =>
+            group.command(isPut ? 1 : 2, { op: Op[name], value: utf8Encode(OPERANDS[name]) }),
+          );
+          return isDone ? { ...next, done: [...state.done, name] } : next;
         },
       ];
     }
   }
 
-  *#slice(state: State, id: number, who: string): Generator<Transition> {
-    if (state.sweep === null) return;
-    const { seen: before, ...fields } = state.sweep;
+  /** A sweep that keeps its object is left out, because it changes nothing. */
+  *#slice(state: State, { object, ...fields }: OpenSweep, id: number, who: string): Generator<Transition> {
     const sweep = { ...fields, cursor: Uint8Array.from(fields.cursor) };
     const [, slice] = this.#run(id, `slice ${sweep.shard} ${sweep.cursor.join()}`, (group) =>
       group.machine.tier.references({ ...sweep, bytesMax: 1 }),
     );
-    const next = slice && advanceSweep(sweep, slice);
-    if (slice === undefined || typeof next !== 'object') return;
-    const seen = OBJECTS.filter(
-      (id) => before.includes(id) || slice.references.some(({ object }) => object === id),
-    );
-    const deleted = OBJECTS.filter(
-      (id) => state.deleted.includes(id) || (!seen.includes(id) && isCollectable(next, id)),
-    );
-    const open = next.shard === next.shardCount ? null : { ...next, cursor: [...next.cursor], seen };
-    yield [`${who} answers a slice of shard ${sweep.shard}`, () => ({ ...state, sweep: open, deleted })];
+    if (slice === undefined || slice.references.some((each) => each.object === object)) return;
+    const next = advanceSweep(sweep, slice);
+    if (typeof next !== 'object') return;
+    const deletes = isCollectable(next, object);
+    if (next.shard === next.shardCount && !deletes) return;
+    yield [
+      `${who} answers a slice of shard ${sweep.shard} at depth ${sweep.depth}`,
+      () =>
+        deletes
+          ? { ...state, lagging: null, sweep: null, deleted: object }
+          : { ...state, sweep: { ...next, cursor: [...next.cursor], object } },
+    ];
   }
 
   /** Moves shard 0 before any split. */
@@ -258,7 +275,7 @@ export class TierModel {
     if (!this.#bounds.backsUp) return;
     if (state.backup === null) {
       const [next, revision] = apply('mark', backupEntry({ step: BackupStep.mark, attempt: 1 }), MARK_INDEX);
-      yield ['a backup marks', () => ({ ...next, backup: { revision, value: state.value } })];
+      yield ['a backup marks', () => ({ ...next, backup: { revision, done: state.done } })];
     } else {
       yield [
         'the backup ends',
@@ -278,18 +295,20 @@ export class TierModel {
 
   #at<T>(state: State, at: 0 | 1, name: string, act: (group: Group) => T): readonly [State, T] {
     const [id, result] = this.#run(state.groups[at], name, act);
+    if (id === state.groups[at]) return [state, result];
     return [{ ...state, groups: at === 0 ? [id, state.groups[1]] : [state.groups[0], id] }, result];
   }
 
   /** Runs each action once for each state of a group. `name` must determine the action. */
   #run<T>(id: number, name: string, act: (group: Group) => T): readonly [number, T] {
-    const key = `${id} ${name}`;
-    let known = this.#results.get(key) as readonly [number, T] | undefined;
+    const results = this.#results[id] ?? new Map();
+    this.#results[id] = results;
+    let known = results.get(name) as readonly [number, T] | undefined;
     if (known === undefined) {
       const group = new Group(1, this.#stored.bytes(id));
       const result = act(group);
       known = [this.#stored.number(group.stored()), result];
-      this.#results.set(key, known);
+      results.set(name, known);
     }
     return known;
   }

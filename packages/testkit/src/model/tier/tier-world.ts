@@ -1,7 +1,7 @@
 import type { Event, Fault, TraceFormatter, World } from '../search.ts';
 import type { Bounds } from './bounds.ts';
 import { UPLOADED } from './group.ts';
-import { type State, TierModel } from './tier-model.ts';
+import { type State, TierModel, valueAfter } from './tier-model.ts';
 
 /** The tiering model as a state space. A row numbers a state, and an event is an index into its transitions. */
 export class TierWorld implements World {
@@ -21,11 +21,12 @@ export class TierWorld implements World {
   }
 
   each(row: Uint32Array, visit: (next: Uint32Array, event: Event) => void): void {
-    const from = row[0];
+    const from = row[0] as number;
     const state = this.#read(row);
     let kind = 0;
     for (const [, next] of this.#model.transitions(state)) {
-      const number = this.#number(next());
+      const after = next();
+      const number = after === state ? from : this.#number(after);
       if (number !== from) visit(Uint32Array.of(number), { kind, left: 0, right: 0, fault: undefined });
       kind++;
     }
@@ -33,12 +34,15 @@ export class TierWorld implements World {
 
   fault(row: Uint32Array): Fault | undefined {
     const state = this.#read(row);
-    const expected = { get: state.value, backup: state.backup?.value, watch: UPLOADED };
+    const expected = {
+      get: valueAfter(state.done),
+      backup: valueAfter(state.backup?.done ?? []),
+      watch: UPLOADED,
+    };
     for (const { by, value, object } of this.#model.observe(state)) {
       if (value === undefined)
         return { harm: 'value lost', what: `a ${by} finds another value in its object` };
-      if (object !== undefined && state.deleted.includes(object))
-        return { harm: 'value lost', what: `a ${by} needs a deleted object` };
+      if (object === state.deleted) return { harm: 'value lost', what: `a ${by} needs a deleted object` };
       if (value !== expected[by]) return { harm: 'wrong read', what: `a ${by} returns the wrong value` };
     }
     return undefined;
@@ -51,7 +55,7 @@ export class TierWorld implements World {
         ...this.#model
           .observe(this.#read(row))
           .map(({ by, object }) => `a ${by} reads ${object ?? 'the disk'}`),
-        `deleted: ${this.#read(row).deleted.join(', ')}`,
+        `deleted: ${this.#read(row).deleted ?? 'nothing'}`,
       ],
     };
   }
