@@ -4,8 +4,10 @@ import { hostTuning, type Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import { ENTRY_HEAD_BYTES, EntryBody, MoveStep } from '@flotilla/wire';
 import { CheckFailure } from './checkers/failure.ts';
-import { markOf, stateOf } from './world/applied-state.ts';
-import type { EntryChanges, SimStore } from './world/sim-store.ts';
+import type { StubChange } from './tiering/stub-changes.ts';
+import { marksOf, stateOf } from './world/applied-state.ts';
+import type { RecordChange } from './world/record-changes.ts';
+import type { SimStore } from './world/sim-store.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -29,14 +31,20 @@ export class EntryWatch {
     this.#stores = stores;
   }
 
-  applied(store: SimStore, replica: Replica, entry: Entry, changes: EntryChanges): void {
+  applied(
+    store: SimStore,
+    replica: Replica,
+    entry: Entry,
+    records: readonly RecordChange[],
+    stubs: readonly StubChange[],
+  ): void {
     const data = entry.kind === EntryKind.normal ? entry.data : NOTHING;
     const { machine, group } = replica;
     this.#checkFormat(store, replica, data);
     if (entry.kind !== EntryKind.normal) this.onStep(store, 'members', replica.isLeader);
     if (machine instanceof DataGroup) {
       const isFirst = this.#world.moves.applied(group, entry.index, data, stateOf(machine));
-      if (isFirst) this.#checkReferences(replica, machine, data, changes);
+      if (isFirst) this.#checkReferences(group, machine, data, stubs);
       if (data[1] === EntryBody.move) {
         this.onStep(store, stepOf(data), replica.isLeader);
         if (isFirst) this.onFirst(group, data);
@@ -44,7 +52,7 @@ export class EntryWatch {
         this.onFirst(group, data);
       } else if (isFirst) {
         // The others are repetitions in the halves of an open split.
-        const served = changes.records.filter(
+        const served = records.filter(
           ({ shard, generation }) => machine.shard(shard)?.generation === generation,
         );
         for (const listener of this.#world.recordListeners) for (const change of served) listener(change);
@@ -57,10 +65,17 @@ export class EntryWatch {
     this.#checkLeases(store, replica, entry.index);
   }
 
-  #checkReferences({ group }: Replica, machine: DataGroup, data: Uint8Array, { stubs }: EntryChanges): void {
+  #checkReferences(
+    group: GroupName,
+    machine: DataGroup,
+    data: Uint8Array,
+    stubs: readonly StubChange[],
+  ): void {
     const { references } = this.#world;
-    references.applied(group, stubs, (shard) => markOf(machine, shard));
-    references.expectInTime(stubs, machine.lastStamp);
+    if (stubs.length > 0 || references.hasImages) {
+      references.applied(group, stubs, marksOf(machine));
+      references.expectInTime(stubs, machine.lastStamp);
+    }
     const isActivation = data[1] === EntryBody.move && stepOf(data) === MoveStep.activate;
     if (isActivation || data[1] === EntryBody.split) references.switched();
   }

@@ -80,7 +80,8 @@ export class SimCluster {
         moveTuning: options.moveTuning ?? {},
         integrityTuning: options.integrityTuning,
         tierTuning: options.tiering?.tuning,
-        onApplied: (store, replica, entry, changes) => this.entries.applied(store, replica, entry, changes),
+        onApplied: (store, replica, entry, records, stubs) =>
+          this.entries.applied(store, replica, entry, records, stubs),
         checkpointMs: options.checkpointMs,
         hasTinyTables: options.hasTinyTables,
         sabotage: options.sabotage,

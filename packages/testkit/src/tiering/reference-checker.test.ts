@@ -11,7 +11,7 @@ const offload: StubChange = {
   copy: 10,
   holder: 'record',
   name: 'key',
-  stub: { object: 'a', offset: 0, length: 256 },
+  stub: { object: 'a', offset: 0, length: 256, version: 1 },
   conversion: { wasStub: false, keptValue: true },
 };
 const copied: StubChange = { ...offload, conversion: undefined };

@@ -56,7 +56,12 @@ export class ReferenceChecker {
     this.#options = options;
   }
 
-  /** Called once for each entry. `markOf` returns the attempt of the backup that marks a shard afterwards, or 0. */
+  /** Whether a backup keeps stubs, which any entry may end. */
+  get hasImages(): boolean {
+    return this.#marks.size > 0;
+  }
+
+  /** Called once for each entry that changes stubs or may end images. `markOf` returns the attempt of the backup that marks a shard afterwards, or 0. */
   applied(group: GroupName, changes: readonly StubChange[], markOf: (shard: number) => number): void {
     for (const change of changes) this.#change(this.#copyOf(group, change, markOf), change);
     for (const mark of this.#marks) {
@@ -91,11 +96,11 @@ export class ReferenceChecker {
     for (const copy of this.#copies.values()) if (this.#isCurrent(copy)) yield* copy.references.values();
   }
 
-  /** The length of a record's value in the current copy, if it is cold. */
-  coldLength(shard: number, key: Uint8Array): number | undefined {
+  /** The stub of a record in the current copy, if it is cold. */
+  stubOf(shard: number, key: Uint8Array): Stub | undefined {
     const current = this.#copies.size === 0 ? undefined : this.#options.currentCopy(shard);
     const copy = current && this.#copies.get(copyName(current.group, shard, current.generation));
-    return copy?.references.get(`record ${binaryText(key)}`)?.length;
+    return copy?.references.get(`record ${binaryText(key)}`);
   }
 
   #change(copy: Copy, { shard, holder, name, stub, conversion }: StubChange): void {

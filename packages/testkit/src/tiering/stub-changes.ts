@@ -23,10 +23,12 @@ export interface StubChange {
   readonly conversion: { readonly wasStub: boolean; readonly keptValue: boolean } | undefined;
 }
 
-/** Derives the changes of stubs from the writes to a state store. */
+const NONE: readonly StubChange[] = [];
+
+/** Derives the changes of stubs from the writes to a state store. Without stubs it allocates nothing, which `bench:guard` would count. */
 export class StubChanges {
   readonly uploads: Uploads;
-  #changes: (StubChange & ReplicaKey)[] = [];
+  readonly #changes: (StubChange & ReplicaKey)[] = [];
 
   constructor(uploads: Uploads) {
     this.uploads = uploads;
@@ -60,16 +62,16 @@ export class StubChanges {
   }
 
   /** Returns the changes of the entry that a replica has just applied. Those of other generations belong to a snapshot. */
-  take(group: GroupName, generation: number): StubChange[] {
-    const changes = this.#changes.filter(
-      (change) => sameGroup(change.group, group) && change.generation === generation,
-    );
-    this.clear();
+  take(group: GroupName, generation: number): readonly StubChange[] {
+    if (this.#changes.length === 0) return NONE;
+    const changes: StubChange[] = [];
+    for (const change of this.#changes.splice(0))
+      if (sameGroup(change.group, group) && change.generation === generation) changes.push(change);
     return changes;
   }
 
   /** Called at each commit, because the items of a snapshot belong to no entry. */
   clear(): void {
-    this.#changes = [];
+    this.#changes.length = 0;
   }
 }

@@ -1,5 +1,5 @@
 import { concatBytes, hexEncode, Reader } from '@flotilla/base';
-import { isHostRecord, KIND_AT, replicaOf, shardOf } from '../world/state-keys.ts';
+import { gidOf, isHostRecord, KIND_AT, shardOf } from '../world/state-keys.ts';
 
 /**
  * An independent reader of stored stubs.
@@ -22,6 +22,7 @@ export interface Stub {
   readonly object: string;
   readonly offset: number;
   readonly length: number;
+  readonly version: number;
 }
 
 /** An image is the former record that a backup keeps. */
@@ -35,7 +36,7 @@ export function holderOf(key: Uint8Array): StubHolder | undefined {
   const kind = key[KIND_AT];
   const isEvent = kind === SYSTEM_ITEM && key[KIND_AT + 1] === EVENT;
   if (kind !== RECORD && kind !== IMAGE && !isEvent) return undefined;
-  const gid = replicaOf(key)?.group.gid;
+  const gid = gidOf(key);
   if (gid === undefined || isHostRecord(key) || shardOf(gid, key) === undefined) return undefined;
   if (isEvent) return 'event';
   return kind === RECORD ? 'record' : 'image';
@@ -75,5 +76,6 @@ function valueAt(record: Uint8Array): number {
 
 function readStub(record: Uint8Array): Stub {
   const from = new Reader(record, valueAt(record));
-  return { length: from.u32(), offset: from.u32(), object: hexEncode(from.raw(OBJECT_ID_BYTES)) };
+  const [length, offset] = [from.u32(), from.u32()];
+  return { length, offset, object: hexEncode(from.raw(OBJECT_ID_BYTES)), version: versionOf(record) };
 }

@@ -19,12 +19,14 @@ export function stateOf(machine: DataGroup): AppliedState {
   };
 }
 
-/** Returns the attempt of the backup that marks a shard, or 0. */
-export function markOf(machine: DataGroup, number: number): number {
-  const out = new Writer(1_024);
-  machine.backups.read({ step: BackupStep.confirm, attempt: 0 }, 0, out);
-  const position = readShardPositions(new Reader(out.finish(), 1)).find(({ shard }) => shard === number);
-  return position !== undefined && position.markExpiresAt > 0 ? position.attempt : 0;
+/** Returns a function that gives the attempt of the backup that marks a shard, or 0. */
+export function marksOf(machine: DataGroup): (shard: number) => number {
+  return (number) => {
+    const out = new Writer(1_024);
+    machine.backups.read({ step: BackupStep.confirm, attempt: 0 }, 0, out);
+    const position = readShardPositions(new Reader(out.finish(), 1)).find(({ shard }) => shard === number);
+    return position !== undefined && position.markExpiresAt > 0 ? position.attempt : 0;
+  };
 }
 
 function factsOf(machine: DataGroup, number: number): ShardFacts {

@@ -54,15 +54,14 @@ export interface SimStoreOptions {
   readonly clockRate: number;
   readonly wallOffsetMs: number;
   readonly sabotage?: DiskSabotage | undefined;
-  /** Called after each entry is applied. */
-  readonly onApplied: (store: SimStore, replica: Replica, entry: Entry, changes: EntryChanges) => void;
-}
-
-/** What an entry wrote to the state store. */
-export interface EntryChanges {
-  /** Empty unless the world has listeners. */
-  readonly records: readonly RecordChange[];
-  readonly stubs: readonly StubChange[];
+  /** Called after each entry is applied, with what it wrote. `records` is empty unless the world has listeners. */
+  readonly onApplied: (
+    store: SimStore,
+    replica: Replica,
+    entry: Entry,
+    records: readonly RecordChange[],
+    stubs: readonly StubChange[],
+  ) => void;
 }
 
 /** One run of the store process. */
@@ -271,11 +270,17 @@ export class SimStore {
         },
         formatMax: this.formatMax,
         onFatal: (reason, code) => this.#exit(gate, reason, code),
-        onApplied: (replica, entry) =>
-          this.#applied(watch, replica, entry, {
-            records: changes?.take(replica.group) ?? [],
-            stubs: stubs.take(replica.group, replica.generation),
-          }),
+        onApplied: (replica, entry) => {
+          const { group, generation } = replica;
+          this.#applied(watch, replica, entry);
+          this.#options.onApplied(
+            this,
+            replica,
+            entry,
+            changes?.take(group) ?? [],
+            stubs.take(group, generation),
+          );
+        },
       },
     });
     gate.unreadable = (cause) => this.#exit(gate, cause.message, 70);
@@ -459,12 +464,11 @@ export class SimStore {
     });
   }
 
-  #applied(watch: StoreWatch, replica: Replica, entry: Entry, changes: EntryChanges): void {
+  #applied(watch: StoreWatch, replica: Replica, entry: Entry): void {
     const watched = watch.find(replica.group);
     watched?.appliesTo(entry.index);
     if (entry.kind !== EntryKind.normal) watched?.group.isConfigured(watched, entry.index, replica.confState);
     this.#world.events.mix(EventKind.applied, entry.index, entry.term);
-    this.#options.onApplied(this, replica, entry, changes);
   }
 
   #syncMs(): number {

@@ -65,7 +65,7 @@ export class SimWorld {
       },
     });
     this.objects.onDeleted = (object, by) => this.references.deleted(object, by);
-    this.moves.coldLength = (shard, key) => this.references.coldLength(shard, key);
+    this.moves.findStubsWith((shard, key) => this.references.stubOf(shard, key));
     this.moves.onStep = (step, before) => this.tally.stepped(step, before);
     this.configs.onConfig = (config, before) => {
       this.tally.changed(config, before);

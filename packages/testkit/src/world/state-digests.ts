@@ -126,8 +126,12 @@ export class Generation {
     for (const shard of this.#dirtyShards) {
       const { names, sums, coldSums } = this.#copies(shard);
       if (names?.content === undefined) continue;
-      const sum = sums.get(names.content)?.copy() ?? new DigestPair();
-      sum.addSum(coldSums.get(names.content) ?? new DigestPair(), 1);
+      let sum = sums.get(names.content) ?? new DigestPair();
+      const coldSum = coldSums.get(names.content);
+      if (coldSum !== undefined) {
+        sum = sum.copy();
+        sum.addSum(coldSum, 1);
+      }
       contents.push({ shard, names, sum });
     }
     this.#dirtyShards.clear();

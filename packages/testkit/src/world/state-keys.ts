@@ -25,10 +25,15 @@ export interface ReplicaKey {
 }
 
 /** Returns undefined if the key belongs to no replica. */
-export function replicaOf(key: Uint8Array): ReplicaKey | undefined {
+export function gidOf(key: Uint8Array): number | undefined {
   if (key.length <= PREFIX_BYTES) return undefined;
   const gid = u32BigAt(key, 0);
-  if (gid === GID_NONE) return undefined;
+  return gid === GID_NONE ? undefined : gid;
+}
+
+export function replicaOf(key: Uint8Array): ReplicaKey | undefined {
+  const gid = gidOf(key);
+  if (gid === undefined) return undefined;
   const incarnation = u64BigAt(key, 4);
   return { group: { gid, incarnation }, generation: u32BigAt(key, 12) };
 }

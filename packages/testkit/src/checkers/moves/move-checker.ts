@@ -14,6 +14,7 @@ import {
 } from '@flotilla/wire';
 import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
+import type { StubFinder } from './cold-model.ts';
 import { SessionModel } from './session-model.ts';
 import { differences, formatFacts, INITIAL_FACTS, type ShardFacts } from './shard-facts.ts';
 import { checkStep } from './step-rules.ts';
@@ -70,8 +71,10 @@ export class MoveChecker {
   onStep: (step: MoveEntry, before: ShardFacts, after: ShardFacts) => void = () => {};
   /** Called for each client batch whose commands were all executed. */
   onExecuted: (entry: Uint8Array) => void = () => {};
-  /** Returns the length of a record's value before the current entry, if it is cold. */
-  coldLength: (shard: number, key: Uint8Array) => number | undefined = () => undefined;
+
+  findStubsWith(stubOf: StubFinder): void {
+    this.#sessions.cold.stubOf = stubOf;
+  }
 
   /** Records an applied entry. Returns true if the replica is the first in its group to apply it. */
   applied(name: GroupName, index: number, entry: Uint8Array, state: AppliedState): boolean {
@@ -117,8 +120,7 @@ export class MoveChecker {
   #batch(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const executed = this.#sessions.apply(entry, head, group.stamp, (shard) => {
       const { state, epoch, timeFloor } = group.shards.get(shard) ?? INITIAL_FACTS;
-      const coldLength = (key: Uint8Array): number | undefined => this.coldLength(shard, key);
-      return { epoch: state === 'serving' ? epoch : undefined, timeFloor, coldLength };
+      return { epoch: state === 'serving' ? epoch : undefined, timeFloor };
     });
     let total = 0;
     for (const [shard, predicted] of executed) {

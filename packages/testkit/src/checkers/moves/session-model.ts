@@ -1,11 +1,10 @@
-import { binaryText, hexEncode, Reader } from '@flotilla/base';
+import { hexEncode, Reader } from '@flotilla/base';
 import {
   type Command,
   commandFault,
   depthOfField,
   type EntryHead,
   emptyCommand,
-  Flag,
   hasSession,
   isRefused,
   limits,
@@ -19,14 +18,13 @@ import {
   shardOfField,
   supports,
 } from '@flotilla/wire';
+import { ColdModel } from './cold-model.ts';
 
 /** The shard state that, with the session, determines whether a command executes. */
 export interface ShardView {
   /** Undefined if the shard is not serving, in which case no command executes. */
   readonly epoch: number | undefined;
   readonly timeFloor: number;
-  /** The length of a record's value before the entry, if it is cold. */
-  readonly coldLength: (key: Uint8Array) => number | undefined;
 }
 
 interface Row {
@@ -43,16 +41,14 @@ export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
   readonly #command = emptyCommand();
-  /**
-   * Shards that transactions, watches or lock queues have used. Intents delay their commands, and events and waiters
-   * take revisions. Also those in which a command may or may not have met a stub.
-   */
+  /** Shards that transactions, watches or lock queues have used. Intents delay their commands, and events and waiters take revisions. */
   readonly #unpredicted = new Set<number>();
 
   readonly #depths = new Map<number, number>();
 
   /** Shards that have received a step of a restore, which may raise their time floor. */
   readonly restored: Set<number> = new Set();
+  readonly cold: ColdModel = new ColdModel();
 
   depthOf(shard: number): number {
     return this.#depths.get(shard) ?? 0;
@@ -88,9 +84,7 @@ export class SessionModel {
     const name = hexEncode(session);
     const openedAt = sessionOpenedAt(session);
     const executed = new Map<number, number | undefined>();
-    /** The cold keys that earlier commands of the entry may have replaced. */
-    const replaced = new Set<string>();
-    let hasRangeDelete = false;
+    this.cold.beginEntry();
     for (let at = 0; at < head.count; at++) {
       const command = this.#command;
       readCommand(from, command);
@@ -107,22 +101,18 @@ export class SessionModel {
         continue;
       }
       if (depthOfField(command.shard) !== this.depthOf(shard)) continue;
-      const { epoch: served, timeFloor, coldLength } = view(shard);
+      const { epoch: served, timeFloor } = view(shard);
       if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
         continue;
       const now = Math.max(stamp, timeFloor);
       if (seqOffset >= sessionLimits.window || openedAt > now + sessionLimits.skewMax) continue;
       if (now >= openedAt + sessionLimits.life) continue;
-      const length = coldLength(command.key);
-      hasRangeDelete ||= command.op === Op.deleteRange;
-      const waits = length !== undefined && needsValue(command, length);
+      const waits = this.cold.blocks(shard, command);
       // A wait that is recorded takes the sequence number and a revision, as an execution does.
-      if (waits && !supports(head.format, 'recordedColdWaits')) {
-        if (hasRangeDelete || replaced.has(binaryText(command.key))) this.#unpredicted.add(shard);
-        continue;
-      }
-      if (length !== undefined && !waits) replaced.add(binaryText(command.key));
-      if (this.#executes(`${shard} ${name}`, floor, floor + seqOffset)) executed.set(shard, count + 1);
+      if (waits && !supports(head.format, 'recordedColdWaits')) continue;
+      if (!this.#executes(`${shard} ${name}`, floor, floor + seqOffset)) continue;
+      executed.set(shard, count + 1);
+      if (!waits) this.cold.executed(shard, command);
     }
     for (const shard of executed.keys())
       if (!this.predicts(shard)) executed.set(shard, view(shard).epoch === undefined ? 0 : undefined);
@@ -143,12 +133,6 @@ export class SessionModel {
     }
     return true;
   }
-}
-
-/** Such a command waits for the recall of a cold value of this length. */
-function needsValue({ op, flags, expected }: Command, length: number): boolean {
-  if (op === Op.append || op === Op.increment || op === Op.expire) return true;
-  return (flags & Flag.ifValue) !== 0 && expected.length === length;
 }
 
 function partShards(command: Command): number[] {
