@@ -16,6 +16,9 @@ const sample = [
   'owner-without-a-new-epoch',
   'progress-backup-keeps-its-marks',
   'progress-expired-records-deadlock',
+  'tier-offload-any-version',
+  'tier-command-on-a-stub',
+  'tier-collect-without-events',
 ];
 const SAMPLE_SEEDS = 200;
 const TEST_MS_MAX = 300_000;

@@ -19,7 +19,8 @@ test.each(['plain', 'coordination'] as const)(
     };
     const result = simulate(options);
     if (result.failure !== undefined) throw new Error(report(options, result));
-    const { offloaded = 0, recalled = 0, deleted = 0 } = result.tiering ?? {};
-    expect(Math.min(offloaded, recalled, deleted)).toBeGreaterThan(0);
+    // The counts end with the faults. The final checks require the deletion of all unreferenced objects.
+    const { offloaded = 0, recalled = 0 } = result.tiering ?? {};
+    expect(Math.min(offloaded, recalled)).toBeGreaterThan(0);
   },
 );

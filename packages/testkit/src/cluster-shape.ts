@@ -149,8 +149,8 @@ export function sequentialKeySpace({ registers, lists, counters, bursts }: Shape
 function drawFinalizeAtMs(options: ScheduleOptions): number | undefined {
   const { seed, seconds, faults, sabotage, workload = 'plain' } = options;
   if (seed % 3 !== 2 || faults !== undefined || sabotage !== undefined) return undefined;
-  // Transactions and watches are refused until the upgrade is finalized, which faults often postpone for long.
-  const latestMs = workload === 'plain' ? seconds * 500 : 1_000;
+  // Transactions, watches and tiering are refused until the upgrade is finalized, which faults often postpone for long.
+  const latestMs = workload === 'plain' && drawTierShape(options) === undefined ? seconds * 500 : 1_000;
   return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * latestMs);
 }
 

@@ -433,9 +433,9 @@ export class FinalChecks {
 
   /**
    * Checks that every store budget is released. Background work also uses budgets, so they need not all be 0
-   * at once; a leaked budget never reaches 0. Those in `busy` are never idle in this run.
+   * at once; a leaked budget never reaches 0.
    */
-  checkBudgets(busy: readonly string[] = []): void {
+  checkBudgets(): void {
     const { stores, world } = this.#cluster;
     const released = new Set<string>();
     let taken: string[] = [];
@@ -444,7 +444,7 @@ export class FinalChecks {
       for (const { id, node } of stores) {
         for (const [name, amount] of Object.entries(node?.budgetsTaken() ?? {})) {
           const budget = `${name} of ${id}`;
-          if (amount === 0 || busy.includes(name)) released.add(budget);
+          if (amount === 0) released.add(budget);
           if (!released.has(budget)) taken.push(`${budget} is ${amount}`);
         }
       }

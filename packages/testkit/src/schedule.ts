@@ -43,6 +43,9 @@ const BOOTSTRAP_FAULTS: readonly FaultKind[] = [
 export const BOOTSTRAP_FAULTS_MS = 3_000;
 const BOOTSTRAP_FAULTS_CHANCE = 0.2;
 const FROZEN_CHANCE = 0.5;
+/** A collection needs all groups and the controller for about a second. Some runs with tiering keep only a share of their faults. */
+const SPARSE_CHANCE = 0.5;
+const SPARSE_SHARE = 0.25;
 /** Numbers the outages apart from the other crashes. */
 const FIRST_OUTAGE = 1_000_000;
 
@@ -72,6 +75,12 @@ export function drawSchedule(options: ScheduleOptions): Schedule {
     (shape.replicas ?? REPLICAS) >= REPLICAS || !lossKinds.includes(kind);
   const callers = Array.from({ length: clients }, (_, at) => `c${at + 1}`);
   const regions = regionsOf(shape, clients);
+  const isSparse =
+    shape.tiering !== undefined &&
+    options.faults === undefined &&
+    random.fork('sparse?').chance(SPARSE_CHANCE);
+  const isKept = ({ strike }: ScheduledFault): boolean =>
+    !isSparse || random.fork(`keep ${strike}`).chance(SPARSE_SHARE);
   return {
     shape,
     founding: hasBootstrapFaults ? draw('founding faults', BOOTSTRAP_FAULTS_MS, early, []) : [],
@@ -83,7 +92,9 @@ export function drawSchedule(options: ScheduleOptions): Schedule {
       ...(options.faults === undefined && regions !== undefined
         ? drawRegionalFaults(random.fork('regional faults'), regions, stores, seconds * 1_000)
         : []),
-    ].sort((left, right) => left.atMs - right.atMs),
+    ]
+      .filter(isKept)
+      .sort((left, right) => left.atMs - right.atMs),
     rare: drawFailpoints(random.fork('rare points')),
     frozen: random.fork('frozen?').chance(FROZEN_CHANCE) ? drawFrozen(random.fork('frozen'), stores) : [],
   };

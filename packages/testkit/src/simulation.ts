@@ -91,7 +91,7 @@ export interface SimulationResult {
   readonly incrementalSnapshots?: number;
   /** Absent unless the run has regions. */
   readonly regions?: Readonly<RegionCounts>;
-  /** Absent unless the run has tiered storage. */
+  /** What happened until the end of the faults. Absent unless the run has tiered storage. */
   readonly tiering?: Readonly<TierCounts>;
   /** Number of times that each failpoint fired. */
   readonly rare: Readonly<Record<string, number>>;
@@ -181,6 +181,7 @@ class Simulation {
   #placements: PlacementChecker | undefined;
   readonly #schedule: Schedule;
   #signedBatches: number | undefined;
+  #tierCounts: TierCounts | undefined;
   #faults = 0;
   #recoveryMs = 0;
 
@@ -254,6 +255,7 @@ class Simulation {
     this.#plan(this.#schedule.faults);
     world.time.advance(this.#options.seconds * 1_000);
     const healedMs = world.time.monoMs();
+    this.#tierCounts = { ...world.references.counts };
     const core = this.#recover();
     const checks = new FinalChecks({
       cluster: this.#cluster,
@@ -289,8 +291,7 @@ class Simulation {
       checks.answer([]);
     }
     this.#signedBatches = evidence?.finish();
-    // Every pass and every collection writes a sample, so some state is always waiting for a flush.
-    checks.checkBudgets(tiering === undefined ? [] : ['stateBytes']);
+    checks.checkBudgets();
     // Wait for the state of the last entries to be committed, which triggers its comparison.
     world.time.advance(200);
     this.#check();
@@ -547,7 +548,9 @@ class Simulation {
       ...(coordination === undefined ? {} : { coordination }),
       ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
       ...(this.#placements === undefined ? {} : { regions: this.#placements.counts }),
-      ...(this.#schedule.shape.tiering === undefined ? {} : { tiering: world.references.counts }),
+      ...(this.#schedule.shape.tiering === undefined
+        ? {}
+        : { tiering: this.#tierCounts ?? world.references.counts }),
       ...(this.#signedBatches === undefined ? {} : { signedBatches: this.#signedBatches }),
       rare: Object.fromEntries(world.failpoints.taken),
       recoveryMs: this.#recoveryMs,

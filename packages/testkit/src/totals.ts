@@ -84,7 +84,7 @@ export class Totals {
       `doublings: ${of('doublings')} in ${of('doubled')} seeds`,
       `evidence: ${of('withEvidence')} seeds, at least ${of('signedBatches')} signed batches verified`,
       `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy`,
-      `tiering: ${of('tiered')} seeds, ${formatTiering(this.#tiering)}`,
+      `tiering: ${of('tiered')} seeds, ${formatTiering(this.#tiering)} before the faults ended`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,
       this.#faultTable(),

@@ -19,7 +19,7 @@ const LATENCY_MS_MAX = 3;
 const SLOW_MS_MAX = 2_000;
 const OUTAGE_MS_MAX = 4_000;
 /** How long an adapter takes to give up. */
-const TIMEOUT_MS_MAX = 1_000;
+const TIMEOUT_MS_MAX = 300;
 const LATE_MS_MAX = 6_000;
 const EVERY_STORE = '';
 const UNAVAILABLE = { ok: false, kind: 'unavailable', message: 'the object store did not answer' } as const;
@@ -34,6 +34,7 @@ function idOf(name: string): string | undefined {
 /** The object store that all simulated stores share, with its faults. */
 export class SimObjectStore {
   faults: ObjectFaults = {};
+  answersListings = true;
   /** The faults that took effect, by kind. */
   readonly struck: Map<string, number> = new Map();
   /** Every object of values that was ever stored, by ID. */
@@ -73,8 +74,10 @@ export class SimObjectStore {
       put: (name, bytes, done) => this.#put(store, name, Uint8Array.from(bytes), done),
       read: (name, offset, length, done) => this.#read(store, name, offset, length, done),
       delete: (name, done) => this.#send(store, true, done, (reply) => this.#delete(store, name, reply)),
-      list: (prefix, after, done) =>
-        this.#send(store, false, done, (reply) => this.#inner.list(prefix, after, reply)),
+      list: (prefix, after, done) => {
+        if (this.answersListings)
+          this.#send(store, false, done, (reply) => this.#inner.list(prefix, after, reply));
+      },
     };
   }
 

@@ -22,9 +22,10 @@ export const tierOperator: Decision = ({ random, config }) => {
     return { method: 'tierSet', params: { plan, prefix, afterMs }, words: `tier set "${prefix}" ${afterMs}` };
   }
   if (dice < 50) return { method: 'tierUnset', params: { plan, prefix }, words: `tier unset "${prefix}"` };
-  if (dice < 65) return { method: 'tierRecall', params: { plan, prefix }, words: `tier recall "${prefix}"` };
-  if (dice < 85) return { method: 'tierRun', params: { plan }, words: 'tier run' };
-  if (dice < 90) return { method: 'tierStatus', params: {}, words: 'tier status' };
+  // Both restart the passes and the collection, so they must be rare enough for a collection to finish.
+  if (dice < 57) return { method: 'tierRecall', params: { plan, prefix }, words: `tier recall "${prefix}"` };
+  if (dice < 62) return { method: 'tierRun', params: { plan }, words: 'tier run' };
+  if (dice < 75) return { method: 'tierStatus', params: {}, words: 'tier status' };
   const shard = random.below(config.shards.length);
   return { method: 'verifyCold', params: { shard, cursor: EMPTY_BYTES }, words: `verify shard ${shard}` };
 };

@@ -50,7 +50,7 @@ export class TierRun {
     return worker;
   }
 
-  /** Recalls everything, waits for the collection, and offloads everything again. No call or move may be open. */
+  /** Recalls everything, waits for the collection, offloads everything again and lets the groups become idle. No call or move may be open. */
   finish(): void {
     const { time } = this.#cluster.world;
     const awaitedUntilMs = time.monoMs() + AWAITED_MS;
@@ -60,6 +60,7 @@ export class TierRun {
     // A pass skips the values that the last commands asked for.
     time.advance(Math.max(0, awaitedUntilMs - time.monoMs()));
     this.#offloadAll();
+    this.#pause();
     this.#cluster.world.events.tell('all passes of tiering have ended');
   }
 
@@ -94,6 +95,13 @@ export class TierRun {
     this.#begin();
     const verified = this.#verify();
     if (verified < bytes) this.#fail(`the verification covered ${verified} of ${bytes} cold bytes`);
+  }
+
+  /** Every pass and every sweep writes a sample. No pass starts without rules, and no sweep without a listing. */
+  #pause(): void {
+    this.#begin();
+    this.#request('tierUnset', { plan, prefix: '' });
+    this.#cluster.world.objects.answersListings = false;
   }
 
   #expectNoCandidates(): void {

@@ -12,8 +12,8 @@ export interface TierShape {
 
 /** Each kind of fault is enabled in half of the runs, with a probability per request of up to this. */
 const CHANCES_MAX: Required<ObjectFaults> = {
-  'objects-slow': 0.05,
-  'objects-down': 0.005,
+  'objects-slow': 0.02,
+  'objects-down': 0.002,
   'objects-lost-reply': 0.05,
   'objects-late-write': 0.1,
   'objects-corrupt': 0.1,
@@ -27,11 +27,11 @@ export function drawTierShape({ seed, tieringPercent = 0 }: ScheduleOptions): Ti
   const kinds = objectFaultKinds.filter(() => random.chance(0.5));
   return {
     tuning: {
-      passIntervalMs: pick(150, 400, 1_000),
+      passIntervalMs: pick(150, 300, 600),
       sampleIntervalMs: pick(100, 1_000),
-      objectBytes: pick(256, 4_096, 65_536),
-      uploadLifeMs: pick(400, 1_000, 3_000),
-      graceMs: pick(10, 100, 1_000),
+      objectBytes: pick(256, 1_024, 65_536),
+      uploadLifeMs: pick(200, 400, 1_000),
+      graceMs: pick(1, 30, 300),
       cacheBytes: pick(0, 4_096, 1_048_576),
     },
     faults: Object.fromEntries(kinds.map((kind) => [kind, random.unit() * CHANCES_MAX[kind]])),

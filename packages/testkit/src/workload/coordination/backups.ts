@@ -21,6 +21,9 @@ const TIMEOUTS_MS = [1_000, 3_000, 12_000] as const;
 /** A crashed client blocks moves and other backups for the rest of most runs, so its faults are rare. */
 const FAULT_CHANCE = 0.05;
 const OVERLAP_CHANCE = 0.05;
+/** With tiering, some backups keep their marks for longer than a collection takes. */
+const SLOW_CHANCE = 0.2;
+const SLOW_MS_MAX = 2_000;
 const REFUSALS: readonly unknown[] = ['backup-running', 'backup-dropped'];
 
 /** The contents of a cut. */
@@ -75,6 +78,8 @@ export class Backups implements Activity {
     const base =
       caller.random.chance(0.3) && this.#base?.shards.length === cut.shards.length ? this.#base : undefined;
     let { failure } = cut;
+    if (failure === undefined && caller.context.hasLargeValues && caller.random.chance(SLOW_CHANCE))
+      yield* caller.sleep(SLOW_MS_MAX * caller.random.unit());
     for (const mark of cut.shards) failure ??= yield* copyShard(caller, cut, mark, base, copy);
     caller.completed(() => `backed up with attempt ${cut.attempt}: ${failure?.message ?? 'ok'}`);
     if (failure === undefined) {

@@ -1,7 +1,6 @@
 import type { Prng } from '@flotilla/base';
 import type { SimCluster } from '../../sim-cluster.ts';
 import type { SimClient } from '../../world/sim-client.ts';
-import type { SimWorld } from '../../world/sim-world.ts';
 import type { Recorder } from '../recorder.ts';
 import type { Activity } from './activity.ts';
 import { Application, attempt } from './application.ts';
@@ -17,7 +16,7 @@ import { runTask, type Task } from './task.ts';
 import { Watches } from './watches.ts';
 import type { Workload } from './workloads.ts';
 
-type ActivityMaker = (world: SimWorld, shardCountMax: number) => Activity;
+type ActivityMaker = (options: CoordinationLoadOptions) => Activity;
 
 const activityOf: Record<Exclude<Workload, 'plain' | 'coordination' | 'backup'>, ActivityMaker> = {
   bank: () => new Bank(),
@@ -25,7 +24,8 @@ const activityOf: Record<Exclude<Workload, 'plain' | 'coordination' | 'backup'>,
   skew: () => new Shifts(),
   fencing: () => new Fencing(),
   locks: () => new Locks(),
-  watch: (world, shardCountMax) => new Watches(world, shardCountMax),
+  watch: ({ cluster, shardCountMax, hasLargeValues }) =>
+    new Watches(cluster.world, shardCountMax, hasLargeValues),
 };
 
 /** Mean pause between two backups of one caller. */
@@ -72,7 +72,7 @@ export class CoordinationLoad {
       hasLargeValues,
       clockSpreadMs,
     };
-    this.#activities = makersOf(workload).map((make) => make(cluster.world, options.shardCountMax));
+    this.#activities = makersOf(workload).map((make) => make(options));
     this.#backups =
       workload === 'coordination' || workload === 'backup'
         ? [new Backups(cluster.world, options.skipsBackup)]

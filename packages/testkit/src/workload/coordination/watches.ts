@@ -2,6 +2,7 @@ import { utf8Decode, utf8Encode } from '@flotilla/base';
 import { FilterKind, shardOf } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
 import { type AppliedChange, type AppliedHistory, WatchOrder } from '../../checkers/watch-order.ts';
+import { ARCHIVE_PREFIX } from '../../tiering/archive-worker.ts';
 import type { SimWorld } from '../../world/sim-world.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Activity } from './activity.ts';
@@ -36,6 +37,8 @@ const FILTERS: readonly Filter[] = [
   { kind: FilterKind.prefix, key: 'bank/1/', previous: true },
   { kind: FilterKind.prefix, key: EXPIRING_PREFIX },
 ];
+/** The other watched values are overwritten too soon to become cold. */
+const ARCHIVE_FILTER: Filter = { kind: FilterKind.prefix, key: `${ARCHIVE_PREFIX}1`, previous: true };
 /** Two events fill such a buffer, which makes its watch leave a shared poller. */
 const SMALL_BUFFER_BYTES = 200;
 const BURST_WRITES = 10;
@@ -163,7 +166,7 @@ export class Watches implements Activity {
   #isUndecided = true;
   #limits: WatchLimits | undefined;
 
-  constructor(world: SimWorld, shardCountMax: number) {
+  constructor(world: SimWorld, shardCountMax: number, hasArchive: boolean) {
     const shardOfKey = (key: string): number => shardOf(utf8Encode(key), shardCountMax, world.hasher);
     const history = new Map<number, AppliedChange[]>();
     const values = new Map<string, string | undefined>();
@@ -176,7 +179,7 @@ export class Watches implements Activity {
       values.set(change.key, change.value);
     });
     const watched = { history, shardOf: shardOfKey, isLimited: () => this.#limits !== undefined };
-    this.#subscriptions = FILTERS.map((filter) =>
+    this.#subscriptions = [...FILTERS, ...(hasArchive ? [ARCHIVE_FILTER] : [])].map((filter) =>
       Array.from({ length: filter.watches ?? 1 }, () => new Subscription(filter, watched)),
     );
   }
