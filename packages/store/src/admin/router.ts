@@ -18,6 +18,7 @@ import {
   type ConfigSummary,
   type EvidenceFindings,
   encodeLoadHistory,
+  encodeTierStatus,
   isSupportedFormat,
   type LoadHistory,
   type MoveProgress,
@@ -381,7 +382,7 @@ export class AdminRouter {
         );
         break;
       case 'tierStatus':
-        tiers.status((status) => reply(success(status)));
+        tiers.status((status) => reply(success(encodeTierStatus(status))));
         break;
       case 'verifyCold':
         atOwner(params.shard, (replica) => tiers.groups.verify(replica, params, reply));

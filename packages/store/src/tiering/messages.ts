@@ -1,7 +1,13 @@
 import { hexDecode, hexEncode, must, Reader, Writer } from '@flotilla/base';
 import type { ReferenceSlice } from '@flotilla/kv';
 import type { ControlValue } from '@flotilla/ports';
-import { controlFields, type GroupTierStatus, limits, OBJECT_ID_BYTES } from '@flotilla/wire';
+import {
+  controlFields,
+  type GroupTierStatus,
+  OBJECT_ID_BYTES,
+  readGroupTiers,
+  writeGroupTiers,
+} from '@flotilla/wire';
 
 /** What stores ask each other about tiering. Lists are binary, because a control value has few elements. */
 
@@ -98,39 +104,21 @@ export interface TierReport {
   readonly collectionProblem: string | undefined;
 }
 
-/** A status rejects longer texts. */
-const PROBLEM_LENGTH_MAX = 1_000;
-
-export function encodeTierReport({ groups, collectionProblem }: TierReport): Uint8Array {
+export function encodeTierReport({ groups, collectionProblem = '' }: TierReport): Uint8Array {
   const out = new Writer(256);
-  const writeProblem = (problem = ''): void => out.text(problem.slice(0, PROBLEM_LENGTH_MAX));
-  writeProblem(collectionProblem);
-  out.u32(groups.length);
-  for (const { term, status } of groups) {
-    const { gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal } = status;
-    for (const number of [term, gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal])
-      out.u53(number);
-    writeProblem(status.problem);
-  }
+  out.text(collectionProblem);
+  writeGroupTiers(
+    out,
+    groups.map(({ status }) => status),
+  );
+  for (const { term } of groups) out.u53(term);
   return out.take();
 }
 
 export function decodeTierReport(encoded: Uint8Array): TierReport {
   const from = new Reader(encoded);
-  const readProblem = (): string | undefined => from.text(3 * PROBLEM_LENGTH_MAX) || undefined;
   return {
-    collectionProblem: readProblem(),
-    groups: Array.from({ length: from.count(limits.groupsMax, 60) }, () => ({
-      term: from.u53(),
-      status: {
-        gid: from.u53(),
-        localBytes: from.u53(),
-        coldBytes: from.u53(),
-        finishedRun: from.u53(),
-        shardsDone: from.u53(),
-        shardsTotal: from.u53(),
-        problem: readProblem(),
-      },
-    })),
+    collectionProblem: from.text(from.remaining) || undefined,
+    groups: readGroupTiers(from).map((status) => ({ status, term: from.u53() })),
   };
 }

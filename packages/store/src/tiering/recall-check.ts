@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, formatBytes, formatList, type StoreId } from '@flotilla/base';
+import { EMPTY_BYTES, formatBytes, type StoreId } from '@flotilla/base';
 import { hostTuning } from '@flotilla/host';
 import type { AdminFailure, TierStatus } from '@flotilla/wire';
 import { failure } from '../admin/replies.ts';
@@ -41,9 +41,7 @@ export class RecallCheck {
     reports: ReadonlyMap<StoreId, StoreReport>,
   ): Task<AdminFailure | undefined> {
     if (unreachable.length > 0)
-      throw new TaskFailure(
-        `no leader reports the cold bytes of group ${formatList(unreachable.map(String))}`,
-      );
+      throw new TaskFailure(`no leader reports the cold bytes of group ${unreachable[0]}`);
     const problem = this.#spaceProblem(
       new Map(groups.map(({ gid, coldBytes }) => [gid, coldBytes])),
       reports,

@@ -1,16 +1,6 @@
+import { Reader, Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import {
-  bytes,
-  count,
-  enumOf,
-  flag,
-  groupId,
-  listOf,
-  optionalOf,
-  record,
-  resultOf,
-  text,
-} from '../control-fields.ts';
+import { bytes, count, enumOf, flag, listOf, optionalOf, record, resultOf, text } from '../control-fields.ts';
 import { limits } from '../limits.ts';
 import { type CollectionRecord, type TierRule, tierLimits } from '../tiering/tiering.ts';
 
@@ -44,23 +34,60 @@ export type TierStatus = {
   readonly collectionProblem?: string | undefined;
 };
 
-export const readTierStatus: (value: ControlValue) => TierStatus = resultOf<TierStatus>({
+const PROBLEM_LENGTH_MAX = 1_000;
+/** The problems of many groups are shortened to this total, so that they fit a frame. */
+const PROBLEMS_LENGTH_MAX = 262_144;
+
+export function writeGroupTiers(out: Writer, groups: readonly GroupTierStatus[]): void {
+  const problems = groups.filter(({ problem }) => problem !== undefined).length;
+  const lengthMax = Math.min(PROBLEM_LENGTH_MAX, PROBLEMS_LENGTH_MAX / problems);
+  out.u32(groups.length);
+  for (const { gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal, problem = '' } of groups) {
+    for (const number of [gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal]) out.u53(number);
+    out.text(problem.slice(0, lengthMax));
+  }
+}
+
+export function readGroupTiers(from: Reader): GroupTierStatus[] {
+  return Array.from({ length: from.count(limits.groupsMax, 50) }, () => ({
+    gid: from.u53(),
+    localBytes: from.u53(),
+    coldBytes: from.u53(),
+    finishedRun: from.u53(),
+    shardsDone: from.u53(),
+    shardsTotal: from.u53(),
+    problem: from.text(3 * PROBLEM_LENGTH_MAX) || undefined,
+  }));
+}
+
+/** The lists of groups are binary, because a control value has few elements. */
+type EncodedTierStatus = Omit<TierStatus, 'groups' | 'unreachable'> & { readonly groups: Uint8Array };
+
+export function encodeTierStatus({ groups, unreachable, ...rest }: TierStatus): EncodedTierStatus {
+  const out = new Writer();
+  writeGroupTiers(out, groups);
+  out.u32(unreachable.length);
+  for (const gid of unreachable) out.u32(gid);
+  return {
+    ...rest,
+    collectionProblem: rest.collectionProblem?.slice(0, PROBLEM_LENGTH_MAX),
+    groups: out.take(),
+  };
+}
+
+export function readTierStatus(value: ControlValue): TierStatus {
+  const encoded = readEncodedStatus(value);
+  const from = new Reader(encoded.groups);
+  const groups = readGroupTiers(from);
+  const unreachable = Array.from({ length: from.count(limits.groupsMax, 4) }, () => from.u32());
+  return { ...encoded, groups, unreachable };
+}
+
+const readEncodedStatus = resultOf<EncodedTierStatus>({
   destination: optionalOf(text),
   rules: listOf(tierLimits.rules, record<TierRule>({ prefix: text, afterMs: optionalOf(count) })),
   run: count,
-  groups: listOf(
-    limits.groupsMax,
-    record<GroupTierStatus>({
-      gid: groupId,
-      localBytes: count,
-      coldBytes: count,
-      finishedRun: count,
-      shardsDone: count,
-      shardsTotal: count,
-      problem: optionalOf(text),
-    }),
-  ),
-  unreachable: listOf(limits.groupsMax, groupId),
+  groups: bytes,
   collection: optionalOf(
     record<CollectionRecord>({
       run: count,
