@@ -10,9 +10,15 @@ import { resultOf, resultsOf, type Start, sleep, type Task, TaskFailure } from '
 
 /** Objects are rewritten while their unreferenced bytes exceed this fraction of the referenced ones. */
 const WASTE_MAX = 0.15;
+/** Each pass of a group may add a small object. They are merged once there are this many per group. */
+const SMALL_OBJECTS_MAX = 16;
+/** As a fraction of a full object. */
+const SMALL_SHARE = 1 / 8;
 /** In one collection. */
 const RELOCATED_OBJECTS_MAX = 2_048;
 const CONCURRENT_DELETES = 32;
+/** Each request repeats the list of objects. */
+const RELOCATING_GROUPS_MAX = 32;
 const RETRY_MS = 250;
 /** The part of `uploadLifeMs` by which the clocks of the leaders may be behind. */
 const SKEW_SHARE = 1 / 30;
@@ -26,7 +32,7 @@ interface Census {
   readonly referenced: ReadonlyMap<string, number>;
 }
 
-/** Deletes the unreferenced objects, and has the groups rewrite those that are mostly unreferenced. */
+/** Deletes the unreferenced objects, and has the groups rewrite those that are small or mostly unreferenced. */
 export class Collection {
   /** What it is waiting for. */
   problem: string | undefined;
@@ -45,7 +51,7 @@ export class Collection {
     if (yield* this.#awaitDeadlines(census)) census = yield* this.#census();
     yield* this.#delete(census);
     const { sweep } = census;
-    const sparse = sparseObjects(census).filter(([object]) => isCollectable(sweep, object));
+    const sparse = this.#worthRewriting(census).filter(([object]) => isCollectable(sweep, object));
     if (sparse.length > 0) {
       yield* this.#relocate(new Map(sparse.slice(0, RELOCATED_OBJECTS_MAX)));
       census = yield* this.#census();
@@ -107,7 +113,7 @@ export class Collection {
     // A later deadline comes from a clock that was ahead.
     const latest = logTime() + tuning.uploadLifeMs + skewMs;
     const unreferenced = [...sizes.keys()].filter((object) => !referenced.has(object));
-    const deadline = [...unreferenced, ...sparseObjects(census).map(([object]) => object)]
+    const deadline = [...unreferenced, ...this.#worthRewriting(census).map(([object]) => object)]
       .filter((object) => !isCollectable(sweep, object) && objectDeadline(object) <= latest)
       .reduce((last, object) => Math.max(last, objectDeadline(object)), 0);
     if (deadline === 0) return false;
@@ -136,13 +142,24 @@ export class Collection {
     }
   }
 
+  /** Returns objects with their referenced bytes, the most wasteful first. */
+  #worthRewriting(census: Census): [string, number][] {
+    const { config, tuning } = this.#context;
+    const small = [...census.referenced].filter(
+      ([object]) => (census.sizes.get(object) ?? Number.POSITIVE_INFINITY) < SMALL_SHARE * tuning.objectBytes,
+    );
+    const areMany = small.length > SMALL_OBJECTS_MAX * config().groups.length;
+    return [...new Map([...sparseObjects(census), ...(areMany ? small : [])])];
+  }
+
   /** After moves and splits, any group may refer to an object. */
   *#relocate(sparse: ReadonlyMap<string, number>): Task {
     const { config, logTime } = this.#context;
     const request = { step: 'relocate', id: logTime(), objects: encodeObjects(sparse) } as const;
     const ended = new Set<number>();
     for (;;) {
-      const gids = config().groups.flatMap(({ gid }) => (ended.has(gid) ? [] : [gid]));
+      const left = config().groups.flatMap(({ gid }) => (ended.has(gid) ? [] : [gid]));
+      const gids = left.slice(0, RELOCATING_GROUPS_MAX);
       const replies = yield* resultsOf(
         gids.map((gid) => this.#groups.call({ ...request, gid }, readRelocateReply)),
       );
@@ -151,7 +168,7 @@ export class Collection {
         if (!reply.ok) this.problem = reply.problem;
         else if (reply.value.hasEnded) ended.add(gids[at] as number);
       }
-      if (gids.every((gid) => ended.has(gid))) return;
+      if (left.every((gid) => ended.has(gid))) return;
       yield* sleep(this.#context, RETRY_MS);
     }
   }

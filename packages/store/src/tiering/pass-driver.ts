@@ -13,7 +13,7 @@ import type { ValueReader } from './value-reader.ts';
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 10_000;
 
-/** A collector's request to empty objects that are mostly unreferenced. */
+/** A collector's request to empty objects that are small or mostly unreferenced. */
 export interface Relocation {
   readonly id: number;
   readonly objects: ReadonlySet<string>;
