@@ -1,8 +1,9 @@
 import { checkTuning, hostTuning } from '@flotilla/host';
+import { stateSizesOf } from '@flotilla/storage';
 import { tierTuning } from '@flotilla/store';
 import { describe, expect, test } from 'vitest';
 import { loadConfig } from './config/load.ts';
-import { hostTuningOf, tierTuningOf } from './tuning.ts';
+import { hostTuningOf, tierBytesOf, tierTuningOf } from './tuning.ts';
 
 function tuningOf(flags: Record<string, string>) {
   const { config } = loadConfig({
@@ -42,4 +43,12 @@ describe('election and lease timings', () => {
 test("the default settings of tiering are the store's", () => {
   const { config } = loadConfig({ flags: { id: 's1', data: 'd' }, environment: {}, file: undefined });
   expect(tierTuning).toMatchObject(tierTuningOf({ ...config, memory: 2 ** 31 }));
+});
+
+test.each([512, 1_024, 65_536])('the buffers of tiering stay within their part of %i MiB', (mebibytes) => {
+  const { config } = loadConfig({ flags: { id: 's1', data: 'd' }, environment: {}, file: undefined });
+  const memory = mebibytes * 2 ** 20;
+  const { cacheBytes, readBytes, objectBytes } = { ...tierTuning, ...tierTuningOf({ ...config, memory }) };
+  expect(cacheBytes + 2 * readBytes + 3 * objectBytes).toBeLessThanOrEqual(tierBytesOf(stateSizesOf(memory)));
+  expect(objectBytes).toBeGreaterThan(2 ** 20);
 });

@@ -1,5 +1,5 @@
 import { type HostTuning, hostTuning } from '@flotilla/host';
-import type { StateSizes } from '@flotilla/storage';
+import { type StateSizes, stateSizesOf } from '@flotilla/storage';
 import { type TierTuning, tierTuning } from '@flotilla/store';
 import type { StoreConfig } from './config/settings.ts';
 
@@ -36,8 +36,13 @@ export function applyTuningOf({ memtableBytes }: StateSizes): Partial<HostTuning
   };
 }
 
-/** The share of the memory budget that recently read cold values may take. */
-const COLD_CACHE_SHARE = 1 / 64;
+/** More would not make cold reads faster. */
+const TIER_BYTES_MAX = 268_435_456;
+
+/** The memory of tiered storage. The index cache gives it up when tiering is initialized, so other clusters lose nothing. */
+export function tierBytesOf({ indexCacheBytes = 0 }: StateSizes): number {
+  return Math.min(TIER_BYTES_MAX, Math.floor(indexCacheBytes / 2));
+}
 
 /** Samples and the grace period shrink with the setting that they would otherwise outlast. */
 export function tierTuningOf({
@@ -47,11 +52,16 @@ export function tierTuningOf({
 }: Pick<StoreConfig, 'tierInterval' | 'tierUploadTimeout'> & {
   readonly memory: number;
 }): Partial<TierTuning> {
+  const quarter = Math.floor(tierBytesOf(stateSizesOf(memory)) / 4);
   return {
     passIntervalMs,
     sampleIntervalMs: Math.min(tierTuning.sampleIntervalMs, passIntervalMs),
     uploadLifeMs,
     graceMs: Math.min(tierTuning.graceMs, uploadLifeMs),
-    cacheBytes: Math.floor(memory * COLD_CACHE_SHARE),
+    cacheBytes: quarter,
+    // Reads take twice this size in all.
+    readBytes: quarter,
+    // A pass holds its object, and up to two copies while it reads it back.
+    objectBytes: Math.min(tierTuning.objectBytes, Math.floor(quarter / 3)),
   };
 }

@@ -52,6 +52,8 @@ export interface StoreOptions {
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: Partial<IntegrityTuning>;
   readonly tierTuning?: Partial<TierTuning>;
+  /** Called once, when the store finds tiering initialized. Its buffers need memory from then on. */
+  readonly onTiering?: () => void;
   /** Called when an empty store bootstraps or joins a cluster. Must persist the ID, then call `done`. */
   readonly onClusterId: (clusterId: string, done: () => void) => void;
   /** Without it, nothing keeps an older binary from opening the data after an upgrade. */

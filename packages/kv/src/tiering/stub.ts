@@ -1,4 +1,4 @@
-import { assert, hexDecode, hexEncode, must, type Writer } from '@flotilla/base';
+import { assert, EMPTY_BYTES, equalBytes, hexDecode, hexEncode, must, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type Digest, limits, OBJECT_ID_BYTES } from '@flotilla/wire';
 import { HASH_BYTES, matchesHash, storedHashHi, storedHashLo } from '../items/item-codec.ts';
@@ -89,11 +89,20 @@ export function isIntactRecord(hasher: Hasher, item: Uint8Array, keyBytes: numbe
   return hasItemHash(item.subarray(0, item.length - HASH_BYTES), checksumOf(hasher, item));
 }
 
+/** Adjacent stubs mostly name the same object, and building its ID would be most of what a scan allocates for each. */
+let lastObject = { bytes: EMPTY_BYTES, id: '' };
+
+function objectIdOf(bytes: Uint8Array): string {
+  if (!equalBytes(bytes, lastObject.bytes))
+    lastObject = { bytes: new Uint8Array(bytes), id: hexEncode(bytes) };
+  return lastObject.id;
+}
+
 export function coldValueOf(key: Uint8Array, stub: Uint8Array): ColdValue {
   const at = valueAt(stub);
   return {
     key: new Uint8Array(key),
-    object: hexEncode(stub.subarray(at + OBJECT_AT, at + OBJECT_AT + OBJECT_ID_BYTES)),
+    object: objectIdOf(stub.subarray(at + OBJECT_AT, at + OBJECT_AT + OBJECT_ID_BYTES)),
     offset: getU32(stub, at + OFFSET_AT),
     length: recordValueBytes(stub),
     hash: itemHashOf(stub),

@@ -78,6 +78,11 @@ export class LsmStateStore extends TableStateStore {
     this.#file.tree.freeSpace();
   }
 
+  /** Replaces `indexCacheBytes` of the sizes. */
+  limitIndexCache(bytes: number): void {
+    this.#file.readers.limitIndexCache(bytes);
+  }
+
   stats(): LsmStats {
     return statsOf(this.#file.tree.version);
   }
@@ -96,7 +101,7 @@ class TreeFile implements StateFile {
   lookups = 0;
   readonly batchBytesMin: number;
   readonly #options: LsmOptions;
-  readonly #readers: TableReaders;
+  readonly readers: TableReaders;
   readonly #reader: TreeReader;
   readonly #bulkReader: TreeReader;
   readonly #snapshots = new Set<TreeSnapshot>();
@@ -105,16 +110,16 @@ class TreeFile implements StateFile {
     const { files, sizes, tuning } = options;
     this.#options = options;
     const { leafCacheBytes: blockCacheBytes, indexCacheBytes = blockCacheBytes } = sizes;
-    this.#readers = new TableReaders(files, {
+    this.readers = new TableReaders(files, {
       blockCacheBytes,
       indexCacheBytes,
       openFilesMax: tuning.openFilesMax,
     });
-    this.tree = new Tree({ ...options, files: files.list(), readers: this.#readers });
+    this.tree = new Tree({ ...options, files: files.list(), readers: this.readers });
     this.prefetcher =
-      options.pageCache && new Prefetcher(this.tree, this.#readers, options.pageCache, options.timers);
-    this.#reader = new TreeReader(this.#readers, (range) => this.tree.mergeRange(range));
-    this.#bulkReader = new TreeReader(this.#readers);
+      options.pageCache && new Prefetcher(this.tree, this.readers, options.pageCache, options.timers);
+    this.#reader = new TreeReader(this.readers, (range) => this.tree.mergeRange(range));
+    this.#bulkReader = new TreeReader(this.readers);
     this.batchBytesMin = BATCH_BLOCKS_MIN * tuning.blockBytes;
   }
 
@@ -150,7 +155,7 @@ class TreeFile implements StateFile {
     // The store's caches would hide corruption on the disk from the scrub.
     const snapshot: TreeSnapshot = new TreeSnapshot(
       this.tree.version,
-      new TreeReader(this.#readers.withOwnCache(SNAPSHOT_INDEX_BYTES)),
+      new TreeReader(this.readers.withOwnCache(SNAPSHOT_INDEX_BYTES)),
       this.#options.timers,
       () => {
         this.#snapshots.delete(snapshot);
@@ -169,7 +174,7 @@ class TreeFile implements StateFile {
     for (const snapshot of this.#snapshots) snapshot.close();
     this.prefetcher?.close();
     this.tree.close(() => {
-      this.#readers.close();
+      this.readers.close();
       done();
     });
   }

@@ -13,6 +13,7 @@ import {
   isBackupRead,
   readBackupRequest,
   supports,
+  tierLimits,
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
@@ -155,14 +156,20 @@ export class BackupService {
     return result.length;
   }
 
-  /** The mark may have been dropped elsewhere, so no failure is final. A client that gives up reports the last reason. */
+  /** The mark may have been dropped elsewhere and the objects deleted, so only a leader can report a loss. */
   #fill(call: Call, page: Writer, holes: readonly ColdHole[]): void {
-    const { connection, request } = call;
-    this.#options.owner.coldReads.fillWhole(connection, page, holes, Number.NEGATIVE_INFINITY, (failure) => {
+    const { host, owner } = this.#options;
+    const { connection, request, replica } = call;
+    const isCurrent = replica.isLeader && host.isSureToLead(replica);
+    const currentAtMs = isCurrent ? owner.now() : Number.NEGATIVE_INFINITY;
+    owner.coldReads.fillWhole(connection, page, holes, currentAtMs, (failure) => {
       if (failure === undefined) return respond(call, page.bytes.subarray(0, page.length));
-      // The retry must return to the store that is fetching the values.
-      if (failure.kind !== 'fetching') return this.#defer(call, failure.why);
-      writeBatchWait(connection.replies, request, BatchStatus.overloaded, RETRY_MS, failure.why);
+      const { kind, why } = failure;
+      if (kind === 'lost') return this.#defer(call, why, tierLimits.lostRetry);
+      if (kind === 'unavailable' || (kind === 'unconfirmed' && !replica.isLeader))
+        return this.#defer(call, why);
+      // The retry must return to this store, which has the result of the fetch.
+      writeBatchWait(connection.replies, request, BatchStatus.overloaded, RETRY_MS, why);
       connection.replied();
     });
   }
@@ -174,8 +181,8 @@ export class BackupService {
     connection.replied();
   }
 
-  #defer({ connection, request }: Call, why: string): void {
-    writeBatchWait(connection.replies, request, BatchStatus.notNow, RETRY_MS, why);
+  #defer({ connection, request }: Call, why: string, retryAfterMs = RETRY_MS): void {
+    writeBatchWait(connection.replies, request, BatchStatus.notNow, retryAfterMs, why);
     connection.replied();
   }
 }

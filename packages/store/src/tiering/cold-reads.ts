@@ -4,8 +4,8 @@ import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { TierContext } from './context.ts';
 import type { ColdFailure, Load, ValueCache } from './value-cache.ts';
 
-/** Limit on the replies that wait for values. Further ones must be retried. */
-const WAITING_BYTES_MAX = 33_554_432;
+/** The part of `readBytes` that replies may take while they wait for values. Further ones must be retried. */
+const WAITING_SHARE = 1 / 2;
 /** Below the time after which a client repeats a poll or a step of a backup. */
 const WHOLE_WAIT_MS = 1_500;
 const CROWDED: ColdFailure = { kind: 'unavailable', why: 'the client has not read its earlier replies' };
@@ -54,8 +54,9 @@ export class ColdReads {
       });
     const pending = loads.flatMap((each) => each ?? []).filter(({ fetched }) => fetched === undefined);
     const bytes = out.bytes.length;
+    const isFull = this.#waitingBytes >= WAITING_SHARE * this.#context.tuning.readBytes;
     // While the object store is slow, waiting would only delay the client's other calls.
-    if (pending.length === 0 || cache.lagMs >= waitMs || this.#waitingBytes + bytes > WAITING_BYTES_MAX) {
+    if (pending.length === 0 || cache.lagMs >= waitMs || isFull) {
       done(copyAll(), false);
       return;
     }

@@ -111,9 +111,12 @@ export class GroupService {
     const { references, next, depth } = yield* this.#slice(replica, shard, cursor, VERIFY_LIMITS);
     if (depth !== (config().depth ?? 0))
       throw new TaskFailure('a doubling is in progress: verify the cold values when it has finished');
-    const lost = (yield* this.#reader.readAll(references)).flatMap((fetched, at) => {
-      if (fetched.kind === 'value') return [];
-      const { kind, why } = fetched;
+    const failures = yield* this.#reader.readAll(references, (fetched) =>
+      fetched.kind === 'value' ? undefined : fetched,
+    );
+    const lost = failures.flatMap((failed, at) => {
+      if (failed === undefined) return [];
+      const { kind, why } = failed;
       if (kind === 'unavailable') throw new TaskFailure(why);
       return [{ reference: references[at] as Reference, kind, why }];
     });

@@ -134,7 +134,7 @@ export class Pass {
       const selected = slice.references.filter((reference) => !reference.isEvent && isSelected(reference));
       for (const references of inEntries(selected, ({ length }) => length, this.#entryBytes)) {
         const values: Candidate[] = [];
-        for (const [at, fetched] of (yield* reader.readAll(references)).entries()) {
+        for (const [at, fetched] of (yield* reader.readAll(references, (each) => each)).entries()) {
           const { key, hash } = references[at] as Reference;
           if (fetched.kind === 'value') values.push({ key, hash, value: fetched.bytes });
           else if (fetched.kind === 'unavailable') throw new TaskFailure(fetched.why);

@@ -64,7 +64,8 @@ export class Recalls {
       const loads = this.#open.has(loadId(wanted.value)) ? undefined : cache.ask([wanted.value]);
       const failure = cache.failureOf(loads, proposedAtMs);
       if (failure?.kind === 'lost') for (const at of wanted.resultsAt) lost.set(at, failure);
-      else if (failure?.kind !== 'unavailable') recalls.push({ ...wanted, load: loads?.[0] as Load });
+      else if (failure === undefined || failure.kind === 'fetching')
+        recalls.push({ ...wanted, load: loads?.[0] as Load });
     }
     cache.send();
     for (const [shard, inShard] of groupBy(recalls, ({ shard }) => shard))

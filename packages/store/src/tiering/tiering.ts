@@ -49,6 +49,7 @@ export class Tiering {
   readonly #reclaimer: SpaceReclaimer;
   readonly #advance: PeriodicTask;
   readonly #upkeep: PeriodicTask;
+  #isOn = false;
   #loss: { readonly why: string; readonly atMs: number } | undefined;
 
   constructor(store: StoreContext, { logTime, forwarding, compaction, reports }: TieringOptions) {
@@ -86,6 +87,8 @@ export class Tiering {
   tick(): void {
     const tiering = this.#context.tiering();
     if (tiering === undefined) return;
+    if (!this.#isOn) this.#context.options.onTiering?.();
+    this.#isOn = true;
     if (this.#advance.takeIfDue()) {
       this.#passes.advance(tiering);
       this.#collector.advance(tiering);

@@ -11,6 +11,8 @@ export interface TierTuning {
   readonly graceMs: number;
   /** For recently read cold values. */
   readonly cacheBytes: number;
+  /** For the values that are being fetched or await a client's retry. Waiting replies and requests take as much again. */
+  readonly readBytes: number;
 }
 
 export const tierTuning: TierTuning = {
@@ -19,5 +21,6 @@ export const tierTuning: TierTuning = {
   objectBytes: 8_388_608,
   uploadLifeMs: 60_000,
   graceMs: 10_000,
-  cacheBytes: 33_554_432,
+  cacheBytes: 67_108_864,
+  readBytes: 67_108_864,
 };

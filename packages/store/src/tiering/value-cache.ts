@@ -3,8 +3,6 @@ import type { TierContext } from './context.ts';
 import { type Fetch, type Fetched, ValueReader } from './value-reader.ts';
 
 const REQUESTS_MAX = 32;
-/** Limit on the values that are being fetched, or await a client's retry. */
-const OPEN_BYTES_MAX = 67_108_864;
 /** The memory of a load, apart from the key and the value. */
 const LOAD_BYTES = 768;
 /** Longer than a client's backoff. */
@@ -25,9 +23,9 @@ export interface Load {
   waiters: Set<(load: Load) => void> | undefined;
 }
 
-/** Why a call cannot have its values yet. Only `lost` is final. */
+/** Why a call cannot have its values yet. Only `lost` is final; `unconfirmed` is a loss for which the stub may be outdated. */
 export interface ColdFailure {
-  readonly kind: 'fetching' | 'unavailable' | 'lost';
+  readonly kind: 'fetching' | 'unavailable' | 'unconfirmed' | 'lost';
   readonly why: string;
 }
 
@@ -61,17 +59,11 @@ export class ValueCache {
     return this.#reader.lagMs;
   }
 
-  /** Opens loads for all values, or for none if there is no room. Call `send` afterwards. */
+  /** Opens loads for all values, or for none if there is no room. One call may exceed the limit. Call `send` afterwards. */
   ask(values: readonly ColdValue[]): readonly Load[] | undefined {
-    let addedBytes = 0;
-    let needsFetch = false;
-    for (const value of values) {
-      const id = loadId(value);
-      if (this.#open.has(id)) continue;
-      addedBytes += weightOf(value);
-      needsFetch ||= !this.#recent.has(id);
-    }
-    if (needsFetch && this.#openBytes + addedBytes > OPEN_BYTES_MAX) return undefined;
+    const isKnown = (id: string): boolean => this.#open.has(id) || this.#recent.has(id);
+    if (this.#openBytes >= this.#context.tuning.readBytes && !values.every((value) => isKnown(loadId(value))))
+      return undefined;
     return values.map((value) => this.#load(value));
   }
 
@@ -114,8 +106,8 @@ export class ValueCache {
       const { fetched } = load;
       if (fetched === undefined) failure ??= FETCHING;
       else if (fetched.kind === 'value') continue;
-      else if (fetched.kind === 'unavailable' || load.atMs >= currentAtMs)
-        failure = { kind: 'unavailable', why: fetched.why };
+      else if (fetched.kind === 'unavailable') failure = { kind: 'unavailable', why: fetched.why };
+      else if (load.atMs >= currentAtMs) failure = { kind: 'unconfirmed', why: fetched.why };
       else {
         if (!load.isUsed) this.#context.reportLoss(fetched.why);
         load.isUsed = true;
@@ -160,7 +152,7 @@ export class ValueCache {
     if (load === undefined) {
       load = this.#recent.get(id);
       if (load === undefined) load = this.#fetch(id, value);
-      else this.#evict(load);
+      else this.#reuse(load);
       this.#open.set(id, load);
       this.#openBytes += load.weight;
     }
@@ -169,7 +161,7 @@ export class ValueCache {
   }
 
   #fetch(id: string, value: ColdValue): Load {
-    const weight = weightOf(value);
+    const weight = LOAD_BYTES + value.key.length + value.length;
     const load: Load = { id, weight, fetched: undefined, atMs: 0, isUsed: false, waiters: undefined };
     const done = (fetched: Fetched): void => {
       const { waiters = [] } = load;
@@ -182,12 +174,16 @@ export class ValueCache {
     return load;
   }
 
+  /** The value will outlive those that were fetched with it, so it must not retain their buffer. */
+  #reuse(load: Load): void {
+    const { fetched } = load;
+    if (fetched?.kind === 'value' && fetched.bytes.length < fetched.bytes.buffer.byteLength)
+      load.fetched = { kind: 'value', bytes: new Uint8Array(fetched.bytes) };
+    this.#evict(load);
+  }
+
   #evict({ id, weight }: Load): void {
     this.#recent.delete(id);
     this.#recentBytes -= weight;
   }
-}
-
-function weightOf({ key, length }: ColdValue): number {
-  return LOAD_BYTES + key.length + length;
 }

@@ -9,8 +9,12 @@ import { resultOf, type Task } from './task.ts';
 const GAP_BYTES_MAX = 32_768;
 /** Unless a single value is larger. */
 const RANGE_BYTES_MAX = 1_048_576;
+/** The part of `readBytes` that the requests of one reader may ask for. A response may be held twice. */
+const IN_FLIGHT_SHARE = 1 / 8;
+/** Values are copied out of a range unless they fill this much of it. */
+const DENSE_SHARE = 7 / 8;
 
-/** `missing` and `corrupt` prove no loss, because the stub may be outdated. */
+/** `bytes` may share its buffer with adjacent values. `missing` and `corrupt` prove no loss, because the stub may be outdated. */
 export type Fetched =
   | { readonly kind: 'value'; readonly bytes: Uint8Array }
   | { readonly kind: 'unavailable' | 'missing' | 'corrupt'; readonly why: string };
@@ -36,6 +40,7 @@ export class ValueReader {
   readonly #requestsMax: number;
   readonly #queue = new Fifo<Range>();
   readonly #inFlight = new Set<Range>();
+  #inFlightBytes = 0;
 
   constructor(context: TierContext, requestsMax: number) {
     this.#context = context;
@@ -70,15 +75,16 @@ export class ValueReader {
     this.#send();
   }
 
-  *readAll(values: readonly ColdValue[]): Task<Fetched[]> {
-    const results: Fetched[] = [];
+  /** Returns what `use` makes of each result as it arrives. */
+  *readAll<T>(values: readonly ColdValue[], use: (fetched: Fetched) => T): Task<T[]> {
+    const results: T[] = [];
     let open = values.length;
     if (open === 0) return results;
-    return yield* resultOf<Fetched[]>((ended) => {
+    return yield* resultOf<T[]>((ended) => {
       const fetchOf = (value: ColdValue, at: number): Fetch => ({
         value,
         done: (fetched) => {
-          results[at] = fetched;
+          results[at] = use(fetched);
           if (--open === 0) ended(results);
         },
       });
@@ -100,13 +106,16 @@ export class ValueReader {
   }
 
   #send(): void {
-    while (this.#inFlight.size < this.#requestsMax) {
+    const bytesMax = IN_FLIGHT_SHARE * this.#context.tuning.readBytes;
+    while (this.#inFlight.size < this.#requestsMax && this.#inFlightBytes < bytesMax) {
       const range = this.#queue.shift();
       if (range === undefined) return;
       const { object, offset, end } = range;
       this.#inFlight.add(range);
+      this.#inFlightBytes += end - offset;
       this.#context.destination.read(this.nameOf(object), offset, end - offset, (result) => {
         this.#inFlight.delete(range);
+        this.#inFlightBytes -= end - offset;
         this.#received(range, result);
         this.#send();
       });
@@ -121,13 +130,15 @@ export class ValueReader {
         for (const { done } of fetches) done({ kind: 'unavailable', why });
       return;
     }
+    const usedBytes = range.fetches.reduce((sum, { value }) => sum + value.length, 0);
+    // A view retains the whole range, but a copy of each value makes a scan's garbage much larger.
+    const isDense = result.ok && usedBytes >= DENSE_SHARE * result.value.buffer.byteLength;
     for (const fetch of range.fetches) {
       const { value, done } = fetch;
       const at = value.offset - range.offset;
       const bytes = result.ok ? result.value.subarray(at, at + value.length) : undefined;
       if (bytes !== undefined && isColdValue(this.#context.hasher, value, bytes)) {
-        // A view would retain the whole range.
-        done({ kind: 'value', bytes: new Uint8Array(bytes) });
+        done({ kind: 'value', bytes: isDense ? bytes : new Uint8Array(bytes) });
       } else if (range.isRepeat) {
         const kind = result.ok ? 'corrupt' : 'missing';
         done({

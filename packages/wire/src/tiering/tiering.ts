@@ -12,6 +12,8 @@ export const tierLimits = {
   recallRetry: 20,
   /** The wait, in ms, of a read whose cold values are being fetched. Nothing else uses these two values. */
   fetchRetry: 3,
+  /** The wait of a backup page with a lost value. It ends the backup, but clients before 0.3.0 retry until their timeout. */
+  lostRetry: 1_001,
 } as const;
 
 /** Of the rules that match a key, the one with the longest prefix applies. */

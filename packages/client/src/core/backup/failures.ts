@@ -12,6 +12,10 @@ export function backupRunning(): ClientFailure {
   );
 }
 
+export function coldValueLost(why: string): ClientFailure {
+  return refused('cold-value-lost', `${why}; \`flotilla verify --cold\` lists the keys`);
+}
+
 export function refusalOf(status: Exclude<BackupStatus, typeof BackupStatus.ok>, gid: number): ClientFailure {
   switch (status) {
     case BackupStatus.superseded:

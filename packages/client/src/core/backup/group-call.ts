@@ -6,6 +6,7 @@ import {
   BatchStatus,
   FrameKind,
   readBackupStatus,
+  tierLimits,
   writeBackupRequest,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
@@ -13,7 +14,7 @@ import type { Link } from '../connection/link.ts';
 import { UnbatchedCall } from '../connection/unbatched-call.ts';
 import { type ClientFailure, failure, retryReasons } from '../failure.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
-import { refusalOf } from './failures.ts';
+import { coldValueLost, refusalOf } from './failures.ts';
 
 /** A store that has not replied by then is skipped. */
 const REPLY_MS = 2_000;
@@ -154,6 +155,9 @@ class GroupCall<T> extends UnbatchedCall {
         this.end({ failure: failure('denied', reply.why) });
         return;
       case BatchStatus.notNow:
+        if (reply.retryAfterMs === tierLimits.lostRetry) this.end({ failure: coldValueLost(reply.why) });
+        else this.#skip(reply.why);
+        return;
       case BatchStatus.malformed:
         this.#skip(reply.why);
         return;

@@ -9,6 +9,8 @@ test('an entry that is used outlives those that are not', () => {
   const entries = [0, 1, 2, 3, 4].map((at) => ({ cost: 1, isUsed: at === 0, evict: () => evicted.push(at) }));
   for (const entry of entries) cache.add(entry);
   expect([evicted, cache.cost]).toEqual([[1, 2], 3]);
+  cache.limit(1);
+  expect([evicted.length, cache.cost]).toEqual([4, 1]);
 });
 
 test.each([0, 2_000])(

@@ -8,7 +8,7 @@ export interface CacheEntry {
 
 /** Bounds the total cost of entries, which their owners look up themselves. Evicts by the CLOCK algorithm. */
 export class ClockCache {
-  readonly #costMax: number;
+  #costMax: number;
   readonly #entries = new Set<CacheEntry>();
   /**
    * An iterator of a set follows later changes. Until it advances, it keeps the set's former contents in memory, so it
@@ -27,20 +27,29 @@ export class ClockCache {
 
   /** The entry stays at least until the next call, even if it exceeds the limit by itself. */
   add(entry: CacheEntry): void {
-    while (this.#cost + entry.cost > this.#costMax && this.#entries.size > 0) {
+    this.#shrinkTo(this.#costMax - entry.cost);
+    this.#entries.add(entry);
+    this.#cost += entry.cost;
+  }
+
+  limit(costMax: number): void {
+    this.#costMax = costMax;
+    this.#shrinkTo(costMax);
+  }
+
+  remove(entry: CacheEntry): void {
+    this.#hand = undefined;
+    this.#evict(entry);
+  }
+
+  #shrinkTo(cost: number): void {
+    while (this.#cost > cost && this.#entries.size > 0) {
       this.#hand ??= this.#entries.values();
       const candidate = this.#hand.next().value;
       if (candidate === undefined) this.#hand = undefined;
       else if (candidate.isUsed) candidate.isUsed = false;
       else this.#evict(candidate);
     }
-    this.#entries.add(entry);
-    this.#cost += entry.cost;
-  }
-
-  remove(entry: CacheEntry): void {
-    this.#hand = undefined;
-    this.#evict(entry);
   }
 
   #evict(entry: CacheEntry): void {

@@ -52,6 +52,10 @@ export class TableReaders {
     return reader;
   }
 
+  limitIndexCache(bytes: number): void {
+    this.#shared.indexes.limit(bytes);
+  }
+
   /** Readers that use the open files of these but none of their cached blocks. They need not be closed. */
   withOwnCache(indexCacheBytes: number): TableReaders {
     const readers = new TableReaders(this.#shared.files, {
