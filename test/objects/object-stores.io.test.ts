@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ObjectResult, ObjectStore } from '@flotilla/ports';
@@ -42,6 +42,8 @@ describe('a directory', () => {
     expect(readdirSync(root)).toEqual([]);
     await new Promise((resolve) => store.put('a/probes/1', new Uint8Array(1), resolve));
     expect(await read(store)).toMatchObject({ kind: 'missing' });
+    await new Promise((resolve) => store.delete('a/probes/1', resolve));
+    expect(readdirSync(root)).toEqual([]);
   });
 
   test('is listed in pages, without temporary files, of which the abandoned ones are removed', async () => {
@@ -53,6 +55,10 @@ describe('a directory', () => {
     const list = (after: string) => new Promise((resolve) => store.list('a/', after, resolve));
     const objects = names.map((name) => ({ name, bytes: 0 }));
     expect(await list('')).toEqual({ ok: true, value: { objects: objects.slice(0, -1), more: true } });
+    // The directory is read once for all pages.
+    writeFileSync(join(root, 'a/later'), '');
+    expect(await list('a/1999')).toEqual({ ok: true, value: { objects: objects.slice(-1), more: false } });
+    rmSync(join(root, 'a/later'));
     expect(await list('a/1000')).toEqual({ ok: true, value: { objects: objects.slice(1), more: false } });
     expect(readdirSync(join(root, 'a')).filter((name) => name.endsWith('.tmp'))).toEqual(['0.new.tmp']);
   });

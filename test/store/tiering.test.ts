@@ -3,7 +3,8 @@ import { type Db, openBackup, type TierStatus, type WatchEvent } from '@flotilla
 import type { StateCompactor } from '@flotilla/ports';
 import { MemoryObjectStore } from '@flotilla/ports/testing';
 import type { StoreStats, TierTuning } from '@flotilla/store';
-import { recoveredClusterId } from '@flotilla/wire';
+import { PlainControlCodec } from '@flotilla/transport';
+import { encodeTierStatus, limits, readTierStatus, recoveredClusterId } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { ClusterFixture, TWO_GROUPS } from './fixture/cluster.ts';
 import { recover } from './fixture/recovery.ts';
@@ -116,6 +117,25 @@ describe('reads', () => {
       start({ cacheBytes: 0 }),
     ));
 
+  test('reads finish with less memory than one value takes', () =>
+    withColdValues(
+      async (db, cluster) => {
+        const { objectStore } = cluster;
+        const read = objectStore.read.bind(objectStore);
+        let [open, openMax] = [0, 0];
+        objectStore.read = (name, offset, length, done) => {
+          openMax = Math.max(openMax, ++open);
+          read(name, offset, length, (result) => {
+            open--;
+            done(result);
+          });
+        };
+        await Promise.all([expectValues(db), db.getMany(KEYS)]);
+        expect(openMax).toBeLessThanOrEqual(new Set([cluster.leader(1), cluster.leader(2)]).size);
+      },
+      start({ cacheBytes: 0, readBytes: 1 }),
+    ));
+
   test('an outage fails only the calls that need a cold value', () =>
     withColdValues(async (db, cluster) => {
       cluster.objectStore.isDown = true;
@@ -152,6 +172,15 @@ describe('reads', () => {
       await expect(append).rejects.toMatchObject(error);
       await put;
       await expect(db.transaction(async (tx) => tx.append(FIRST, '!'))).rejects.toMatchObject(error);
+      await expect(Array.fromAsync(db.scan({ prefix: 'old/' }))).rejects.toMatchObject(error);
+      await expect(db.mirror({ prefix: 'old/' })).rejects.toMatchObject(error);
+      cluster.run(6_000);
+      const startedAt = cluster.time.monoMs();
+      await expect(db.admin.backup({ to: memoryStore() })).rejects.toMatchObject({
+        ...error,
+        reason: 'cold-value-lost',
+      });
+      expect(cluster.time.monoMs() - startedAt).toBeLessThan(1_000);
       const checks = await Promise.all([0, 1, 2, 3].map((shard) => db.admin.verifyCold(shard)));
       expect(checks.reduce((sum, { bytes }) => sum + bytes, 0)).toBe(COLD_BYTES);
       const problems = checks.flatMap((check) =>
@@ -332,6 +361,19 @@ describe('collection', () => {
       await expectValues(db, kept);
     }));
 
+  test('the small objects of a trickle of writes are merged', () =>
+    withColdValues(async (db, cluster) => {
+      const counts: number[] = [];
+      for (let pass = 0; pass < 16; pass++) {
+        for (const shard of [0, 1, 2, 3])
+          for (const key of cluster.keys(shard, 1, `old/${pass}/`)) await db.put(key, valueFor(key));
+        counts.push((await run(cluster, db)).collection?.objects ?? 0);
+      }
+      expect(counts.slice(-3)).toEqual([30, 32, 2]);
+      expect(storedBytes(cluster)).toBe(COLD_BYTES + 64 * SIZE);
+      expect((await db.get(FIRST))?.text()).toBe(valueFor(FIRST));
+    }));
+
   test('a cluster that has been recovered elsewhere neither deletes nor uploads', () =>
     withColdValues(async (db, cluster) => {
       const { clusterId } = cluster.store('s1').node;
@@ -430,9 +472,30 @@ test('a destination is accepted only if every store sees the same objects there'
       undefined,
     ]);
     restart(cluster.objectStore);
+    await db.admin.tierInit('/cold', { plan: true });
+    expect(cluster.objectStore.objects.size).toBe(0);
     await db.admin.tierInit('/cold');
     expect([(await db.admin.tierStatus()).destination, cluster.objectStore.objects.size]).toEqual([
       '/cold',
-      0,
+      1,
     ]);
   }));
+
+test('the status of the largest cluster fits a message', () => {
+  const codec = new PlainControlCodec();
+  const gids = Array.from({ length: limits.groupsMax }, (_, at) => at + 1);
+  const figures = { localBytes: 1, coldBytes: 2, finishedRun: 3, shardsDone: 4, shardsTotal: 5 };
+  const statusOf = (problem: string | undefined) => ({
+    destination: '/cold',
+    rules: [],
+    run: 6,
+    groups: gids.map((gid) => ({ gid, ...figures, problem })),
+    unreachable: gids,
+    collection: undefined,
+  });
+  for (const problem of [undefined, '€'.repeat(2_000)]) {
+    const message = codec.encode(encodeTierStatus(statusOf(problem)));
+    expect(message.length).toBeLessThan(limits.clientFrameBytes);
+    expect(readTierStatus(codec.decode(message))).toEqual(statusOf(problem?.slice(0, 64)));
+  }
+});

@@ -1,9 +1,9 @@
-import { open, readdir, rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { open, readdir, rm, rmdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import type { ObjectPage } from '@flotilla/ports';
 import { isProbeName } from '@flotilla/wire';
 import { type ObjectDriver, ObjectError, PAGE_OBJECTS } from './driver.ts';
-import { TEMPORARY_SUFFIX, unlessAbsent, writeFileAtomically } from './files.ts';
+import { createDirectory, TEMPORARY_SUFFIX, unlessAbsent, writeFileAtomically } from './files.ts';
 
 /** A temporary file of this age was left by a crash. */
 const ABANDONED_MS = 3_600_000;
@@ -15,6 +15,17 @@ export class DirectoryDriver implements ObjectDriver {
   /** A call on a hung network volume holds its thread. The log needs the other half of Node's pool. */
   #freeThreads = Math.max(1, Math.floor((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2));
   readonly #waiting = new Set<() => void>();
+  /** The directories that each probe has created. They are deleted with it. */
+  readonly #probeDirectories = new Map<string, readonly string[]>();
+  /** The sorted names of a listing that has further pages. */
+  #listing:
+    | {
+        readonly prefix: string;
+        readonly after: string;
+        readonly names: readonly string[];
+        readonly at: number;
+      }
+    | undefined;
 
   constructor(root: string) {
     this.#root = root;
@@ -22,8 +33,10 @@ export class DirectoryDriver implements ObjectDriver {
 
   put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
     return this.#inTurn(signal, async () => {
-      if (!isProbeName(name)) await this.#requireClusterDirectory(name);
-      await writeFileAtomically(join(this.#root, name), bytes);
+      const path = join(this.#root, name);
+      if (isProbeName(name)) this.#probeDirectories.set(name, await createDirectory(dirname(path)));
+      else await this.#requireClusterDirectory(name);
+      await writeFileAtomically(path, bytes);
     });
   }
 
@@ -53,6 +66,9 @@ export class DirectoryDriver implements ObjectDriver {
     return this.#inTurn(signal, async () => {
       await this.#requireClusterDirectory(name);
       await rm(join(this.#root, name), { force: true });
+      // Another probe or cluster may use a directory by now.
+      for (const directory of this.#probeDirectories.get(name) ?? []) await rmdir(directory).catch(() => {});
+      this.#probeDirectories.delete(name);
     });
   }
 
@@ -61,8 +77,16 @@ export class DirectoryDriver implements ObjectDriver {
     return this.#inTurn(signal, async () => {
       await this.#requireClusterDirectory(prefix);
       const objects: ObjectPage['objects'][number][] = [];
-      for (const name of (await this.#namesUnder(prefix)).filter((each) => each > after).sort()) {
-        if (objects.length === PAGE_OBJECTS) return { objects, more: true };
+      const resumed =
+        this.#listing?.prefix === prefix && this.#listing.after === after ? this.#listing : undefined;
+      if (resumed !== undefined) this.#listing = undefined;
+      const names = resumed?.names ?? (await this.#namesUnder(prefix)).filter((each) => each > after).sort();
+      for (let at = resumed?.at ?? 0; at < names.length; at++) {
+        if (objects.length === PAGE_OBJECTS) {
+          this.#listing = { prefix, after: objects.at(-1)?.name ?? after, names, at };
+          return { objects, more: true };
+        }
+        const name = names[at] as string;
         const path = join(this.#root, name);
         const found = await unlessAbsent(stat(path));
         if (found === undefined) continue;

@@ -21,11 +21,15 @@ export async function syncDirectory(path: string): Promise<void> {
   await directory.sync().finally(() => directory.close());
 }
 
-async function createDirectory(path: string): Promise<void> {
+/** Returns the directories that it has created, the innermost first. */
+export async function createDirectory(path: string): Promise<string[]> {
   const first = await mkdir(path, { recursive: true });
-  if (first === undefined) return;
-  for (let created = path; created.length >= first.length; created = dirname(created))
-    await syncDirectory(dirname(created));
+  const created: string[] = [];
+  for (let at = path; first !== undefined && at.length >= first.length; at = dirname(at)) {
+    created.push(at);
+    await syncDirectory(dirname(at));
+  }
+  return created;
 }
 
 /** Creates the directories of an absolute path, and resolves when the file is durable. A crash can leave a temporary file. */

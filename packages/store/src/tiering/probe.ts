@@ -1,6 +1,6 @@
 import { equalBytes, utf8Encode } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
-import { type AdminReply, probePrefix } from '@flotilla/wire';
+import { type AdminParams, type AdminReply, probePrefix } from '@flotilla/wire';
 import type { Relay } from '../admin/relay.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { StoreContext } from '../node/context.ts';
@@ -11,16 +11,20 @@ import { resultOf, resultsOf, runTask, type Start, type Task, TaskFailure } from
 /** Below the timeout of a forwarded request, so that the operator learns the reason. */
 const ANSWER_MS = 4_000;
 
-/** Checks that every store can use the destination, and sees the same objects there. It leaves no object behind. */
+/**
+ * Checks that every store can use the destination, and sees the same objects there. A dry run or a failed check leaves nothing
+ * behind. Otherwise one object remains, and with it the directory by which a store recognizes a mounted volume.
+ */
 export function probeAll(
   context: StoreContext,
   relay: Relay,
-  url: string,
+  { destination, plan }: AdminParams['tierInit'],
   random: Random,
   reply: Respond,
 ): void {
   const name = probePrefix(context.clusterId()) + random.u32().toString(16);
-  answerInTime(context, url, coordinate(context, relay, { step: 'probe', destination: url, name }), reply);
+  const task = coordinate(context, relay, { step: 'probe', destination, name }, plan === true);
+  answerInTime(context, destination, task, reply);
 }
 
 /** This store's part of the check. */
@@ -28,7 +32,12 @@ export function probe(context: StoreContext, request: ProbeRequest, reply: Respo
   answerInTime(context, request.destination, useDestination(context, request), reply);
 }
 
-function* coordinate(context: StoreContext, relay: Relay, request: ProbeRequest): Task<AdminReply> {
+function* coordinate(
+  context: StoreContext,
+  relay: Relay,
+  request: ProbeRequest,
+  isDryRun: boolean,
+): Task<AdminReply> {
   const { name } = request;
   const destination = new Destination(context, () => request.destination);
   yield* succeeded<void>(`write ${name}`, (done) => destination.put(name, utf8Encode(name), done));
@@ -39,8 +48,9 @@ function* coordinate(context: StoreContext, relay: Relay, request: ProbeRequest)
       else relay.toStore(storeId, { internal: 'tier', ...request }, 0, done);
     };
   const replies = yield* resultsOf(context.config().stores.map(askOf));
-  yield* resultOf<unknown>((done) => destination.delete(name, done));
-  return replies.find(({ ok }) => !ok) ?? success({});
+  const failed = replies.find(({ ok }) => !ok);
+  if (isDryRun || failed !== undefined) yield* resultOf<unknown>((done) => destination.delete(name, done));
+  return failed ?? success({});
 }
 
 function* useDestination(context: StoreContext, { destination: url, name }: ProbeRequest): Task<AdminReply> {

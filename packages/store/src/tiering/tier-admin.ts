@@ -54,29 +54,24 @@ export class TierAdmin {
 
   status(done: (status: TierStatus) => void): void {
     const { survey, ownReport } = this.#options;
-    survey.ask(
-      { internal: 'tiering' },
-      decodeTierReport(encodeTierReport(ownReport())),
-      decodeTierReport,
-      (reports) => {
-        const leaders = new Map<number, TierReport['groups'][number]>();
-        for (const group of [...reports.values()].flatMap(({ groups }) => groups)) {
-          const { gid } = group.status;
-          if (group.term >= (leaders.get(gid)?.term ?? 0)) leaders.set(gid, group);
-        }
-        const gids = this.#context.config().groups.map(({ gid }) => gid);
-        const tiering = this.#context.tiering();
-        done({
-          destination: tiering?.destination,
-          rules: tiering?.rules ?? [],
-          run: tiering?.run ?? 0,
-          groups: gids.flatMap((gid): GroupTierStatus | [] => leaders.get(gid)?.status ?? []),
-          unreachable: gids.filter((gid) => !leaders.has(gid)),
-          collection: tiering?.collection,
-          collectionProblem: [...reports.values()].find((each) => each.collectionProblem)?.collectionProblem,
-        });
-      },
-    );
+    survey.ask({ internal: 'tiering' }, ownReport(), decodeTierReport, (reports) => {
+      const leaders = new Map<number, TierReport['groups'][number]>();
+      for (const group of [...reports.values()].flatMap(({ groups }) => groups)) {
+        const { gid } = group.status;
+        if (group.term >= (leaders.get(gid)?.term ?? 0)) leaders.set(gid, group);
+      }
+      const gids = this.#context.config().groups.map(({ gid }) => gid);
+      const tiering = this.#context.tiering();
+      done({
+        destination: tiering?.destination,
+        rules: tiering?.rules ?? [],
+        run: tiering?.run ?? 0,
+        groups: gids.flatMap((gid): GroupTierStatus | [] => leaders.get(gid)?.status ?? []),
+        unreachable: gids.filter((gid) => !leaders.has(gid)),
+        collection: tiering?.collection,
+        collectionProblem: [...reports.values()].find((each) => each.collectionProblem)?.collectionProblem,
+      });
+    });
   }
 
   /**
@@ -102,8 +97,7 @@ export class TierAdmin {
   #precheck(request: CheckedRequest, done: (problem: AdminFailure | undefined) => void): void {
     const context = this.#context;
     if (request.method === 'tierInit') {
-      const { destination } = request.params;
-      probeAll(context, this.#options.relay, destination, this.#random, (reply) =>
+      probeAll(context, this.#options.relay, request.params, this.#random, (reply) =>
         done(reply.ok ? undefined : reply),
       );
       return;
