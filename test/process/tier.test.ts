@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -8,7 +9,7 @@ import { Cluster } from './harness/cluster.ts';
 import { Destination } from './harness/destination.ts';
 import { call } from './harness/in-process.ts';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
-import { endAll } from './harness/running.ts';
+import { endAll, Running } from './harness/running.ts';
 import { hasS3Server, startS3Server } from './harness/s3-server.ts';
 import { until } from './harness/waits.ts';
 
@@ -71,6 +72,7 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
         err: expect.stringContaining(`cannot use ${unusable}: cannot write `),
       });
       expect((await cluster.run(['tier', 'init', destination, '--plan'])).out).toMatch(/^plan: store cold/);
+      expect(existsSync(destination)).toBe(false);
       expect((await cluster.run(['tier', 'status'])).out).toMatch(/^Tiering is off/);
       expect(await tier('init', `${destination}/`)).toMatchObject({ changed: true });
       expect(await tier('init', destination)).toMatchObject({ changed: false });
@@ -110,15 +112,26 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       const partial = await fromDisk();
       expect([partial.code, recordsOf(partial.out).size]).toEqual([2, 40]);
       expect(partial.err).toMatch(/omitted \d+ cold values?: .* is missing/);
-      const { directory, port, stores } = cluster;
-      const again = await Cluster.start({ directory, port, stores: stores.length, args: ['--shards', '4'] });
-      const failed = await again.run(['verify', '--cold']);
+      const [data, address = ''] = [join(cluster.directory, 's1'), cluster.endpoints[0]];
+      const isRecovered = cluster.stores.length > 1;
+      if (isRecovered)
+        expect((await call(['recover', data, '--accept-data-loss'])).out).toContain('tier take-over');
+      const again = new Running(['store', '--id', 's1', '--listen', address, '--data', data]);
+      await again.line(/ is ready/);
+      const run = (...args: string[]) => call([...args, '--endpoints', address]);
+      const failed = await (isRecovered ? run('tier', 'take-over') : run('verify', '--cold'));
       expect(failed).toMatchObject({ code: 2, out: expect.stringContaining('Failed: 0 of 20 cold values') });
       expect(failed.out).toContain('missing: logs/7 in ');
-      expect(await again.run(['get', 'logs/7'])).toMatchObject({
-        code: 1,
-        err: expect.stringContaining('/values/'),
+      expect(await run('tier', 'take-over')).toMatchObject({
+        code: 0,
+        out: expect.stringMatching(/^this cluster already owns/),
       });
+      for (const args of [
+        ['get', 'logs/7'],
+        ['dump', ''],
+        ['backup', 'create', temporaryDirectory()],
+      ])
+        expect(await run(...args)).toMatchObject({ code: 1, err: expect.stringContaining('/values/') });
       await again.stop();
     },
   );

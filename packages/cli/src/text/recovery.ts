@@ -75,7 +75,7 @@ export function planLines(plan: RecoveryPlan): string[] {
       ? []
       : [
           `read-only until flotilla tier take-over: the cold values in ${plan.config.extensions.tiering.destination}`,
-          'an older replica may refer to deleted objects: run flotilla verify --cold after the start',
+          'an older replica may refer to deleted objects: take-over lists the lost values, as does flotilla verify --cold',
         ]),
     ...(excluded.length > 0 ? [`to be fenced: ${formatList(excluded)}`] : []),
   ];

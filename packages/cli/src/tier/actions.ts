@@ -7,6 +7,7 @@ import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { followPass } from './follow-pass.ts';
 import { problemsOf, statusLines, totalsOf, totalsText } from './status-text.ts';
+import { reportColdValues, VERIFY_TIMEOUT_MS } from './verify-cold.ts';
 
 /** The actions of `flotilla tier`. */
 
@@ -64,8 +65,21 @@ const recall: Action = (context, prefix, options) =>
     timeoutMs: CHECK_TIMEOUT_MS,
   });
 
-const takeOver: Action = (context, _, options) =>
-  change(context, options, (admin, planned) => admin.tierTakeOver(planned));
+/** A recovery may have revived stubs whose objects are gone. They are reported first, but do not prevent the change. */
+const takeOver: Action = async (context, _, options) => {
+  const { admin } = await context.database(context.globals.timeoutGiven ? undefined : VERIFY_TIMEOUT_MS);
+  const { changed } = await admin.tierTakeOver({ plan: true });
+  const exitCode = changed ? await reportColdValues(context, undefined) : ExitCode.done;
+  if (exitCode === ExitCode.unavailable)
+    throw new CommandFailure(
+      'the destination was not taken over, because the check did not finish: try again',
+      exitCode,
+      'FLOTILLA_UNAVAILABLE',
+      { retry: 'backoff', outcome: 'not-applied' },
+    );
+  await change(context, options, (_admin, planned) => admin.tierTakeOver(planned));
+  if (exitCode !== ExitCode.done) throw new QuietExit(exitCode);
+};
 
 const status: Action = async (context) => {
   const { output } = context;

@@ -10,7 +10,7 @@ import { Progress } from '../text/progress.ts';
 
 const SHARDS_AT_ONCE = 4;
 /** One request fetches many values. */
-const TIMEOUT_MS = 30_000;
+export const VERIFY_TIMEOUT_MS = 30_000;
 
 interface Tally {
   values: number;
@@ -64,10 +64,15 @@ async function checkShards(
   return tally;
 }
 
-/** Prints each lost value as it is found, because there may be millions, and then a summary. */
 export async function verifyCold(context: Context, gid: number | undefined): Promise<void> {
+  const exitCode = await reportColdValues(context, gid);
+  if (exitCode !== ExitCode.done) throw new QuietExit(exitCode);
+}
+
+/** Prints each lost value as it is found, because there may be millions, and then a summary. */
+export async function reportColdValues(context: Context, gid: number | undefined): Promise<ExitCode> {
   const { output, globals } = context;
-  const database = await context.database(globals.timeoutGiven ? undefined : TIMEOUT_MS);
+  const database = await context.database(globals.timeoutGiven ? undefined : VERIFY_TIMEOUT_MS);
   const config = await database.admin.config();
   if (config.extensions?.tiering === undefined)
     throw new CommandFailure('tiering is off, so there are no cold values: run verify without --cold');
@@ -99,5 +104,5 @@ export async function verifyCold(context: Context, gid: number | undefined): Pro
   ];
   if (output.json) await output.value({ result, values, bytes, problems, cause });
   else for (const line of lines) await output.line(line);
-  if (exitCode !== ExitCode.done) throw new QuietExit(exitCode);
+  return exitCode;
 }
