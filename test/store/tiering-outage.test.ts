@@ -167,6 +167,23 @@ describe('client calls', () => {
   });
 });
 
+test('a transaction that waits for a cold value does not keep its turn on a contended key', () =>
+  inOutage(['cold'], async (db, cluster) => {
+    const count = (appends: boolean) =>
+      db.transaction(async (tx) => {
+        tx.put('n', String(Number((await tx.get('n'))?.text() ?? 0) + 1));
+        if (appends) tx.append('cold', '!');
+      });
+    await Promise.all([false, false, false].map(count));
+    const startedAt = cluster.time.monoMs();
+    const waiting = [true, true, true].map(count);
+    await count(false);
+    expect(cluster.time.monoMs() - startedAt).toBeLessThan(150);
+    cluster.objectStore.isDown = false;
+    await Promise.all(waiting);
+    expect((await db.getMany(['n', 'cold'])).map((record) => record?.text())).toEqual(['7', `${VALUE}!!!`]);
+  }));
+
 test('a transaction obtains its cold values although passes keep offloading them', () => {
   const keys = Array.from({ length: 12 }, (_, at) => `k${at}`);
   return inOutage(keys, async (db, cluster) => {

@@ -1,4 +1,4 @@
-import { BatchStatus, Status, sessionLimits } from '@flotilla/wire';
+import { BatchStatus, Status, sessionLimits, tierLimits } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { type SeenWrite, scriptedResults } from '../../testing/fake-store.ts';
 import { Harness } from '../../testing/harness.ts';
@@ -124,6 +124,26 @@ test('the outcome stays unknown after a lost attempt, even if later attempts are
   const refused = clean.append('a', 'x', 1000);
   clean.time.advance(1100);
   expect(refused.end).toBe('deadline/not-applied');
+});
+
+test('a write that waits for a cold value takes a new sequence number only after a wait that was recorded', () => {
+  const harness = new Harness({ stores: ['s1'], groups: [1] }).warm();
+  const store = harness.cluster.store('s1');
+  const cold = { result: scriptedResults.notReady(tierLimits.recallRetry) };
+  let step = 0;
+  store.script = () => (step++ === 0 ? 'break' : cold);
+  const write = harness.append('a', 'x', 2000);
+  harness.time.advance(1000);
+  const unrecorded = attempts(harness, 'a');
+  expect([unrecorded.length > 2, new Set(unrecorded).size]).toEqual([true, 1]);
+  const config = harness.cluster.config();
+  const tiering = { destination: '/cold', owner: 'c', rules: [], run: 0, collection: undefined };
+  store.pushConfig({ ...config, number: config.number + 1, format: 3, extensions: { tiering } });
+  harness.time.advance(1100);
+  const recorded = attempts(harness, 'a').slice(unrecorded.length);
+  expect([recorded[0], recorded.length > 2]).toEqual([unrecorded[0], true]);
+  expect(new Set(recorded).size).toBe(recorded.length);
+  expect(write.end).toBe('deadline/not-applied');
 });
 
 test('a full session window blocks new writes until the stuck write ends', () => {

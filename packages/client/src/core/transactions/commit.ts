@@ -308,12 +308,13 @@ export class TransactionCommit {
     this.#after(conflictDelayMs(random, this.#retries++), () => this.start());
   }
 
-  /** The shard has recorded that the attempt failed. The transaction waits without locks or a sequence number. */
+  /** The shard has recorded that the attempt failed. The transaction waits without locks, turns or a sequence number. */
   #retryAfterRecall(attempt: OpenAttempt): void {
     const { clock, random } = this.#core.ports;
     const nowMs = clock.monoMs();
     attempt.mayCommit = false;
     this.#endAttempt();
+    this.#request.turns?.release(failure('aborted', 'the attempt has ended'));
     this.#coldSinceMs ??= nowMs;
     const delayMs = coldDelayMs(random, tierLimits.recallRetry, nowMs - this.#coldSinceMs);
     if (nowMs + delayMs < this.#deadlineMs) this.#after(delayMs, () => this.start());
