@@ -20,9 +20,9 @@ afterAll(async () => {
 test('a script fetches only the cold values that it reads', async () => {
   const cluster = await Cluster.start({ stores: 1, args: ['--shards', '4'] });
   const destination = join(temporaryDirectory(), 'cold');
-  const { port } = await startGateway(cluster.endpoints, '--timeout', '3s');
+  const { port } = await startGateway(cluster.endpoints, '--timeout', '3s', '--script-timeout', '1s');
   using client = new RespClient(port);
-  const keys = ['a', 'b', 'c', 'd'];
+  const keys = ['a', 'b', 'c', 'd', 'e'];
   await client.call(['MSET', ...keys.flatMap((key) => [key, VALUE])]);
   for (const args of [['init', destination], ['set', '', '--after', '0s'], ['run']])
     await cluster.json(['tier', ...args]);
@@ -41,4 +41,8 @@ test('a script fetches only the cold values that it reads', async () => {
   expect(await run(append, 'a')).toMatch(/^-TRYAGAIN .*has not arrived from the object store/);
   renameSync(`${destination}.away`, destination);
   expect([await run(append, 'a'), await client.call('GET n')]).toEqual([':600', '$1']);
+  // The first run sees an empty value, and never ends.
+  expect(await run("local v = redis.call('get', 'e'); while #v < 1000 do v = v .. v end; return #v")).toBe(
+    ':1200',
+  );
 });

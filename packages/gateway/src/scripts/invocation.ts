@@ -83,12 +83,13 @@ export class Invocation {
 
   async #run(
     job: Job,
-    { scripts }: WorkingSet,
+    data: WorkingSet,
   ): Promise<Exclude<Outcome, { kind: 'invalid' | 'exceeded' }> | ReplyError> {
     if (this.#excess !== undefined) throw this.#excess;
     if (job.source.length > limits.scriptBytes)
       throw this.#exceed(`has more than ${limits.scriptBytes} bytes`);
     const { scriptMs } = this.#workers;
+    const { scripts } = data;
     // Other commands of the commit may have used the time, so the script can still succeed alone.
     if (scripts.ms > scriptMs)
       throw new ReplyError(
@@ -98,6 +99,9 @@ export class Invocation {
     scripts.ms += ms;
     switch (outcome.kind) {
       case 'exceeded':
+        // The cause may be a cold value that counted as empty, and a terminated worker cannot name it.
+        for (const key of job.call?.entries.keys() ?? []) data.get(key);
+        if (data.wanted.size > 0) return new ReplyError('ERR the script must run again');
         throw this.#exceed(outcome.message);
       case 'invalid':
         return new ReplyError(outcome.message);
