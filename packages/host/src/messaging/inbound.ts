@@ -110,6 +110,8 @@ export class InboundMessages {
   recipientOf(group: GroupName, from: RaftId, storeId: StoreId): Replica | undefined {
     const replica = this.#registry.find(group);
     if (replica === undefined || replica.broken !== undefined) return undefined;
+    // A false membership could place this replica on the sender's store, whose messages would then pass for its own votes.
+    if (from === replica.raftId) return undefined;
     const { ignored } = replica.failover;
     if (ignored?.raftId === from && this.#clock.monoMs() < ignored.untilMs) return undefined;
     const place = replica.membership.placeOf(from);
