@@ -88,7 +88,14 @@ test('a proof against a tampered store is exported and verified offline, and the
   const verified = JSON.parse((await call(['evidence', 'verify', file, '--json'])).out);
   expect(verified).toMatchObject({ isValid: true, id, storeId: 's4', fingerprint });
   const text = readFileSync(file, 'utf8');
-  for (const at of [0, 300, text.length - 2]) {
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    writeFileSync(file, `\ufeff${text.trim()} \r\n\r\n`, encoding);
+    expect(await call(['evidence', 'verify', file])).toMatchObject({
+      code: 0,
+      out: expect.stringContaining(`proof ${id} is valid`),
+    });
+  }
+  for (const at of [0, 300, text.length - 2, text.length - 1]) {
     writeFileSync(file, text.slice(0, at) + (text[at] === '0' ? '1' : '0') + text.slice(at + 1));
     const { code, out, err } = await call(['evidence', 'verify', file]);
     expect([code === 0, out + err]).toEqual([false, expect.stringContaining('is not a valid proof')]);

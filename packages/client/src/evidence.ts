@@ -39,7 +39,8 @@ export interface EvidenceReport {
 }
 
 const HEADER = 'flotilla-proof-1 ';
-const FILE = new RegExp(`^${HEADER}([0-9a-f]{2,${2 * evidenceLimits.proofBytes}})(?:\\r?\\n)?$`);
+/** Editors may add a byte order mark and blank lines. */
+const FILE = new RegExp(`^\\s*${HEADER}([0-9a-f]{2,${2 * evidenceLimits.proofBytes}})(?:\\s*\\n)?$`);
 const ID_LENGTH = 12;
 
 /** Checks an exported proof without a cluster. Returns the proof, or the reason why the text is not one. */
@@ -48,7 +49,11 @@ export function verifyProof(
 ): { readonly isValid: true; readonly proof: Proof } | { readonly isValid: false; readonly reason: string } {
   const hex = FILE.exec(file)?.[1];
   const bytes = hex === undefined ? undefined : hexDecode(hex);
-  if (bytes === undefined) return { isValid: false, reason: 'it is not in the format of an exported proof' };
+  if (bytes === undefined)
+    return {
+      isValid: false,
+      reason: `it must be one line, of "${HEADER}" and pairs of lowercase hexadecimal digits`,
+    };
   try {
     const { author, what } = openProof(bytes, nodeSigning);
     const { clusterId, storeId, incarnation, publicKey } = author;

@@ -54,7 +54,9 @@ async function exportProof({ output, database }: Context, id: string): Promise<v
 }
 
 async function verify({ output, io }: Context, file: string): Promise<void> {
-  const result = verifyProof(Buffer.from(await readAll(file, io)).toString('latin1'));
+  const bytes = Buffer.from(await readAll(file, io));
+  // Windows PowerShell redirects output as UTF-16.
+  const result = verifyProof(bytes.toString(bytes.toString('hex', 0, 2) === 'fffe' ? 'utf16le' : 'utf8'));
   if (!result.isValid) {
     const message = `${inputName(file)} is not a valid proof: ${result.reason}`;
     throw new CommandFailure(message, ExitCode.refused, 'FLOTILLA_DECODE');
