@@ -1,4 +1,13 @@
-import { EMPTY_BYTES, hexEncode, MessageKind, must, Prng, utf8Encode, Writer } from '@flotilla/base';
+import {
+  EMPTY_BYTES,
+  hexEncode,
+  type Message,
+  MessageKind,
+  must,
+  Prng,
+  utf8Encode,
+  Writer,
+} from '@flotilla/base';
 import { verifyProof } from '@flotilla/client';
 import { Lane } from '@flotilla/ports';
 import { nodeSigning } from '@flotilla/transport';
@@ -6,20 +15,23 @@ import {
   type ChainStatement,
   type ClusterPolicy,
   encodeProof,
+  encodeStatementRequests,
   FrameKind,
   openBatch,
   provenFaulty,
   type Statement,
   signBatch,
+  writeConfig,
   writeRaftMessage,
 } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
+import { encodeChangeNote } from '../../packages/host/src/replica/membership.ts';
 import { plainMessage } from '../../packages/host/src/replication/heartbeats.ts';
 import { AdminRouter } from '../../packages/store/src/admin/router.ts';
 import { propose } from '../../packages/store/src/calls/propose.ts';
 import { FIXED_INTERVAL } from '../../packages/store/src/evidence/chain-history.ts';
 import { chainOf, startChainEntry } from '../../packages/store/src/evidence/chains.ts';
-import { ClusterFixture, type ClusterOptions } from './fixture/cluster.ts';
+import { ClusterFixture } from './fixture/cluster.ts';
 import { recover } from './fixture/recovery.ts';
 import type { StoreFixture } from './fixture/store.ts';
 import { rewriteBatches, rewriteFrames, rewriteMessages, signAs } from './fixture/tampering.ts';
@@ -27,7 +39,10 @@ import { rewriteBatches, rewriteFrames, rewriteMessages, signAs } from './fixtur
 const NAMED_WITHIN_MS = 10_000;
 
 /** Group 1 is on s1 to s3 and led by s1; s2 leads the controller. */
-function start(options: ClusterOptions = {}, policy: Partial<ClusterPolicy> = {}): ClusterFixture {
+function start(
+  options: Parameters<typeof ClusterFixture.start>[0] = {},
+  policy: Partial<ClusterPolicy> = {},
+): ClusterFixture {
   const cluster = ClusterFixture.start({ shardCount: 4, groups: [['s1', 's2', 's3']], ...options });
   cluster.lead(1, 's1');
   cluster.lead(0, 's2');
@@ -86,6 +101,21 @@ function sendConflictingEntries(cluster: ClusterFixture): void {
   cluster.put('key', 'true');
 }
 
+function applyAlteredEntry(cluster: ClusterFixture, store: StoreFixture): void {
+  const replica = replicaOf(store);
+  const apply = replica.applyEntry.bind(replica);
+  replica.applyEntry = (entry) => apply({ ...entry, data: altered(entry.data) });
+  cluster.put('key', 'true');
+}
+
+function replayStatements(_: ClusterFixture, { links }: StoreFixture): void {
+  let first: Uint8Array | undefined;
+  rewriteBatches(links, ({ bytes }) => {
+    first ??= bytes;
+    return [first];
+  });
+}
+
 function chainHex(cluster: ClusterFixture, store: StoreFixture): string | undefined {
   const chain = chainOf(replicaOf(store).annotation, cluster.config.extensions?.evidenceEpoch ?? 0);
   return chain && hexEncode(chain);
@@ -128,18 +158,55 @@ function decide(leader: StoreFixture, command: Parameters<AdminRouter['decided']
   router.decided(command);
 }
 
+function sendMessage(store: StoreFixture, message: Message): void {
+  const out = new Writer();
+  writeRaftMessage(out, replicaOf(store).group, message);
+  store.links.send(`s${message.to}`, Lane.consensus, FrameKind.raft, out.take(), 'urgent');
+}
+
+/** Proposes 400 entries per second in group 1. */
+function writeBusily(cluster: ClusterFixture, ms: number, isDone = () => false): void {
+  const leader = cluster.store('s1');
+  for (let elapsedMs = 0; elapsedMs < ms && !isDone(); elapsedMs += 100) {
+    for (let at = 0; at < 40; at++)
+      propose({ host: leader.node.host, stampFor: () => 0 }, replicaOf(leader), startChainEntry(1), () => {});
+    cluster.run(100);
+  }
+}
+
+/** Group 1 has five replicas, and each frame takes up to 20 ms. */
+function startWide(seed: number): ClusterFixture {
+  const cluster = start({ count: 5, groups: [['s1', 's2', 's3', 's4', 's5']] });
+  const random = new Prng(seed);
+  cluster.delayMs = () => 1 + random.below(20);
+  return cluster;
+}
+
+/** Counts the frames of evidence and the heartbeats in three seconds. */
+function framesWhileIdle(cluster: ClusterFixture): number {
+  const kinds = [FrameKind.statementRequests, FrameKind.statements, FrameKind.publicKey, FrameKind.beat];
+  let frames = 0;
+  for (const { links } of cluster.stores) {
+    for (const kind of kinds) {
+      rewriteFrames(links, kind, (body) => {
+        frames++;
+        return [body];
+      });
+    }
+  }
+  cluster.run(3_000);
+  return frames;
+}
+
 /** The leader s1 makes both followers campaign in one term, and grants both requests. Returns the term. */
 function voteTwice(cluster: ClusterFixture): number {
   const { links } = cluster.store('s1');
-  const { group, raft } = replicaOf(cluster.store('s1'));
-  const { term } = raft;
+  const { term } = replicaOf(cluster.store('s1')).raft;
   rewriteMessages(links, 1, (message) =>
     message.kind === MessageKind.voteResp ? { ...message, reject: false, context: EMPTY_BYTES } : message,
   );
   for (const to of [2, 3]) {
-    const out = new Writer();
-    writeRaftMessage(out, group, plainMessage(MessageKind.timeoutNow, 1, to, term));
-    links.send(`s${to}`, Lane.consensus, FrameKind.raft, out.take(), 'urgent');
+    sendMessage(cluster.store('s1'), plainMessage(MessageKind.timeoutNow, 1, to, term));
   }
   cluster.until(
     () =>
@@ -157,6 +224,93 @@ test('a store that votes twice and signs one vote is suspected by the other cand
   voteTwice(cluster);
   cluster.run(NAMED_WITHIN_MS - 1_000);
   expect(suspicions(cluster)).toEqual([expect.stringMatching(/^s[23]: s1 withheld$/)]);
+});
+
+test('a voter cannot excuse its silence by sending its vote again, or an older one', () => {
+  const cluster = start();
+  rewriteBatches(cluster.store('s3').links, (batch) => {
+    const statements = batch.statements.filter(({ kind }) => kind !== 'vote');
+    return [batch.storeId === 's3' ? signAs(cluster.store('s3').state, batch, statements) : batch.bytes];
+  });
+  cluster.lead(1, 's2');
+  const { term } = replicaOf(cluster.store('s2')).raft;
+  for (let at = 0; at < 8; at++) {
+    sendMessage(cluster.store('s3'), plainMessage(MessageKind.voteResp, 3, 2, term - (at % 2)));
+    cluster.run(1_000);
+  }
+  expect(suspicions(cluster)).toEqual(['s2: s3 withheld']);
+});
+
+test('a leader that does not sign its vote for itself is suspected, because it may have voted for another', () => {
+  const cluster = start();
+  const { links, state } = cluster.store('s2');
+  rewriteBatches(links, (batch) => {
+    const statements = batch.statements.filter((each) => each.kind !== 'vote' || each.candidate !== 2);
+    return [batch.storeId === 's2' ? signAs(state, batch, statements) : batch.bytes];
+  });
+  cluster.lead(1, 's2');
+  cluster.run(NAMED_WITHIN_MS - 1_000);
+  expect(suspicions(cluster)).toEqual(['s1: s2 withheld', 's3: s2 withheld']);
+});
+
+test('a leader cannot make a follower sign a second vote by posing as that follower', () => {
+  const cluster = start();
+  cluster.lead(1, 's2');
+  const leader = cluster.store('s2');
+  const replica = replicaOf(leader);
+  const places = [{ raftId: 3, storeId: 's2', storeIncarnation: leader.metadata.incarnation }];
+  const context = encodeChangeNote({ places, settles: 0 });
+  leader.node.host.changeMembers(replica, {
+    transition: 'auto',
+    changes: [{ kind: 'update', id: 0 }],
+    context,
+  });
+  // Only the followers take the false location.
+  replica.membership.apply = () => {};
+  cluster.until(() => replicaOf(cluster.store('s3')).storeOf(3) === 's2');
+  sendMessage(leader, plainMessage(MessageKind.voteResp, 3, 3, replica.raft.term));
+  cluster.run(3_000);
+  expect(proven(cluster)).toEqual([]);
+});
+
+test('false configs cannot make a leader restart its chain and sign its log twice', () => {
+  const cluster = start();
+  const [leader, tampered] = [cluster.store('s1'), cluster.store('s2')];
+  const { config } = cluster;
+  const epoch = must(config.extensions?.evidenceEpoch, 'an epoch');
+  const { group, applied } = replicaOf(leader);
+  const last = applied.index + 2;
+  let acknowledged = applied.index;
+  for (const id of ['s2', 's3'])
+    rewriteMessages(cluster.store(id).links, 1, (message) =>
+      message.kind === MessageKind.appResp ? { ...message, index: acknowledged } : message,
+    );
+  const signed = new Set<string>();
+  rewriteBatches(leader.links, ({ statements, bytes }) => {
+    for (const { kind, index, chain } of statements.filter(isChainOfGroup))
+      if (kind === 'log' && index === last) signed.add(hexEncode(chain));
+    return [bytes];
+  });
+  for (let at = 0; at < 2; at++)
+    propose(
+      { host: leader.node.host, stampFor: () => 0 },
+      replicaOf(leader),
+      startChainEntry(epoch),
+      () => {},
+    );
+  cluster.until(() => signed.size > 0);
+  for (const evidenceEpoch of [epoch - 1, epoch]) {
+    const out = new Writer();
+    writeConfig(out, { ...config, number: leader.node.config.number + 1, extensions: { evidenceEpoch } });
+    tampered.links.send('s1', Lane.consensus, FrameKind.config, out.take(), 'normal');
+    cluster.until(() => leader.node.config.extensions?.evidenceEpoch === evidenceEpoch);
+    acknowledged++;
+    cluster.until(() => replicaOf(leader).applied.index === acknowledged);
+  }
+  const request = encodeStatementRequests([{ kind: 'log', group, first: last, last }]);
+  tampered.links.send('s1', Lane.consensus, FrameKind.statementRequests, request, 'normal');
+  cluster.run(200);
+  expect(signed.size).toBe(1);
 });
 
 test('a store that signs two votes is proven faulty', () => {
@@ -390,6 +544,39 @@ test('a replica whose chain starts after the last fixed index does not suspect i
   expect(findingsLogged(cluster)).toEqual([]);
 });
 
+test.each(['s1', 's3'])('%s restarts after a fixed index, suspects no store and falls quiet', (id) => {
+  const cluster = start();
+  writeBusily(cluster, 700);
+  cluster.run(60_000);
+  cluster.store(id).crash();
+  cluster.store(id).start();
+  cluster.run(8_000);
+  expect(findingsLogged(cluster)).toEqual([]);
+  expect(framesWhileIdle(cluster)).toBe(0);
+});
+
+test('a leader that signs conflicting entries is proven faulty in a busy group of five', () => {
+  const cluster = startWide(1);
+  writeBusily(cluster, 1_000);
+  equivocate(cluster);
+  writeBusily(cluster, NAMED_WITHIN_MS, () => proven(cluster).length > 0);
+  expect(proven(cluster)).toEqual(['s1']);
+});
+
+test('stores that alter an entry, replay statements and stay silent are suspected in a busy group of five', () => {
+  const cluster = startWide(2);
+  applyAlteredEntry(cluster, cluster.store('s3'));
+  replayStatements(cluster, cluster.store('s4'));
+  rewriteBatches(cluster.store('s5').links, () => []);
+  writeBusily(cluster, NAMED_WITHIN_MS - 1_000);
+  expect(suspicions(cluster).filter((each) => /^s[12]/.test(each))).toEqual([
+    's1: s3 disagreement',
+    's1: s4 withheld',
+    's1: s5 withheld',
+    's2: s3 disagreement',
+  ]);
+});
+
 test('a faulty leader is deposed although its followers began to count apart, and again if it returns', () => {
   const cluster = start();
   cluster.store('s1').node.host.placement.reconcile = () => {};
@@ -526,27 +713,12 @@ const misbehaviours: readonly [
   ],
   [
     'applies an altered entry',
-    (cluster, store) => {
-      const replica = replicaOf(store);
-      const apply = replica.applyEntry.bind(replica);
-      replica.applyEntry = (entry) => apply({ ...entry, data: altered(entry.data) });
-      cluster.put('key', 'true');
-    },
+    applyAlteredEntry,
     's1: s3 disagreement',
     's2: s3 disagreement',
     's3: s1 disagreement',
   ],
-  [
-    'replays its statements',
-    (_, { links }) => {
-      let first: Uint8Array | undefined;
-      rewriteBatches(links, ({ bytes }) => {
-        first ??= bytes;
-        return [first];
-      });
-    },
-    's1: s3 withheld',
-  ],
+  ['replays its statements', replayStatements, 's1: s3 withheld'],
   [
     'replays statements of another cluster',
     (_, { links, state }) =>
@@ -693,23 +865,7 @@ test('honest stores keep signing through restarts, snapshots, outages and policy
   cluster.run(8_000);
   expect(signedTo).toContain(replicaOf(s3).applied.index);
   expect(findingsLogged(cluster)).toEqual([]);
-
-  let frames = 0;
-  for (const { links } of cluster.stores) {
-    for (const kind of [
-      FrameKind.statementRequests,
-      FrameKind.statements,
-      FrameKind.publicKey,
-      FrameKind.beat,
-    ]) {
-      rewriteFrames(links, kind, (body) => {
-        frames++;
-        return [body];
-      });
-    }
-  }
-  cluster.run(3_000);
-  expect(frames).toBe(0);
+  expect(framesWhileIdle(cluster)).toBe(0);
 });
 
 test('a store whose key differs from the registered one signs nothing until the keys are registered again', () => {

@@ -45,6 +45,8 @@ export class Evidence {
   #signer: Signer | undefined;
   #hasOtherKey = false;
   #run: SigningRun | undefined;
+  /** A false config could return to an epoch and restart its chain, so a process signs in each epoch only once. */
+  #lastEpoch = 0;
 
   constructor(options: EvidenceOptions) {
     this.#options = options;
@@ -62,8 +64,9 @@ export class Evidence {
     );
     this.#hasOtherKey = own?.publicKey !== undefined && own.publicKey !== hexEncode(signer.publicKey);
     const epoch = config().extensions?.evidenceEpoch;
-    if (epoch === undefined || this.#hasOtherKey) this.#run = undefined;
-    else if (this.#run?.epoch !== epoch) {
+    if (this.#hasOtherKey || epoch !== this.#lastEpoch) this.#run = undefined;
+    if (!this.#hasOtherKey && epoch !== undefined && epoch > this.#lastEpoch) {
+      this.#lastEpoch = epoch;
       this.#run = new SigningRun({
         ...this.#options,
         signing,
@@ -96,8 +99,6 @@ export class Evidence {
   onVote(replica: Replica, message: Message): void {
     const { group, raftId } = replica;
     const { from, to: candidate, term } = message;
-    // A request without a term is answered in any term, so another store could obtain several such votes.
-    if (term === 0) return;
     if (from !== raftId) {
       this.#run?.receivedVote(replica, message);
       return;

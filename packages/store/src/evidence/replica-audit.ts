@@ -21,6 +21,14 @@ interface Progress {
   unanswered: number;
 }
 
+/** A vote that a member has granted to this replica, or to itself as the leader. */
+interface ExpectedVote {
+  readonly term: number;
+  readonly candidate: RaftId;
+  isSigned: boolean;
+  unanswered: number;
+}
+
 interface Peer {
   readonly applied: Progress;
   /** As the leader of `logTerm`. */
@@ -28,8 +36,7 @@ interface Peer {
   logTerm: number;
   /** The last index at which its applied chain was equal to this replica's. */
   agreedTo: number;
-  /** A vote that it has granted to this replica and not signed. */
-  vote: { readonly term: number; unanswered: number } | undefined;
+  vote: ExpectedVote | undefined;
 }
 
 function noProgress(): Progress {
@@ -63,8 +70,11 @@ export class ReplicaAudit {
     return this.#peer(raftId).applied.signedTo >= (this.#requestedTo[0] ?? 0);
   }
 
-  expectVote(voter: RaftId, term: number): void {
-    this.#peer(voter).vote = { term, unanswered: 0 };
+  /** The member has voted in the current term. Learning that again does not restart the count of requests. */
+  expectVote(voter: RaftId, candidate: RaftId): void {
+    const peer = this.#peer(voter);
+    const { term } = this.replica.raft;
+    if (peer.vote?.term !== term) peer.vote = { term, candidate, isSigned: false, unanswered: 0 };
   }
 
   /** The store may return as a new process, which has the full number of rounds to answer. */
@@ -73,7 +83,7 @@ export class ReplicaAudit {
       if (this.replica.storeOf(raftId) !== storeId) continue;
       peer.applied.unanswered = 0;
       peer.log.unanswered = 0;
-      peer.vote = undefined;
+      if (peer.vote?.isSigned === false) peer.vote = undefined;
     }
   }
 
@@ -83,9 +93,10 @@ export class ReplicaAudit {
     if (statement.raftId === replica.raftId || !isFromMember(replica, statement.raftId, batch)) return;
     const peer = this.#peer(statement.raftId);
     if (statement.kind !== 'vote') this.#receiveChain(peer, statement, batch, isNew);
-    else if (statement.candidate === replica.raftId) {
-      if (peer.vote?.term === statement.term) peer.vote = undefined;
-      if (isNew)
+    else {
+      const { term, candidate } = statement;
+      if (peer.vote?.term === term && peer.vote.candidate === candidate) peer.vote.isSigned = true;
+      if (isNew && candidate === replica.raftId)
         for (const { storeId } of otherMembers(replica)) this.#context.outbox.forward(storeId, batch);
     }
   }
@@ -98,9 +109,11 @@ export class ReplicaAudit {
       if (replica.storeOf(raftId) === undefined) this.#peers.delete(raftId);
     const places = otherMembers(replica).filter(({ storeId }) => responsive.has(storeId));
     for (const place of places) {
+      const isLeader = place.raftId === replica.raft.leaderId && replica.broken === undefined;
+      if (isLeader) this.expectVote(place.raftId, place.raftId);
       const withheld = [
         this.#requestChain('applied', place),
-        place.raftId === replica.raft.leaderId ? this.#requestChain('log', place) : undefined,
+        isLeader ? this.#requestChain('log', place) : undefined,
         this.#requestVote(place),
       ].find((what) => what !== undefined);
       if (withheld !== undefined)
@@ -143,10 +156,10 @@ export class ReplicaAudit {
   /** Like the next method, returns a description of what the member withholds. */
   #requestVote({ raftId, storeId }: ReplicaPlace): string | undefined {
     const { group, raft } = this.replica;
-    const peer = this.#peer(raftId);
-    if (peer.vote?.term !== raft.term || peer.vote.unanswered >= VOTE_REQUESTS_MAX) return undefined;
+    const { vote } = this.#peer(raftId);
+    if (vote?.term !== raft.term || vote.isSigned || vote.unanswered >= VOTE_REQUESTS_MAX) return undefined;
     this.#context.outbox.request(storeId, { kind: 'vote', group, first: 0, last: 0 });
-    return peer.vote.unanswered++ >= UNANSWERED_MAX ? `its vote in term ${raft.term}` : undefined;
+    return vote.unanswered++ >= UNANSWERED_MAX ? `its vote in term ${raft.term}` : undefined;
   }
 
   #requestChain(kind: ChainStatement['kind'], { raftId, storeId }: ReplicaPlace): string | undefined {

@@ -1,9 +1,7 @@
 import {
   BoundedQueue,
   DecodeError,
-  EMPTY_BYTES,
   type GroupName,
-  hexEncode,
   type Message,
   type StoreId,
   sameGroup,
@@ -18,7 +16,6 @@ import {
   evidenceLimits,
   FrameKind,
   isProof,
-  KEY_BYTES,
   openBatch,
   openProof,
   provenFaulty,
@@ -38,9 +35,10 @@ import type { ConfirmedKeys } from './confirmed-keys.ts';
 import { type AuditContext, otherMembers } from './disputes.ts';
 import { FaultyLeaders } from './faulty-leaders.ts';
 import { Findings } from './findings.ts';
+import { KeyExchange } from './key-exchange.ts';
 import { EvidenceOutbox } from './outbox.ts';
 import type { ProvenStores } from './proven-stores.ts';
-import { ReplicaAudit, UNANSWERED_MAX } from './replica-audit.ts';
+import { ReplicaAudit } from './replica-audit.ts';
 import { type HeldStatement, StatementWindow } from './statement-window.ts';
 
 const ROUND_MS = 1_000;
@@ -76,25 +74,22 @@ interface Frame {
 
 /** Signs and checks statements, from when evidence is turned on or the store starts until either ends. */
 export class SigningRun {
-  readonly epoch: number;
   readonly findings: Findings;
   /** Batches of other stores that passed verification. */
   verified = 0;
   readonly #options: RunOptions;
   readonly #context: AuditContext;
   readonly #rounds: PeriodicTask;
+  readonly #keyExchange: KeyExchange;
   readonly #starter: ChainStarter;
   readonly #faultyLeaders: FaultyLeaders;
   readonly #audits = new Map<Replica, ReplicaAudit>();
   readonly #inboxes = new Map<StoreId, BoundedQueue<Frame>>();
-  /** The requests for its key that each store has left unanswered. */
-  readonly #keyRequests = new Map<StoreId, number>();
 
   constructor(options: RunOptions) {
     const { storeId, incarnation, links, ports, signer, runId } = options;
     const author = { clusterId: options.clusterId(), storeId, incarnation, run: runId };
     this.#options = options;
-    this.epoch = options.epoch;
     this.findings = new Findings({ ...options, wallMs: () => ports.clock.wallMs() });
     this.#context = {
       outbox: new EvidenceOutbox(links, (statements) => signBatch(signer, author, statements)),
@@ -103,6 +98,7 @@ export class SigningRun {
       now: options.now,
     };
     this.#rounds = new PeriodicTask(options.now, ROUND_MS);
+    this.#keyExchange = new KeyExchange(options, (to, key) => this.#send(to, FrameKind.publicKey, key));
     this.#starter = new ChainStarter(options, options.epoch);
     this.#faultyLeaders = new FaultyLeaders(options.host, options.logTime);
     // A restart may have interrupted the recording of a proof. Suspicions were reported before.
@@ -120,11 +116,11 @@ export class SigningRun {
   }
 
   receivedVote(replica: Replica, { from, term }: Message): void {
-    this.#auditOf(replica).expectVote(from, term);
+    if (term === replica.raft.term) this.#auditOf(replica).expectVote(from, replica.raftId);
   }
 
   peerDown(storeId: StoreId): void {
-    this.#keyRequests.delete(storeId);
+    this.#keyExchange.disconnected(storeId);
     for (const audit of this.#audits.values()) audit.disconnected(storeId);
   }
 
@@ -173,29 +169,11 @@ export class SigningRun {
       this.#faultyLeaders.round(audit, faulty, responsive);
       audit.round(responsive, withholding);
     }
-    this.#requestKeys(responsive, withholding);
+    this.#keyExchange.round(responsive, withholding);
     this.findings.update(withholding);
     for (const proof of this.findings.proofs)
       for (const { storeId } of config().controller.replicas) this.#send(storeId, FrameKind.proof, proof);
     if (!host.isShortOfRoom) this.#context.window.save(commitFailed);
-  }
-
-  /** Each store asks for the keys that it has yet to confirm. The controller's leader also asks for those that it must register. */
-  #requestKeys(responsive: ReadonlySet<StoreId>, withholding: Map<StoreId, string>): void {
-    const { storeId: self, keys, config } = this.#options;
-    for (const store of config().stores) {
-      const { storeId } = store;
-      const isNeeded = store.publicKey === undefined ? this.#leadsController() : !keys.has(store);
-      if (!isNeeded || (storeId !== self && !responsive.has(storeId))) {
-        this.#keyRequests.delete(storeId);
-        continue;
-      }
-      this.#send(storeId, FrameKind.publicKey, EMPTY_BYTES);
-      const unanswered = this.#keyRequests.get(storeId) ?? 0;
-      this.#keyRequests.set(storeId, store.publicKey === undefined ? 0 : unanswered + 1);
-      if (unanswered >= UNANSWERED_MAX && storeId !== self)
-        withholding.set(storeId, 'it does not confirm the key that the config holds for it');
-    }
   }
 
   /** These frames are never relayed, so the receiver knows their sender from its link. */
@@ -205,16 +183,12 @@ export class SigningRun {
     else links.send(to, Lane.consensus, kind, body, 'normal');
   }
 
-  #leadsController(): boolean {
-    return this.#options.host.replica(0)?.isServing === true;
-  }
-
   #handle(from: StoreId, { kind, body }: Frame): void {
     try {
       if (kind === FrameKind.statementRequests) this.#onRequests(from, body);
       else if (kind === FrameKind.statements) this.#onBatch(body);
-      else if (kind === FrameKind.publicKey) this.#onPublicKey(from, body);
-      else if (this.#leadsController()) this.#onProof(body);
+      else if (kind === FrameKind.publicKey) this.#keyExchange.receive(from, body);
+      else if (this.#options.host.replica(0)?.isServing === true) this.#onProof(body);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       // Stores forward only what they have verified, so the sender is at fault, even if the message names another store.
@@ -230,10 +204,8 @@ export class SigningRun {
   }
 
   #answer(replica: Replica, { kind, first, last }: StatementRequest): readonly Statement[] {
-    const votes = this.#options.lastVotes(replica);
-    if (kind === 'vote') return votes;
-    // A replica that lost its own vote in a crash could lead the same term again, with another log.
-    if (kind === 'log' && !(replica.isLeader && votes.at(-1)?.term === replica.raft.term)) return [];
+    if (kind === 'vote') return this.#options.lastVotes(replica);
+    if (kind === 'log' && !replica.isLeader) return [];
     return this.#auditOf(replica).history.statements(kind, first, last);
   }
 
@@ -256,23 +228,6 @@ export class SigningRun {
     else this.findings.suspect(batch.storeId, 'conflict', `across a restart, its ${what}`);
   }
 
-  #onPublicKey(storeId: StoreId, publicKey: Uint8Array): void {
-    const { host, keys, config, signer, propose, commitFailed, storeId: self } = this.#options;
-    if (publicKey.length === 0) {
-      this.#send(storeId, FrameKind.publicKey, signer.publicKey);
-      return;
-    }
-    if (publicKey.length !== KEY_BYTES) throw new DecodeError('a public key has the wrong length');
-    const { incarnation } = (storeId === self ? this.#options : host.peer(storeId)) ?? {};
-    const known = this.#recordOf(storeId);
-    if (incarnation === undefined || known?.incarnation !== incarnation) return;
-    if (known.publicKey === hexEncode(publicKey) && !keys.has(known)) {
-      keys.add(known, config());
-      if (!host.isShortOfRoom) keys.save(commitFailed);
-    } else if (known.publicKey === undefined && this.#leadsController())
-      propose({ kind: 'registerKey', storeId, incarnation, publicKey });
-  }
-
   #onProof(proof: Uint8Array): void {
     const { signing, config, proven, propose } = this.#options;
     const { author } = openProof(proof, signing);
@@ -287,14 +242,10 @@ export class SigningRun {
   #isRegistered({ clusterId, storeId, incarnation, publicKey }: SignedBatch): boolean {
     if (clusterId !== this.#options.clusterId())
       throw new DecodeError('the statements belong to another cluster');
-    const known = this.#recordOf(storeId);
+    const known = this.#options.config().stores.find((store) => store.storeId === storeId);
     if (known?.incarnation !== incarnation || !this.#options.keys.has(known)) return false;
     if (known.publicKey !== publicKey) throw new DecodeError(`the key is not that of store ${storeId}`);
     return true;
-  }
-
-  #recordOf(storeId: StoreId): StoreRecord | undefined {
-    return this.#options.config().stores.find((store) => store.storeId === storeId);
   }
 
   /** A stopped replica still takes part: a double vote stops both leaders that it elects. */

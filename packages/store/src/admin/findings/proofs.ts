@@ -12,7 +12,7 @@ export function findInProofs({ config, addProblem }: FindingContext, proven: rea
             severity: 'warning',
             what: `the config holds a proof against store ${storeId} that cannot be verified`,
             evidence: 'the store has no registered key, so the proof has no effect',
-            next: 'turn evidence on, so that the store registers its key',
+            next: 'the store registers its key when it runs with evidence on; if it has stopped for good, forget it',
             command: 'flotilla policy --evidence on',
           }
         : {
