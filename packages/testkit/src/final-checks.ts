@@ -357,16 +357,26 @@ export class FinalChecks {
    */
   converge(): void {
     this.#begin();
+    // Tiering writes samples more often than a distant replica can apply them, so replicas need only reach this point.
+    const start = this.#config.extensions?.tiering === undefined ? undefined : this.#highestApplied();
     this.#within(
-      () => this.#isEqual(),
+      () => this.#hasConverged(start ?? this.#highestApplied()),
       () => 'the stores did not converge',
     );
   }
 
-  #isEqual(): boolean {
+  /** By the name of the group. */
+  #highestApplied(): ReadonlyMap<string, number> {
+    const highest = new Map<string, number>();
+    for (const { node } of this.#cluster.stores)
+      for (const { name, applied } of node?.host.replicas() ?? [])
+        highest.set(name, Math.max(highest.get(name) ?? 0, applied.index));
+    return highest;
+  }
+
+  #hasConverged(indexes: ReadonlyMap<string, number>): boolean {
     const { stores } = this.#cluster;
     const newest = Math.max(...stores.map((store) => store.node?.config.number ?? 0));
-    const applied = new Map<string, number>();
     for (const { node, id, losses } of stores) {
       if (node === undefined || node.config.number !== newest) return false;
       const { groups, controller } = node.config;
@@ -380,8 +390,7 @@ export class FinalChecks {
       for (const { name, group, raftId, applied: at, raft, broken } of replicas) {
         // A replica that lost data may stop. Until it does, it must keep up.
         if (broken !== undefined && losses.hasLost(group, raftId)) continue;
-        if (raft.leaderId === 0 || (applied.get(name) ?? at.index) !== at.index) return false;
-        applied.set(name, at.index);
+        if (raft.leaderId === 0 || at.index < (indexes.get(name) ?? 0)) return false;
       }
     }
     return true;
