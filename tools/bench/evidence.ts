@@ -1,24 +1,28 @@
 // Measures the cost of signed evidence, as ratios of on to off in one cluster of three stores.
 //
-//   node tools/bootstrap.mjs tools/bench/evidence.ts [--rounds 3] [--seconds 6] [--groups 200]
+//   node tools/bootstrap.mjs tools/bench/evidence.ts [--rounds 3] [--seconds 1] [--groups 200]
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { settled } from '../../test/process/harness/shards.ts';
-import { pause } from '../../test/process/harness/waits.ts';
+import { pause, until } from '../../test/process/harness/waits.ts';
 import { withCleanUp } from './clean-up.ts';
 import { closedLoop } from './closed-loop.ts';
 import { loadOf, type Measurement } from './load.ts';
-import { positiveOption, progress, readOptions } from './program.ts';
+import { median, positiveOption, progress, readOptions } from './program.ts';
 import { printRatios } from './ratios.ts';
 import { metricsOf } from './vitals.ts';
 
 const options = readOptions('Compares puts and idle groups with signed evidence on and off.', {
-  rounds: { fallback: '3', help: 'pairs of measurements' },
-  seconds: { fallback: '6', help: 'duration of each measurement' },
+  rounds: { fallback: '3', help: 'repetitions of each comparison' },
+  seconds: { fallback: '1', help: 'duration of each measurement of puts' },
   groups: { fallback: '200', help: 'data groups in the idle measurement' },
 });
 const seconds = positiveOption(options, 'seconds');
 const rounds = positiveOption(options, 'rounds');
+/** Per round. The speed of a machine can change by more than the cost within seconds, so the sides alternate often. */
+const BUSY_PAIRS = 10;
+const WARMUP_SECONDS = 10;
+const IDLE_MS = 6_000;
 const GROUPS_PER_JOIN = 50;
 /** Groups quiesce after five seconds. */
 const QUIESCE_MS = 7_000;
@@ -35,31 +39,45 @@ async function total(cluster: Cluster, name: string): Promise<number> {
 }
 
 /** The order alternates, so that a trend favours neither side. */
-async function pairs<T>(db: Db, measure: (isOn: boolean) => Promise<T>): Promise<Pair<T>[]> {
+async function pairs<T>(
+  cluster: Cluster,
+  db: Db,
+  count: number,
+  measure: () => Promise<T>,
+): Promise<Pair<T>[]> {
   const side = async (evidence: boolean): Promise<T> => {
     await db.admin.policy({ evidence });
-    while (evidence && (await db.admin.config()).stores.some(({ publicKey }) => publicKey === undefined))
-      await pause(100);
-    const result = await measure(evidence);
+    if (evidence)
+      await until('a verified statement', async () => (await total(cluster, VERIFIED)) > 0 || undefined);
+    const result = await measure();
     const { proofs, suspicions } = await db.admin.evidence();
     if (proofs.length + suspicions.length > 0) throw new Error(JSON.stringify({ proofs, suspicions }));
     progress(`evidence ${evidence ? 'on' : 'off'}: ${JSON.stringify(result)}`);
     return result;
   };
   const results: Pair<T>[] = [];
-  for (let round = 0; round < rounds; round++)
+  for (let at = 0; at < count; at++)
     results.push(
-      round % 2 === 0
+      at % 2 === 0
         ? { off: await side(false), on: await side(true) }
         : { on: await side(true), off: await side(false) },
     );
   return results;
 }
 
-function puts(db: Db, callers: number): Promise<Measurement> {
+/** The median ratio of the pairs in each round. */
+function ratiosOf(all: readonly Pair<number>[]): number[] {
+  return Array.from({ length: rounds }, (_, round) =>
+    median(all.slice(round * BUSY_PAIRS, (round + 1) * BUSY_PAIRS).map(({ on, off }) => on / off)),
+  );
+}
+
+function puts(db: Db, callers: number, duration = seconds): Promise<Measurement> {
   const { keys, valueBytes } = loadOf('put', callers);
   const value = new Uint8Array(valueBytes).fill(120);
-  return closedLoop(callers, { warmupSeconds: 1, seconds }, (random) => db.put(`key/${random(keys)}`, value));
+  return closedLoop(callers, { warmupSeconds: 0.2, seconds: duration }, (random) =>
+    db.put(`key/${random(keys)}`, value),
+  );
 }
 
 async function addGroups(db: Db, count: number): Promise<void> {
@@ -75,23 +93,22 @@ async function addGroups(db: Db, count: number): Promise<void> {
 await withCleanUp(async () => {
   const cluster = await Cluster.start();
   await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
-  await puts(db, 512);
-  const busy = await pairs(db, async (isOn) => {
+  await puts(db, 512, WARMUP_SECONDS);
+  const busy = await pairs(cluster, db, rounds * BUSY_PAIRS, async () => {
     const rate = Math.round((await puts(db, 512)).opsPerSecond);
     const latencyMs = 1_000 / (await puts(db, 1)).opsPerSecond;
-    if (isOn && (await total(cluster, VERIFIED)) === 0) throw new Error('no statement was verified');
     return { rate, latencyMs };
   });
 
   await db.deleteRange({ prefix: 'key/' });
   await addGroups(db, positiveOption(options, 'groups'));
-  const idle = await pairs(db, async () => {
+  const idle = await pairs(cluster, db, rounds, async () => {
     await pause(QUIESCE_MS);
     const read = (): Promise<number[]> =>
       Promise.all([total(cluster, 'flotilla_peer_frames_sent_total'), total(cluster, VERIFIED)]);
     const before = await read();
     const startedMs = performance.now();
-    await pause(1_000 * seconds);
+    await pause(IDLE_MS);
     const [frames = 0, batches = 0] = (await read()).map((count, at) => count - (before[at] ?? 0));
     const elapsedMs = performance.now() - startedMs;
     const awake =
@@ -102,12 +119,12 @@ await withCleanUp(async () => {
   printRatios([
     {
       name: 'Puts per second, 512 callers',
-      values: busy.map(({ on, off }) => on.rate / off.rate),
+      values: ratiosOf(busy.map(({ on, off }) => ({ on: on.rate, off: off.rate }))),
       target: { least: 0.9 },
     },
     {
       name: 'Mean latency, 1 caller',
-      values: busy.map(({ on, off }) => on.latencyMs / off.latencyMs),
+      values: ratiosOf(busy.map(({ on, off }) => ({ on: on.latencyMs, off: off.latencyMs }))),
       target: { most: 1.15 },
     },
     {
