@@ -128,7 +128,7 @@ describe.each([1, 2])('before finalization of format %i', (from) => {
     cluster.store('s4').crash();
     expect(attempt(cluster)).toMatchObject({
       code: 'upgrade-blocked',
-      message: expect.stringMatching(/on s2 does not support format 3.*s4 cannot be reached/),
+      message: expect.stringMatching(`on s2 does not support format ${NEWEST}.*s4 cannot be reached`),
     });
     cluster.run(100);
     expect(storageFormats(cluster)).toEqual([from, from, from, from]);

@@ -32,7 +32,7 @@ test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image 
   writeWorkspace(workspace);
   const resources = ['stores', 'join', 'backup'].flatMap((name) => render(join(workspace, 'shop', name)));
   expect(checkManifests(resources)).toEqual([]);
-  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.3.0' }] } };
+  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.4.0' }] } };
   const workload = { metadata: { namespace: 'shop' }, spec: { template } };
   expect([...ofKind(resources, 'StatefulSet'), ...jobsOf(resources)]).toMatchObject([
     workload,

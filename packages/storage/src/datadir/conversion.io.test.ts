@@ -218,7 +218,7 @@ test('a rollback refuses a folder without a store, a running store and a finaliz
   await fill();
   await withDirectory(async (directory) => {
     await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
-    await directory.raiseFormat(3);
+    await directory.raiseFormat(4);
   });
   await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'finalized' });
   expect(logFolders()).toEqual(['wal']);
@@ -234,6 +234,18 @@ test('a rollback names the oldest version that opens the directory, and keeps th
   expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([true, '0.2.0']);
   expect(identityFile()).toMatchObject({ formatVersion: 2, activeFormat: 2 });
   expect(logFolders()).toEqual(['wal']);
+});
+
+test('a rollback at format 3 keeps the tables and the log, which version 0.3.0 reads', async () => {
+  await fill();
+  await withDirectory(async (directory) => {
+    await directory.raiseFormat(3);
+    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
+  });
+  const files = readdirSync(path, { recursive: true });
+  expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([false, '0.3.0']);
+  expect(identityFile()).toMatchObject({ formatVersion: 3, activeFormat: 3, stateLayout: 'tables' });
+  expect(readdirSync(path, { recursive: true })).toEqual(files);
 });
 
 async function expectOnlyGroupCorrupt(): Promise<void> {

@@ -14,6 +14,7 @@ import {
   INITIAL_STORAGE_FORMAT,
   ifInitialized,
   readIdentity,
+  TABLES_FORMAT,
   writeIdentity,
 } from './identity.ts';
 import { lmdbLogPath, readOwnLog, refuseUsedLog, removeLmdbLog, segmentedLogPath } from './log-directory.ts';
@@ -22,7 +23,7 @@ import { type ConversionProgress, checkState, convertToLmdbState, removeTables }
 import { syncDirectory } from './sync-directory.ts';
 
 /** The earlier version that introduced each storage format. A directory of any other format cannot be rolled back. */
-const EARLIER_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0' };
+const EARLIER_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' };
 
 /** The oldest version that opens the directory after {@link rollBackDirectory}. */
 export async function rollbackVersion(path: string): Promise<string> {
@@ -30,9 +31,9 @@ export async function rollbackVersion(path: string): Promise<string> {
 }
 
 /**
- * Prepares a stopped store for the oldest version that supports its storage format. The state is converted back to LMDB,
- * and in format 1 also the log. Each conversion takes effect when the identity file is replaced. Returns false if there
- * was nothing to convert.
+ * Prepares a stopped store for the oldest version that supports its storage format. Below format 3, the state is converted
+ * back to LMDB, and in format 1 also the log. Each conversion takes effect when the identity file is replaced. Returns
+ * false if there was nothing to convert.
  */
 export async function rollBackDirectory(
   path: string,
@@ -43,6 +44,7 @@ export async function rollBackDirectory(
   const lock = await DataLock.take(path);
   try {
     const { file: found } = await planRollback(path);
+    if (found.identity.formatVersion >= TABLES_FORMAT) return false;
     const hasher = new Xxh64();
     // Under an outdated identity file, the form that does not count could be the only data.
     await checkState(path, ifInitialized(found));
