@@ -2,12 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import type { ObjectResult, ObjectStore } from '@flotilla/ports';
 import { objectStoreContract } from '@flotilla/ports/contract';
 import { MemoryObjectStore } from '@flotilla/ports/testing';
 import { NodeTimers } from '@flotilla/transport';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { refuse, S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
+import { openBackupStore } from '../../packages/cli/src/backup/open-store.ts';
+import { emptyPage, refuse, S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
 import { ObjectStores } from '../../packages/server/src/objects/object-stores.ts';
 import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
 
@@ -86,6 +88,7 @@ describe('S3', () => {
   afterEach(() => {
     mock.close();
     vi.unstubAllEnvs();
+    vi.restoreAllMocks();
   });
   const open = (stores = new ObjectStores()): ObjectStore => stores.open('s3://bucket/cold');
 
@@ -107,7 +110,85 @@ describe('S3', () => {
     mock.fault = (_, response) => refuse(response, status, code);
     const message = kind === 'missing' ? 'the object does not exist' : code;
     expect(await read(open())).toEqual({ ok: false, kind, message });
-    expect(mock.requests).toHaveLength(1);
+    expect(mock.requests).toHaveLength(kind === 'unavailable' ? 6 : 1);
+  });
+
+  test('repeats each kind of request after throttling and after a reset', async () => {
+    mock.fault = (_, response) => {
+      const attempt = mock.requests.length % 3;
+      return attempt === 1 ? refuse(response, 503, 'SlowDown') : attempt === 2 && Boolean(response.destroy());
+    };
+    const store = open();
+    expect([
+      await new Promise((resolve) => store.put('a/c', Uint8Array.of(1, 2, 3), resolve)),
+      await read(store, 'a/c'),
+      await new Promise((resolve) => store.delete('a/b', resolve)),
+      await new Promise((resolve) => store.list('a/', '', resolve)),
+    ]).toMatchObject([
+      { ok: true },
+      { value: Uint8Array.of(2, 3) },
+      { ok: true },
+      { value: { objects: [{ name: 'a/c' }] } },
+    ]);
+    expect(mock.requests).toHaveLength(12);
+  });
+
+  test('continues a listing by its token alone', async () => {
+    mock.fault = ({ url }, response) => !url?.includes('continuation-token=t') && emptyPage(response, 't');
+    const list = (after: string, token?: string) =>
+      new Promise((resolve) => open().list('a/', after, resolve, token));
+    expect(await list('')).toEqual({ ok: true, value: { objects: [], more: true, token: 't' } });
+    expect(await list('a/a', 't')).toEqual({
+      ok: true,
+      value: { objects: [{ name: 'a/b', bytes: 4 }], more: false },
+    });
+    expect(mock.requests[1]?.url).not.toContain('start-after');
+  });
+
+  describe('with credentials in a file', () => {
+    let file: string;
+    const rotate = (key: string): void =>
+      writeFileSync(file, `[default]\naws_access_key_id=${key}\naws_secret_access_key=test\n`);
+    const acceptOnly = (key: string, status: number, code: string): void => {
+      mock.fault = ({ headers }, response) =>
+        !headers.authorization?.includes(`=${key}/`) && refuse(response, status, code);
+    };
+    beforeEach(() => {
+      file = join(temporaryDirectory(), 'credentials');
+      vi.stubEnv('AWS_ACCESS_KEY_ID', undefined);
+      vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file);
+    });
+
+    test.each([
+      [400, 'ExpiredToken'],
+      [403, 'InvalidAccessKeyId'],
+      [403, 'AccessDenied'],
+    ])('no read or backup fails when a rotation causes %i %s', async (status, code) => {
+      rotate('old');
+      const [store, backups] = [open(), await openBackupStore('s3://bucket')];
+      await Promise.all([read(store), backups.directories()]);
+      rotate('new');
+      acceptOnly('new', status, code);
+      const results = await Promise.all(Array.from({ length: 100 }, () => read(store)));
+      expect(results.filter(({ ok }) => !ok)).toEqual([]);
+      await backups.write('backup/file', Readable.from([Buffer.from('data')]));
+      expect(mock.objects.get('backup/file')?.toString()).toBe('data');
+    });
+
+    test('the file may be absent or empty for a time, and is reloaded once a second', async () => {
+      const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+      const store = open();
+      expect(await read(store)).toMatchObject({ kind: 'unavailable' });
+      rotate('old');
+      expect(await read(store)).toMatchObject({ ok: true });
+      writeFileSync(file, '');
+      acceptOnly('new', 403, 'InvalidAccessKeyId');
+      expect(await read(store)).toMatchObject({ kind: 'denied', message: 'InvalidAccessKeyId' });
+      rotate('new');
+      expect(await read(store)).toMatchObject({ kind: 'denied' });
+      clock.mockReturnValue(1_000);
+      expect(await read(store)).toMatchObject({ ok: true });
+    });
   });
 
   test.each([

@@ -11,9 +11,11 @@ export type ObjectResult<T> =
   | ({ readonly ok: false } & ObjectFailure);
 
 export interface ObjectPage {
-  /** In ascending order of name. */
+  /** In ascending order of name, unless the store uses tokens. A page with a token may be empty. */
   readonly objects: readonly { readonly name: string; readonly bytes: number }[];
   readonly more: boolean;
+  /** Requests the next page. Without a token, that page starts after the last name of this one. */
+  readonly token?: string | undefined;
 }
 
 /**
@@ -27,8 +29,11 @@ export interface ObjectStore {
   read(name: string, offset: number, length: number, done: (result: ObjectResult<Uint8Array>) => void): void;
   /** Succeeds if the object does not exist. */
   delete(name: string, done: (result: ObjectResult<void>) => void): void;
-  /** Lists up to 1,000 objects whose names start with `prefix`, which ends in `/`, and sort after `after`. */
-  list(prefix: string, after: string, done: (result: ObjectResult<ObjectPage>) => void): void;
+  /**
+   * Lists up to 1,000 objects whose names start with `prefix`, which ends in `/`, and sort after `after`. The `token` of the
+   * previous page takes precedence over `after`.
+   */
+  list(prefix: string, after: string, done: (result: ObjectResult<ObjectPage>) => void, token?: string): void;
 }
 
 /** Returns the store for an `s3://` URL or an absolute path, without I/O. An unusable destination fails each request. */

@@ -32,11 +32,12 @@ export class Destination {
 
   async objects(): Promise<StoredObject[]> {
     const objects: StoredObject[] = [];
+    let token: string | undefined;
     for (let more = true; more; ) {
       const after = objects.at(-1)?.name ?? '';
-      const page = await request<ObjectPage>((done) => this.#store.list(this.#prefix, after, done));
+      const page = await request<ObjectPage>((done) => this.#store.list(this.#prefix, after, done, token));
       objects.push(...page.objects);
-      more = page.more;
+      ({ more, token } = page);
     }
     return objects;
   }

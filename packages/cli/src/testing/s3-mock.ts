@@ -13,6 +13,13 @@ export function refuse(response: ServerResponse, status: number, code: string): 
   return true;
 }
 
+/** Answers a listing with a page that is truncated and empty. */
+export function emptyPage(response: ServerResponse, token: string): true {
+  const next = token === '' ? '' : `<NextContinuationToken>${token}</NextContinuationToken>`;
+  response.end(`<ListBucketResult><IsTruncated>true</IsTruncated>${next}</ListBucketResult>`);
+  return true;
+}
+
 /** A small S3 server on loopback with one bucket. Like Google Cloud Storage, it refuses to delete an absent key. */
 export class S3Mock {
   readonly objects: Map<string, Buffer> = new Map();

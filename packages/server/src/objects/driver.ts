@@ -11,7 +11,7 @@ export interface ObjectDriver {
   /** Returns fewer bytes if the object ends within or before the range. */
   read(name: string, offset: number, length: number, signal: AbortSignal): Promise<Uint8Array>;
   delete(name: string, signal: AbortSignal): Promise<void>;
-  list(prefix: string, after: string, signal: AbortSignal): Promise<ObjectPage>;
+  list(prefix: string, after: string, signal: AbortSignal, token?: string): Promise<ObjectPage>;
 }
 
 type FailureKind = Extract<ObjectResult<never>, { ok: false }>['kind'];

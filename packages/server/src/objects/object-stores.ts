@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ObjectResult, ObjectStore } from '@flotilla/ports';
 import { DirectoryDriver } from './directory-driver.ts';
 import { type ObjectDriver, ObjectError } from './driver.ts';
@@ -6,6 +7,8 @@ import { parseS3Location } from './location.ts';
 const TIMEOUT_MS = 10_000;
 /** A request gets more time for its bytes, at 256 KiB/s. */
 const BYTES_PER_MS_MIN = 262;
+/** The longest waits between the attempts of a request. They are short, because a client may be waiting. */
+const RETRY_DELAYS_MS = [20, 40, 80, 160, 320];
 
 async function openDriver(destination: string): Promise<ObjectDriver> {
   try {
@@ -19,7 +22,20 @@ async function openDriver(destination: string): Promise<ObjectDriver> {
   }
 }
 
-/** Opens directories and `s3://` URLs as object stores. A request makes one attempt, within a time limit. */
+/** Repeats a request after a temporary error, so that one failure does not discard the results of its whole batch. */
+async function withRetries<T>(work: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
+  for (const delayMs of RETRY_DELAYS_MS) {
+    try {
+      return await work(signal);
+    } catch (error) {
+      if (error instanceof ObjectError && error.kind !== 'unavailable') throw error;
+    }
+    await sleep((delayMs * (1 + Math.random())) / 2, undefined, { signal });
+  }
+  return work(signal);
+}
+
+/** Opens directories and `s3://` URLs as object stores. All attempts of a request share one time limit. */
 export class ObjectStores {
   readonly #timeoutMs: number;
   /** Each function cancels a request in progress. */
@@ -44,8 +60,8 @@ export class ObjectStores {
           throw new ObjectError('missing', `the object has fewer than ${offset + length} bytes`);
         }),
       delete: (name, done) => this.#request(0, done, async (signal) => (await opening).delete(name, signal)),
-      list: (prefix, after, done) =>
-        this.#request(0, done, async (signal) => (await opening).list(prefix, after, signal)),
+      list: (prefix, after, done, token) =>
+        this.#request(0, done, async (signal) => (await opening).list(prefix, after, signal, token)),
     };
   }
 
@@ -77,7 +93,7 @@ export class ObjectStores {
       done({ ok: false, kind: 'unavailable', message: `no response within ${limitMs} ms` });
     }, limitMs);
     this.#requests.add(cancel);
-    work(stop.signal).then(
+    withRetries(work, stop.signal).then(
       (value) => {
         if (end()) done({ ok: true, value });
       },

@@ -37,22 +37,30 @@ export class Destination implements ObjectStore {
     this.#request(done, (store, ended) => store.delete(name, ended));
   }
 
-  list(prefix: string, after: string, done: Done<ObjectPage>): void {
-    this.#request(done, (store, ended) => store.list(prefix, after, ended));
+  list(prefix: string, after: string, done: Done<ObjectPage>, token?: string): void {
+    this.#request(done, (store, ended) => store.list(prefix, after, ended, token));
   }
 
   /** Returns the sizes of all objects under a prefix, by the rest of their names. */
   *listAll(prefix: string): Task<Map<string, number>> {
     const sizes = new Map<string, number>();
-    for (let after: string | undefined = ''; after !== undefined; ) {
-      const from: string = after;
-      const page: ObjectPage = yield* succeeded<ObjectPage>(`list ${prefix}`, (done) =>
-        this.list(prefix, from, done),
+    const positions = new Set(['']);
+    let after = '';
+    let token: string | undefined;
+    for (;;) {
+      const page = yield* succeeded<ObjectPage>(`list ${prefix}`, (done) =>
+        this.list(prefix, after, done, token),
       );
       for (const { name, bytes } of page.objects) sizes.set(name.slice(prefix.length), bytes);
-      after = page.more ? (page.objects.at(-1)?.name ?? from) : undefined;
+      if (!page.more) return sizes;
+      after = page.objects.at(-1)?.name ?? after;
+      token = page.token;
+      if (positions.has(token ?? after))
+        throw new TaskFailure(
+          `cannot list ${prefix}: the server truncated the listing without a new continuation token`,
+        );
+      positions.add(token ?? after);
     }
-    return sizes;
   }
 
   #request<T>(done: Done<T>, send: (store: ObjectStore, ended: Done<T>) => void): void {

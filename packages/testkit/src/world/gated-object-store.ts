@@ -11,6 +11,6 @@ export function gatedObjectStore(inner: ObjectStore, gate: ProcessGate): ObjectS
     put: (name, bytes, done) => inner.put(name, bytes, gated(done)),
     read: (name, offset, length, done) => inner.read(name, offset, length, gated(done)),
     delete: (name, done) => inner.delete(name, gated(done)),
-    list: (prefix, after, done) => inner.list(prefix, after, gated(done)),
+    list: (prefix, after, done, token) => inner.list(prefix, after, gated(done), token),
   };
 }

@@ -8,7 +8,7 @@ import { PutObjectCommand } from '@aws-sdk/client-s3';
 import { newS3Client } from '@flotilla/server/s3';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { runInProcess } from '../../testing/run-in-process.ts';
-import { refuse, S3Mock } from '../../testing/s3-mock.ts';
+import { emptyPage, refuse, S3Mock } from '../../testing/s3-mock.ts';
 import type { StoreOptions } from '../destination.ts';
 import { openBackupStore } from '../open-store.ts';
 
@@ -165,6 +165,18 @@ test('prune removes abandoned backups from a server that refuses to delete absen
   expect(result).toMatchObject({ code: 0, out: expect.stringContaining('removed 2 of 2') });
   expect([...mock.objects.keys()]).toEqual(['a/large']);
   await expect((await openBackupStore('s3://absent')).delete('a/b')).rejects.toThrow('NoSuchBucket');
+});
+
+describe('a listing', () => {
+  test('continues after an empty page', async () => {
+    mock.fault = ({ url }, response) => !url?.includes('continuation-token=t') && emptyPage(response, 't');
+    expect(await (await open()).directories()).toEqual(['a']);
+  });
+
+  test.each(['', 'repeated'])('fails if it is truncated with the token "%s"', async (token) => {
+    mock.fault = (_, response) => emptyPage(response, token);
+    await expect((await open()).files('a')).rejects.toThrow('without a new continuation token');
+  });
 });
 
 describe('a failing request', () => {

@@ -124,8 +124,16 @@ export class S3Store implements Destination {
 
   async *#list(directory: string): AsyncGenerator<ListObjectsV2CommandOutput> {
     const request = { Bucket: this.#bucket, Prefix: this.#prefix + directory, Delimiter: '/' };
+    const tokens = new Set<string>();
     try {
-      yield* paginateListObjectsV2({ client: this.#client }, request);
+      for await (const page of paginateListObjectsV2({ client: this.#client }, request)) {
+        const { IsTruncated, NextContinuationToken: token } = page;
+        // In a partial listing, a complete backup could appear to have no manifest.
+        if (token ? tokens.has(token) : IsTruncated)
+          throw new Error('the server truncated the listing without a new continuation token');
+        if (token) tokens.add(token);
+        yield page;
+      }
     } catch (cause) {
       throw this.#failure('list', directory, cause);
     }

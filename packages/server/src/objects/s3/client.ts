@@ -1,5 +1,6 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { UsageError } from '@flotilla/base';
+import { reloadRejectedCredentials } from './credentials.ts';
 
 const ADDRESSING = 'FLOTILLA_S3_ADDRESSING';
 
@@ -28,5 +29,6 @@ export function newS3Client(config: S3ClientConfig, addressing?: string): S3Clie
     responseChecksumValidation: 'WHEN_REQUIRED',
     ...config,
   });
+  reloadRejectedCredentials(client);
   return client;
 }

@@ -8,3 +8,8 @@ export function reasonOf(error: unknown): string {
   if (message === 'aborted') return 'the connection closed during the response';
   return (message || code || name).replace(/\.$/, '');
 }
+
+/** The HTTP status of a failed request, or 0 if there was no response. */
+export function statusOf(error: unknown): number {
+  return (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
+}

@@ -9,18 +9,14 @@ import type { ObjectPage } from '@flotilla/ports';
 import { type ObjectDriver, ObjectError, PAGE_OBJECTS } from '../driver.ts';
 import type { S3Location } from '../location.ts';
 import { newS3Client } from './client.ts';
-import { isAbsent, reasonOf } from './errors.ts';
+import { isAbsent, reasonOf, statusOf } from './errors.ts';
 import { rangeOf } from './range.ts';
 
-/** The caller repeats these, and the SDK has meanwhile corrected its clock or renewed its credentials. */
+/** A later attempt may succeed: the SDK corrects its clock, and expired credentials are about to be replaced. */
 const transientNames = ['RequestTimeout', 'RequestTimeTooSkewed', 'ExpiredToken'];
 const transientStatuses = [408, 409, 429];
 
 const ignore = (): void => {};
-
-function statusOf(error: unknown): number {
-  return (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
-}
 
 /** A missing bucket is a wrong setting, and says nothing about the object. */
 function objectErrorOf(error: unknown): ObjectError {
@@ -73,21 +69,26 @@ export class S3Driver implements ObjectDriver {
     }
   }
 
-  async list(prefix: string, after: string, abortSignal: AbortSignal): Promise<ObjectPage> {
+  async list(prefix: string, after: string, abortSignal: AbortSignal, token?: string): Promise<ObjectPage> {
     const { bucket, prefix: root } = this.#location;
     const command = new ListObjectsV2Command({
       Bucket: bucket,
       Prefix: root + prefix,
       MaxKeys: PAGE_OBJECTS,
-      ...(after === '' ? {} : { StartAfter: root + after }),
+      ContinuationToken: token,
+      ...(after === '' || token !== undefined ? {} : { StartAfter: root + after }),
     });
     try {
-      const { Contents = [], IsTruncated = false } = await this.#client.send(command, { abortSignal });
+      const {
+        Contents = [],
+        IsTruncated = false,
+        NextContinuationToken,
+      } = await this.#client.send(command, { abortSignal });
       const objects = Contents.map(({ Key = '', Size = 0 }) => ({
         name: Key.slice(root.length),
         bytes: Size,
       }));
-      return { objects, more: IsTruncated };
+      return { objects, more: IsTruncated, token: NextContinuationToken || undefined };
     } catch (error) {
       throw objectErrorOf(error);
     }
