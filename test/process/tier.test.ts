@@ -58,7 +58,7 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       const cluster = await Cluster.start({
         stores: kind === 's3' ? 3 : 1,
         args: ['--shards', '4'],
-        env: { FLOTILLA_TIER_UPLOAD_TIMEOUT: '3s' },
+        env: { FLOTILLA_TIER_UPLOAD_TIMEOUT: '3s', FLOTILLA_TIER_RETENTION: '0s' },
       });
       const tier = async (...args: string[]) => (await cluster.json(['tier', ...args]))[0];
       const db = await connect({ endpoints: cluster.endpoints });

@@ -40,7 +40,7 @@ test.skipIf(!hasS3Server)(
   async () => {
     const { server, environment } = await runS3Server('cold');
     for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
-    const args = ['--tier-upload-timeout', '10s'];
+    const args = ['--tier-upload-timeout', '10s', '--tier-retention', '0s'];
     const fleet = await Fleet.bootstrap({ stores: STORES.length, shards: SHARDS, args });
     const command = async (...words: readonly string[]): Promise<void> => {
       const { code, out, err } = await fleet.run([...words, '--timeout', '5m']);

@@ -17,7 +17,7 @@ const COLD_BYTES = KEYS.length * SIZE;
 const valueFor = (key: string): string => key.padEnd(SIZE, key);
 
 function start(tuning: Partial<TierTuning> = {}): ClusterFixture {
-  const tierTuning = { uploadLifeMs: 1_000, graceMs: 100, ...tuning };
+  const tierTuning = { uploadLifeMs: 1_000, graceMs: 100, retentionMs: 0, ...tuning };
   return ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS, tierTuning });
 }
 

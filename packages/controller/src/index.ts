@@ -16,6 +16,7 @@ export { decodeControllerResponse, encodeControllerResponse } from './commands/r
 export type { SetFormatCommand } from './commands/set-format.ts';
 export { incarnationName, openMovesBlocker } from './commands/set-format.ts';
 export type { MoveEnd, ReportCommand, ReportedMove } from './commands/settle.ts';
+export { type ClaimCommand, claimAfter } from './commands/tier-claim.ts';
 export type { ControllerGroupOptions, Preview } from './controller-group.ts';
 export { ControllerGroup, EMPTY_CONFIG } from './controller-group.ts';
 export * from './deprecated.ts';

@@ -48,8 +48,9 @@ export function tierBytesOf({ indexCacheBytes = 0 }: StateSizes): number {
 export function tierTuningOf({
   tierInterval: passIntervalMs = tierTuning.passIntervalMs,
   tierUploadTimeout: uploadLifeMs = tierTuning.uploadLifeMs,
+  tierRetention: retentionMs = tierTuning.retentionMs,
   memory,
-}: Pick<StoreConfig, 'tierInterval' | 'tierUploadTimeout'> & {
+}: Pick<StoreConfig, 'tierInterval' | 'tierRetention' | 'tierUploadTimeout'> & {
   readonly memory: number;
 }): Partial<TierTuning> {
   const quarter = Math.floor(tierBytesOf(stateSizesOf(memory)) / 4);
@@ -57,6 +58,7 @@ export function tierTuningOf({
     passIntervalMs,
     sampleIntervalMs: Math.min(tierTuning.sampleIntervalMs, passIntervalMs),
     uploadLifeMs,
+    retentionMs,
     graceMs: Math.min(tierTuning.graceMs, uploadLifeMs),
     cacheBytes: quarter,
     // Reads take twice this size in all.

@@ -99,6 +99,7 @@ export * from './moves/move-messages.ts';
 export * from './replication/raft-frames.ts';
 export * from './replication/snapshot-frames.ts';
 export * from './replication/snapshot-summaries.ts';
+export * from './tiering/claim.ts';
 export * from './tiering/tier-entries.ts';
 export * from './tiering/tiering.ts';
 export * from './transactions/recovery-messages.ts';

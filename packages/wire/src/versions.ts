@@ -62,6 +62,8 @@ export const features = {
   tiering: 3,
   /** The session row records that a command has met a cold value. The retry needs a new sequence number. */
   recordedColdWaits: 3,
+  /** The claim on the tiering destination, and its commands. A takeover ends a conflict. */
+  tierClaims: 4,
 } as const;
 export type Feature = keyof typeof features;
 

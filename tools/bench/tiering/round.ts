@@ -139,7 +139,7 @@ async function offload(cluster: Cluster, db: Db, data: TierData): Promise<void> 
 export async function measureRound(place: ClusterOptions, data: TierData, seconds: number): Promise<Round> {
   const { server, environment } = await runS3Server('cold');
   Object.assign(process.env, environment);
-  const env = { FLOTILLA_TIER_UPLOAD_TIMEOUT: `${UPLOAD_TIMEOUT_MS}ms` };
+  const env = { FLOTILLA_TIER_UPLOAD_TIMEOUT: `${UPLOAD_TIMEOUT_MS}ms`, FLOTILLA_TIER_RETENTION: '0s' };
   const cluster = await Cluster.start({ ...place, env });
   const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
   await until('health', async () => (await db.admin.status()).health === 'healthy' || undefined);

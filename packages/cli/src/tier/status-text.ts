@@ -26,12 +26,22 @@ export function totalsText(status: TierStatus): string {
   return `${formatBytes(localBytes)} local, ${formatBytes(coldBytes)} cold, ${formatBytes(unreferencedBytes)} unreferenced`;
 }
 
-/** What keeps a pass or a collection from finishing. */
-export function problemsOf({ groups, unreachable, collectionProblem }: TierStatus): string[] {
+/** What keeps a pass or a collection from finishing, and what the last collection found wrong. */
+export function problemsOf({
+  groups,
+  unreachable,
+  collectionProblem,
+  missingObjects = 0,
+}: TierStatus): string[] {
   return [
     ...unreachable.map((gid) => `group ${gid}: its leader did not answer; see flotilla status`),
     ...groups.flatMap(({ gid, problem }) => (problem === undefined ? [] : `group ${gid}: ${problem}`)),
     ...(collectionProblem === undefined ? [] : [`collection: ${collectionProblem}`]),
+    ...(missingObjects === 0
+      ? []
+      : [
+          `the destination lacks ${plural(missingObjects, 'object')} with cold values; see flotilla verify --cold`,
+        ]),
   ];
 }
 
@@ -70,6 +80,9 @@ export function statusLines(status: TierStatus, nowMs: number): string[] {
     `Destination: ${status.destination}`,
     `Data: ${status.unreachable.length > 0 ? 'at least ' : ''}${totalsText(status)}`,
     `Collection: ${collectionText(status, nowMs)}`,
+    ...(status.retainedBytes === undefined
+      ? []
+      : [`Retained: ${formatBytes(status.retainedBytes)} in unreferenced objects`]),
   ];
   return [summary, ruleLines(status), groupLines(status), problemsOf(status)]
     .flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines]))

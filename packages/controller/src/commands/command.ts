@@ -28,6 +28,7 @@ import { backupCommands } from './record-backup.ts';
 import { formatCommands } from './set-format.ts';
 import { reportCommands } from './settle.ts';
 import type { CommandSpec, CommandSpecs } from './spec.ts';
+import { claimCommands } from './tier-claim.ts';
 import { tierCommands } from './tiering.ts';
 
 /** Encodes, decodes and decides the commands of the controller group, each by its `CommandSpec`. */
@@ -49,6 +50,7 @@ export type ControllerCommand = CommandOf<
   | typeof backupCommands
   | typeof compactCommands
   | typeof tierCommands
+  | typeof claimCommands
   | typeof authCommands
   | typeof placementCommands
   | typeof drainCommands
@@ -76,6 +78,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...backupCommands,
   ...compactCommands,
   ...tierCommands,
+  ...claimCommands,
   ...authCommands,
   ...placementCommands,
   ...drainCommands,

@@ -1,6 +1,7 @@
 import { HOUR_MS, plural } from '@flotilla/base';
 import {
   type CollectionRecord,
+  type ConfigExtensions,
   features,
   type TieringConfig,
   type TierRule,
@@ -10,6 +11,7 @@ import { formatMs } from '../text.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
+import { needsTakeOver, nextEpoch } from './tier-claim.ts';
 
 export type TierCommand =
   | { readonly kind: 'tierInit'; readonly destination: string }
@@ -83,11 +85,12 @@ export const tierCommands: CommandSpecs<TierCommand> = {
     decide: (view) =>
       ifInitialized(view, (tiering) => {
         const { destination, owner, takenOverBy = owner } = tiering;
-        if (takenOverBy === view.clusterId)
+        if (takenOverBy === view.clusterId && !needsTakeOver(view.config))
           return unchanged(`this cluster already owns its objects in ${destination}`);
         return changed(
           { ...tiering, takenOverBy: view.clusterId, run: view.config.number + 1 },
           `take over the objects of cluster ${takenOverBy} in ${destination}, and delete those that this cluster does not need`,
+          nextEpoch(view.config, { isAdopted: true }),
         );
       }),
   },
@@ -152,6 +155,6 @@ function withRule(tiering: TieringConfig, rule: TierRule, text: string): Decisio
   );
 }
 
-function changed(tiering: TieringConfig, cause: string): Decision {
-  return { kind: 'changed', cause, message: cause, extensions: { tiering } };
+function changed(tiering: TieringConfig, cause: string, others: ConfigExtensions = {}): Decision {
+  return { kind: 'changed', cause, message: cause, extensions: { ...others, tiering } };
 }

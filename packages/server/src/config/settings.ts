@@ -64,6 +64,7 @@ export interface StoreConfig {
   readonly scrubInterval?: number;
   readonly tierInterval?: number;
   readonly tierUploadTimeout?: number;
+  readonly tierRetention?: number;
   /** Budget for anonymous memory, in bytes. Derived from the container or the machine by default. */
   readonly memory?: number | undefined;
 }
@@ -360,6 +361,12 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     fallback: '1m',
     placeholder: 'TIME',
     help: 'time allowed to upload, verify and commit an object of cold values; no younger object is deleted',
+  },
+  tierRetention: {
+    schema: duration,
+    fallback: '7d',
+    placeholder: 'TIME',
+    help: 'time for which an unreferenced object of cold values is kept; a copy of the disks stays usable for this long',
   },
   memory: {
     schema: memoryBytes,

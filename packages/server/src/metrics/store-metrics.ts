@@ -344,6 +344,21 @@ export const metricAreas: readonly MetricArea[] = [
       ofTiering(({ unreferencedBytes }) => unreferencedBytes),
     ],
     [
+      'tier_retained_bytes',
+      "Unreferenced objects that are still kept; from the controller's leader.",
+      ofTiering(({ retainedBytes }) => retainedBytes),
+    ],
+    [
+      'tier_missing_objects',
+      "Referenced objects that the destination lacks; from the controller's leader.",
+      ofTiering(({ missingObjects }) => missingObjects),
+    ],
+    [
+      'tier_deletion_suspended',
+      "1 on the controller's leader while deletions of objects wait for an operator.",
+      ofTiering(({ deletionSuspended }) => deletionSuspended),
+    ],
+    [
       'tier_offloaded_bytes_total',
       'Bytes of values moved to the object store.',
       ofTiering(({ offloadedBytes }) => offloadedBytes),

@@ -48,6 +48,8 @@ const internalKinds = [
   'tooLate',
   'groupSplit',
   'tierCollected',
+  'tierRenewClaim',
+  'tierConflict',
   'membersChanged',
   'membersUnchanged',
   'membersFailed',

@@ -296,6 +296,7 @@ function recoveredConfig(
     ...extendedBy({
       lastBackup: extensions?.lastBackup,
       tiering: extensions?.tiering,
+      tierClaim: extensions?.tierClaim,
       proofs: extensions?.proofs,
       evidenceEpoch: extensions?.evidenceEpoch,
       auth: extensions?.auth,

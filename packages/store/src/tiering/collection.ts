@@ -1,13 +1,18 @@
-import { must } from '@flotilla/base';
-import { advanceSweep, beginSweep, isCollectable, type Sweep } from '@flotilla/kv';
+import { HOUR_MS, must } from '@flotilla/base';
+import { isCollectable } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
-import { type CollectionRecord, isObjectId, objectDeadline, objectPrefix } from '@flotilla/wire';
+import { type CollectionRecord, objectDeadline, objectPrefix } from '@flotilla/wire';
+import { type Census, CensusTaker, garbageOf } from './census.ts';
+import type { Claims } from './claims.ts';
 import type { TierContext } from './context.ts';
+import type { Findings } from './findings.ts';
 import type { GroupService } from './group-service.ts';
-import { decodeObjects, encodeObjects, readRelocateReply, readSliceReply } from './messages.ts';
-import { confirmOwnership } from './ownership.ts';
-import { resultOf, resultsOf, type Start, sleep, type Task, TaskFailure } from './task.ts';
+import { encodeObjects, readRelocateReply } from './messages.ts';
+import type { Retention } from './retention.ts';
+import { resultsOf, type Start, sleep, type Task, TaskFailure } from './task.ts';
 
+/** An idle cluster renews its claim too, so that an older copy cannot act first. Each renewal is a new config. */
+const CLAIM_AGE_MS_MAX = HOUR_MS / 2;
 /** Objects are rewritten while their unreferenced bytes exceed this fraction of the referenced ones. */
 const WASTE_MAX = 0.15;
 /** Each pass of a group may add a small object. They are merged once there are this many per group. */
@@ -25,38 +30,66 @@ const SKEW_SHARE = 1 / 30;
 
 type Figures = Omit<CollectionRecord, 'run' | 'timeMs'>;
 
-/** The objects that existed before a sweep, and what it found. */
-interface Census {
-  readonly sweep: Sweep;
-  readonly sizes: Map<string, number>;
-  readonly referenced: ReadonlyMap<string, number>;
+export interface CollectionOptions {
+  readonly groups: GroupService;
+  readonly claims: Claims;
+  readonly retention: Retention;
+  readonly onFindings: (findings: Findings) => void;
 }
 
-/** Deletes the unreferenced objects, and has the groups rewrite those that are small or mostly unreferenced. */
+/** Deletes the objects whose retention has ended, and has the groups rewrite those that are small or mostly unreferenced. */
 export class Collection {
-  /** What it is waiting for. */
-  problem: string | undefined;
   readonly #context: TierContext;
-  readonly #groups: GroupService;
+  readonly #options: CollectionOptions;
+  readonly #census: CensusTaker;
   readonly #prefix: string;
+  #problem: string | undefined;
 
-  constructor(context: TierContext, groups: GroupService) {
+  constructor(context: TierContext, options: CollectionOptions) {
     this.#context = context;
-    this.#groups = groups;
+    this.#options = options;
+    this.#census = new CensusTaker(context, options.groups);
     this.#prefix = objectPrefix(must(context.tiering(), 'the config of tiering'));
   }
 
+  /** What it is waiting for. */
+  get problem(): string | undefined {
+    return this.#census.problem ?? this.#problem;
+  }
+
+  /** The part of a collection that only reads. */
+  *inspect(): Task<{ readonly census: Census; readonly missingObjects: number }> {
+    const census = yield* this.#census.take();
+    const missing = yield* this.#census.missingObjects(census);
+    if (missing.length > 0)
+      this.#context.log.log('error', 'cold-objects-missing', {
+        count: missing.length,
+        first: this.#prefix + missing[0],
+      });
+    this.#report(census, missing.length);
+    return { census, missingObjects: missing.length };
+  }
+
   *run(): Task<Figures> {
-    let census = yield* this.#census();
-    if (yield* this.#awaitDeadlines(census)) census = yield* this.#census();
+    const { claims, retention } = this.#options;
+    const hasClaim = claims.current !== undefined;
+    yield* claims.confirm(CLAIM_AGE_MS_MAX);
+    yield* retention.load();
+    let { census, missingObjects } = yield* this.inspect();
+    const listed = [...census.sizes.keys()];
+    if (yield* this.#awaitDeadlines(census)) census = yield* this.#census.take();
+    const { sweep, referenced } = census;
+    // Another history would have left an object that this one does not know, or deleted one that it needs.
+    const isOwn = missingObjects === 0 && listed.every((object) => referenced.has(object));
+    if (hasClaim && claims.current?.isAdopted === false && isOwn) yield* claims.renew(retention.epoch);
     yield* this.#delete(census);
-    const { sweep } = census;
     const sparse = this.#worthRewriting(census).filter(([object]) => isCollectable(sweep, object));
-    if (sparse.length > 0) {
+    if (sparse.length > 0 && this.#mayDelete) {
       yield* this.#relocate(new Map(sparse.slice(0, RELOCATED_OBJECTS_MAX)));
-      census = yield* this.#census();
+      census = yield* this.#census.take();
       yield* this.#delete(census);
     }
+    this.#report(census, missingObjects);
     const figures = { objects: census.sizes.size, objectBytes: 0, unreferencedBytes: 0 };
     for (const [object, size] of census.sizes) {
       figures.objectBytes += size;
@@ -65,44 +98,15 @@ export class Collection {
     return figures;
   }
 
-  *#census(): Task<Census> {
-    const listed = yield* this.#context.destination.listAll(this.#prefix);
-    const sizes = new Map([...listed].filter(([name]) => isObjectId(name)));
-    if (sizes.size === 0) return { sweep: beginSweep(0, 0), sizes, referenced: new Map() };
-    for (;;) {
-      const swept = yield* this.#sweep();
-      if (swept !== undefined) return { ...swept, sizes };
-    }
+  get #mayDelete(): boolean {
+    const { claims, retention } = this.#options;
+    const claim = claims.current;
+    return claim?.epoch === retention.epoch && claim.isAdopted && claim.conflictEpoch === undefined;
   }
 
-  /** Returns undefined if a split has made the sweep void. */
-  *#sweep(): Task<Omit<Census, 'sizes'> | undefined> {
-    const { config, logTime } = this.#context;
-    const time = logTime();
-    const referenced = new Map<string, number>();
-    let sweep = beginSweep(config().depth ?? 0, config().shards.length);
-    while (sweep.shard < sweep.shardCount) {
-      const { shard, cursor } = sweep;
-      const gid = config().shards[shard]?.owner ?? 0;
-      const slice =
-        gid === 0
-          ? ({ ok: false, problem: `no group serves shard ${shard}` } as const)
-          : yield* resultOf(
-              this.#groups.call({ step: 'references', gid, shard, cursor, time }, readSliceReply),
-            );
-      const next = slice.ok ? advanceSweep(sweep, slice.value) : 'repeat';
-      if (slice.ok && typeof next !== 'string') {
-        for (const [object, bytes] of decodeObjects(slice.value.objects))
-          referenced.set(object, (referenced.get(object) ?? 0) + bytes);
-        sweep = next;
-        this.problem = undefined;
-        continue;
-      }
-      this.problem = slice.ok ? `shard ${shard} is being moved, split or backed up` : slice.problem;
-      yield* sleep(this.#context, RETRY_MS);
-      if (next === 'restart') return undefined;
-    }
-    return { sweep, referenced };
+  #report(census: Census, missingObjects: number): void {
+    const retainedBytes = garbageOf(census).reduce((sum, object) => sum + (census.sizes.get(object) ?? 0), 0);
+    this.#options.onFindings({ retainedBytes, missingObjects });
   }
 
   /** An object can gain references until its deadline. Waits for that of each which seems worth deleting or rewriting. */
@@ -121,15 +125,20 @@ export class Collection {
     return true;
   }
 
-  *#delete({ sweep, sizes, referenced }: Census): Task {
+  *#delete(census: Census): Task {
     const { destination, counters, tuning } = this.#context;
-    const garbage = [...sizes.keys()].filter(
-      (object) => !referenced.has(object) && isCollectable(sweep, object),
-    );
-    if (garbage.length > 0) yield* sleep(this.#context, tuning.graceMs);
-    for (let at = 0; at < garbage.length; at += CONCURRENT_DELETES) {
-      const objects = garbage.slice(at, at + CONCURRENT_DELETES);
-      yield* confirmOwnership(this.#context);
+    const { claims, retention } = this.#options;
+    const garbage = garbageOf(census);
+    // A copy that still needs these objects then has the whole retention to find the conflict.
+    if (this.#mayDelete && garbage.some((object) => !retention.has(object))) yield* claims.renew();
+    if (!this.#mayDelete) return;
+    retention.track(garbage);
+    const expired = retention.expired();
+    if (expired.length > 0) yield* sleep(this.#context, tuning.graceMs);
+    for (let at = 0; at < expired.length; at += CONCURRENT_DELETES) {
+      const objects = expired.slice(at, at + CONCURRENT_DELETES);
+      yield* claims.confirm(CLAIM_AGE_MS_MAX);
+      if (!this.#mayDelete) return;
       const deletionOf =
         (object: string): Start<ObjectResult<void>> =>
         (done) =>
@@ -138,8 +147,10 @@ export class Collection {
       counters.deletedObjects += results.filter(({ ok }) => ok).length;
       for (const result of results)
         if (!result.ok) throw new TaskFailure(`cannot delete an object: ${result.message}`);
-      for (const object of objects) sizes.delete(object);
+      for (const object of objects) census.sizes.delete(object);
     }
+    retention.track(garbageOf(census));
+    yield* retention.save();
   }
 
   /** Returns objects with their referenced bytes, the most wasteful first. */
@@ -161,11 +172,11 @@ export class Collection {
       const left = config().groups.flatMap(({ gid }) => (ended.has(gid) ? [] : [gid]));
       const gids = left.slice(0, RELOCATING_GROUPS_MAX);
       const replies = yield* resultsOf(
-        gids.map((gid) => this.#groups.call({ ...request, gid }, readRelocateReply)),
+        gids.map((gid) => this.#options.groups.call({ ...request, gid }, readRelocateReply)),
       );
-      this.problem = undefined;
+      this.#problem = undefined;
       for (const [at, reply] of replies.entries()) {
-        if (!reply.ok) this.problem = reply.problem;
+        if (!reply.ok) this.#problem = reply.problem;
         else if (reply.value.hasEnded) ended.add(gids[at] as number);
       }
       if (left.every((gid) => ended.has(gid))) return;

@@ -6,7 +6,7 @@ import type { TierTuning } from './tuning.ts';
 
 /** What the parts of tiered storage share. */
 export interface TierContext extends StoreContext {
-  readonly tuning: TierTuning;
+  readonly tuning: Required<TierTuning>;
   /** Undefined until tiering is initialized. */
   readonly tiering: () => TieringConfig | undefined;
   readonly logTime: () => number;

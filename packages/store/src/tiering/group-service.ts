@@ -95,7 +95,9 @@ export class GroupService {
     const { references, ...slice } = yield* this.#slice(replica, shard, cursor);
     const sizes = new Map<string, number>();
     for (const { object, length } of references) sizes.set(object, (sizes.get(object) ?? 0) + length);
-    return { ...slice, objects: encodeObjects(sizes) };
+    const ofEvents = new Map(sizes);
+    for (const { object, isEvent } of references) if (!isEvent) ofEvents.delete(object);
+    return { ...slice, objects: encodeObjects(sizes), ofEvents: encodeObjects(ofEvents) };
   }
 
   *#measure(replica: DataReplica, shard: number, cursor: Uint8Array, prefix: string): Task<MeasureReply> {

@@ -8,6 +8,7 @@ import {
   readGroupTiers,
   writeGroupTiers,
 } from '@flotilla/wire';
+import type { Findings } from './findings.ts';
 
 /** What stores ask each other about tiering. Lists are binary, because a control value has few elements. */
 
@@ -55,8 +56,12 @@ export function readTierRequest(value: ControlValue): GroupRequest | ProbeReques
   }
 }
 
-/** `objects` has the referenced bytes of each object. */
-export type SliceReply = Omit<ReferenceSlice, 'references'> & { readonly objects: Uint8Array };
+export type SliceReply = Omit<ReferenceSlice, 'references'> & {
+  /** The referenced bytes of each object. */
+  readonly objects: Uint8Array;
+  /** Those of `objects` that only events refer to. Stores before 0.4.0 omit it. */
+  readonly ofEvents: Uint8Array | undefined;
+};
 
 export const readSliceReply: (value: ControlValue) => SliceReply = resultOf<SliceReply>({
   next: optionalOf(bytes),
@@ -65,6 +70,7 @@ export const readSliceReply: (value: ControlValue) => SliceReply = resultOf<Slic
   depth: count,
   revision: count,
   objects: bytes,
+  ofEvents: optionalOf(bytes),
 });
 
 export type MeasureReply = { readonly coldBytes: number; readonly next: Uint8Array | undefined };
@@ -80,7 +86,7 @@ export const readRelocateReply: (value: ControlValue) => RelocateReply = resultO
   hasEnded: flag,
 });
 
-/** (object ID · bytes u53)… */
+/** (object ID · number u53)… */
 export function encodeObjects(sizes: ReadonlyMap<string, number>): Uint8Array {
   const out = new Writer(256);
   for (const [object, size] of sizes) {
@@ -102,9 +108,10 @@ export interface TierReport {
   /** Those that it leads. */
   readonly groups: readonly { readonly term: number; readonly status: GroupTierStatus }[];
   readonly collectionProblem: string | undefined;
+  readonly findings: Findings | undefined;
 }
 
-export function encodeTierReport({ groups, collectionProblem = '' }: TierReport): Uint8Array {
+export function encodeTierReport({ groups, collectionProblem = '', findings }: TierReport): Uint8Array {
   const out = new Writer(256);
   out.text(collectionProblem);
   writeGroupTiers(
@@ -112,6 +119,8 @@ export function encodeTierReport({ groups, collectionProblem = '' }: TierReport)
     groups.map(({ status }) => status),
   );
   for (const { term } of groups) out.u53(term);
+  if (findings !== undefined)
+    for (const number of [findings.retainedBytes, findings.missingObjects]) out.u53(number);
   return out.take();
 }
 
@@ -120,5 +129,6 @@ export function decodeTierReport(encoded: Uint8Array): TierReport {
   return {
     collectionProblem: from.text(from.remaining) || undefined,
     groups: readGroupTiers(from).map((status) => ({ status, term: from.u53() })),
+    findings: from.remaining > 0 ? { retainedBytes: from.u53(), missingObjects: from.u53() } : undefined,
   };
 }

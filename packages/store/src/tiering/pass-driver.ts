@@ -4,6 +4,7 @@ import type { Random } from '@flotilla/ports';
 import { type GroupTierStatus, type TieringConfig, TierStep } from '@flotilla/wire';
 import { type DataReplica, isLedGroup, ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
+import type { Claims } from './claims.ts';
 import type { TierContext } from './context.ts';
 import { commit } from './group-steps.ts';
 import { Pass } from './pass.ts';
@@ -40,6 +41,7 @@ interface LedGroup {
 export class PassDriver {
   readonly #context: TierContext;
   readonly #reader: ValueReader;
+  readonly #claims: Claims;
   readonly #random: Random;
   readonly #passes: PeriodicTask;
   readonly #samples: PeriodicTask;
@@ -48,11 +50,12 @@ export class PassDriver {
   #pass: Pass | undefined;
   #run = 0;
 
-  constructor(context: TierContext, reader: ValueReader) {
+  constructor(context: TierContext, reader: ValueReader, claims: Claims) {
     const { now, tuning, ports } = context;
     const { passIntervalMs, sampleIntervalMs } = tuning;
     this.#context = context;
     this.#reader = reader;
+    this.#claims = claims;
     this.#random = ports.random.fork('tiering');
     // A store that restarts often must still make passes.
     this.#passes = new PeriodicTask(now, passIntervalMs, Math.min(passIntervalMs, sampleIntervalMs));
@@ -176,6 +179,7 @@ export class PassDriver {
       shards: shards.map(({ shard }) => shard),
       sparseObjects: relocation?.objects,
       reader: this.#reader,
+      claims: this.#claims,
       random: this.#random,
     });
     const isWanted = (): boolean => this.#leads(group) && context.tiering()?.run === run;

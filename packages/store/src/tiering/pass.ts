@@ -10,10 +10,10 @@ import {
   type UploadEntry,
 } from '@flotilla/wire';
 import type { DataReplica } from '../node/data-replicas.ts';
+import type { Claims } from './claims.ts';
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
 import { commit, inBackground, inEntries, readState } from './group-steps.ts';
-import { confirmOwnership } from './ownership.ts';
 import { changedBytes, recallValues } from './recall.ts';
 import { type Task, TaskFailure } from './task.ts';
 import type { ValueReader } from './value-reader.ts';
@@ -27,6 +27,7 @@ export interface PassOptions {
   /** If present, the pass only moves the values of these objects to new ones. */
   readonly sparseObjects: ReadonlySet<string> | undefined;
   readonly reader: ValueReader;
+  readonly claims: Claims;
   readonly random: Random;
 }
 
@@ -161,8 +162,8 @@ export class Pass {
   *#upload(): Task {
     if (this.#packed.length === 0) return;
     const { destination, tuning } = this.#context;
-    const { reader, random } = this.options;
-    yield* confirmOwnership(this.#context);
+    const { reader, claims, random } = this.options;
+    yield* claims.beforeUpload();
     const out = new Writer(this.#packedBytes);
     const placed = this.#packed.map(({ shard, key, hash, value }) => {
       const offset = out.length;
@@ -202,10 +203,11 @@ export class Pass {
     object: string,
     values: readonly (UploadEntry['values'][number] & { readonly length: number })[],
   ): Task {
-    const { replica, sparseObjects } = this.options;
+    const { replica, sparseObjects, claims } = this.options;
     const step = sparseObjects === undefined ? TierStep.offload : TierStep.relocate;
     yield* inBackground(this.#context, () => undefined);
     const changed = yield* commit(this.#context, replica, { step, shard, object, values });
+    claims.noteReferences();
     if (step === TierStep.offload)
       this.#context.counters.offloadedBytes += changedBytes(
         values.map(({ length }) => length),

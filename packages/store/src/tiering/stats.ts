@@ -6,6 +6,12 @@ export interface TierStats {
   readonly coldBytes: number;
   /** In the destination, as of the last collection. All stores report the same figure. */
   readonly unreferencedBytes: number;
+  /** Unreferenced objects that are still kept. Only the controller's leader reports it, after its first collection. */
+  readonly retainedBytes?: number;
+  /** Likewise, the objects that records refer to and that the destination lacks. */
+  readonly missingObjects?: number;
+  /** 1 on the controller's leader while deletions wait for an operator, and otherwise 0. */
+  readonly deletionSuspended?: number;
   readonly offloadedBytes: number;
   readonly recalledBytes: number;
   readonly deletedObjects: number;

@@ -70,6 +70,7 @@ export class TierAdmin {
         unreachable: gids.filter((gid) => !leaders.has(gid)),
         collection: tiering?.collection,
         collectionProblem: [...reports.values()].find((each) => each.collectionProblem)?.collectionProblem,
+        ...[...reports.values()].find((each) => each.findings)?.findings,
       });
     });
   }

@@ -7,10 +7,12 @@ import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { StoreContext } from '../node/context.ts';
 import { ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
+import { Claims } from './claims.ts';
 import { ColdReads } from './cold-reads.ts';
 import { Collector } from './collector.ts';
 import type { TierContext } from './context.ts';
 import { Destination } from './destination.ts';
+import { lossOf } from './findings.ts';
 import { GroupService } from './group-service.ts';
 import type { TierReport } from './messages.ts';
 import { PassDriver } from './pass-driver.ts';
@@ -44,6 +46,7 @@ export class Tiering {
   readonly admin: TierAdmin;
   readonly #context: TierContext;
   readonly #cache: ValueCache;
+  readonly #claims: Claims;
   readonly #passes: PassDriver;
   readonly #collector: Collector;
   readonly #reclaimer: SpaceReclaimer;
@@ -68,13 +71,14 @@ export class Tiering {
     const reader = new ValueReader(context, BACKGROUND_REQUESTS_MAX);
     this.#context = context;
     this.#cache = new ValueCache(context);
-    this.#passes = new PassDriver(context, reader);
+    this.#claims = new Claims(context);
+    this.#passes = new PassDriver(context, reader, this.#claims);
     this.reads = new ColdReads(context, this.#cache);
     this.recalls = new Recalls(context, this.#cache);
     const groups = new GroupService(context, relay, this.#passes, reader);
     const ownReport = (): TierReport => this.#report();
     this.admin = new TierAdmin(context, { relay, survey: new Survey(peers), groups, ownReport, reports });
-    this.#collector = new Collector(context, groups, (done) => this.admin.status(done));
+    this.#collector = new Collector(context, groups, this.#claims, (done) => this.admin.status(done));
     this.#reclaimer = new SpaceReclaimer(store, compaction);
     this.#advance = new PeriodicTask(store.now, ADVANCE_MS);
     this.#upkeep = new PeriodicTask(store.now, UPKEEP_MS);
@@ -92,6 +96,7 @@ export class Tiering {
     if (this.#advance.takeIfDue()) {
       this.#passes.advance(tiering);
       this.#collector.advance(tiering);
+      this.#claims.advance();
     }
     if (this.#upkeep.takeIfDue()) {
       this.#cache.expire();
@@ -106,6 +111,8 @@ export class Tiering {
     return {
       tiering: {
         ...counters,
+        ...this.#collector.findings,
+        deletionSuspended: Number(this.#collector.suspension !== undefined),
         localBytes: groups.reduce((sum, { localBytes }) => sum + localBytes, 0),
         coldBytes: groups.reduce((sum, { coldBytes }) => sum + coldBytes, 0),
         unreferencedBytes: tiering()?.collection?.unreferencedBytes ?? 0,
@@ -122,7 +129,8 @@ export class Tiering {
   conditions(): readonly StatusProblem[] {
     const { storeId, destination, now } = this.#context;
     const { outage } = destination;
-    const problems: StatusProblem[] = [];
+    const { findings, suspension } = this.#collector;
+    const problems = [lossOf(findings), suspension].filter((problem) => problem !== undefined);
     if (
       outage !== undefined &&
       outage.lastAtMs - outage.sinceMs >= OUTAGE_MS &&
@@ -153,7 +161,7 @@ export class Tiering {
       term: replica.raft.term,
       status: this.#passes.statusOf(replica),
     }));
-    return { groups, collectionProblem: this.#collector.problem };
+    return { groups, collectionProblem: this.#collector.problem, findings: this.#collector.findings };
   }
 
   #reportLoss(why: string): void {

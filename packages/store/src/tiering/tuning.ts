@@ -9,18 +9,21 @@ export interface TierTuning {
   readonly uploadLifeMs: number;
   /** Between finding an object unreferenced and deleting it, so that reads in progress can finish. */
   readonly graceMs: number;
+  /** How long an unreferenced object is kept, for earlier copies of the disks. */
+  readonly retentionMs?: number;
   /** For recently read cold values. */
   readonly cacheBytes: number;
   /** For the values that are being fetched or await a client's retry. Waiting replies and requests take as much again. */
   readonly readBytes: number;
 }
 
-export const tierTuning: TierTuning = {
+export const tierTuning: Required<TierTuning> = {
   passIntervalMs: 3_600_000,
   sampleIntervalMs: 600_000,
   objectBytes: 8_388_608,
   uploadLifeMs: 60_000,
   graceMs: 10_000,
+  retentionMs: 604_800_000,
   cacheBytes: 67_108_864,
   readBytes: 67_108_864,
 };

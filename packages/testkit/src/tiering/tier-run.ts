@@ -60,6 +60,7 @@ export class TierRun {
     // A pass skips the values that the last commands asked for.
     time.advance(Math.max(0, awaitedUntilMs - time.monoMs()));
     this.#offloadAll();
+    this.#expectNoFalseAlarm();
     this.#pause();
     this.#cluster.world.events.tell('all passes of tiering have ended');
   }
@@ -102,6 +103,14 @@ export class TierRun {
     this.#begin();
     this.#request('tierUnset', { plan, prefix: '' });
     this.#cluster.world.objects.answersListings = false;
+  }
+
+  /** A run has one history, and loses no object. A conflict stays in the config. */
+  #expectNoFalseAlarm(): void {
+    const claim = this.#config.extensions?.tierClaim;
+    if (claim?.conflictEpoch !== undefined) this.#fail('the cluster took its own marker for that of a copy');
+    const { missingObjects = 0 } = this.#request('tierStatus', {});
+    if (missingObjects > 0) this.#fail(`the status reports ${missingObjects} missing objects`);
   }
 
   #expectNoCandidates(): void {

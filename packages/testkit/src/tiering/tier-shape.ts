@@ -25,7 +25,7 @@ export function drawTierShape({ seed, tieringPercent = 0 }: ScheduleOptions): Ti
   if (random.below(100) >= tieringPercent) return undefined;
   const pick = (...values: readonly number[]): number => values[random.below(values.length)] as number;
   const kinds = objectFaultKinds.filter(() => random.chance(0.5));
-  return {
+  const shape = {
     tuning: {
       passIntervalMs: pick(150, 300, 600),
       sampleIntervalMs: pick(100, 1_000),
@@ -36,6 +36,7 @@ export function drawTierShape({ seed, tieringPercent = 0 }: ScheduleOptions): Ti
     },
     faults: Object.fromEntries(kinds.map((kind) => [kind, random.unit() * CHANCES_MAX[kind]])),
   };
+  return { ...shape, tuning: { ...shape.tuning, retentionMs: pick(0, 0, 0, 1_500) } };
 }
 
 /** Throws `InputError`. */

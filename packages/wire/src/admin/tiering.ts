@@ -30,8 +30,12 @@ export type TierStatus = {
   /** The groups whose leaders did not answer. */
   readonly unreachable: readonly number[];
   readonly collection: CollectionRecord | undefined;
-  /** Why the next collection makes no progress. */
+  /** Why the next collection makes no progress, or deletes nothing. */
   readonly collectionProblem?: string | undefined;
+  /** The unreferenced objects that are still kept. Absent until the controller's leader has completed a collection. */
+  readonly retainedBytes?: number | undefined;
+  /** Likewise, the objects that records refer to and that the destination lacks. */
+  readonly missingObjects?: number | undefined;
 };
 
 const PROBLEM_LENGTH_MAX = 1_000;
@@ -98,6 +102,8 @@ const readEncodedStatus = resultOf<EncodedTierStatus>({
     }),
   ),
   collectionProblem: optionalOf(text),
+  retainedBytes: optionalOf(count),
+  missingObjects: optionalOf(count),
 });
 
 const coldProblemKinds = ['missing', 'corrupt'] as const;

@@ -21,6 +21,11 @@ export function recoveredClusterId(clusterId: string, digest: number): string {
   return `${origin}-r${recoveries + 1}-${digest.toString(16).padStart(8, '0')}`;
 }
 
+/** An ID that counts as recovered from every real cluster of the same origin. */
+export function lastRecoveredId(clusterId: string): string {
+  return `${parse(clusterId).origin}-r999999-00000000`;
+}
+
 /** Whether `clusterId` has the same origin as `formerId`, and more recoveries. */
 export function isRecoveredFrom(clusterId: string, formerId: string): boolean {
   const [later, former] = [parse(clusterId), parse(formerId)];

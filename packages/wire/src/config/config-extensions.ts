@@ -13,6 +13,7 @@ import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
 import { evidenceLimits, KEY_BYTES } from '../evidence/statements.ts';
 import { limits } from '../limits.ts';
+import { readClaim, type TierClaim, writeClaim } from '../tiering/claim.ts';
 import { readTiering, type TieringConfig, writeTiering } from '../tiering/tiering.ts';
 import { supports } from '../versions.ts';
 import { readPlacements, writePlacements } from './placement-policies.ts';
@@ -76,6 +77,8 @@ export interface ConfigExtensions {
   readonly compaction?: CompactionRecord | undefined;
   readonly doubling?: DoublingRecord | undefined;
   readonly tiering?: TieringConfig | undefined;
+  /** Since format 4. */
+  readonly tierClaim?: TierClaim | undefined;
   /** Users and roles, from `encodeAuthPolicy`. Clients never receive it, and a delta has it only if it changed. */
   readonly auth?: string | undefined;
   /** A delta has them only if they changed, so the field stays, empty, when the last policy is removed. */
@@ -91,6 +94,7 @@ const configFields: FieldTable<ConfigExtensions> = {
   },
   placements: { tag: 13, write: writePlacements, read: readPlacements },
   tiering: { tag: 50, write: writeTiering, read: readTiering },
+  tierClaim: { tag: 55, write: writeClaim, read: readClaim },
   evidenceEpoch: { tag: 32, write: (out, epoch) => out.u53(epoch), read: (from) => from.u53() },
   proofs: {
     tag: 30,
