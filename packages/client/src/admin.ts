@@ -267,7 +267,7 @@ export class Admin {
     return this.#call('tierRun', this.#plannedChange(options), options);
   }
 
-  /** Lets a recovered cluster upload and delete objects, and starts a pass. The former cluster loses its cold values. */
+  /** Lets a recovered, restored or copied cluster upload and delete objects, and starts a pass. Other copies lose their cold values. */
   tierTakeOver(options: PlanOptions = {}): Promise<ChangeResult> {
     return this.#call('tierTakeOver', this.#plannedChange(options), options);
   }

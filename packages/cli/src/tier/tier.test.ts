@@ -49,10 +49,16 @@ test('the status shows totals, rules, passes and problems', () => {
     { prefix: 'hot/', afterMs: undefined },
   ];
   const groups = [group, { ...group, gid: 2, shardsDone: 3, shardsTotal: 8, problem: 'cannot write' }];
-  expect(statusLines({ ...finished, rules, groups, unreachable: [3] }, 300_000)).toEqual([
+  expect(
+    statusLines(
+      { ...finished, rules, groups, unreachable: [3], retainedBytes: 1_024, missingObjects: 2 },
+      300_000,
+    ),
+  ).toEqual([
     'Destination: s3://cold',
     'Data: at least 2.0 KiB local, 8.0 KiB cold, 2.0 KiB unreferenced',
     'Collection: 2 objects of 10 KiB remained, recorded 5 min ago',
+    'Retained: 1.0 KiB in unreferenced objects',
     '',
     'PREFIX  OFFLOAD AFTER',
     '""      30d',
@@ -64,6 +70,7 @@ test('the status shows totals, rules, passes and problems', () => {
     '',
     'group 3: its leader did not answer; see flotilla status',
     'group 2: cannot write',
+    'the destination lacks 2 objects with cold values; see flotilla verify --cold',
   ]);
 });
 

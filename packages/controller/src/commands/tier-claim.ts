@@ -5,6 +5,7 @@ import {
   clusterFormat,
   features,
   initialClaim,
+  permitsDeletion,
   supports,
   type TierClaim,
 } from '@flotilla/wire';
@@ -57,7 +58,7 @@ export function claimAfter(claim: TierClaim, command: ClaimCommand): TierClaim |
 /** Whether the cluster deletes no objects until an operator lets it take over. */
 export function needsTakeOver({ extensions }: ClusterConfig): boolean {
   const claim = extensions?.tierClaim;
-  return claim !== undefined && (claim.conflictEpoch !== undefined || !claim.isAdopted);
+  return claim !== undefined && !permitsDeletion(claim);
 }
 
 /** Supersedes all known markers, and starts the retention of all objects again. Changes nothing before format 4. */

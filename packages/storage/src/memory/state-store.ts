@@ -195,6 +195,14 @@ export class MemoryStateStore implements StateStore {
     return next;
   }
 
+  /** An independent store on another disk, with what is durable now. */
+  copyTo(world: MemoryWorld): MemoryStateStore {
+    const copy = new MemoryStateStore(world);
+    copy.#applied = this.#durable.clone();
+    copy.#durable = this.#durable.clone();
+    return copy;
+  }
+
   failNextCommit(failure: Error = new Error('injected: input/output error')): void {
     this.#commits.failNext(failure);
   }

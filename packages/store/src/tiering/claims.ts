@@ -4,13 +4,12 @@ import type { Random } from '@flotilla/ports';
 import {
   type AdminReply,
   type ChangeResult,
-  claimMarker,
   clusterFormat,
-  conflictMarker,
   foreignEpoch,
   initialClaim,
   isClaimMarker,
   isObjectId,
+  markerOf,
   objectPrefix,
   supports,
   type TierClaim,
@@ -121,8 +120,7 @@ export class Claims {
   *#compare(): Task<TierClaim | undefined> {
     for (let claim = this.current; claim !== undefined; claim = this.current) {
       const { epoch, sequence, conflictEpoch } = claim;
-      const own = conflictEpoch === undefined ? claimMarker(claim) : conflictMarker(conflictEpoch);
-      const markers = yield* this.#listWith(own);
+      const markers = yield* this.#listWith(markerOf(claim));
       const found = foreignEpoch(claim, markers);
       if (found === undefined) {
         yield* this.#prune(markers);

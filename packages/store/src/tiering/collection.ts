@@ -1,7 +1,7 @@
 import { HOUR_MS, must } from '@flotilla/base';
 import { isCollectable } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
-import { type CollectionRecord, objectDeadline, objectPrefix } from '@flotilla/wire';
+import { type CollectionRecord, objectDeadline, objectPrefix, permitsDeletion } from '@flotilla/wire';
 import { type Census, CensusTaker, garbageOf } from './census.ts';
 import type { Claims } from './claims.ts';
 import type { TierContext } from './context.ts';
@@ -101,7 +101,7 @@ export class Collection {
   get #mayDelete(): boolean {
     const { claims, retention } = this.#options;
     const claim = claims.current;
-    return claim?.epoch === retention.epoch && claim.isAdopted && claim.conflictEpoch === undefined;
+    return claim?.epoch === retention.epoch && permitsDeletion(claim);
   }
 
   #report(census: Census, missingObjects: number): void {

@@ -49,7 +49,8 @@ export const models: readonly Model[] = [
   },
   {
     name: 'tier',
-    about: 'offload, recall and collection in the real groups, with moves, splits, backups and a watch',
+    about:
+      'offload, recall and collection in the real groups, with moves, splits, backups, a watch and a fork',
     variantNoun: 'protocol',
     bounds: tierBounds,
     variants: tierVariants,

@@ -64,8 +64,8 @@ async function splitSearch(): Promise<(name: string, limits: SearchLimits) => Se
 }
 
 async function tierSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
-  const { TierWorld } = await import('./tier/tier-world.ts');
-  return (name, limits) => new Search(new TierWorld(named(tierBounds, name)), limits).run();
+  const { tierWorld } = await import('./tier/tier-world.ts');
+  return (name, limits) => new Search(tierWorld(named(tierBounds, name)), limits).run();
 }
 
 async function raftSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {

@@ -24,6 +24,10 @@ export type TierClaim = ClaimPosition & {
 /** Applies while the config has no claim. */
 export const initialClaim: TierClaim = { epoch: 0, sequence: 0, token: 0, isAdopted: false };
 
+export function permitsDeletion({ isAdopted, conflictEpoch }: TierClaim): boolean {
+  return isAdopted && conflictEpoch === undefined;
+}
+
 export function writeClaim(out: Writer, claim: TierClaim): void {
   for (const number of [claim.epoch, claim.sequence, claim.token]) out.u53(number);
   out.bool(claim.isAdopted);
@@ -46,13 +50,18 @@ export function sortableNumber(number: number): string {
   return String(number).padStart(12, '0');
 }
 
-export function claimMarker({ epoch, sequence, token }: TierClaim): string {
+function claimMarker({ epoch, sequence, token }: TierClaim): string {
   return `${sortableNumber(epoch)}-${sortableNumber(sequence)}-${token}`;
 }
 
 /** Sorts after all claims of its epoch, so it stops every history in that epoch. */
-export function conflictMarker(epoch: number): string {
+function conflictMarker(epoch: number): string {
   return `${sortableNumber(epoch)}-conflict`;
+}
+
+/** The marker that a cluster with this claim writes. */
+export function markerOf(claim: TierClaim): string {
+  return claim.conflictEpoch === undefined ? claimMarker(claim) : conflictMarker(claim.conflictEpoch);
 }
 
 export function isClaimMarker(name: string): boolean {

@@ -25,8 +25,10 @@ import {
   TierStep,
 } from '@flotilla/wire';
 import { Interner } from '../interner.ts';
+import type { Fault } from '../search.ts';
 import type { Bounds } from './bounds.ts';
 import { FILTER, Group, KEY, type Observation, UPLOADED } from './group.ts';
+import type { Transition, TransitionModel } from './transition-world.ts';
 
 /**
  * The real groups and the real rules of a sweep, with the stores reduced to the entries that they may propose.
@@ -47,7 +49,7 @@ const MARK_INDEX = 30;
 type OpenSweep = Omit<Sweep, 'cursor'> & { readonly cursor: readonly number[]; readonly object: string };
 
 /** Groups are numbers of their stored bytes. */
-export interface State {
+interface State {
   readonly groups: readonly [number, number];
   readonly lagging: number | null;
   /** The commands that have succeeded, in their order. */
@@ -64,13 +66,11 @@ export interface State {
 
 const OPERANDS = { put: 'b'.repeat(UPLOADED.length), append: '+' } as const;
 
-export function valueAfter(done: Bounds['commands']): string {
+function valueAfter(done: Bounds['commands']): string {
   return done.reduce((value, name) => (name === 'put' ? '' : value) + OPERANDS[name], UPLOADED);
 }
 
-type Transition = readonly [words: string, next: () => State];
-
-export class TierModel {
+export class TierModel implements TransitionModel<State> {
   readonly initial: State;
   readonly #bounds: Bounds;
   readonly #stored = new Interner();
@@ -117,14 +117,36 @@ export class TierModel {
     };
   }
 
-  observe({ groups, backup }: State): Observation[] {
+  fault(state: State): Fault | undefined {
+    const expected = {
+      get: valueAfter(state.done),
+      backup: valueAfter(state.backup?.done ?? []),
+      watch: UPLOADED,
+    };
+    for (const { by, value, object } of this.#observe(state)) {
+      if (value === undefined)
+        return { harm: 'value lost', what: `a ${by} finds another value in its object` };
+      if (object === state.deleted) return { harm: 'value lost', what: `a ${by} needs a deleted object` };
+      if (value !== expected[by]) return { harm: 'wrong read', what: `a ${by} returns the wrong value` };
+    }
+    return undefined;
+  }
+
+  describe(state: State): string[] {
+    return [
+      ...this.#observe(state).map(({ by, object }) => `a ${by} reads ${object ?? 'the disk'}`),
+      `deleted: ${state.deleted ?? 'nothing'}`,
+    ];
+  }
+
+  #observe({ groups, backup }: State): Observation[] {
     const revision = backup?.revision ?? 0;
     return groups.flatMap(
       (id) => this.#run(id, `observe ${revision}`, (group) => group.observe(revision))[1],
     );
   }
 
-  *transitions(state: State): Generator<Transition> {
+  *transitions(state: State): Generator<Transition<State>> {
     for (const at of [0, 1] as const) {
       for (const [name, entry] of Object.entries(this.#entries)) {
         const apply = (group: Group): void => void group.apply(entry(group.place?.shard ?? 0));
@@ -137,7 +159,7 @@ export class TierModel {
     yield* this.#splitAndBackup(state);
   }
 
-  *#collect(state: State): Generator<Transition> {
+  *#collect(state: State): Generator<Transition<State>> {
     const { groups, lagging } = state;
     const replicas = new Map(groups.map((id, at) => [id, `group ${at + 1}`]));
     if (lagging !== null) replicas.set(lagging, 'the lagging replica');
@@ -154,7 +176,7 @@ export class TierModel {
     for (const sweep of sweeps) for (const [id, who] of replicas) yield* this.#slice(state, sweep, id, who);
   }
 
-  *#commands(state: State, at: 0 | 1): Generator<Transition> {
+  *#commands(state: State, at: 0 | 1): Generator<Transition<State>> {
     for (const name of this.#bounds.commands.filter((each) => !state.done.includes(each))) {
       const isPut = name === 'put';
       yield [
@@ -170,7 +192,12 @@ export class TierModel {
   }
 
   /** A sweep that keeps its object is left out, because it changes nothing. */
-  *#slice(state: State, { object, ...fields }: OpenSweep, id: number, who: string): Generator<Transition> {
+  *#slice(
+    state: State,
+    { object, ...fields }: OpenSweep,
+    id: number,
+    who: string,
+  ): Generator<Transition<State>> {
     const sweep = { ...fields, cursor: Uint8Array.from(fields.cursor) };
     const [, slice] = this.#run(id, `slice ${sweep.shard} ${sweep.cursor.join()}`, (group) =>
       group.machine.tier.references({ ...sweep, bytesMax: 1 }),
@@ -190,7 +217,7 @@ export class TierModel {
   }
 
   /** Moves shard 0 before any split. */
-  *#move(state: State): Generator<Transition> {
+  *#move(state: State): Generator<Transition<State>> {
     const { id, source, stage } = state.move;
     const target = source === 0 ? 1 : 0;
     const moveId = stage === 'none' ? id + 1 : id;
@@ -260,7 +287,7 @@ export class TierModel {
     yield [`move ${moveId} is cancelled`, () => to(next, 'none')];
   }
 
-  *#splitAndBackup(state: State): Generator<Transition> {
+  *#splitAndBackup(state: State): Generator<Transition<State>> {
     const { source, stage } = state.move;
     const apply = (name: string, entry: Uint8Array, index: number) =>
       this.#at(state, source, name, (group) => {

@@ -5,6 +5,10 @@ import type { FaultyVariant } from '../search-spec.ts';
 const applier = 'kv/src/tiering/applier.ts';
 const reader = 'kv/src/tiering/tier-reader.ts';
 const sweep = 'kv/src/tiering/sweep.ts';
+const claim = 'wire/src/tiering/claim.ts';
+const commands = 'controller/src/commands/tier-claim.ts';
+/** The order of the stores' requests is part of the model. */
+const tasks = 'testkit/src/model/tier/fork-model.ts';
 
 function variant(
   name: string,
@@ -84,5 +88,67 @@ export const variants: readonly FaultyVariant[] = [
     'the slices of a shard do not go back in revision',
     'watch',
     patch(sweep, 'slice.revision < sweep.revision', 'false'),
+  ),
+  variant(
+    'claim-without-token',
+    'each renewal has a random token',
+    'fork',
+    patch(commands, 'token: command.token', 'token: 0'),
+  ),
+  variant(
+    'conflict-not-announced',
+    'a conflict has a marker that stops the other history',
+    'fork-retention',
+    patch(claim, 'conflictMarker(claim.conflictEpoch)', 'claimMarker(claim)'),
+  ),
+  variant(
+    'delete-in-conflict',
+    'a conflict suspends deletions',
+    'fork',
+    patch(claim, 'isAdopted && conflictEpoch === undefined', 'isAdopted'),
+  ),
+  variant(
+    'delete-before-adoption',
+    'objects from before the first claim suspend deletions',
+    'fork-unclaimed',
+    patch(claim, 'isAdopted && conflictEpoch', 'conflictEpoch'),
+  ),
+  variant(
+    'conflict-from-earlier-marker',
+    'earlier markers are ignored',
+    'claims',
+    patch(claim, 'name > position', 'true'),
+    'false conflict',
+  ),
+  variant(
+    'conflict-from-outdated-claim',
+    'a command names the current claim',
+    'claims',
+    patch(commands, 'command.sequence !== claim.sequence', 'false'),
+    'false conflict',
+  ),
+  variant(
+    'upload-without-renewal',
+    'a renewal precedes an upload',
+    'fork',
+    patch(tasks, "[compare('renew')]", "[compare('upload')]"),
+  ),
+  variant(
+    'retain-without-renewal',
+    'a renewal precedes the retention',
+    'fork-retention',
+    patch(tasks, "compare('renew', own.claim", "compare('retain', own.claim"),
+  ),
+  variant(
+    'delete-without-retention',
+    'an unreferenced object is retained',
+    'fork-retention',
+    patch(tasks, 'return isRetained', 'return false'),
+  ),
+  variant(
+    'delete-without-comparison',
+    'a comparison follows the retention',
+    'fork-retention',
+    patch(tasks, "compare('delete')", "to(permitsDeletion(claim) ? 'delete' : 'end')"),
   ),
 ];
