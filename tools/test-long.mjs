@@ -38,6 +38,8 @@ const suites = {
   'scale-out': [vitest('test/process/scale-out.long'), { FLOTILLA_SEED: seed }],
   // One gigabyte in S3 through a join, a doubling, kill -9, a collection and a restore.
   tiering: [vitest('test/process/tiering.long'), { FLOTILLA_SEED: seed }],
+  // An installed cluster with cold values, through read errors on all stores and the collections of a clone.
+  'last-copy': [vitest('test/process/last-copy.long')],
   // Pods are restarted, added and removed under heavy writes.
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.

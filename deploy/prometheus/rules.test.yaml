@@ -171,6 +171,28 @@ tests:
               summary: s1 found a cold value missing or corrupt in the object store
               runbook: docs/runbooks/cold-value-lost.md
 
+  - name: the findings of a collection are alerts
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_tier_missing_objects{instance="s1"}', values: 0x9 1x20 }
+      - { series: 'flotilla_tier_deletion_suspended{instance="s1"}', values: 0x9 1x20 }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: FlotillaTierDeletionSuspended, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: FlotillaColdValueLost
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: s1 }
+            exp_annotations:
+              summary: s1 found a cold value missing or corrupt in the object store
+              runbook: docs/runbooks/cold-value-lost.md
+      - eval_time: 25m
+        alertname: FlotillaTierDeletionSuspended
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: s1 }
+            exp_annotations:
+              summary: s1 deletes no objects, because a copy of the cluster may need them
+              runbook: docs/runbooks/tier-deletion-suspended.md
+
   - name: a proof is one immediate alert per cluster, and a suspicion is one only if it lasts
     interval: 1m
     input_series:

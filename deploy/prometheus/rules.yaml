@@ -165,9 +165,17 @@ groups:
           runbook: docs/runbooks/object-store-fails.md
 
       - alert: FlotillaColdValueLost
-        expr: increase(flotilla_tier_corrupt_reads_total[1h]) > 0
+        expr: increase(flotilla_tier_corrupt_reads_total[1h]) > 0 or flotilla_tier_missing_objects > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} found a cold value missing or corrupt in the object store"
           runbook: docs/runbooks/cold-value-lost.md
+
+      - alert: FlotillaTierDeletionSuspended
+        expr: flotilla_tier_deletion_suspended > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} deletes no objects, because a copy of the cluster may need them"
+          runbook: docs/runbooks/tier-deletion-suspended.md

@@ -65,6 +65,8 @@ async function archive(context: Context, signal: AbortSignal): Promise<void> {
   await db.deleteRange({ prefix: PREFIX });
   await deployment.flotilla('tier', 'unset', PREFIX);
   await deployment.flotilla('tier', 'status');
+  // Restarts and leader changes must not look like a second history.
+  assert.equal((await db.admin.tierTakeOver({ plan: true })).changed, false);
 }
 
 export const tierActivities: Readonly<Record<string, Activity>> = { 'cold values': archive };

@@ -346,17 +346,17 @@ export const metricAreas: readonly MetricArea[] = [
     [
       'tier_retained_bytes',
       "Unreferenced objects that are still kept; from the controller's leader.",
-      ofTiering(({ retainedBytes }) => retainedBytes),
+      ofTiering(({ retainedBytes }) => retainedBytes ?? []),
     ],
     [
       'tier_missing_objects',
       "Referenced objects that the destination lacks; from the controller's leader.",
-      ofTiering(({ missingObjects }) => missingObjects),
+      ofTiering(({ missingObjects }) => missingObjects ?? []),
     ],
     [
       'tier_deletion_suspended',
       "1 on the controller's leader while deletions of objects wait for an operator.",
-      ofTiering(({ deletionSuspended }) => deletionSuspended),
+      ofTiering(({ deletionSuspended }) => deletionSuspended ?? []),
     ],
     [
       'tier_offloaded_bytes_total',
@@ -367,6 +367,11 @@ export const metricAreas: readonly MetricArea[] = [
       'tier_recalled_bytes_total',
       'Bytes of values brought back from the object store.',
       ofTiering(({ recalledBytes }) => recalledBytes),
+    ],
+    [
+      'tier_collections_total',
+      'Collections that this store has completed.',
+      ofTiering(({ collections }) => collections ?? []),
     ],
     [
       'tier_deleted_objects_total',

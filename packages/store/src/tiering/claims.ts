@@ -54,8 +54,8 @@ export class Claims {
   }
 
   /** A conflict does not prevent uploads, because its marker keeps the other history from deleting them. */
-  beforeUpload(): Task {
-    return this.confirm(this.#uploadRenewalMs);
+  beforeUpload(isFirstOfPass: boolean): Task {
+    return this.confirm(isFirstOfPass ? 0 : this.#uploadRenewalMs);
   }
 
   /** A copy of the running cluster may have the last claim, but not the stubs that have just been committed. */

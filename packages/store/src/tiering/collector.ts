@@ -115,6 +115,7 @@ export class Collector {
       if (!reply.ok) throw new TaskFailure(reply.message);
     }
     this.#isDue = false;
+    this.#context.counters.collections++;
   }
 
   *#runCollection(): ReturnType<Collection['run']> {

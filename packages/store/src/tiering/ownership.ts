@@ -33,7 +33,7 @@ export function* confirmOwnership({ destination, tiering, clusterId, config }: T
   }
   if (!hasClaims && markers.includes(fence))
     throw new NotOwner(
-      'the destination has been claimed at format 4: stop any other copy of this cluster, and run flotilla upgrade finalize',
+      `the destination has been claimed at format 4: stop any other copy of this cluster permanently, then finalize the upgrade or delete ${prefix}${fence}`,
     );
   const other = markers.find(
     (id) => id !== own && id !== fence && isRecoveredFrom(id, owner) && !isRecoveredFrom(own, id),

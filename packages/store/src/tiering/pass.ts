@@ -44,6 +44,7 @@ export class Pass {
   readonly #context: TierContext;
   #packed: PackedValue[] = [];
   #packedBytes = 0;
+  #uploads = 0;
 
   constructor(context: TierContext, options: PassOptions) {
     this.#context = context;
@@ -163,7 +164,7 @@ export class Pass {
     if (this.#packed.length === 0) return;
     const { destination, tuning } = this.#context;
     const { reader, claims, random } = this.options;
-    yield* claims.beforeUpload();
+    yield* claims.beforeUpload(this.#uploads++ === 0);
     const out = new Writer(this.#packedBytes);
     const placed = this.#packed.map(({ shard, key, hash, value }) => {
       const offset = out.length;

@@ -15,6 +15,7 @@ export interface TierStats {
   readonly offloadedBytes: number;
   readonly recalledBytes: number;
   readonly deletedObjects: number;
+  readonly collections?: number;
   /** Cold values that clients have asked for, including those found in the cache. */
   readonly coldReads: number;
   readonly cacheHits: number;
@@ -32,6 +33,7 @@ export class TierCounters {
   offloadedBytes = 0;
   recalledBytes = 0;
   deletedObjects = 0;
+  collections = 0;
   coldReads = 0;
   cacheHits = 0;
   corruptReads = 0;
