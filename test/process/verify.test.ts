@@ -66,7 +66,7 @@ test('verify finds a flipped bit in a value that the running store has read, and
   await expectNoCorruptionLeft(files);
 });
 
-test('a flipped bit in a key stays detected after a merge, and the replica is rebuilt', async () => {
+test('a merge that meets a flipped bit keeps the table and reports the loss, and the replica is rebuilt', async () => {
   const incomplete = await fleet.run(['verify']);
   expect(incomplete.code).toBe(3);
   expect(incomplete.out).toMatch(/^Incomplete: 4 of 6 .*\n {2}s3: unchecked: /);
@@ -80,8 +80,8 @@ test('a flipped bit in a key stays detected after a merge, and the replica is re
     code: 1,
     err: expect.stringContaining('run flotilla verify'),
   });
-  await until('the merge to remove the corrupt tables', () => !files.some(existsSync) || undefined);
-  await expectOnlyGroupOneCorrupt();
+  expect(files.every(existsSync)).toBe(true);
+  await fleet.line('s3', /state-table-corrupt/);
   await expectRebuilt();
   await expectNoCorruptionLeft(files);
   await fleet.revive('s3');

@@ -1,4 +1,4 @@
-import { must, prefixEnd } from '@flotilla/base';
+import { keyAfter, must, prefixEnd } from '@flotilla/base';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
 import { GROUP_SHARD } from '@flotilla/kv';
 import type { IntegrityTuning } from '@flotilla/store';
@@ -307,6 +307,7 @@ describe('nothing is quarantined or deleted', () => {
     corruptRecord(cluster.store('s1'));
     expectUntouched(cluster);
     expect(statusText(cluster)).toContain('group 1 on s1 is corrupt');
+    expect(replicaOn(cluster.store('s1')).broken).toContain('checksum');
   });
 
   test('if all replicas differ', () => {
@@ -327,6 +328,44 @@ describe('nothing is quarantined or deleted', () => {
     expectUntouched(cluster);
     cluster.store('s3').start();
     expectRebuilt(cluster, 's2');
+  });
+});
+
+describe('a loss that a merge has found', () => {
+  const report = (store: StoreFixture, from: Uint8Array) =>
+    Object.assign(store.state, {
+      lostRanges: () => [{ from, to: keyAfter(from), why: 'table 7 is corrupt' }],
+    });
+
+  test('stops its replica, which is then rebuilt', () => {
+    const cluster = startCluster();
+    report(cluster.store('s2'), storedKey(cluster.store('s2'), Kind.record));
+    expectRebuilt(cluster, 's2');
+    expect(cluster.lines('replica-suspended')).toHaveLength(1);
+  });
+
+  test('in a sole replica shows in the status at once, and a restart can undo it', () => {
+    const cluster = startCluster({}, ['s1']);
+    const store = cluster.store('s1');
+    report(store, storedKey(store, Kind.record));
+    cluster.run(1_100);
+    expect(statusText(cluster)).toContain('group 1 on s1 stopped: table 7 is corrupt');
+    expectUntouched(cluster);
+    store.crash();
+    store.start();
+    for (const [key, value] of RECORDS) expect(cluster.get(key)).toBe(value);
+  });
+
+  test('in the stored config is reported, and the config is written again', () => {
+    const cluster = startCluster();
+    const store = cluster.store('s1');
+    const key = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 1);
+    const config = must(store.state.get(key), 'the config').slice();
+    store.state.delete(key);
+    report(store, key);
+    cluster.run(1_100);
+    expect(statusText(cluster)).toContain('the metadata of store s1 is corrupt');
+    expect(store.state.get(key)).toEqual(config);
   });
 });
 

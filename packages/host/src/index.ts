@@ -12,7 +12,7 @@ export {
   storedMeta,
 } from './offline/offline-replica.ts';
 export { isNewerFormat, isWaitingForUpgrade } from './replica/faults.ts';
-export { generationPrefix, groupPrefix, machinePrefix, metaKey } from './replica/layout.ts';
+export { generationPrefix, groupPrefix, machinePrefix, metaKey, REPLICAS_END } from './replica/layout.ts';
 export type { ChangeNote, MembershipState } from './replica/membership.ts';
 export { encodeChangeNote, settlingChange } from './replica/membership.ts';
 export type { ReplicaWatch } from './replica/registry.ts';

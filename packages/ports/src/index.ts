@@ -26,10 +26,16 @@ export type {
 } from './state-compactor.ts';
 export type {
   CommitUrgency,
+  LostRange,
   ScanOptions,
   SortedRecords,
   StateSnapshot,
   StateStore,
   StateView,
 } from './state-store.ts';
-export { isViewUnavailable, ViewUnavailableError } from './view-errors.ts';
+export {
+  DiskReadError,
+  isViewUnavailable,
+  UnreadableStateError,
+  ViewUnavailableError,
+} from './view-errors.ts';

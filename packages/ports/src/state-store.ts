@@ -48,6 +48,13 @@ export interface StateSnapshot extends StateView {
  */
 export type CommitUrgency = 'soon' | 'timely' | 'relaxed';
 
+/** Keys whose stored form has stayed unreadable while the disk served other reads. */
+export interface LostRange {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+  readonly why: string;
+}
+
 export interface StateStore extends StateView {
   /** At most `keyBytesMax` bytes of key. Key and value are copied. */
   put(key: Uint8Array, value: Uint8Array): void;
@@ -60,6 +67,10 @@ export interface StateStore extends StateView {
    * Successive calls are cheapest if each range starts where the previous one ended. Everything is copied.
    */
   ingest?(sorted: SortedRecords): void;
+  /** Undoes the writes and releases of the open transaction in [from, to). A store that throws `UnreadableStateError` has it. */
+  rollBack?(from: Uint8Array, to: Uint8Array): void;
+  /** The losses that the store's own background work has found. Each ends with its release, or when it can be read again. */
+  lostRanges?(): readonly LostRange[];
   /** @deprecated Nothing calls it. */
   filled?(from: Uint8Array, to: Uint8Array, bytes: number): void;
   /**

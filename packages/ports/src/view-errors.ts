@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/base';
+import { CorruptionError, FlotillaError } from '@flotilla/base';
 
 /** A snapshot of the state has expired, or none could be opened. The data is intact, and a new snapshot may succeed. */
 export class ViewUnavailableError extends FlotillaError {
@@ -12,4 +12,21 @@ export class ViewUnavailableError extends FlotillaError {
  */
 export function isViewUnavailable(cause: unknown): cause is Error {
   return cause instanceof ViewUnavailableError || (cause instanceof Error && cause.constructor === Error);
+}
+
+/** A block of the state keeps failing its reads. No wrong data was returned, so the state is valid if the block becomes readable. */
+export class UnreadableStateError extends CorruptionError {}
+
+/** The disk keeps failing reads, which says nothing about the data. The process must exit without a commit. */
+export class DiskReadError extends FlotillaError {
+  override readonly code = 'FLOTILLA_DISK_READ';
+  override readonly retry = 'backoff';
+
+  constructor(what: string, cause: Error) {
+    super(
+      `${what} cannot be read (${cause.message}). Nothing was deleted: check the disk and its mount, and try again`,
+      {},
+      { cause },
+    );
+  }
 }

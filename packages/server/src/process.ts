@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
-import type { LogSink } from '@flotilla/ports';
+import { DiskReadError, type LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
 import type { StoreConfig } from './config/settings.ts';
 import type { StaticPages } from './http.ts';
@@ -95,6 +95,7 @@ function parentExit(parent: NodeJS.ReadStream | undefined): Promise<string> {
 /** Logs and exits on an uncaught error, after which the state cannot be trusted. */
 function guardProcess(log: LogSink): void {
   const stop = (error: unknown): void => {
+    if (error instanceof DiskReadError) die(log, error.message, EXIT_BROKEN);
     const stack = error instanceof Error ? error.stack : undefined;
     log.log('error', 'defect', { error: errorText(error), stack });
     die(log, `internal error (a bug in flotilla): ${errorText(error)}`, EXIT_BROKEN);

@@ -183,6 +183,10 @@ export class FaultInjector {
         return this.#cluster.store(action.store).failNextCommit('state');
       case 'fail-read':
         return this.#cluster.store(action.store).failNextRead();
+      case 'io-errors':
+        return this.#cluster.stores.map((store) => store.beginIoErrors(action.errors)).includes(true);
+      case 'io-errors-end':
+        return this.#cluster.stores.map((store) => store.endIoErrors()).includes(true);
       case 'blank-disk':
         // An empty store has no records, so it cannot distinguish a copy from its original.
         this.#copies.end();

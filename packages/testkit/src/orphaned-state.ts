@@ -58,7 +58,7 @@ function* storedLeftovers(store: SimStore, config: ClusterConfig): Generator<str
     const replica = replicaOf(key);
     return replica !== undefined && lost.some((record) => sameGroup(record.group, replica.group));
   };
-  yield* stateDisk.leftovers(isLost);
+  yield* stateDisk.leftovers();
   state.scan(new Uint8Array(0), undefined, (key, value) => {
     const replica = replicaOf(key);
     if (replica === undefined || isLost(key)) return true;

@@ -218,6 +218,7 @@ export class SimCluster {
     store.drift(1);
     store.stall(false);
     store.resume();
+    store.endIoErrors();
     store.start();
   }
 

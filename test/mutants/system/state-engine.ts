@@ -7,6 +7,12 @@ const writer = changeOf('storage/lsm/table/table-writer.ts');
 
 const powerCuts = { ...still, checkpointMs: 300, faults: ['power-cut'] } as const;
 const releases = { ...moving, checkpointMs: 300, faults: [] } as const;
+const ioErrors = { ...still, checkpointMs: 300, faults: ['io-errors'] } as const;
+
+const dropsUnreadable = tree(
+  'this.unreadable.add(result);\n        this.#next();',
+  'this.#apply([{ runs, range: result.range, slices: [] }]);',
+);
 
 const rows: readonly Row[] = [
   [
@@ -32,10 +38,31 @@ const rows: readonly Row[] = [
   ],
   [
     'table-merge-drops-a-corrupt-range',
-    'a merge records the range of a corrupt block as corrupt',
+    'a merge keeps the range of a corrupt block',
     ['gives no wrong answer before or after a merge'],
     { test: 'packages/storage/src/lsm/corruption.test.ts' },
-    tree('range: result.range, slices: [slice]', 'range: result.range, slices: []'),
+    dropsUnreadable,
+  ],
+  [
+    'table-io-error-drops-inputs',
+    'a merge keeps its inputs after an I/O error',
+    ['durability'],
+    ioErrors,
+    dropsUnreadable,
+  ],
+  [
+    'table-io-error-keeps-partial-entry',
+    'a replica that cannot read a block returns to its last commit',
+    ['durability'],
+    ioErrors,
+    changeOf('storage/memtable/table-state-store.ts')('this.#memtables.rollBack(range);', ''),
+  ],
+  [
+    'table-io-error-is-permanent',
+    'a restart ends the quarantine for an unreadable block',
+    ['no error'],
+    ioErrors,
+    changeOf('host/replica/registry.ts')('cause instanceof UnreadableStateError &&', 'false &&'),
   ],
   [
     'table-release-skips-the-oldest-run',

@@ -255,6 +255,8 @@ export class Applier {
       this.#bytesPending += entry.data.length;
       this.#onApplied?.(replica, entry);
       if (entry.index % this.#tuning.stateCommitEntries === 0) this.commit();
+      // A callback or the commit may have stopped the replica and rolled its state back.
+      if (replica.broken !== undefined) return bytes;
     }
     for (const response of message.responses) replica.raft.step(response);
     this.#applied(replica);

@@ -2,13 +2,14 @@ import {
   CorruptionError,
   type GroupName,
   groupNameText,
+  must,
   prefixEnd,
   type RaftId,
   sameGroup,
   utf8Decode,
   utf8Encode,
 } from '@flotilla/base';
-import { noFailpoints, type ReplicaRecord, type StateStore } from '@flotilla/ports';
+import { noFailpoints, type ReplicaRecord, type StateStore, UnreadableStateError } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
 import type { HostOptions, HostPorts } from '../host-ports.ts';
 import type { AppendPacer } from '../replication/append-pacer.ts';
@@ -352,14 +353,19 @@ export class ReplicaRegistry {
   }
 
   /**
-   * Stops a corrupt replica. An entry may be partly applied, so the marker is written in the same
-   * transaction, and a restart cannot mistake the state for valid.
+   * Stops a corrupt replica, in which an entry may be partly applied. If the cause is an unreadable block, the replica returns to
+   * its last commit, so that a restart can try again. Otherwise a marker is written in the same transaction, and a restart
+   * cannot mistake the state for valid.
    */
   quarantine(replica: Replica, cause: Error): void {
     replica.broken = reasonOf(cause);
     replica.awaitsUpgrade = isNewerFormat(cause);
-    this.#ports.stateStore.put(brokenKey(replica.group, replica.generation), utf8Encode(replica.broken));
-    this.#ports.stateStore.commit((failure) => {
+    const { stateStore } = this.#ports;
+    if (cause instanceof UnreadableStateError && stateStore.rollBack !== undefined) {
+      const prefix = generationPrefix(replica.group, replica.generation);
+      stateStore.rollBack(prefix, must(prefixEnd(prefix), 'no group has the highest id'));
+    } else stateStore.put(brokenKey(replica.group, replica.generation), utf8Encode(replica.broken));
+    stateStore.commit((failure) => {
       if (failure !== undefined)
         this.#failed(`group ${replica.name} could not be marked as quarantined`, failure);
     }, 'soon');

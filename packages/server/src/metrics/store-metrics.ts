@@ -576,7 +576,7 @@ export const metricAreas: readonly MetricArea[] = [
     ],
     [
       'state_corrupt_ranges',
-      'Key ranges that are recorded as corrupt, until their replicas are rebuilt.',
+      'Key ranges that merges have found lost, until their replicas are rebuilt.',
       ofMerges(({ corruptRanges }) => corruptRanges),
     ],
   ]),

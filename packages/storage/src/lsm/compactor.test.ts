@@ -130,7 +130,9 @@ test('a corrupt table is reported until its range is released, and all else is m
   const rig = overwritten();
   rig.disk.contentsOf(3).fill(0, 10, 20);
   expect(start(rig).finish()).toMatchObject({ kind: 'corrupt', message: expect.stringContaining('verify') });
-  expect(statsOf(rig)).toMatchObject({ runs: 1, corruptRanges: 1 });
+  rig.time.advance(200);
+  expect(statsOf(rig).corruptRanges).toBe(1);
+  expect(rig.disk.list()).toContain(3);
   rig.store.release(bytes('k'), bytes(keyOf(1_000)));
   expect(start(rig).finish()).toBeUndefined();
 });

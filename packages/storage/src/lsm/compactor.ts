@@ -62,17 +62,17 @@ export class TreeCompactor implements StateCompactor {
 
   stats(): MergeStats {
     const { tree, jobs, tuning } = this.#options;
-    const { runs, tables, corruptRanges } = statsOf(tree.version);
+    const { runs, tables } = statsOf(tree.version);
     return {
       runs,
       tables,
-      corruptRanges,
+      corruptRanges: tree.unreadable.lost.length,
       debtBytes: tree.debtBytes,
-      isBehind: isCrowded(tree.version, tuning),
+      isBehind: isCrowded(tree.mergeable, tuning),
       flushedBytes: jobs.writtenBytes.flush,
       mergedBytes: jobs.writtenBytes.merge,
       failures: { ...jobs.failures },
-      lastFailure: jobs.lastFailure?.message ?? '',
+      lastFailure: jobs.lastMessage,
     };
   }
 
@@ -106,7 +106,7 @@ export class TreeCompactor implements StateCompactor {
   /** A full merge keeps its runs until it ends, so it starts only if that leaves room for the flushes of that time. */
   #mergeIfDue(run: Compaction): void {
     const { tree, tuning } = this.#options;
-    if (run.isFlushed !== true || run.merge !== undefined || isCrowded(tree.version, tuning)) return;
+    if (run.isFlushed !== true || run.merge !== undefined || isCrowded(tree.mergeable, tuning)) return;
     run.merge = tree.mergeAll(() => {
       run.replaced = tree.unusedFiles();
       if (this.#running === run) this.#poll(run);
@@ -169,9 +169,12 @@ export class TreeCompactor implements StateCompactor {
   }
 
   #corruption(): CompactionFailure | undefined {
-    const { corruptRanges } = statsOf(this.#options.tree.version);
-    if (corruptRanges === 0) return undefined;
-    const what = `corrupt tables made ${plural(corruptRanges, 'key range')} unreadable`;
-    return { kind: 'corrupt', message: `${what}. All else was merged: run flotilla verify` };
+    const { length } = this.#options.tree.unreadable.scope.excluded;
+    if (length === 0) return undefined;
+    const what = `${plural(length, 'key range')} could not be read`;
+    return {
+      kind: 'corrupt',
+      message: `${what}. Their tables were kept, and all else was merged: run flotilla verify`,
+    };
   }
 }

@@ -64,7 +64,13 @@ describe.each<[string, (rig: Rig, number: number, offset: number, random: Prng) 
     },
   ],
   ['an unreadable byte', (rig, number, offset) => rig.disk.makeUnreadable(number, offset)],
-  ['a missing file', (rig, number) => rig.disk.remove(number)],
+  [
+    'a missing file',
+    (rig, number) => {
+      rig.disk.remove(number);
+      rig.disk.syncDirectory();
+    },
+  ],
 ])('%s', (name, inject) => {
   test('fails reads, gives no wrong answer before or after a merge, and ends with a release', () => {
     const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
@@ -80,8 +86,10 @@ describe.each<[string, (rig: Rig, number: number, offset: number, random: Prng) 
       for (const key of ['b', 'd1']) expect(rig.get(key)).toBeUndefined();
 
       rig.mergeAll();
+      rig.time.advance(200);
+      expect(rig.store.lostRanges().map(({ from }) => textOf(from).charAt(0))).toEqual(failing);
       rig.crash();
-      expect(rig.store.stats().runs).toBe(1);
+      expect(rig.disk.list().includes(number)).toBe(name !== 'a missing file');
       expect(rig.events).toContain('state-table-corrupt');
       expect(failingOwners(rig, model)).toEqual(failing);
 
@@ -92,19 +100,19 @@ describe.each<[string, (rig: Rig, number: number, offset: number, random: Prng) 
         ([key, value]) => value !== undefined && !failing.includes(key.charAt(0)),
       );
       expect(recordsOf(rig.store)).toEqual([...kept, ['b', 'rebuilt']].sort());
+      expect(rig.store.stats()).toMatchObject({ runs: 1, corruptRanges: 0 });
+      expect(rig.disk.list()).not.toContain(number);
     }
   });
 });
 
-test('a bad data block affects only the keys that it covers', () => {
+test('a bad data block affects only the keys whose newest entry it holds', () => {
   const { rig, model } = specimen();
   const first = Math.min(...rig.disk.list());
   rig.reopen(() => rig.disk.makeUnreadable(first, 0));
   rig.mergeAll();
   expect(failingOwners(rig, model)).toEqual(['a']);
-  expect(allKeys.filter((key) => orCorrupt(() => rig.get(key)) === 'corrupt')).toEqual(
-    keysOf('a').slice(0, 5),
-  );
+  expect(allKeys.filter((key) => orCorrupt(() => rig.get(key)) === 'corrupt')).toEqual(['a101']);
 });
 
 test.each([false, true])('a scan fails only when it reaches a corrupt range (reverse: %s)', (reverse) => {

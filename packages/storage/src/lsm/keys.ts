@@ -23,6 +23,10 @@ export function intersection(left: KeyRange, right: KeyRange): KeyRange {
   return { from: higherKey(left.from, right.from), to: lowerKey(left.to, right.to) };
 }
 
+export function overlaps(left: KeyRange, right: KeyRange): boolean {
+  return !isEmptyRange(intersection(left, right));
+}
+
 /** Compares the first `leftLength` bytes of `left` with the first `rightLength` of `right`. */
 export function compareKeys(
   left: Uint8Array,

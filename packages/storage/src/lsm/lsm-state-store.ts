@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/base';
-import type { StateCompactor, StateSnapshot } from '@flotilla/ports';
+import type { LostRange, StateCompactor, StateSnapshot } from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 import { storageTuning } from '../limits.ts';
 import type { StateSizes } from '../memory-budget.ts';
@@ -7,6 +7,7 @@ import { type Flush, type StateFile, TableStateStore } from '../memtable/table-s
 import { TreeCompactor } from './compactor.ts';
 import { JobMeter } from './jobs/job-meter.ts';
 import type { PageCache, TableFiles } from './ports.ts';
+import { retryWithPauses } from './table/read-retries.ts';
 import { TableReaders } from './table/table-reader.ts';
 import { Prefetcher } from './tree/prefetcher.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
@@ -63,6 +64,10 @@ export class LsmStateStore extends TableStateStore {
     return this.#file.prefetcher?.add(stored, done) ?? false;
   }
 
+  lostRanges(): readonly LostRange[] {
+    return this.#file.tree.unreadable.lost;
+  }
+
   /** For a conversion: makes all reads of a range fail until it is released. Durable with the next commit. */
   markCorrupt(range: KeyRange): void {
     this.#file.tree.markCorrupt(range);
@@ -83,8 +88,8 @@ export class LsmStateStore extends TableStateStore {
     this.#file.readers.limitIndexCache(bytes);
   }
 
-  stats(): LsmStats {
-    return statsOf(this.#file.tree.version);
+  stats(): LsmStats & { readonly corruptRanges: number } {
+    return { ...statsOf(this.#file.tree.version), corruptRanges: this.lostRanges().length };
   }
 
   /** Writes what was committed; what is not committed is dropped. */
@@ -110,11 +115,8 @@ class TreeFile implements StateFile {
     const { files, sizes, tuning } = options;
     this.#options = options;
     const { leafCacheBytes: blockCacheBytes, indexCacheBytes = blockCacheBytes } = sizes;
-    this.readers = new TableReaders(files, {
-      blockCacheBytes,
-      indexCacheBytes,
-      openFilesMax: tuning.openFilesMax,
-    });
+    const limits = { blockCacheBytes, indexCacheBytes, openFilesMax: tuning.openFilesMax };
+    this.readers = new TableReaders(files, limits, retryWithPauses(files));
     this.tree = new Tree({ ...options, files: files.list(), readers: this.readers });
     this.prefetcher =
       options.pageCache && new Prefetcher(this.tree, this.readers, options.pageCache, options.timers);

@@ -30,6 +30,10 @@ export class MemoryDisk implements TableFiles, JobRunner {
   capacityBytes: number = Number.POSITIVE_INFINITY;
   /** The probability that a write, a sync or a removal fails with `EIO`. */
   failureRate = 0;
+  /** While this returns true, reads of the table fail with `EIO` although its bytes are intact. */
+  failsRead: (number: number, isProbe: boolean) => boolean = () => false;
+  /** The total of all pauses. They take no virtual time. */
+  pausedMs = 0;
   openFiles = 0;
   readonly catalog: Map<string, CatalogEntry> = new Map(
     emptyCatalog().map((entry) => [binaryText(entry.key), entry]),
@@ -136,6 +140,7 @@ export class MemoryDisk implements TableFiles, JobRunner {
     this.openFiles++;
     return {
       read: (into, offset) => {
+        if (this.failsRead(number, false)) throw systemError('EIO', 'read');
         const bytes = readIntact(file, into, offset);
         for (const [at, bits] of file.corruption) {
           if (at < offset || at >= offset + bytes) continue;
@@ -176,6 +181,16 @@ export class MemoryDisk implements TableFiles, JobRunner {
   syncDirectory(): void {
     if (this.#fails()) throw systemError('EIO', 'fsync');
     this.#syncedFiles = new Map(this.#files);
+  }
+
+  probe(number: number, offset: number): boolean {
+    const file = this.#files.get(number);
+    return file !== undefined && file.corruption.get(offset) !== 'EIO' && !this.failsRead(number, true);
+  }
+
+  pause(ms: number): number {
+    this.pausedMs += ms;
+    return this.pausedMs;
   }
 
   /** Throws `CorruptionError`. */

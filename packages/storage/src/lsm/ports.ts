@@ -22,6 +22,10 @@ export interface TableFiles {
   remove(number: number): void;
   /** Makes the names of created files durable. */
   syncDirectory(): void;
+  /** Whether the disk itself, and not a cache, can read this byte now. Does not throw. */
+  probe(number: number, offset: number): boolean;
+  /** Blocks the thread between two attempts at a read. Returns the monotonic time in milliseconds. */
+  pause(ms: number): number;
 }
 
 export interface BlockPlace {

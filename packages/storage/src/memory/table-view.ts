@@ -5,7 +5,7 @@ import type { MemoryDisk } from '../lsm/memory-disk.ts';
 import { TableReaders } from '../lsm/table/table-reader.ts';
 import type { Catalog } from '../lsm/tree/catalog.ts';
 import { TreeReader } from '../lsm/tree/tree-reader.ts';
-import { tablesOf, type Version } from '../lsm/tree/version.ts';
+import { tablesOf } from '../lsm/tree/version.ts';
 
 const CACHE_BYTES = 1024 * 1024;
 
@@ -18,15 +18,12 @@ export interface FileSpan {
 
 /**
  * An observer's view of the tables that a catalog names. It ignores injected corruption, and changes no cache of the
- * engine. Within `corruptRanges`, its results are arbitrary.
+ * engine.
  */
 export class MemoryTableView implements StateView {
   readonly #catalog: Pick<Catalog, 'version'>;
   readonly #readers: TableReaders;
   readonly #reader: TreeReader;
-  #version: Version = [];
-  #readable: Version = [];
-  #corruptRanges: readonly KeyRange[] = [];
 
   constructor(disk: MemoryDisk, catalog: Pick<Catalog, 'version'> = disk.openCatalog()) {
     this.#catalog = catalog;
@@ -35,27 +32,21 @@ export class MemoryTableView implements StateView {
     this.#reader = new TreeReader(this.#readers);
   }
 
-  /** What merges have recorded as corrupt. */
-  get corruptRanges(): readonly KeyRange[] {
-    this.#refresh();
-    return this.#corruptRanges;
-  }
-
   get tableNumbers(): readonly number[] {
     return [...tablesOf([this.#catalog.version]).keys()];
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#reader.get(this.#refresh(), key);
+    return this.#reader.get(this.#catalog.version, key);
   }
 
   scan(...[from, to, visit, options]: Parameters<StateView['scan']>): void {
-    this.#reader.scan(this.#refresh(), from, to, options?.reverse === true, visit);
+    this.#reader.scan(this.#catalog.version, from, to, options?.reverse === true, visit);
   }
 
   /** Finds the newest table that covers a stored key, its data block for the key, and the ranges that the table serves. */
   locate(key: Uint8Array): { table: FileSpan; block: FileSpan; ranges: readonly KeyRange[] } {
-    const slices = this.#refresh().flatMap((run) => run.slices);
+    const slices = this.#catalog.version.flatMap((run) => run.slices);
     const slice = slices.find(({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0);
     const table = must(slice?.table, 'a table with the key');
     const reader = this.#readers.of(table);
@@ -68,21 +59,5 @@ export class MemoryTableView implements StateView {
       block: { number, offset: section.offsetOf(at), bytes: section.bytesOf(at) },
       ranges: slices.filter((each) => each.table?.number === number),
     };
-  }
-
-  /** Returns the current version without its corrupt ranges. */
-  #refresh(): Version {
-    const { version } = this.#catalog;
-    if (version === this.#version) return this.#readable;
-    this.#version = version;
-    this.#corruptRanges = version.flatMap(({ slices }) => slices.filter(({ table }) => table === undefined));
-    this.#readable =
-      this.#corruptRanges.length === 0
-        ? version
-        : version.map(({ id, slices }) => ({
-            id,
-            slices: slices.filter(({ table }) => table !== undefined),
-          }));
-    return this.#readable;
   }
 }

@@ -1,5 +1,5 @@
 import { compareBytes } from '@flotilla/base';
-import type { KeyRange } from '../key-range.ts';
+import { contains, type KeyRange } from '../key-range.ts';
 import type { SortedBatch } from './sorted-batch.ts';
 
 /** The ingested part of a memtable. Any put or deletion in the same memtable is newer. */
@@ -48,11 +48,18 @@ export class IngestedBatches {
     if (this.#open.length > 0) this.#open = [];
   }
 
+  /** Undoes the open transaction within a range. */
+  rollBack(range: KeyRange): void {
+    for (const batch of this.#open.splice(0)) {
+      if (contains(range, batch.from)) this.#remove(batch);
+      else this.#open.push(batch);
+    }
+  }
+
   /** Moves the open transaction to `next`. */
   seal(next: IngestedBatches): void {
     for (const batch of this.#open.splice(0)) {
-      this.#batches.splice(this.firstEndingAbove(batch.from), 1);
-      this.bytes -= batch.records.length;
+      this.#remove(batch);
       next.add(batch);
     }
   }
@@ -61,5 +68,10 @@ export class IngestedBatches {
     for (const batch of this.#batches) batch.free();
     this.#batches = [];
     this.bytes = 0;
+  }
+
+  #remove(batch: SortedBatch): void {
+    this.#batches.splice(this.firstEndingAbove(batch.from), 1);
+    this.bytes -= batch.records.length;
   }
 }

@@ -1,5 +1,5 @@
 import { compareBytes } from '@flotilla/base';
-import type { KeyRange } from '../key-range.ts';
+import { contains, type KeyRange } from '../key-range.ts';
 import { IngestedBatches } from './ingested-batches.ts';
 import { KeyIndex, NO_ITEM } from './key-index.ts';
 import { KeyOrder } from './key-order.ts';
@@ -12,7 +12,7 @@ const FIELD_COUNT = 3;
 
 /** Special length: a tombstone. */
 const DELETED = -1;
-/** Special length: no entry, because the key's only write moved to the next memtable. */
+/** Special length: no entry, because the key's only write was rolled back or moved to the next memtable. */
 const UNWRITTEN = -2;
 
 const packed = new PackedKey();
@@ -95,15 +95,25 @@ export class Memtable {
     this.batches.commit();
   }
 
+  /** Undoes the open transaction within a range. */
+  rollBack(range: KeyRange): void {
+    const replaced = this.#replaced.slice(0, this.#replacedEnd);
+    this.#replacedEnd = 0;
+    for (let at = 0; at < replaced.length; at += 3) {
+      const [item, cell, length] = replaced.slice(at, at + 3) as [number, number, number];
+      if (contains(range, this.key(item))) this.#restore(item, cell, length);
+      else this.#keep(item, cell, length);
+    }
+    this.batches.rollBack(range);
+  }
+
   /** Moves the open transaction to `next`. The committed writes remain and are immutable from now on. */
   seal(next: Memtable): void {
     const replaced = this.#replaced;
     for (let at = 0; at < this.#replacedEnd; at += 3) {
       const item = replaced[at] as number;
       next.write(packed.set(this.key(item)), this.value(item));
-      this.#free(this.#keys.field(item, Field.cell), this.#keys.field(item, Field.length));
-      this.#keys.setField(item, Field.cell, replaced[at + 1] as number);
-      this.#keys.setField(item, Field.length, replaced[at + 2] as number);
+      this.#restore(item, replaced[at + 1] as number, replaced[at + 2] as number);
     }
     this.#replacedEnd = 0;
     this.batches.seal(next.batches);
@@ -139,6 +149,14 @@ export class Memtable {
     this.#replaced[this.#replacedEnd++] = item;
     this.#replaced[this.#replacedEnd++] = cell;
     this.#replaced[this.#replacedEnd++] = length;
+  }
+
+  #restore(item: number, cell: number, length: number): void {
+    const keys = this.#keys;
+    this.#free(keys.field(item, Field.cell), keys.field(item, Field.length));
+    keys.setField(item, Field.cell, cell);
+    keys.setField(item, Field.length, length);
+    keys.setField(item, Field.transaction, this.#transaction - 1);
   }
 
   #free(cell: number, length: number): void {

@@ -115,6 +115,12 @@ export class TableStack {
     return true;
   }
 
+  rollBack(range: KeyRange): void {
+    this.#active.rollBack(range);
+    this.#cache.clear();
+    this.#tombstones.clear();
+  }
+
   /** Returns a table with all that was committed since the last one. */
   seal(): Memtable {
     const sealed = this.#active;

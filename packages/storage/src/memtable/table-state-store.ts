@@ -9,7 +9,7 @@ import {
   type StateView,
   type Timers,
 } from '@flotilla/ports';
-import type { KeyRange } from '../key-range.ts';
+import { contains, type KeyRange } from '../key-range.ts';
 import { flushLimits, keyBytesMax } from '../limits.ts';
 import { BYTES_PER_KEY, fixedStateSizes, type StateSizes } from '../memory-budget.ts';
 import { FlushPace } from './flush-pace.ts';
@@ -48,7 +48,7 @@ export class TableStateStore implements StateStore {
   readonly #pace: FlushPace;
   readonly #memtableBytes: number;
   readonly #memtables: TableStack;
-  readonly #releases: Release[] = [];
+  #releases: Release[] = [];
   /** Size of the keys and values in the open transaction. */
   #openBytes = 0;
   /** Since the last flush began. */
@@ -110,6 +110,16 @@ export class TableStateStore implements StateStore {
     const isLarge = bytes >= (this.#file.batchBytesMin ?? Number.POSITIVE_INFINITY);
     if (isLarge && this.#memtables.ingest(sorted)) this.#openBytes += bytes;
     else putRecords(this, sorted);
+  }
+
+  rollBack(from: Uint8Array, to: Uint8Array): void {
+    this.#assertNotVisiting();
+    const range = { from, to };
+    this.#memtables.rollBack(range);
+    // The restored state may still refer to what the transaction released.
+    this.#releases = this.#releases.filter(
+      (each) => each.after < this.#transaction || !contains(range, each.from),
+    );
   }
 
   /** @deprecated Has no effect. */

@@ -1,6 +1,6 @@
-import { CorruptionError, REBUILD_ADVICE, Writer } from '@flotilla/base';
+import { CorruptionError, equalBytes, REBUILD_ADVICE, Writer } from '@flotilla/base';
 import { EMPTY_CONFIG } from '@flotilla/controller';
-import type { StateStore } from '@flotilla/ports';
+import type { LostRange, StateStore } from '@flotilla/ports';
 import {
   applyConfigDelta,
   type ClusterConfig,
@@ -29,6 +29,10 @@ function deltaOf(former: ClusterConfig, config: ClusterConfig): Uint8Array | und
   const out = new Writer(512);
   writeConfigDelta(out, diffConfig(former, config));
   return out.take();
+}
+
+export function holdsConfig({ from }: LostRange): boolean {
+  return equalBytes(from, CONFIG_KEY);
 }
 
 /** Writes the store's config into the open transaction, and returns its encoding. */

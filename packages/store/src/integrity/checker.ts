@@ -52,8 +52,8 @@ export class Checker {
 
   /** By gid. A finding ends when its replica is quarantined or removed, installs a snapshot, or passes the check. */
   findings(): ReadonlyMap<number, Finding> {
-    for (const [gid, { replica, generation, isSilent }] of this.#findings) {
-      const isSuspended = isSilent === true && this.#context.host.replica(gid) === replica;
+    for (const [gid, { replica, generation, kind }] of this.#findings) {
+      const isSuspended = kind === 'corrupt' && this.#context.host.replica(gid) === replica;
       if ((replica.broken !== undefined && !isSuspended) || replica.generation !== generation)
         this.#findings.delete(gid);
     }
@@ -110,7 +110,7 @@ export class Checker {
     const { generation } = replica;
     const finish: CheckDone = (problem) => {
       if (problem === undefined) this.#findings.delete(gid);
-      else if (problem.kind !== 'unchecked') this.#report({ ...problem, replica, generation });
+      else if (problem.kind !== 'unchecked') this.report({ ...problem, replica, generation });
       done(problem);
     };
     this.#scrub = new Scrub(this.#context, replica, {
@@ -124,7 +124,6 @@ export class Checker {
 
   #compare(replica: Replica, done: CheckDone): void {
     const { gid } = replica.group;
-    if (this.#findings.get(gid)?.kind === 'corrupt') this.#findings.delete(gid);
     const record = groupRecord(this.#context, gid);
     if (record !== undefined && isMember(replica, record)) {
       new Comparison(this.#context, this.#sampler, replica, record, done).start();
@@ -133,14 +132,14 @@ export class Checker {
     }
   }
 
-  #report(finding: Finding): void {
+  report(finding: Finding): void {
     const { host, ports } = this.#context;
-    const { replica, kind, detail, isSilent } = finding;
+    const { replica, kind, detail } = finding;
     ports.log.log('error', 'integrity-finding', { group: replica.name, kind, why: detail });
     this.#findings.set(replica.group.gid, finding);
     // No checksum protects the readers of a divergent replica, and the comparison has just shown a quorum without it.
     if (kind === 'divergent') this.quarantine(replica.group.gid);
-    else if (isSilent) host.suspend(replica, detail);
+    else if (kind === 'corrupt') host.suspend(replica, detail);
   }
 }
 

@@ -27,10 +27,7 @@ export interface IntegrityContext {
   readonly isStopped: () => boolean;
 }
 
-export interface Problem extends Omit<VerifyProblem, 'gid'> {
-  /** No checksum protects readers from this corruption, so the replica must stop at once. */
-  readonly isSilent?: boolean;
-}
+export type Problem = Omit<VerifyProblem, 'gid'>;
 
 /** Called with undefined if the check passed. */
 export type CheckDone = (problem: Problem | undefined) => void;

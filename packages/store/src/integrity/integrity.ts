@@ -7,6 +7,7 @@ import { PeriodicTask } from '../node/periodic-task.ts';
 import { Checker } from './checker.ts';
 import { type IntegrityContext, localGids } from './context.ts';
 import { DigestSampler } from './digest-sampler.ts';
+import { handleLostRanges, lostMetadata } from './lost-ranges.ts';
 import { Rebuilder } from './rebuilder.ts';
 import { IntegrityStats } from './stats.ts';
 import { VerifyRuns } from './verify-runs.ts';
@@ -44,6 +45,7 @@ export class Integrity {
 
   tick(): void {
     if (!this.#rebuilds.takeIfDue()) return;
+    handleLostRanges(this.#context, this.#checker);
     this.#rebuilder.tick();
     if (this.#context.tuning.scrubIntervalMs === 0 || !this.#passes.takeIfDue()) return;
     for (const gid of localGids(this.#context)) this.#checker.checkInBackground(gid);
@@ -71,8 +73,6 @@ export class Integrity {
     ) {
       return failure('no-replica', 'the replica is not running');
     }
-    if (this.#checker.findings().get(gid)?.kind === 'corrupt')
-      return failure('corrupt', 'the replica is corrupt');
     return success({ samples: this.#sampler.request(replica) });
   }
 
@@ -99,6 +99,6 @@ export class Integrity {
     const deferred = [...this.#rebuilder.suspects]
       .filter(([, { obstacle }]) => obstacle !== '')
       .map(([gid, { obstacle }]) => problem(gid, 'is not being rebuilt', obstacle));
-    return [...findings, ...deferred];
+    return [...findings, ...deferred, ...lostMetadata(this.#context)];
   }
 }

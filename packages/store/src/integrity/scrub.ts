@@ -1,7 +1,7 @@
 import { CorruptionError, DecodeError, keyAfter } from '@flotilla/base';
 import { controllerCheck } from '@flotilla/controller';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
-import { groupMetadataRange, ShardCheck, ShardMismatchError } from '@flotilla/kv';
+import { groupMetadataRange, ShardCheck } from '@flotilla/kv';
 import {
   isViewUnavailable,
   type StateCheck,
@@ -174,7 +174,7 @@ function checksumsOnly(range: StateCheck['ranges'][number]): StateCheck {
 
 function problemOf(cause: unknown): Problem {
   if (cause instanceof CorruptionError || cause instanceof DecodeError)
-    return { kind: 'corrupt', detail: cause.message, isSilent: cause instanceof ShardMismatchError };
+    return { kind: 'corrupt', detail: cause.message };
   if (isViewUnavailable(cause)) return unchecked(cause.message);
   throw cause;
 }

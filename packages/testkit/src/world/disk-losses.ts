@@ -11,6 +11,8 @@ const NOTHING = new Uint8Array(0);
  * their replacements, may stop permanently. They must still preserve safety.
  */
 export class DiskLosses {
+  /** The running process may take intact blocks for lost. Its replicas may then stop, but must lose nothing. */
+  hasUnreadableBlocks = false;
   /** The highest affected Raft ID of each group. IDs only increase on a store. */
   readonly #raftIds = new Map<string, number>();
   /** The highest Raft ID of each group that has already stopped. */
@@ -84,11 +86,14 @@ export class DiskLosses {
     return {
       log: (level, event, fields) => {
         const isLoss =
-          event === 'replica-quarantined' || (event === 'integrity-finding' && fields.kind === 'corrupt');
+          event === 'replica-quarantined' ||
+          event === 'replica-suspended' ||
+          (event === 'integrity-finding' && fields.kind === 'corrupt');
         const isExpected = isLoss
           ? this.#ends(log, String(fields.group))
           : event === 'state-table-corrupt' && this.#hasCorruptState;
-        sink.log(isExpected ? 'warn' : level, event, fields);
+        const isTemporary = this.hasUnreadableBlocks && (isLoss || event === 'state-table-corrupt');
+        sink.log(isExpected || isTemporary ? 'warn' : level, event, fields);
       },
     };
   }

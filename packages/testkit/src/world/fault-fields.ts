@@ -11,6 +11,7 @@ import {
   textOf,
 } from '../input.ts';
 import { type FaultAction, harms, moveEnds, type ScheduledFault } from './faults.ts';
+import { ioErrorKinds } from './state-disks/state-disk.ts';
 
 /** Parses one field of an action. An action without a row in the table is a compile error. */
 
@@ -97,6 +98,8 @@ const table: Table = {
   room: onStore,
   'fail-state-commit': onStore,
   'fail-read': onStore,
+  'io-errors': { errors: oneOfThese(ioErrorKinds) },
+  'io-errors-end': {},
   'blank-disk': onStore,
   'copy-state': onStore,
   'old-state': onStore,

@@ -139,6 +139,7 @@ export const faultKinds = [
   'voter-restart',
   'old-disk',
   'cloned-disks',
+  'io-errors',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 

@@ -1,4 +1,5 @@
 import type { Prng } from '@flotilla/base';
+import { type IoErrors, ioErrorKinds } from './state-disks/state-disk.ts';
 
 /** Faults of individual machines, disks and links. */
 export type MachineAction =
@@ -21,6 +22,9 @@ export type MachineAction =
   | { readonly kind: 'fail-state-commit'; readonly store: string }
   /** The next disk read fails and terminates the process mid-operation. */
   | { readonly kind: 'fail-read'; readonly store: string }
+  /** The table files of all stores fail at once, until `io-errors-end`. No replica may lose data. */
+  | { readonly kind: 'io-errors'; readonly errors: IoErrors }
+  | { readonly kind: 'io-errors-end' }
   /** Replaces the disk with an empty one, which gives the store a new incarnation. */
   | { readonly kind: 'blank-disk'; readonly store: string }
   | { readonly kind: 'copy-state'; readonly store: string }
@@ -33,7 +37,7 @@ export type MachineAction =
   /** Corrupts an entry or a value of the replica that `choice` selects. */
   | { readonly kind: 'bit-flip'; readonly store: string; readonly choice: number };
 
-export type MachineFaultKind = Exclude<MachineAction['kind'], 'room' | 'copy-state'>;
+export type MachineFaultKind = Exclude<MachineAction['kind'], 'room' | 'copy-state' | 'io-errors-end'>;
 
 /** The range of the mean interval between faults of each enabled kind. */
 export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [number, number] } = {
@@ -43,6 +47,7 @@ export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [n
   'full-disk': [6_000, 25_000],
   'fail-state-commit': [6_000, 25_000],
   'fail-read': [5_000, 20_000],
+  'io-errors': [4_000, 15_000],
   'blank-disk': [8_000, 20_000],
   'old-state': [6_000, 20_000],
   'old-disk': [4_000, 12_000],
@@ -114,6 +119,11 @@ export function machineFaultActions(kind: MachineFaultKind, target: FaultTarget)
         { atMs, kind, store },
         { atMs: later(20, 4_000), kind: 'restart', store },
       ];
+    case 'io-errors':
+      return [
+        { atMs, kind, errors: pick(random, ioErrorKinds) },
+        { atMs: later(100, 3_000), kind: 'io-errors-end' },
+      ];
     case 'blank-disk':
       return [{ atMs, kind, store: victim }];
     case 'old-state': {
@@ -150,6 +160,10 @@ export function describeMachineFault(action: MachineAction): string {
       return `the next state commit of ${action.store} fails`;
     case 'fail-read':
       return `the next read of ${action.store} fails`;
+    case 'io-errors':
+      return `the tables of all stores have I/O errors (${action.errors})`;
+    case 'io-errors-end':
+      return 'the I/O errors end';
     case 'blank-disk':
       return `the disk of ${action.store} is replaced by an empty one`;
     case 'copy-state':

@@ -2,6 +2,7 @@ import { CorruptionError } from '@flotilla/base';
 import {
   type CommitUrgency,
   ingest,
+  type LostRange,
   putRecords,
   type ScanOptions,
   type SortedRecords,
@@ -42,14 +43,13 @@ export class ObservedStateStore implements StateStore {
     this.#inner = inner;
     this.#watch = watch;
     this.#gate = gate;
-    this.#digestSurvivingState();
+    this.#digestSurvivingState(NOTHING, undefined);
     watch.stateOpened(this.#digests);
   }
 
-  #digestSurvivingState(): void {
-    this.#noteLosses();
+  #digestSurvivingState(from: Uint8Array, to: Uint8Array | undefined): void {
     try {
-      this.#inner.raw.scan(NOTHING, undefined, (key, value) => {
+      this.#inner.raw.scan(from, to, (key, value) => {
         this.#digests.change(key.slice(), undefined, value);
         return true;
       });
@@ -57,11 +57,6 @@ export class ObservedStateStore implements StateStore {
       if (!(cause instanceof CorruptionError)) throw cause;
       throw new CheckFailure('durability', `committed state did not survive a restart: ${cause.message}`);
     }
-  }
-
-  /** Called before the raw view is read. */
-  #noteLosses(): void {
-    for (const { from } of this.#inner.corruptRanges ?? []) this.#digests.lose(from);
   }
 
   failNextRead(): void {
@@ -91,7 +86,6 @@ export class ObservedStateStore implements StateStore {
   }
 
   #observe(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.#noteLosses();
     const former = this.#inner.raw.get(key);
     this.#digests.change(key, former, value);
     this.#stubs.written(key, former, value);
@@ -99,13 +93,23 @@ export class ObservedStateStore implements StateStore {
   }
 
   deleteRange(from: Uint8Array, to: Uint8Array): void {
-    this.#noteLosses();
     this.#inner.raw.scan(from, to, (key, value) => {
       this.#digests.change(key.slice(), value, undefined);
       return true;
     });
     this.#digests.drop(from, to);
     this.#inner.deleteRange(from, to);
+  }
+
+  /** The next commit compares the restored state with that of other replicas at its applied index. */
+  rollBack(from: Uint8Array, to: Uint8Array): void {
+    this.#inner.rollBack?.(from, to);
+    this.#digests.drop(from, to);
+    this.#digestSurvivingState(from, to);
+  }
+
+  lostRanges(): readonly LostRange[] {
+    return this.#inner.lostRanges?.() ?? [];
   }
 
   beforeCommit(writeBack: () => void): void {

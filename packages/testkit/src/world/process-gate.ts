@@ -1,3 +1,5 @@
+import { DiskReadError } from '@flotilla/ports';
+
 /** An injected disk read error, which is fatal to the process. */
 export class ReadFailure extends Error {}
 
@@ -31,7 +33,8 @@ export class ProcessGate {
     try {
       callback();
     } catch (cause) {
-      if (!(cause instanceof ReadFailure) || this.unreadable === undefined) throw cause;
+      if (!(cause instanceof ReadFailure || cause instanceof DiskReadError) || this.unreadable === undefined)
+        throw cause;
       this.unreadable(cause);
     }
   }

@@ -22,7 +22,7 @@ import { ProcessGate } from './process-gate.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
 import type { SimWorld } from './sim-world.ts';
 import { PlainDisk } from './state-disks/plain-disk.ts';
-import type { StateDisk } from './state-disks/state-disk.ts';
+import type { IoErrors, StateDisk } from './state-disks/state-disk.ts';
 import { drawTinyTables, TableDisk } from './state-disks/table-disk.ts';
 import { emptyMetadata, type StoreMetadata, StoreProcess } from './store-process.ts';
 import { StoreWatch } from './store-watch.ts';
@@ -110,6 +110,7 @@ export class SimStore {
   #process: ProcessRun | undefined;
   #starts = 0;
   #stalled = false;
+  #hasIoErrors = false;
   #copy: StateDisk | undefined;
 
   constructor(world: SimWorld, id: string, options: SimStoreOptions) {
@@ -289,7 +290,7 @@ export class SimStore {
       stateStore.failNextRead();
     };
     this.#process = { gate, network, node: started.node, state: state.raw, failNextRead };
-    started.start();
+    gate.enter(() => started.start());
   }
 
   /** Kills the process. The machine stays up, so its writes survive and its connections are closed. */
@@ -401,6 +402,25 @@ export class SimStore {
     return this.#process !== undefined;
   }
 
+  /** Returns false if the state has no files, or errors have already begun. */
+  beginIoErrors(errors: IoErrors): boolean {
+    if (this.#state.setIoErrors === undefined || !this.isRunning || this.#hasIoErrors) return false;
+    this.#hasIoErrors = true;
+    this.losses.hasUnreadableBlocks = errors === 'blocks';
+    this.#state.setIoErrors(errors);
+    return true;
+  }
+
+  /** Restarts the store if it has exited or may have stopped replicas, as an operator would. */
+  endIoErrors(): boolean {
+    if (!this.#hasIoErrors) return false;
+    this.#hasIoErrors = false;
+    this.#state.setIoErrors?.(undefined);
+    if (this.losses.hasUnreadableBlocks) this.crash();
+    this.start();
+    return true;
+  }
+
   hasRoom(): boolean {
     const was = this.freeBytes;
     this.freeBytes = DEFAULT_FREE_BYTES;
@@ -446,6 +466,9 @@ export class SimStore {
     const run = this.#process as ProcessRun;
     this.#process = undefined;
     this.#clock.goOn();
+    // A store that cannot read its config would not start.
+    if (this.losses.hasUnreadableBlocks) this.#state.setIoErrors?.(undefined);
+    this.losses.hasUnreadableBlocks = false;
     run.gate.die();
     run.network.stop({ silently });
   }

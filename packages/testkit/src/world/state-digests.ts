@@ -49,8 +49,6 @@ export class Generation {
   appliedIndex: number | undefined;
   /** True if the host quarantined the replica, whose state may contain a partially applied entry. */
   isBroken = false;
-  /** True if some of the state was lost in a corrupt table, so that the digest is unknown. */
-  isLost = false;
   /** Changed since it was last compared. */
   isDirty = true;
   /** The overall digest, excluding shard changes since it was last computed. */
@@ -165,12 +163,6 @@ export class StateDigests {
   /** The item under `key` changes from `old` to `value`; undefined for absent. */
   change(key: Uint8Array, old: Uint8Array | undefined, value: Uint8Array | undefined): void {
     this.#of(key)?.change(key, old, value, this.#uploads);
-  }
-
-  /** Marks the generation that holds the key as partly lost. */
-  lose(key: Uint8Array): void {
-    const generation = this.#of(key);
-    if (generation !== undefined) generation.isLost = true;
   }
 
   /** Forgets the replica generations and shard copies in [from, to). */

@@ -149,8 +149,7 @@ export class StoreWatch {
   }
 
   #compare(watch: ReplicaWatch, state: Generation): void {
-    if (state.appliedIndex === undefined || state.appliedIndex === 0 || state.isBroken || state.isLost)
-      return;
+    if (state.appliedIndex === undefined || state.appliedIndex === 0 || state.isBroken) return;
     const { high, low } = state.digest();
     watch.group.isAt(watch, state.appliedIndex, high, low);
     for (const { shard, names, sum } of state.takeContents()) {

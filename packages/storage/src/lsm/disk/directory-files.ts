@@ -1,5 +1,6 @@
 import {
   closeSync,
+  constants,
   fdatasyncSync,
   fsyncSync,
   openSync,
@@ -12,6 +13,7 @@ import { join } from 'node:path';
 import type { ReadableFile, TableFiles, WritableFile } from '../ports.ts';
 
 const NAME = /^(\d{10,})\.table$/;
+const PAGE_BYTES = 4_096;
 
 /** The table files in one directory. */
 export class DirectoryFiles implements TableFiles {
@@ -59,6 +61,30 @@ export class DirectoryFiles implements TableFiles {
     } finally {
       closeSync(fd);
     }
+  }
+
+  probe(number: number, offset: number): boolean {
+    // Direct I/O needs aligned memory, and a resizable buffer has its own pages.
+    const page = new Uint8Array(new ArrayBuffer(PAGE_BYTES, { maxByteLength: PAGE_BYTES }));
+    for (const flags of [constants.O_RDONLY | (constants.O_DIRECT ?? 0), constants.O_RDONLY]) {
+      try {
+        const fd = openSync(tablePath(this.#directory, number), flags);
+        try {
+          return readSync(fd, page, 0, PAGE_BYTES, offset - (offset % PAGE_BYTES)) > 0;
+        } finally {
+          closeSync(fd);
+        }
+      } catch (error) {
+        // `EINVAL` means that the file system has no direct I/O.
+        if ((error as NodeJS.ErrnoException).code !== 'EINVAL') break;
+      }
+    }
+    return false;
+  }
+
+  pause(ms: number): number {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+    return performance.now();
   }
 }
 

@@ -1,11 +1,13 @@
 /** The background work on table files. Jobs and their results are plain data, so they can pass between threads. */
 
+import { CorruptionError, must } from '@flotilla/base';
 import { RecordCursor } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 import { isOutOfSpace } from '../../out-of-space.ts';
 import type { TableFiles } from '../ports.ts';
 import { EntryCursor, TOMBSTONE } from '../table/entries.ts';
 import type { TableIdentity } from '../table/format.ts';
+import { isIsolated } from '../table/read-retries.ts';
 import { TableReaders } from '../table/table-reader.ts';
 import { TableWriter, type WrittenTable } from '../table/table-writer.ts';
 import { MergeCursor } from '../tree/merge-cursor.ts';
@@ -48,12 +50,29 @@ interface MergeJob extends Output {
   readonly dropsTombstones: boolean;
 }
 
+/** Reads a range that a merge could not read, and writes nothing. */
+interface CheckJob extends Pick<MergeJob, 'inputs' | 'range'> {
+  readonly kind: 'check';
+}
+
 interface RemoveJob {
   readonly kind: 'remove';
   readonly numbers: readonly number[];
 }
 
-export type Job = WriteJob | MergeJob | RemoveJob;
+export type Job = WriteJob | MergeJob | CheckJob | RemoveJob;
+
+/** An input could not be read. That may be temporary. */
+export interface ReadFailure {
+  readonly kind: 'unreadable';
+  readonly range: KeyRange;
+  readonly table: number;
+  readonly message: string;
+  /** The disk reported an error, instead of returning wrong bytes. */
+  readonly isSystemError: boolean;
+  /** Other reads succeeded meanwhile. */
+  readonly isIsolated: boolean;
+}
 
 /** Unless a job is `done`, it may leave a partial file. */
 export type JobResult =
@@ -63,12 +82,7 @@ export type JobResult =
       readonly written?: WrittenTable | undefined;
       readonly end?: Uint8Array | undefined;
     }
-  | {
-      readonly kind: 'corrupt';
-      readonly range: KeyRange;
-      readonly table: number | undefined;
-      readonly message: string;
-    }
+  | ReadFailure
   /** A system call failed, and the job can be repeated. */
   | { readonly kind: 'failed'; readonly message: string; readonly isDiskFull?: boolean };
 
@@ -84,6 +98,10 @@ export function runJob(files: TableFiles, job: Job): JobResult {
       for (const number of job.numbers) files.remove(number);
       return { kind: 'done' };
     }
+    if (job.kind === 'check') {
+      readEntries(files, job);
+      return { kind: 'done' };
+    }
     const writer = new TableWriter(files, job.identity, job.shape);
     try {
       const end = job.kind === 'write' ? void copyEntries(job, writer) : mergeEntries(files, job, writer);
@@ -92,20 +110,36 @@ export function runJob(files: TableFiles, job: Job): JobResult {
       writer.close();
     }
   } catch (error) {
-    if (error instanceof CorruptRangeError)
-      return {
-        kind: 'corrupt',
-        range: { from: error.range.from, to: error.range.to },
-        table: error.table,
-        message: error.message,
-      };
+    if (error instanceof CorruptRangeError && 'inputs' in job) return readFailure(files, job, error);
     const { syscall, message } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
     const isDiskFull = isOutOfSpace(error);
     // The partial file holds the last free space, which the log may need.
-    if (isDiskFull && job.kind !== 'remove')
-      runJob(files, { kind: 'remove', numbers: [job.identity.number] });
+    if (isDiskFull && 'identity' in job) runJob(files, { kind: 'remove', numbers: [job.identity.number] });
     return { kind: 'failed', message, isDiskFull };
+  }
+}
+
+function readFailure(files: TableFiles, job: MergeJob | CheckJob, error: CorruptRangeError): ReadFailure {
+  const slice = job.inputs.flatMap(({ slices }) => slices).find(({ table }) => table?.number === error.table);
+  const table = must(slice?.table, 'merges skip the ranges that are recorded as corrupt');
+  return {
+    kind: 'unreadable',
+    range: { from: error.range.from, to: error.range.to },
+    table: table.number,
+    message: error.message,
+    isSystemError: !(error.cause instanceof CorruptionError),
+    isIsolated: isIsolated(error.cause, files, table),
+  };
+}
+
+function readEntries(files: TableFiles, { inputs, range }: CheckJob): void {
+  const readers = new TableReaders(files, mergeReaderLimits);
+  try {
+    const cursor = new MergeCursor(readers, false);
+    for (let entry = cursor.open(inputs, range, false); entry !== undefined; ) entry = cursor.next();
+  } finally {
+    readers.close();
   }
 }
 

@@ -4,6 +4,7 @@ import { BlockIndex } from './block-index.ts';
 import { FILTER_LINE_BYTES, filterHash, mayContain } from './bloom-filter.ts';
 import { type CacheEntry, ClockCache } from './clock-cache.ts';
 import { isIntactBlock, malformed, type TableInfo } from './format.ts';
+import { type RetryRead, retryAtOnce } from './read-retries.ts';
 
 /** The objects and table slots of a cached block. */
 const CACHED_OVERHEAD_BYTES = 512;
@@ -19,6 +20,7 @@ export interface ReaderLimits {
 
 interface Shared {
   readonly files: Pick<TableFiles, 'open'>;
+  readonly retry: RetryRead;
   readonly indexes: ClockCache;
   readonly blocks: ClockCache;
   readonly openFiles: ClockCache;
@@ -34,9 +36,10 @@ export class TableReaders {
   readonly #readers = new Map<number, TableReader>();
   #fileOwners: TableReaders | undefined;
 
-  constructor(files: Pick<TableFiles, 'open'>, limits: ReaderLimits) {
+  constructor(files: Pick<TableFiles, 'open'>, limits: ReaderLimits, retry: RetryRead = retryAtOnce) {
     this.#shared = {
       files,
+      retry,
       indexes: new ClockCache(limits.indexCacheBytes),
       blocks: new ClockCache(limits.blockCacheBytes),
       openFiles: new ClockCache(limits.openFilesMax),
@@ -58,11 +61,8 @@ export class TableReaders {
 
   /** Readers that use the open files of these but none of their cached blocks. They need not be closed. */
   withOwnCache(indexCacheBytes: number): TableReaders {
-    const readers = new TableReaders(this.#shared.files, {
-      indexCacheBytes,
-      blockCacheBytes: 0,
-      openFilesMax: 0,
-    });
+    const { files, retry } = this.#shared;
+    const readers = new TableReaders(files, { indexCacheBytes, blockCacheBytes: 0, openFilesMax: 0 }, retry);
     readers.#fileOwners = this;
     return readers;
   }
@@ -78,10 +78,7 @@ export class TableReaders {
   }
 }
 
-/**
- * Returns the verified blocks of one table. A block that is missing, unreadable or changed throws `CorruptionError`.
- * Any other error, such as a lack of descriptors, says nothing about the data and passes through.
- */
+/** Returns the verified blocks of one table. A failed read is repeated by a `RetryRead`, which decides what is thrown. */
 export class TableReader {
   readonly #info: TableInfo;
   readonly #shared: Shared;
@@ -96,14 +93,14 @@ export class TableReader {
     this.#shared = shared;
   }
 
-  footer(): BlockIndex {
+  footer(retry: RetryRead = this.#shared.retry): BlockIndex {
     const { footerAt, bytes } = this.#info;
-    return this.#index(footerAt, bytes - footerAt);
+    return this.#index(footerAt, bytes - footerAt, retry);
   }
 
-  section(footer: BlockIndex, at: number): BlockIndex {
+  section(footer: BlockIndex, at: number, retry: RetryRead = this.#shared.retry): BlockIndex {
     if (at >= footer.count) throw malformed('the footer');
-    const section = this.#index(footer.offsetOf(at), footer.bytesOf(at));
+    const section = this.#index(footer.offsetOf(at), footer.bytesOf(at), retry);
     const filterBytes = section.filter.length;
     if (filterBytes === 0 || filterBytes % FILTER_LINE_BYTES !== 0) throw malformed('a filter');
     return section;
@@ -127,12 +124,12 @@ export class TableReader {
   *uncachedBlocksOf(key: Uint8Array): Generator<BlockPlace, boolean> {
     const { number, footerAt, bytes } = this.#info;
     if (!this.#indexes.has(footerAt)) yield { number, offset: footerAt, bytes: bytes - footerAt };
-    const footer = this.footer();
+    const footer = this.footer(retryAtOnce);
     const sectionAt = footer.find(key, false);
     if (sectionAt === footer.count) return false;
     if (!this.#indexes.has(footer.offsetOf(sectionAt)))
       yield { number, offset: footer.offsetOf(sectionAt), bytes: footer.bytesOf(sectionAt) };
-    const section = this.section(footer, sectionAt);
+    const section = this.section(footer, sectionAt, retryAtOnce);
     const at = section.find(key, false);
     if (at === section.count || !mayContain(section.filter, filterHash(key, key.length))) return false;
     if (!this.#blocks.has(section.offsetOf(at)))
@@ -142,41 +139,60 @@ export class TableReader {
 
   /** Where the block that covers `key` begins, or the end of the blocks. */
   offsetOf(key: Uint8Array): number {
-    const footer = this.footer();
+    const footer = this.footer(retryAtOnce);
     const at = footer.find(key, false);
     if (at === footer.count) return this.#info.footerAt;
-    const section = this.section(footer, at);
+    const section = this.section(footer, at, retryAtOnce);
     return section.offsetOf(Math.min(section.find(key, false), section.count - 1));
   }
 
   close(): void {
     for (const entry of this.#indexes.values()) this.#shared.indexes.remove(entry);
     for (const entry of this.#blocks.values()) this.#shared.blocks.remove(entry);
+    this.#closeFile();
+  }
+
+  #closeFile(): void {
     if (this.#file !== undefined) this.#shared.openFiles.remove(this.#file);
   }
 
-  #index(offset: number, bytes: number): BlockIndex {
+  #index(offset: number, bytes: number, retry: RetryRead): BlockIndex {
     const cached = hit(this.#indexes, offset);
     if (cached !== undefined) return cached;
-    const index = new BlockIndex(this.#read(new Uint8Array(bytes), offset), offset);
+    const index = new BlockIndex(this.#read(new Uint8Array(bytes), offset, retry), offset);
     return keep(this.#shared.indexes, this.#indexes, offset, bytes, index);
   }
 
-  #read(into: Uint8Array, offset: number): Uint8Array {
+  #read(into: Uint8Array, offset: number, retry: RetryRead = this.#shared.retry): Uint8Array {
+    try {
+      this.#readOnce(into, offset);
+    } catch {
+      this.#readAgain(into, offset, retry);
+    }
+    return into;
+  }
+
+  /** Each attempt opens the file again, because the descriptor may be stale and what was read ahead may be wrong. */
+  #readAgain(into: Uint8Array, offset: number, retry: RetryRead): void {
+    const read = (): void => {
+      this.#fileOwner.#closeFile();
+      this.#readOnce(into, offset);
+    };
+    retry(read, this.#info, offset);
+  }
+
+  #readOnce(into: Uint8Array, offset: number): void {
     let bytes: number;
     try {
       bytes = this.#fileOwner.#open().read(into, offset);
     } catch (cause) {
-      const { code } = cause as NodeJS.ErrnoException;
-      if (code === 'ENOENT') throw new CorruptionError('its file is missing');
-      if (code === 'EIO') throw new CorruptionError(`the block at ${offset} cannot be read (I/O error)`);
-      throw cause;
+      const isMissing = (cause as NodeJS.ErrnoException).code === 'ENOENT';
+      throw isMissing ? new CorruptionError('its file is missing') : cause;
     }
     if (bytes < into.length)
       throw new CorruptionError(`the block at ${offset} lies beyond the end of the file`);
     if (!isIntactBlock(into, this.#info, offset))
       throw new CorruptionError(`the block at ${offset} has a wrong checksum`);
-    return into;
   }
 
   #open(): ReadableFile {

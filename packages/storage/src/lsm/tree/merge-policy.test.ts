@@ -21,6 +21,6 @@ test.each([
     const table = { number: at, salt: 0, bytes: size, footerAt: size, entries: 1, tombstones: 0 };
     return { id: count - at, slices: [{ from: bytes('a'), to: bytes('z'), start: 0, end: size, table }] };
   });
-  const step = new MergeQueue(tuning, () => false).next(version, false);
+  const step = new MergeQueue(tuning, () => false).next({ version, mergeable: version, excluded: [] }, false);
   expect(step?.dropsTombstones).toBe(isFull);
 });

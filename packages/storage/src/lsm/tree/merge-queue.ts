@@ -3,6 +3,7 @@ import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.t
 import type { LsmTuning } from '../tuning.ts';
 import { freesSpace, isCrowded, needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
 import { type MergeStep, nextStep } from './merge-step.ts';
+import type { MergeScope } from './unreadable-ranges.ts';
 import { bytesOf, overlapping, type Run, type RunSpan, runsIn, type Version } from './version.ts';
 
 /** Scans ask again for a range that did not fit. */
@@ -74,39 +75,43 @@ export class MergeQueue {
   }
 
   /** Undefined if there is nothing to merge. */
-  next(version: Version, isIdle: boolean): PlannedStep | undefined {
-    this.#addDue(version, isIdle);
+  next(scope: MergeScope, isIdle: boolean): PlannedStep | undefined {
+    this.#addDue(scope, isIdle);
     for (let merge = this.#merges.shift(); merge !== undefined; merge = this.#merges.shift()) {
-      const step = this.#stepOf(merge, version);
+      const step = this.#stepOf(merge, scope);
       if (step !== undefined) {
         this.#merges.push(merge);
         return step;
       }
       merge.done?.();
       // A merge without any step must not be added again and again.
-      if (merge.remaining !== ALL_KEYS) this.#addDue(version, isIdle);
+      if (merge.remaining !== ALL_KEYS) this.#addDue(scope, isIdle);
     }
     return undefined;
   }
 
-  #stepOf(merge: Merge, version: Version): PlannedStep | undefined {
+  #stepOf(merge: Merge, { version, excluded }: MergeScope): PlannedStep | undefined {
     const inputs = runsIn(version, merge.runs);
     const dropsTombstones = inputs.at(-1) === version.at(-1);
-    const step = nextStep(inputs, merge.remaining, dropsTombstones, this.#tuning.tableBytes);
+    const step = nextStep(inputs, merge.remaining, {
+      dropsTombstones,
+      tableBytes: this.#tuning.tableBytes,
+      excluded,
+    });
     const advance = (end: Uint8Array): void => {
       merge.remaining = { from: end, to: merge.remaining.to };
     };
     return step && { ...step, runs: merge.runs, inputs, dropsTombstones, advance };
   }
 
-  #addDue(version: Version, isIdle: boolean): void {
+  #addDue({ version: whole, mergeable: version }: MergeScope, isIdle: boolean): void {
     const isDue = (): boolean =>
       needsFullMerge(version, isIdle, this.#tuning) ||
       (this.#isSpaceShort() && freesSpace(version, this.#tuning));
     // A full merge keeps its runs until it ends, so it must leave room for the flushes of that time.
     const mayStart = !isCrowded(version, this.#tuning) && !this.#merges.some(({ kind }) => kind === 'full');
     if (mayStart && isDue()) {
-      this.#merges = [{ runs: spanOf(version), kind: 'full', remaining: ALL_KEYS }];
+      this.#merges = [{ runs: spanOf(whole), kind: 'full', remaining: ALL_KEYS }];
       return;
     }
     const busy = Math.max(0, ...this.#merges.map(({ kind, runs }) => (kind === 'range' ? 0 : runs.newest)));

@@ -1,6 +1,6 @@
-import { compareBytes } from '@flotilla/base';
+import { compareBytes, must } from '@flotilla/base';
 import type { KeyRange } from '../../key-range.ts';
-import { higherKey, isEmptyRange, lowerKey } from '../keys.ts';
+import { higherKey, isEmptyRange, lowerKey, overlaps } from '../keys.ts';
 import { bytesOf, firstEndingAbove, overlapping, type Run, type Slice } from './version.ts';
 
 /** A table below this fraction of the full size is rewritten together with its neighbours. */
@@ -12,27 +12,46 @@ export interface MergeStep {
   readonly moved: readonly Slice[] | undefined;
 }
 
+interface StepRules {
+  readonly dropsTombstones: boolean;
+  readonly tableBytes: number;
+  readonly excluded: readonly KeyRange[];
+}
+
 /**
  * The first step that merges `runs`, newest first, within a range. Undefined if nothing is left to do there. With
- * `dropsTombstones`, no older run exists.
+ * `dropsTombstones`, no older run exists. No step overlaps an `excluded` range. These are in order.
  */
 export function nextStep(
   runs: readonly Run[],
   { from: start, to }: KeyRange,
-  dropsTombstones: boolean,
-  tableBytes: number,
+  rules: StepRules,
 ): MergeStep | undefined {
-  /** A corrupt range cannot be rewritten, and a large table that overlaps no other need not be. */
+  let from = start;
+  for (const skipped of rules.excluded) {
+    const step = firstStep(runs, { from, to: lowerKey(to, skipped.from) }, rules);
+    if (step !== undefined) return step;
+    from = higherKey(from, skipped.to);
+  }
+  return firstStep(runs, { from, to }, rules);
+}
+
+function firstStep(
+  runs: readonly Run[],
+  { from: start, to }: KeyRange,
+  { dropsTombstones, tableBytes, excluded }: StepRules,
+): MergeStep | undefined {
+  /** A large table that overlaps no other need not be rewritten. */
   const movable = (run: Run, at: number): MergeStep | undefined => {
     const first = run.slices[at] as Slice;
-    const { table } = first;
-    if (table === undefined) return { range: first, moved: [first] };
+    const table = must(first.table, 'corrupt ranges are excluded');
     if (first.start > 0 || table.bytes < SMALL_TABLE * tableBytes) return undefined;
     if (dropsTombstones && table.tombstones > 0) return undefined;
     let end = at + 1;
     while (run.slices[end]?.table?.number === table.number) end++;
     const moved = run.slices.slice(at, end);
     const range = { from: first.from, to: (moved.at(-1) as Slice).to };
+    if (excluded.some((skipped) => overlaps(skipped, range))) return undefined;
     return bytesOf(moved) === table.footerAt && isAlone(runs, run, range) ? { range, moved } : undefined;
   };
 

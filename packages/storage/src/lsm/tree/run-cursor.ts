@@ -1,4 +1,5 @@
 import { CorruptionError, compareBytes, Scratch } from '@flotilla/base';
+import { UnreadableStateError } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, compareKeys, intersection, isEmptyRange } from '../keys.ts';
 import type { BlockIndex } from '../table/block-index.ts';
@@ -7,18 +8,23 @@ import { CHECKSUM_BYTES } from '../table/format.ts';
 import type { TableReader, TableReaders } from '../table/table-reader.ts';
 import { firstEndingAbove, firstStartingFrom, type Slice } from './version.ts';
 
+export const RECORDED_LOSS = 'this part of the state was lost in a corrupt table';
+
 /** A read needed keys whose stored form is corrupt. */
-export class CorruptRangeError extends CorruptionError {
+export class CorruptRangeError extends UnreadableStateError {
   /** Covers at least the keys that cannot be read. */
   readonly range: KeyRange;
   /** Undefined if the range is already recorded as corrupt. */
   readonly table: number | undefined;
 
   constructor({ table }: Slice, range: KeyRange, cause?: CorruptionError) {
-    const problem = `table ${table?.number} of the state is corrupt: ${cause?.message}`;
-    super(table === undefined ? 'this part of the state was lost in a corrupt table' : problem, {
-      table: table?.number,
-    });
+    const state = cause?.cause === undefined ? 'corrupt' : 'unreadable';
+    const problem = `table ${table?.number} of the state is ${state}: ${cause?.message}`;
+    super(
+      table === undefined ? RECORDED_LOSS : problem,
+      { table: table?.number },
+      { cause: cause?.cause ?? cause },
+    );
     this.range = range;
     this.table = table?.number;
   }

@@ -10,12 +10,12 @@ import type { TableIdentity } from '../table/format.ts';
 import type { TableReaders } from '../table/table-reader.ts';
 import type { LsmTuning } from '../tuning.ts';
 import type { Catalog } from './catalog.ts';
-import { replacementOf } from './corrupt-range.ts';
 import { BYTES_PER_KEY_MAX, FlushSource } from './flush-source.ts';
 import { IngestSource } from './ingest-source.ts';
 import { mayDelayMerges, stepsBeforeFlush } from './merge-policy.ts';
 import { type FullMerge, MergeQueue, type PlannedStep } from './merge-queue.ts';
 import { Pins } from './pins.ts';
+import { UnreadableRanges } from './unreadable-ranges.ts';
 import {
   ALL_RUNS,
   bytesOf,
@@ -57,6 +57,7 @@ export interface TreeOptions {
  * A failed job loses nothing, because its inputs still exist, and is repeated. A failed catalog commit is final.
  */
 export class Tree {
+  readonly unreadable: UnreadableRanges;
   readonly #options: TreeOptions;
   readonly #merges: MergeQueue;
   readonly #flushes: Flush[] = [];
@@ -67,9 +68,10 @@ export class Tree {
   readonly #files: Set<number>;
   #isBusy = false;
   #stepsSinceFlush = 0;
+  #hasCheckedSinceFlush = false;
   /** The kind of the last job if it failed. Other work then goes first, because it may free space. */
   #failedJob: Job['kind'] | undefined;
-  readonly #skippedRetries = { write: 0, merge: 0, remove: 0 };
+  readonly #skippedRetries = { write: 0, merge: 0, check: 0, remove: 0 };
   #isIdle = false;
   #allowsIdleMerges = true;
   #scheduler: MergeScheduler | undefined;
@@ -82,6 +84,7 @@ export class Tree {
 
   constructor(options: TreeOptions) {
     this.#options = options;
+    this.unreadable = new UnreadableRanges(options, () => this.#wake());
     this.#merges = new MergeQueue(options.tuning, () => options.space?.isShort === true);
     this.#files = new Set(options.files);
     this.#restartIdleTimer();
@@ -90,6 +93,11 @@ export class Tree {
 
   get version(): Version {
     return this.#options.catalog.version;
+  }
+
+  /** The runs that count for the choice of merges and for backpressure. */
+  get mergeable(): Version {
+    return this.unreadable.scope.mergeable;
   }
 
   get hasFailed(): boolean {
@@ -144,7 +152,7 @@ export class Tree {
   }
 
   get debtBytes(): number {
-    return this.#merges.debtBytes(this.version);
+    return this.#merges.debtBytes(this.mergeable);
   }
 
   /** The files that may exist although the current version does not name them. */
@@ -190,13 +198,21 @@ export class Tree {
   #next(): void {
     if (this.#failure !== undefined) {
       while (this.#flushes.length > 0) this.#flushes.shift()?.done(this.#failure);
-    } else if (this.#release() || this.#markCorrupt() || this.#removeFiles() || this.#flushOrMerge()) return;
+    } else if (
+      this.#release() ||
+      this.#markCorrupt() ||
+      this.#removeFiles() ||
+      this.#checkUnreadable() ||
+      this.#flushOrMerge()
+    )
+      return;
     else if (this.#failedJob === 'remove' && !this.isClosing) {
       // No other work is waiting, so the removal can be repeated.
       this.#failedJob = undefined;
       if (this.#removeFiles()) return;
     }
     this.#isBusy = this.isClosing;
+    if (this.isClosing) this.unreadable.close();
     this.#closed?.();
   }
 
@@ -233,6 +249,23 @@ export class Tree {
     return true;
   }
 
+  /** A check can take long on a failing disk, so at most one precedes a waiting flush. */
+  #checkUnreadable(): boolean {
+    if (this.isClosing || (this.#flushes.length > 0 && this.#hasCheckedSinceFlush)) return false;
+    const superseded = this.unreadable.supersededKey();
+    const check = this.unreadable.dueCheck();
+    if (superseded !== undefined) this.#apply([superseded]);
+    else if (check === undefined) return false;
+    else {
+      this.#hasCheckedSinceFlush = true;
+      this.#run({ kind: 'check', inputs: [{ slices: check.slices }], range: check.range }, (result) => {
+        check.ended(result.kind === 'unreadable' ? result : undefined);
+        this.#next();
+      });
+    }
+    return true;
+  }
+
   #flushOrMerge(): boolean {
     const [flush] = this.#flushes;
     const mustWait = flush === undefined || this.#stepsSinceFlush < this.#stepsBefore(flush);
@@ -243,10 +276,11 @@ export class Tree {
     }
     if (scheduler !== undefined) this.#isMergeGranted = false;
     const isIdle = this.#isIdle && this.#allowsIdleMerges;
-    const step = mustWait && !this.isClosing ? this.#merges.next(this.version, isIdle) : undefined;
+    const step = mustWait && !this.isClosing ? this.#merges.next(this.unreadable.scope, isIdle) : undefined;
     if (step !== undefined) this.#merge(step, scheduler);
     else if (flush !== undefined) {
       this.#stepsSinceFlush = 0;
+      this.#hasCheckedSinceFlush = false;
       const { bytes, batches } = flush.table;
       if (this.#mayStart('write', bytes + batches.bytes))
         this.#ingest(flush, new IngestSource(batches.all, this.#options.tuning.tableBytes), []);
@@ -256,7 +290,7 @@ export class Tree {
 
   get #mayDelayMerges(): boolean {
     const { tuning, space } = this.#options;
-    return !this.isClosing && space?.isShort !== true && mayDelayMerges(this.version, tuning);
+    return !this.isClosing && space?.isShort !== true && mayDelayMerges(this.mergeable, tuning);
   }
 
   readonly #onMergeGranted = (): void => {
@@ -277,7 +311,7 @@ export class Tree {
   }
 
   #stepsBefore({ table }: Flush): number {
-    const steps = stepsBeforeFlush(this.version.length, table.bytes, this.#options.tuning);
+    const steps = stepsBeforeFlush(this.mergeable.length, table.bytes, this.#options.tuning);
     if (this.#failedJob === 'write') return Math.max(1, steps);
     return this.#failedJob === 'merge' && Number.isFinite(steps) ? 0 : steps;
   }
@@ -337,12 +371,10 @@ export class Tree {
     { runs, range, moved, inputs, dropsTombstones, advance }: PlannedStep,
     scheduler?: MergeScheduler,
   ): void {
-    const { log, tuning } = this.#options;
+    const { tuning } = this.#options;
     this.#stepsSinceFlush++;
     if (moved !== undefined) {
-      const isCorrupt = moved[0]?.table === undefined;
-      const slices = isCorrupt ? [replacementOf(inputs, range, tuning.ownerPrefixBytes)] : moved;
-      this.#apply([{ runs, range, slices }], () => advance(range.to));
+      this.#apply([{ runs, range, slices: moved }], () => advance(range.to));
       return;
     }
     const parts = inputs.map(({ slices }) => ({ slices: overlapping(slices, range) }));
@@ -352,10 +384,9 @@ export class Tree {
     const ended = scheduler?.measure();
     this.#run({ kind: 'merge', inputs: parts, range, dropsTombstones, ...output }, (result) => {
       ended?.();
-      if (result.kind === 'corrupt') {
-        log.log('error', 'state-table-corrupt', { why: result.message });
-        const slice = replacementOf(inputs, result.range, tuning.ownerPrefixBytes, result.table);
-        this.#apply([{ runs, range: result.range, slices: [slice] }]);
+      if (result.kind === 'unreadable') {
+        this.unreadable.add(result);
+        this.#next();
         return;
       }
       const to = result.end ?? range.to;
@@ -377,7 +408,7 @@ export class Tree {
     runner.run(job, (result) => {
       if (result.kind !== 'failed') {
         // Removing the partial file of a failed job says nothing about the next attempt.
-        if (job.kind !== 'remove') this.#failedJob = undefined;
+        if (job.kind === 'write' || job.kind === 'merge') this.#failedJob = undefined;
         this.#skippedRetries[job.kind] = 0;
         done(result);
         return;
@@ -399,7 +430,7 @@ export class Tree {
     const { timers, tuning, space } = this.#options;
     this.#failedJob = kind;
     const holdsFlush =
-      kind === 'write' || (this.#flushes.length > 0 && this.version.length >= tuning.runsMax);
+      kind === 'write' || (this.#flushes.length > 0 && this.mergeable.length >= tuning.runsMax);
     if (isDiskFull && holdsFlush) space?.waits(this);
     // Newer tombstones may make the output fit.
     if (isDiskFull && kind === 'merge') this.#merges.dropAutomatic();

@@ -7,7 +7,6 @@ export interface LsmStats {
   readonly tableBytes: number;
   /** An estimate of what a full merge would free. */
   readonly excessBytes: number;
-  readonly corruptRanges: number;
 }
 
 const known = new WeakMap<Version, LsmStats>();
@@ -27,6 +26,5 @@ function count(version: Version): LsmStats {
     tables: tables.length,
     tableBytes,
     excessBytes: Math.min(Math.ceil(excessBytes(version)), tableBytes),
-    corruptRanges: version.flatMap(({ slices }) => slices).filter(({ table }) => table === undefined).length,
   };
 }

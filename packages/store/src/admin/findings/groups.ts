@@ -49,7 +49,7 @@ export function findInGroups(context: FindingContext): void {
         evidence: broken,
         next: hasLeader
           ? 'the group continues without it: replace it, copying its data first if you want to investigate'
-          : 'keep its data directory: the group has no leader, and the data may be needed for recovery',
+          : 'keep its data directory: the group has no leader, and the data may be needed for recovery; if the disk works again, restart the store',
         command: hasLeader
           ? shell`flotilla replace ${gid} --from ${storeId} --to ${storeId}`
           : 'flotilla doctor',

@@ -2,6 +2,16 @@ import type { LogSink, StateCompactor, StateStore, StateView, Timers } from '@fl
 import type { MemoryWorld } from '@flotilla/storage';
 import type { ProcessGate } from '../process-gate.ts';
 
+/**
+ * Temporary errors of the table files, whose bytes stay intact.
+ *
+ * - `brief`: reads fail, except after the reader has waited. Merges therefore fail, and lookups do not.
+ * - `outage`: all reads and writes fail, for longer than a lookup waits.
+ * - `blocks`: reads fail although the disk passes its probes, so the store takes the blocks for lost.
+ */
+export const ioErrorKinds = ['brief', 'outage', 'blocks'] as const;
+export type IoErrors = (typeof ioErrorKinds)[number];
+
 export interface StateProcess {
   readonly timers: Timers;
   readonly gate: ProcessGate;
@@ -11,8 +21,6 @@ export interface StateProcess {
 export interface OpenState extends StateStore {
   /** A view for observers, so that only the store under test encounters injected corruption. */
   readonly raw: StateView;
-  /** Where the store has lost its data for good. There, the results of `raw` are arbitrary. */
-  readonly corruptRanges?: readonly { readonly from: Uint8Array }[];
   readonly compactor?: StateCompactor;
 }
 
@@ -26,6 +34,8 @@ export interface StateDisk {
   stall(): void;
   resume(): void;
   failNextCommit(): void;
+  /** Undefined ends the errors. Absent if the disk has no files. */
+  setIoErrors?(errors: IoErrors | undefined): void;
   /**
    * Corrupts the stored form of a key of `raw`. If that would also affect other replicas, `lose` is given a key of each,
    * and can forbid it by returning false.
@@ -33,6 +43,6 @@ export interface StateDisk {
   corrupt(key: Uint8Array, lose: (keys: readonly Uint8Array[]) => boolean): void;
   /** Returns an atomic copy of the durable state. */
   copyTo(device: MemoryWorld): StateDisk;
-  /** Describes what an idle store should not keep, apart from keys. `isLost` tells if a key may be corrupt. */
-  leftovers(isLost: (key: Uint8Array) => boolean): readonly string[];
+  /** Describes what an idle store should not keep, apart from keys. */
+  leftovers(): readonly string[];
 }

@@ -7,7 +7,7 @@ import {
   MemoryTableView,
   type MemoryWorld,
 } from '@flotilla/storage';
-import type { OpenState, StateDisk, StateProcess } from './state-disk.ts';
+import type { IoErrors, OpenState, StateDisk, StateProcess } from './state-disk.ts';
 
 export interface TableSettings extends Pick<MemoryLsmOptions, 'paceMs' | 'tuning' | 'sizes'> {
   /** The probability that a write, a sync or a removal of a table fails with `EIO`. */
@@ -105,6 +105,17 @@ export class TableDisk implements StateDisk {
     this.#disk.failNextCommit();
   }
 
+  setIoErrors(errors: IoErrors | undefined): void {
+    const disk = this.#disk;
+    let { pausedMs } = disk;
+    disk.failureRate = errors === 'outage' ? 1 : (this.#settings.failureRate ?? 0);
+    disk.failsRead = (_number, isProbe) => {
+      const hasWaited = disk.pausedMs > pausedMs;
+      pausedMs = disk.pausedMs;
+      return errors === 'outage' || (errors === 'brief' && !hasWaited) || (errors === 'blocks' && !isProbe);
+    };
+  }
+
   /** Corrupts one byte of the key's data block, or any byte of its table, whose indexes all its replicas share. */
   corrupt(key: Uint8Array, lose: (keys: readonly Uint8Array[]) => boolean): void {
     const random = this.#random;
@@ -122,12 +133,9 @@ export class TableDisk implements StateDisk {
     return copy;
   }
 
-  leftovers(isLost: (key: Uint8Array) => boolean): readonly string[] {
-    const { tableNumbers, corruptRanges } = new MemoryTableView(this.#disk);
+  leftovers(): readonly string[] {
+    const { tableNumbers } = new MemoryTableView(this.#disk);
     const unused = this.#disk.list().filter((number) => !tableNumbers.includes(number));
-    return [
-      ...(unused.length === 0 ? [] : [`the files of ${unused.length} unused tables remain`]),
-      ...(corruptRanges.every(({ from }) => isLost(from)) ? [] : ['a corrupt range was not released']),
-    ];
+    return unused.length === 0 ? [] : [`the files of ${unused.length} unused tables remain`];
   }
 }
