@@ -195,10 +195,63 @@ describe('reads', () => {
       const watch = db.watch({ key: FIRST, previous: true });
       await watch.ready;
       await db.put(FIRST, 'rewritten');
-      await expect(watch[Symbol.asyncIterator]().next()).rejects.toMatchObject(error);
+      expect((await watch[Symbol.asyncIterator]().next()).value).toMatchObject({
+        key: FIRST,
+        previousLost: true,
+      });
       expect((await db.get(FIRST))?.text()).toBe('rewritten');
     }),
   );
+
+  test('a watch omits only the previous values that are lost, and waits for the others during an outage', () =>
+    withColdValues(
+      async (db, cluster) => {
+        const { objectStore } = cluster;
+        const lost = KEYS.filter((_, at) => at % 3 === 0);
+        for (const bytes of objectStore.objects.values())
+          for (const at of lost.map((key) => utf8Decode(bytes).indexOf(key))) if (at >= 0) bytes[at] = 0;
+        const watch = db.watch({ prefix: 'old/', previous: true });
+        await watch.ready;
+        objectStore.isDown = true;
+        await Promise.all(
+          [...KEYS, 'old/created'].map((key, at) =>
+            at % 2 === 0 ? db.put(key, 'repaired') : db.delete(key),
+          ),
+        );
+        await sleep(cluster, 2_000);
+        objectStore.isDown = false;
+        const events = new Map<string, unknown>();
+        for await (const { key, previous, previousLost } of watch)
+          if (events.set(key, previousLost ?? (previous && utf8Decode(previous))).size > KEYS.length) break;
+        expect(events).toEqual(
+          new Map<string, unknown>(KEYS.map((key) => [key, lost.includes(key) || valueFor(key)])).set(
+            'old/created',
+            undefined,
+          ),
+        );
+        const checks = await Promise.all([0, 1, 2, 3].map((shard) => db.admin.verifyCold(shard)));
+        expect(checks.flatMap(({ problems }) => problems)).toEqual([]);
+        expect(checks.reduce((sum, { lostPreviousValues = 0 }) => sum + lostPreviousValues, 0)).toBe(
+          lost.length,
+        );
+      },
+      start({ cacheBytes: 0 }),
+    ));
+
+  test('a watch passes more lost values than a slow object store can confirm in a few seconds', () =>
+    withColdValues(
+      async (db, cluster) => {
+        const watch = db.watch({ prefix: 'old/', previous: true });
+        await watch.ready;
+        cluster.objectStore.objects.clear();
+        cluster.objectStore.delayMs = 1_000;
+        await db.deleteRange({ prefix: 'old/' });
+        const flags: unknown[] = [];
+        for await (const { previousLost } of watch) if (flags.push(previousLost) === KEYS.length) break;
+        expect(flags).toEqual(KEYS.map(() => true));
+      },
+      start({ readBytes: 1 }),
+    ));
 
   test('a read whose object was deleted after an overwrite reads again', () =>
     withColdValues(async (db, cluster) => {

@@ -6,12 +6,16 @@ import { jsonField, printable } from '../text/bytes.ts';
 import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
 
 function printEvent(output: Output, event: WatchEvent, hex: boolean): Promise<void> {
-  const { type, keyBytes, value, previous, version } = event;
+  const { type, keyBytes, value, previous, previousLost, version } = event;
   if (output.json) {
     const fields = { ...jsonField('key', keyBytes, hex), ...(value && jsonField('value', value, hex)) };
     const former = previous && jsonField('previous', previous, hex);
-    return output.value({ type, ...fields, ...former, version, cursor: event.cursor });
+    return output.value({ type, ...fields, ...former, previousLost, version, cursor: event.cursor });
   }
+  if (previousLost)
+    output.note(
+      `warning: the previous value of ${printable(keyBytes, hex)} is missing or corrupt in the object store`,
+    );
   const fields = [keyBytes, value, previous].filter((bytes) => bytes !== undefined);
   return output.line([type, ...fields.map((bytes) => printable(bytes, hex))].join('\t'));
 }

@@ -16,6 +16,7 @@ interface Tally {
   values: number;
   bytes: number;
   problems: number;
+  lostPreviousValues: number;
   shardsDone: number;
   /** Why some shards were not checked. */
   cause: string | undefined;
@@ -37,13 +38,28 @@ async function checkShards(
   shards: readonly number[],
   onSlice: (problems: ColdCheck['problems'], tally: Tally) => Promise<void>,
 ): Promise<Tally> {
-  const tally: Tally = { values: 0, bytes: 0, problems: 0, shardsDone: 0, cause: undefined };
+  const tally: Tally = {
+    values: 0,
+    bytes: 0,
+    problems: 0,
+    lostPreviousValues: 0,
+    shardsDone: 0,
+    cause: undefined,
+  };
   const checkShard = async (shard: number): Promise<void> => {
     for (let cursor: Uint8Array | undefined; tally.cause === undefined; ) {
-      const { values, bytes, problems, more, next } = await admin.verifyCold(shard, cursor);
+      const {
+        values,
+        bytes,
+        problems,
+        lostPreviousValues = 0,
+        more,
+        next,
+      } = await admin.verifyCold(shard, cursor);
       tally.values += values;
       tally.bytes += bytes;
       tally.problems += problems.length;
+      tally.lostPreviousValues += lostPreviousValues;
       if (!more) tally.shardsDone++;
       await onSlice(problems, tally);
       if (!more) return;
@@ -93,16 +109,21 @@ export async function reportColdValues(context: Context, gid: number | undefined
   if ((await database.admin.config()).shards.length !== config.shards.length)
     tally.cause ??= 'the shard count has doubled';
 
-  const { values, bytes, problems, cause } = tally;
+  const { values, bytes, problems, lostPreviousValues, cause } = tally;
   const whole = cause === undefined ? 'verified' : 'incomplete';
   const result = problems > 0 ? 'failed' : whole;
   const { title, exitCode, advice } = outcomes[result];
   const lines = [
     `${title}: ${formatCount(values - problems)} of ${plural(values, 'cold value')} passed, ${formatBytes(bytes)} read`,
     ...advice,
+    ...(lostPreviousValues === 0
+      ? []
+      : [
+          `The watch history refers to ${plural(lostPreviousValues, 'lost value')}. Such events are delivered without their previous value.`,
+        ]),
     ...(cause === undefined ? [] : [`Some values were not checked: ${cause}`]),
   ];
-  if (output.json) await output.value({ result, values, bytes, problems, cause });
+  if (output.json) await output.value({ result, values, bytes, problems, lostPreviousValues, cause });
   else for (const line of lines) await output.line(line);
   return exitCode;
 }

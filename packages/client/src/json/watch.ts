@@ -13,7 +13,7 @@ export type JsonWatchOptions = Pick<WatchOptions, 'cursor' | 'previous' | 'signa
 };
 
 /** A change of one key of a typed view. A put of an invalid value has the type `invalid`, and does not end the watch. */
-export type JsonEvent<T> = Pick<WatchEvent, 'key' | 'keyBytes' | 'version' | 'cursor'> & {
+export type JsonEvent<T> = Pick<WatchEvent, 'key' | 'keyBytes' | 'version' | 'previousLost' | 'cursor'> & {
   /** With the option `previous`, the value before the change, if there was a valid one. */
   readonly previous?: T;
   /** Set instead of `previous` if that value was invalid. */
@@ -49,6 +49,7 @@ async function typedEvent<T>(event: WatchEvent, codec: JsonCodec<T>): Promise<Js
     ...(before instanceof InvalidValueError
       ? { previousError: before }
       : before && { previous: before.value }),
+    ...(event.previousLost && { previousLost: true as const }),
     get cursor() {
       return event.cursor;
     },

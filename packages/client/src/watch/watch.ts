@@ -31,6 +31,8 @@ export type WatchEvent = {
   readonly version: number;
   /** With the option `previous`, the value before the change. Absent if the change created the key. */
   readonly previous?: Uint8Array;
+  /** Set instead of `previous` if that value was cold, and is missing or corrupt in the object store. */
+  readonly previousLost?: true;
   /** Resumes the watch after this event. It is computed when it is read. */
   readonly cursor: string;
 } & (
@@ -86,13 +88,19 @@ const eventMethods: PropertyDescriptorMap = {
   },
 };
 
-function eventOf({ key, value, previous, revision, createVersion, cursor }: StreamEvent): WatchEvent {
+function eventOf(
+  { key, value, previous, revision, createVersion, cursor }: StreamEvent,
+  wantsPrevious: boolean,
+): WatchEvent {
+  // Every change except a creation has a previous value.
+  const isLost = wantsPrevious && previous === undefined && createVersion !== revision;
   const event = {
     ...(createVersion === 0 ? { type: 'delete', value: undefined } : { type: 'put', value }),
     key: textOf(key),
     keyBytes: key,
     version: revision,
     ...(previous === undefined ? {} : { previous }),
+    ...(isLost ? { previousLost: true } : {}),
     get cursor() {
       return cursor();
     },
@@ -104,6 +112,7 @@ function eventOf({ key, value, previous, revision, createVersion, cursor }: Stre
 class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
   readonly ready: Promise<string>;
   readonly #keys: KeySpace;
+  readonly #wantsPrevious: boolean;
   readonly #stream: WatchStream;
   readonly #waiters: (() => void)[] = [];
   #isDone = false;
@@ -119,6 +128,7 @@ class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
       throw error;
     });
     this.#keys = keys;
+    this.#wantsPrevious = filter.previous === true;
     this.#stream = new WatchStream(core, { filter, cursor }, () => {
       const { startCursor, failure } = this.#stream;
       if (failure !== undefined) unwatch();
@@ -137,7 +147,7 @@ class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
   async next(): Promise<IteratorResult<WatchEvent, undefined>> {
     while (!this.#isDone) {
       const event = takeVisible(this.#stream, this.#keys);
-      if (event !== undefined) return { done: false, value: eventOf(event) };
+      if (event !== undefined) return { done: false, value: eventOf(event, this.#wantsPrevious) };
       const { failure } = this.#stream;
       if (failure !== undefined) {
         this.#isDone = true;

@@ -18,6 +18,8 @@ interface ColdReply {
   readonly waitMs: number;
   /** See `ValueCache.failureOf`. */
   readonly currentAtMs: number;
+  /** If present, a lost value does not fail its result. The caller must remove the holes that it receives here. */
+  readonly onLost?: ((hole: ColdHole) => void) | undefined;
 }
 
 /** Fills the holes of replies with cold values. */
@@ -40,7 +42,7 @@ export class ColdReads {
    * not be sent. Its fetches continue for the retry. If the reply has waited, no turn may follow to send it.
    */
   fill(
-    { out, results, waitMs, currentAtMs }: ColdReply,
+    { out, results, waitMs, currentAtMs, onLost }: ColdReply,
     done: (failures: readonly (ColdFailure | undefined)[], hasWaited: boolean) => void,
   ): void {
     const cache = this.#cache;
@@ -48,8 +50,11 @@ export class ColdReads {
     cache.send();
     const copyAll = (): (ColdFailure | undefined)[] =>
       results.map((holes, at) => {
-        const failure = cache.failureOf(loads[at], currentAtMs);
-        if (failure === undefined) this.#copy(out, holes, loads[at] ?? []);
+        const failure =
+          onLost === undefined
+            ? cache.failureOf(loads[at], currentAtMs)
+            : this.#failureExceptLoss(loads[at], currentAtMs);
+        if (failure === undefined) this.#copy(out, holes, loads[at] ?? [], onLost);
         return failure;
       });
     const pending = loads.flatMap((each) => each ?? []).filter(({ fetched }) => fetched === undefined);
@@ -74,17 +79,34 @@ export class ColdReads {
     holes: readonly ColdHole[],
     currentAtMs: number,
     done: (failure: ColdFailure | undefined) => void,
+    onLost?: ColdReply['onLost'],
   ): void {
-    this.fill({ out, results: [holes], waitMs: WHOLE_WAIT_MS, currentAtMs }, ([failure], hasWaited) => {
-      done(hasWaited && connection.isCrowded() ? CROWDED : failure);
-      if (hasWaited) connection.flush();
-    });
+    this.fill(
+      { out, results: [holes], waitMs: WHOLE_WAIT_MS, currentAtMs, onLost },
+      ([failure], hasWaited) => {
+        done(hasWaited && connection.isCrowded() ? CROWDED : failure);
+        if (hasWaited) connection.flush();
+      },
+    );
   }
 
-  #copy(out: Writer, holes: readonly ColdHole[], loads: readonly Load[]): void {
+  #failureExceptLoss(loads: readonly Load[] | undefined, currentAtMs: number): ColdFailure | undefined {
+    const cache = this.#cache;
+    const others = loads?.filter((load) => cache.failureOf([load], currentAtMs)?.kind !== 'lost');
+    const failure = cache.failureOf(others, currentAtMs);
+    if (failure !== undefined) for (const load of loads ?? []) load.awaitedAtMs = this.#context.now();
+    return failure;
+  }
+
+  #copy(out: Writer, holes: readonly ColdHole[], loads: readonly Load[], onLost: ColdReply['onLost']): void {
     const { counters } = this.#context;
     for (const [at, load] of loads.entries()) {
-      if (load.fetched?.kind === 'value') out.bytes.set(load.fetched.bytes, (holes[at] as ColdHole).at);
+      const hole = holes[at] as ColdHole;
+      if (load.fetched?.kind !== 'value') {
+        onLost?.(hole);
+        continue;
+      }
+      out.bytes.set(load.fetched.bytes, hole.at);
       counters.coldReads++;
       if (load.isUsed) counters.cacheHits++;
       load.isUsed = true;

@@ -130,11 +130,14 @@ export class GroupService {
       if (!isLedGroup(replica) || lost.some(({ reference }) => !current.has(loadId(reference))))
         throw new TaskFailure(`shard ${shard} changed during the check`);
     }
-    for (const { why } of lost) reportLoss(why);
+    const lostRecords = lost.filter(({ reference }) => !reference.isEvent);
+    const counted = references.filter(({ isEvent }, at) => !isEvent || failures[at] === undefined);
+    for (const { why } of lostRecords) reportLoss(why);
     return {
-      values: references.length,
-      bytes: references.reduce((sum, { length }) => sum + length, 0),
-      problems: lost.map(({ reference: { key, object }, kind }) => ({
+      values: counted.length,
+      bytes: counted.reduce((sum, { length }) => sum + length, 0),
+      lostPreviousValues: lost.length - lostRecords.length,
+      problems: lostRecords.map(({ reference: { key, object }, kind }) => ({
         key,
         object: this.#reader.nameOf(object),
         kind,

@@ -18,6 +18,8 @@ export interface Load {
   fetched: Fetched | undefined;
   /** When the fetch ended, or the value was last asked for. */
   atMs: number;
+  /** When a reply that omits lost values last had to be retried. Its failed fetches are kept until all others have ended. */
+  awaitedAtMs: number;
   /** A client has received the value, or its loss has been reported. */
   isUsed: boolean;
   waiters: Set<(load: Load) => void> | undefined;
@@ -138,7 +140,7 @@ export class ValueCache {
   expire(): void {
     const limitMs = this.#context.now() - KEEP_MS;
     for (const load of this.#open.values())
-      if (load.fetched !== undefined && load.atMs < limitMs) this.close(load);
+      if (load.fetched !== undefined && Math.max(load.atMs, load.awaitedAtMs) < limitMs) this.close(load);
   }
 
   #load(value: ColdValue): Load {
@@ -162,7 +164,15 @@ export class ValueCache {
 
   #fetch(id: string, value: ColdValue): Load {
     const weight = LOAD_BYTES + value.key.length + value.length;
-    const load: Load = { id, weight, fetched: undefined, atMs: 0, isUsed: false, waiters: undefined };
+    const load: Load = {
+      id,
+      weight,
+      fetched: undefined,
+      atMs: 0,
+      awaitedAtMs: 0,
+      isUsed: false,
+      waiters: undefined,
+    };
     const done = (fetched: Fetched): void => {
       const { waiters = [] } = load;
       load.fetched = fetched;

@@ -8,13 +8,14 @@ import {
   endResults,
   POLL_BYTES_MAX,
   tierLimits,
+  withoutPreviousValues,
   writeBatchWait,
   writeConfirmation,
-  writeRefused,
 } from '@flotilla/wire';
 import { checkPoll } from '../auth/check-requests.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
+import type { ColdFailure } from '../tiering/value-cache.ts';
 import { isHeartbeat, type OpenPoll } from './open-poll.ts';
 
 /** How long a poll waits for the leader to confirm its leadership. */
@@ -44,7 +45,8 @@ export class PollRead implements ReadBatch {
   readonly #owner: PollOwner;
   readonly #open: OpenPoll;
   readonly #startedAt: number;
-  readonly #out = new Writer(256);
+  #out = new Writer(256);
+  #lengthAt = 0;
   #holes: ColdHole[] = [];
   #events = 0;
 
@@ -62,12 +64,12 @@ export class PollRead implements ReadBatch {
     this.#holes = [];
     this.#events = 0;
     if (!checkPoll(connection.access, poll, out)) return;
-    const lengthAt = beginResults(out, poll.request);
+    this.#lengthAt = beginResults(out, poll.request);
     out.u32(Math.min(WAITED_MS_MAX, Math.floor(this.#startedAt - arrivedAt)));
     if (isHeartbeat(poll)) writeConfirmation(out, this.#owner.confirmation(connection));
     const bytesMax = connection.isCrowded() ? 0 : Math.min(poll.bytesMax, POLL_BYTES_MAX);
     this.#events = group.replica.machine.polls.read(poll, bytesMax, out, userId, this.#holes);
-    endResults(out, lengthAt);
+    endResults(out, this.#lengthAt);
   }
 
   deliver(): void {
@@ -83,24 +85,36 @@ export class PollRead implements ReadBatch {
     this.#end(this.#events);
   }
 
-  /** Fetches the previous values that are cold. */
+  /** Fetches the previous values that are cold. An event is sent without one that is lost, because no write can repair it. */
   #fill(): void {
     const { connection, request } = this.#open;
-    this.#owner.coldReads.fillWhole(connection, this.#out, this.#holes, this.#startedAt, (failure) => {
-      if (failure === undefined) {
-        this.#reply();
+    const lost: { at: number; length: number }[] = [];
+    const filled = (failure: ColdFailure | undefined): void => {
+      if (failure !== undefined) {
+        writeBatchWait(
+          connection.replies,
+          request,
+          BatchStatus.overloaded,
+          tierLimits.recallRetry,
+          failure.why,
+        );
+        this.#end(0);
         return;
       }
-      const { replies } = connection;
-      if (failure.kind === 'lost') {
-        const lengthAt = beginResults(replies, request);
-        replies.u32(0);
-        for (let left = this.#open.decode().positions.length; left > 0; left--)
-          writeRefused(replies, failure.why);
-        endResults(replies, lengthAt);
-      } else writeBatchWait(replies, request, BatchStatus.overloaded, tierLimits.recallRetry, failure.why);
-      this.#end(0);
-    });
+      if (lost.length > 0) {
+        this.#out = withoutPreviousValues(this.#out, lost);
+        endResults(this.#out, this.#lengthAt);
+      }
+      this.#reply();
+    };
+    this.#owner.coldReads.fillWhole(
+      connection,
+      this.#out,
+      this.#holes,
+      this.#startedAt,
+      filled,
+      ({ at, value }) => lost.push({ at, length: value.length }),
+    );
   }
 
   refused(refusal: Refusal): void {

@@ -120,6 +120,8 @@ export type ColdCheck = {
   readonly values: number;
   readonly bytes: number;
   readonly problems: readonly ColdProblem[];
+  /** Lost values that are the previous values of watch events. They affect no record, and the other fields omit them. */
+  readonly lostPreviousValues?: number | undefined;
   readonly more: boolean;
   /** The cursor of the next slice, if there is one. */
   readonly next: Uint8Array;
@@ -132,6 +134,7 @@ export const readColdCheck: (value: ControlValue) => ColdCheck = resultOf<ColdCh
     tierLimits.entryValues,
     record<ColdProblem>({ key: bytes, object: text, kind: enumOf(coldProblemKinds) }),
   ),
+  lostPreviousValues: optionalOf(count),
   more: flag,
   next: bytes,
 });

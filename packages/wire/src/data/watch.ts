@@ -1,4 +1,4 @@
-import { concatBytes, DecodeError, putU32, putU53, type Reader, u32At, type Writer } from '@flotilla/base';
+import { concatBytes, DecodeError, putU32, putU53, type Reader, u32At, Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { type Result, readResult, Status } from './results.ts';
 
@@ -45,6 +45,7 @@ export const POLL_BYTES_MAX = 1_048_576;
 
 const POSITION_BYTES = 15;
 const EVENT_HEAD_BYTES = 22;
+const PREVIOUS_HEAD_BYTES = 5;
 
 export const FilterKind = { key: 1, prefix: 2 } as const;
 export type FilterKind = (typeof FilterKind)[keyof typeof FilterKind];
@@ -184,7 +185,7 @@ export interface ShardEvent {
   readonly createVersion: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** The value that was replaced or deleted, if there was one and the filter asks for it. */
+  /** The value that was replaced or deleted, if there was one, the filter asks for it, and it is not a lost cold value. */
   readonly previous?: Uint8Array | undefined;
 }
 
@@ -211,6 +212,22 @@ export function writeEvent(out: Writer, event: ShardEvent, withPrevious = false)
   if (!withPrevious) return;
   out.bool(event.previous !== undefined);
   if (event.previous !== undefined) out.bytes32(event.previous);
+}
+
+/** Returns a copy of encoded events without the previous values in these ranges, which are in ascending order. */
+export function withoutPreviousValues(
+  events: Writer,
+  ranges: readonly { readonly at: number; readonly length: number }[],
+): Writer {
+  const out = new Writer(events.length);
+  let from = 0;
+  for (const { at, length } of ranges) {
+    out.raw(events.bytes.subarray(from, at - PREVIOUS_HEAD_BYTES));
+    out.bool(false);
+    from = at + length;
+  }
+  out.raw(events.bytes.subarray(from, events.length));
+  return out;
 }
 
 export function endEvents(out: Writer, at: number, count: number, revision: number, more: boolean): void {
