@@ -327,6 +327,25 @@ describe('passes', () => {
       expect([counter(cluster, 'coldBytes'), counter(cluster, 'offloadedBytes')]).toEqual([SIZE, SIZE]);
     }));
 
+  test('the first pass offloads what has become old enough since the rule was set, and an idle group takes no samples', () =>
+    start().drive(async (cluster) => {
+      const db = await cluster.connect();
+      await db.admin.tierInit('/cold');
+      cluster.run(1_000);
+      await db.put(FIRST, valueFor(FIRST));
+      await db.admin.tierSet('', 4_000);
+      cluster.run(4_300);
+      expect(coldBytes(await run(cluster, db))).toBe(SIZE);
+      await db.put(SECOND, valueFor(SECOND));
+      cluster.run(2_000);
+      const indexes = () => [1, 2].map((gid) => cluster.leader(gid).node.host.replica(gid)?.applied.index);
+      const before = indexes();
+      cluster.run(3_500);
+      expect(indexes()).toEqual(before);
+      await db.put('young', valueFor('young'));
+      expect(coldBytes(await run(cluster, db))).toBe(2 * SIZE);
+    }));
+
   test('a pass reports an outage, refers to no damaged upload, and continues under a new leader', () =>
     start({ objectBytes: 4 * SIZE }).drive(async (cluster) => {
       const db = await configure(cluster);

@@ -13,6 +13,9 @@ import type { ValueReader } from './value-reader.ts';
 
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 10_000;
+/** Samples are taken this often within the shortest age of a rule, down to the minimum interval. */
+const SAMPLES_PER_AGE = 4;
+const SAMPLE_INTERVAL_MS_MIN = 1_000;
 
 /** A collector's request to empty objects that are small or mostly unreferenced. */
 export interface Relocation {
@@ -30,6 +33,7 @@ interface LedGroup {
   isDue: boolean;
   /** The applied index after the last periodic sample. */
   sampledIndex: number;
+  sampleAtMs: number;
   relocation: Relocation | undefined;
   relocatedId: number | undefined;
   failures: number;
@@ -44,11 +48,11 @@ export class PassDriver {
   readonly #claims: Claims;
   readonly #random: Random;
   readonly #passes: PeriodicTask;
-  readonly #samples: PeriodicTask;
   /** The group that has waited longest for a pass comes first. */
   readonly #groups = new Map<DataReplica, LedGroup>();
   #pass: Pass | undefined;
   #run = 0;
+  #rulesText = '';
 
   constructor(context: TierContext, reader: ValueReader, claims: Claims) {
     const { now, tuning, ports } = context;
@@ -59,20 +63,24 @@ export class PassDriver {
     this.#random = ports.random.fork('tiering');
     // A store that restarts often must still make passes.
     this.#passes = new PeriodicTask(now, passIntervalMs, Math.min(passIntervalMs, sampleIntervalMs));
-    this.#samples = new PeriodicTask(now, sampleIntervalMs, sampleIntervalMs);
   }
 
   advance(tiering: TieringConfig): void {
     for (const group of this.#groups.values()) if (!this.#leads(group)) this.#groups.delete(group.replica);
     const isNewRun = tiering.run !== this.#run;
     const isPassDue = this.#passes.takeIfDue() && tiering.rules.length > 0;
-    const isSampleDue = this.#samples.takeIfDue();
+    const rulesText = JSON.stringify(tiering.rules);
+    const hasNewRules = rulesText !== this.#rulesText;
+    this.#rulesText = rulesText;
     this.#run = tiering.run;
     for (const replica of ledGroups(this.#context.host.replicas())) {
       const group = this.#groupOf(replica);
       group.isDue ||= isPassDue;
       if (isNewRun) [group.failures, group.retryAtMs] = [0, 0];
-      if (isSampleDue && replica.applied.index !== group.sampledIndex) this.#sample(group);
+      // A record has no age before its first sample, so a new rule must not wait for the next one.
+      if (hasNewRules) group.sampleAtMs = 0;
+      const isSampleDue = this.#context.now() >= group.sampleAtMs;
+      if (isSampleDue && replica.applied.index !== group.sampledIndex) this.#sample(group, tiering);
     }
     this.#startNext();
   }
@@ -127,6 +135,7 @@ export class PassDriver {
       passed: new Map(),
       isDue: false,
       sampledIndex: 0,
+      sampleAtMs: 0,
       relocation: undefined,
       relocatedId: undefined,
       failures: 0,
@@ -137,8 +146,14 @@ export class PassDriver {
     return group;
   }
 
-  #sample(group: LedGroup): void {
+  #sample(group: LedGroup, { rules }: TieringConfig): void {
+    const { now, tuning } = this.#context;
     const { replica } = group;
+    // For an age of zero, the sample of the pass is enough.
+    const intervals = rules.flatMap(({ afterMs = 0 }) =>
+      afterMs === 0 ? [] : Math.max(SAMPLE_INTERVAL_MS_MIN, afterMs / SAMPLES_PER_AGE),
+    );
+    group.sampleAtMs = now() + Math.min(tuning.sampleIntervalMs, ...intervals);
     runTask(this.#context, commit(this.#context, replica, { step: TierStep.sample }), ({ ok }) => {
       if (ok) group.sampledIndex = replica.applied.index;
     });

@@ -1,7 +1,7 @@
 export interface TierTuning {
   /** Between the starts of two passes over a group, and of two collections. `tier run` starts both at once. */
   readonly passIntervalMs: number;
-  /** Between two age samples of a group that has changed. It is the precision of a rule's minimum age. */
+  /** Between two age samples of a group that has changed. A rule with a short age makes them more frequent. */
   readonly sampleIntervalMs: number;
   /** An object is uploaded once it has this size. */
   readonly objectBytes: number;
