@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { RespClient } from '../process/gateway/resp-client.ts';
-import { type Activity, type Context, together } from './context.ts';
+import { type Activity, type Context, RECORDS, together } from './context.ts';
 
 const PREFIX = 'soak/archive/';
 const CALLERS = 100;
@@ -12,6 +12,11 @@ async function coldBytes({ db }: Context): Promise<number> {
 
 /** The rule covers all keys, so each pass also leaves cold values for the other activities and the audit. */
 export async function startTiering({ deployment }: Context): Promise<void> {
+  // The destination is changed now, because watch events refer to it for the rest of the run.
+  await deployment.flotilla('tier', 'init', 'former-cold');
+  await deployment.flotilla('tier', 'set', RECORDS, '--after', '0s');
+  await deployment.flotilla('tier', 'run', '--wait');
+  await deployment.flotilla('tier', 'recall', '', '--wait');
   await deployment.flotilla('tier', 'init', 'cold');
   await deployment.flotilla('tier', 'set', '', '--after', '0s');
   await deployment.flotilla('tier', 'run');

@@ -242,7 +242,7 @@ export class Admin {
     return this.#call('setPlacement', { ...this.#plannedChange(options), scope, policy }, options);
   }
 
-  /** Sets the destination of cold values: `s3://BUCKET[/PATH]`, or a directory that all stores share. It cannot be changed later. */
+  /** Sets the destination of cold values: `s3://BUCKET[/PATH]`, or a directory that all stores share. It can be changed once nothing refers to it. */
   tierInit(destination: string, options: PlanOptions = {}): Promise<ChangeResult> {
     return this.#call('tierInit', { ...this.#plannedChange(options), destination }, options);
   }

@@ -302,11 +302,13 @@ export class ControllerGroup {
 }
 
 /**
- * JSON replacer for fingerprints. Omits `loads`, `damaged` and `unavailable`, which the server adds and which may differ on
- * a retry.
+ * JSON replacer for fingerprints. Omits `loads`, `damaged`, `unavailable` and `checkedAt`, which the server adds and which
+ * may differ on a retry.
  */
 function omitServerFields(key: string, value: unknown): unknown {
-  return key === 'damaged' || key === 'unavailable' || value instanceof Uint8Array ? undefined : value;
+  return key === 'damaged' || key === 'unavailable' || key === 'checkedAt' || value instanceof Uint8Array
+    ? undefined
+    : value;
 }
 
 /** Turns any decoding error into a refusal. Only an invariant violation stops the replica. */

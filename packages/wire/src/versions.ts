@@ -64,6 +64,8 @@ export const features = {
   recordedColdWaits: 3,
   /** The claim on the tiering destination, and its commands. A takeover ends a conflict. */
   tierClaims: 4,
+  /** `tierInit` can replace a destination to which nothing refers. */
+  destinationChange: 4,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -24,6 +24,8 @@ export type RefusalCode =
   | 'bad-replicas'
   /** The cluster has the maximum number of stores or groups. */
   | 'limit-reached'
+  /** Something may still refer to the destination of cold values. */
+  | 'destination-in-use'
   /** The store is draining and accepts no new replicas. */
   | 'store-draining'
   /** Another replica of the group is being replaced. */

@@ -1,7 +1,7 @@
 import { applyConfigDelta, diffConfig, tierLimits } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { ControllerHarness, refusedBy } from '../testing/harness.ts';
-import type { ControllerCommand } from './command.ts';
+import { type ControllerCommand, commandToControlValue, parseControllerCommand } from './command.ts';
 import { incarnationName } from './set-format.ts';
 
 const init = (destination: string): ControllerCommand => ({ kind: 'tierInit', destination });
@@ -58,4 +58,31 @@ test('the number of rules is limited', () => {
   for (let at = 0; at < tierLimits.rules; at++) harness.ok(set(`p${at}`));
   harness.ok(set('p0', 6));
   expect(refusal(harness, set('q'))).toBe('limit-reached');
+});
+
+test('the destination changes only under the config that was checked, and only the rules are kept', () => {
+  const harness = cluster();
+  harness.ok({ kind: 'setFormat', format: 4, incarnations: harness.config.stores.map(incarnationName) });
+  const change = (checkedAt = harness.config.number): ControllerCommand => ({
+    kind: 'tierInit',
+    destination: '/next',
+    checkedAt,
+  });
+  for (const command of [init('/cold'), set('a')]) harness.ok(command);
+  expect(refusal(harness, change())).toBe('destination-in-use');
+  const run = harness.ok({ kind: 'tierRecall', prefix: '' }).configNumber;
+  harness.ok({
+    kind: 'tierCollected',
+    collection: { run, timeMs: 9, objects: 1, objectBytes: 7, unreferencedBytes: 2 },
+  });
+  expect(harness.run(change(run))).toMatchObject({ code: 'destination-in-use', retry: 'backoff' });
+  expect(parseControllerCommand(commandToControlValue(change()), 3)).toStrictEqual(init('/next'));
+  const answer = harness.run(change(), 'request');
+  expect(harness.run(init('/next'), 'request')).toEqual(answer);
+  expect(harness.config.extensions?.tiering).toEqual({
+    destination: '/next',
+    owner: expect.any(String),
+    rules: [{ prefix: '', afterMs: undefined }],
+    run: harness.config.number,
+  });
 });

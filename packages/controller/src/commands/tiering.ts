@@ -3,6 +3,7 @@ import {
   type CollectionRecord,
   type ConfigExtensions,
   features,
+  supports,
   type TieringConfig,
   type TierRule,
   tierLimits,
@@ -14,7 +15,12 @@ import type { CommandSpecs } from './spec.ts';
 import { needsTakeOver, nextEpoch } from './tier-claim.ts';
 
 export type TierCommand =
-  | { readonly kind: 'tierInit'; readonly destination: string }
+  | {
+      readonly kind: 'tierInit';
+      readonly destination: string;
+      /** The number of the config under which the leader found no reference to the current destination. */
+      readonly checkedAt?: number | undefined;
+    }
   | { readonly kind: 'tierSet'; readonly prefix: string; readonly afterMs: number }
   | { readonly kind: 'tierUnset'; readonly prefix: string }
   | { readonly kind: 'tierRecall'; readonly prefix: string }
@@ -32,8 +38,12 @@ const DESTINATION = /^(s3:\/\/[a-z0-9][a-z0-9.-]*(\/[^?#]*)?|\/.*)$/;
 export const tierCommands: CommandSpecs<TierCommand> = {
   tierInit: {
     since,
-    read: field.all({ destination: field.text(tierLimits.destinationBytes, 1) }),
-    decide: (view, { destination }) => initialize(view, destination),
+    entryFormat: ({ checkedAt }) => (checkedAt === undefined ? undefined : features.destinationChange),
+    read: (from, format) => ({
+      ...field.all({ destination: field.text(tierLimits.destinationBytes, 1) })(from),
+      ...(supports(format, 'destinationChange') && field.all({ checkedAt: field.optional(count) })(from)),
+    }),
+    decide: (view, { destination, checkedAt }) => initialize(view, destination, checkedAt),
   },
   tierSet: {
     since,
@@ -115,7 +125,8 @@ export const tierCommands: CommandSpecs<TierCommand> = {
   },
 };
 
-function initialize({ config, clusterId }: ControllerView, destination: string): Decision {
+function initialize(view: ControllerView, destination: string, checkedAt: number | undefined): Decision {
+  const { config, clusterId } = view;
   if (!DESTINATION.test(destination))
     return refused(
       'bad-request',
@@ -123,6 +134,8 @@ function initialize({ config, clusterId }: ControllerView, destination: string):
     );
   const current = config.extensions?.tiering?.destination;
   if (current === destination) return unchanged(`cold values are already stored in ${destination}`);
+  if (checkedAt !== undefined)
+    return ifInitialized(view, (tiering) => changeDestination(view, tiering, destination, checkedAt));
   if (current !== undefined)
     return refused(
       'bad-request',
@@ -130,6 +143,31 @@ function initialize({ config, clusterId }: ControllerView, destination: string):
     );
   const tiering = { destination, owner: clusterId, rules: [], run: 0, collection: undefined };
   return changed(tiering, `store cold values in ${destination}`);
+}
+
+/** Keeps only the rules: all other state describes the former destination. The new run ends the passes and the collection there. */
+function changeDestination(
+  { config, clusterId }: ControllerView,
+  { rules, destination: former, owner }: TieringConfig,
+  destination: string,
+  checkedAt: number,
+): Decision {
+  const offloading = rules.find(({ afterMs }) => afterMs !== undefined);
+  if (offloading !== undefined)
+    return refused(
+      'destination-in-use',
+      `the rule for "${offloading.prefix}" offloads values to ${former}: run flotilla tier recall '' --wait first`,
+    );
+  if (checkedAt !== config.number)
+    return refused(
+      'destination-in-use',
+      `the config changed during the search for references to ${former}: try again`,
+      'backoff',
+    );
+  const tiering = { destination, owner: clusterId, rules, run: config.number + 1, collection: undefined };
+  const cause = `store cold values in ${destination}`;
+  const message = `${cause}\nthe objects in ${former}/${owner} are left in place: delete them once no copy of this cluster's disks needs them`;
+  return { kind: 'changed', cause, message, extensions: { tiering } };
 }
 
 function ageText(ms: number): string {

@@ -54,6 +54,7 @@ export class ConfigHolder {
   readonly #listeners: ((change: ConfigChange) => void)[] = [];
   #config: ClusterConfig = EMPTY_CONFIG;
   #encoded: Uint8Array = new Uint8Array(0);
+  #durableNumber = 0;
 
   /** `failed` is called when a state commit fails, and must end the process. */
   constructor(stateStore: StateStore, failed: (cause: Error) => void) {
@@ -67,6 +68,7 @@ export class ConfigHolder {
     if (stored === undefined) return;
     this.#encoded = stored.slice();
     this.#config = readConfig(this.#encoded);
+    this.#durableNumber = this.#config.number;
   }
 
   /** The store cannot continue without it: it would accept a config that is older than its replicas. */
@@ -92,6 +94,11 @@ export class ConfigHolder {
     return this.#encoded;
   }
 
+  /** A restart does not take the store back to a config before this one. */
+  get durableNumber(): number {
+    return this.#durableNumber;
+  }
+
   onChange(listener: (change: ConfigChange) => void): void {
     this.#listeners.push(listener);
   }
@@ -106,6 +113,7 @@ export class ConfigHolder {
     this.#encoded = saveConfig(this.#stateStore, config);
     this.#stateStore.commit((failure) => {
       if (failure !== undefined) this.#failed(failure);
+      else this.#durableNumber = Math.max(this.#durableNumber, config.number);
     });
     const change = { config, encoded: this.#encoded, from: former.number, delta: deltaOf(former, config) };
     for (const listener of this.#listeners) listener(change);

@@ -190,6 +190,7 @@ export class StoreComponents {
     const expiry = register(new ExpiryDriver({ ...context, nowStamp: () => this.logClock.nowMs() }));
     const tiering = register(
       new Tiering(context, {
+        durableConfig: () => holder.durableNumber,
         logTime: () => this.logClock.nowMs(),
         forwarding,
         compaction,

@@ -19,6 +19,7 @@ export class Destination implements ObjectStore {
   readonly #context: StoreContext;
   readonly #url: () => string | undefined;
   #store: ObjectStore | undefined;
+  #openedUrl: string | undefined;
 
   constructor(context: StoreContext, url: () => string | undefined) {
     this.#context = context;
@@ -76,7 +77,10 @@ export class Destination implements ObjectStore {
     };
     this.requests++;
     const url = this.#url();
-    if (url !== undefined) this.#store ??= ports.openObjectStore?.(url);
+    if (url !== undefined && url !== this.#openedUrl) {
+      this.#store = ports.openObjectStore?.(url);
+      this.#openedUrl = url;
+    }
     if (this.#store !== undefined) {
       send(this.#store, ended);
       return;

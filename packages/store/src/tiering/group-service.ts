@@ -14,6 +14,7 @@ import {
   type MeasureReply,
   type RelocateReply,
   type SliceReply,
+  type UsageReply,
 } from './messages.ts';
 import type { PassDriver } from './pass-driver.ts';
 import { runTask, type Start, type Task, TaskFailure, type TaskResult } from './task.ts';
@@ -30,6 +31,8 @@ export class GroupService {
   readonly #relay: Relay;
   readonly #passes: PassDriver;
   readonly #reader: ValueReader;
+  /** The config of the last `usage` request for which each replica has committed an entry. */
+  readonly #barriers = new WeakMap<DataReplica, number>();
   #verifications = 0;
 
   constructor(context: TierContext, relay: Relay, passes: PassDriver, reader: ValueReader) {
@@ -71,7 +74,9 @@ export class GroupService {
       const task: Task<object> =
         request.step === 'measure'
           ? this.#measure(replica, request.shard, cursor, request.prefix)
-          : this.#references(replica, request.shard, cursor, request.time);
+          : request.step === 'usage'
+            ? this.#usage(replica, request.shard, cursor, request.config)
+            : this.#references(replica, request.shard, cursor, request.time);
       runTask(this.#context, task, (result) => reply(replyOf(result)));
     }
   }
@@ -98,6 +103,17 @@ export class GroupService {
     const ofEvents = new Map(sizes);
     for (const { object, isEvent } of references) if (!isEvent) ofEvents.delete(object);
     return { ...slice, objects: encodeObjects(sizes), ofEvents: encodeObjects(ofEvents) };
+  }
+
+  *#usage(replica: DataReplica, shard: number, cursor: Uint8Array, config: number): Task<UsageReply> {
+    if (this.#barriers.get(replica) !== config) {
+      // An offload that was proposed earlier is applied before this entry, or never.
+      yield* commit(this.#context, replica, { step: TierStep.sample });
+      this.#barriers.set(replica, config);
+    }
+    const { references, ...slice } = yield* this.#slice(replica, shard, cursor);
+    const events = references.filter(({ isEvent }) => isEvent).length;
+    return { ...slice, records: references.length - events, events };
   }
 
   *#measure(replica: DataReplica, shard: number, cursor: Uint8Array, prefix: string): Task<MeasureReply> {

@@ -24,6 +24,13 @@ export type GroupRequest = { readonly gid: number } & (
       readonly time: number;
     }
   | {
+      /** What refers to objects in one slice, after all entries that were proposed under configs before `config`. Since format 4. */
+      readonly step: 'usage';
+      readonly shard: number;
+      readonly cursor: Uint8Array;
+      readonly config: number;
+    }
+  | {
       /** The cold bytes under a prefix in one slice. */
       readonly step: 'measure';
       readonly shard: number;
@@ -40,13 +47,20 @@ export type GroupRequest = { readonly gid: number } & (
 
 export type ProbeRequest = { readonly step: 'probe'; readonly destination: string; readonly name: string };
 
-export function readTierRequest(value: ControlValue): GroupRequest | ProbeRequest {
+/** Succeeds if no pass of the store can act on a config before `config` any more. Since format 4. */
+export type FenceRequest = { readonly step: 'fence'; readonly config: number };
+
+export function readTierRequest(value: ControlValue): GroupRequest | ProbeRequest | FenceRequest {
   const from = fields(value, 'the request');
-  const step = enumOf(['references', 'measure', 'relocate', 'probe'])(from.step, 'step');
+  const step = enumOf(['references', 'measure', 'relocate', 'probe', 'usage', 'fence'])(from.step, 'step');
   const slice = { gid: groupId, shard: count, cursor: bytes };
   switch (step) {
     case 'references':
       return { step, ...readFields({ ...slice, time: count }, from, '') };
+    case 'usage':
+      return { step, ...readFields({ ...slice, config: count }, from, '') };
+    case 'fence':
+      return { step, ...readFields({ config: count }, from, '') };
     case 'measure':
       return { step, ...readFields({ ...slice, prefix: text }, from, '') };
     case 'relocate':
@@ -63,14 +77,30 @@ export type SliceReply = Omit<ReferenceSlice, 'references'> & {
   readonly ofEvents: Uint8Array | undefined;
 };
 
-export const readSliceReply: (value: ControlValue) => SliceReply = resultOf<SliceReply>({
+const sliceFields = {
   next: optionalOf(bytes),
   isConclusive: flag,
   time: count,
   depth: count,
   revision: count,
+};
+
+export const readSliceReply: (value: ControlValue) => SliceReply = resultOf<SliceReply>({
+  ...sliceFields,
   objects: bytes,
   ofEvents: optionalOf(bytes),
+});
+
+/** The numbers of stubs in a slice. */
+export type UsageReply = Omit<ReferenceSlice, 'references'> & {
+  readonly records: number;
+  readonly events: number;
+};
+
+export const readUsageReply: (value: ControlValue) => UsageReply = resultOf<UsageReply>({
+  ...sliceFields,
+  records: count,
+  events: count,
 });
 
 export type MeasureReply = { readonly coldBytes: number; readonly next: Uint8Array | undefined };

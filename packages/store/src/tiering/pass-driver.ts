@@ -65,6 +65,11 @@ export class PassDriver {
     this.#passes = new PeriodicTask(now, passIntervalMs, Math.min(passIntervalMs, sampleIntervalMs));
   }
 
+  /** The number of the oldest config whose rules a pass may still act on. */
+  get oldestConfig(): number {
+    return this.#pass?.firstConfig ?? this.#context.config().number;
+  }
+
   advance(tiering: TieringConfig): void {
     for (const group of this.#groups.values()) if (!this.#leads(group)) this.#groups.delete(group.replica);
     const isNewRun = tiering.run !== this.#run;

@@ -38,6 +38,8 @@ interface PackedValue extends Candidate {
 /** Applies the rules to some shards of a group that this store leads. It holds the values of one object at a time. */
 export class Pass {
   readonly options: PassOptions;
+  /** The number of the config at its start. */
+  readonly firstConfig: number;
   shardsDone = 0;
   /** The shards that need another pass, and why. */
   readonly skipped: Map<number, string> = new Map();
@@ -49,6 +51,7 @@ export class Pass {
   constructor(context: TierContext, options: PassOptions) {
     this.#context = context;
     this.options = options;
+    this.firstConfig = context.config().number;
   }
 
   *run(): Task {

@@ -1,8 +1,14 @@
 import type { StoreId } from '@flotilla/base';
 import type { ControlValue, Random } from '@flotilla/ports';
-import type { AdminFailure, AdminReply, ChangeResult, GroupTierStatus, TierStatus } from '@flotilla/wire';
+import type {
+  AdminFailure,
+  AdminReply,
+  ChangeResult,
+  ClusterConfig,
+  GroupTierStatus,
+  TierStatus,
+} from '@flotilla/wire';
 import type { ChangeRequest } from '../admin/change-rules.ts';
-import type { Relay } from '../admin/relay.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { StoreReport } from '../admin/status/report.ts';
 import type { Survey } from '../admin/survey.ts';
@@ -12,13 +18,12 @@ import { decodeTierReport, encodeTierReport, readTierRequest, type TierReport } 
 import { probe, probeAll } from './probe.ts';
 import { RecallCheck } from './recall-check.ts';
 import { resultOf, runTask, type Start, type Task } from './task.ts';
+import { UsageCheck, type UsageCheckOptions } from './usage-check.ts';
 
 type CheckedRequest = Extract<ChangeRequest, { method: 'tierInit' | 'tierRecall' }>;
 
-export interface TierAdminOptions {
-  readonly relay: Relay;
+export interface TierAdminOptions extends UsageCheckOptions {
   readonly survey: Survey;
-  readonly groups: GroupService;
   readonly ownReport: () => TierReport;
   /** Surveys all stores. */
   readonly reports: Start<ReadonlyMap<StoreId, StoreReport>>;
@@ -30,6 +35,7 @@ export class TierAdmin {
   readonly #context: TierContext;
   readonly #options: TierAdminOptions;
   readonly #recallCheck: RecallCheck;
+  readonly #usageCheck: UsageCheck;
   readonly #random: Random;
 
   constructor(context: TierContext, options: TierAdminOptions) {
@@ -37,6 +43,7 @@ export class TierAdmin {
     this.#context = context;
     this.#options = options;
     this.#recallCheck = new RecallCheck(context, options.groups);
+    this.#usageCheck = new UsageCheck(context, options);
     this.#random = context.ports.random.fork('probes');
   }
 
@@ -44,6 +51,7 @@ export class TierAdmin {
   serve(value: ControlValue, hops: number, reply: Respond): void {
     const request = readTierRequest(value);
     if (request.step === 'probe') probe(this.#context, request, reply);
+    else if (request.step === 'fence') reply(this.#usageCheck.fence(request));
     else this.groups.serve(request, hops, reply);
   }
 
@@ -80,36 +88,54 @@ export class TierAdmin {
    * which the controller would refuse touches no destination.
    */
   change(
-    request: CheckedRequest,
+    received: CheckedRequest,
     execute: (request: ChangeRequest, reply: Respond) => void,
     reply: Respond,
   ): void {
-    const dryRun = { ...request, params: { ...request.params, plan: true } } as CheckedRequest;
+    const config = this.#context.config();
+    const request = changesDestination(received, config)
+      ? withFields(received, { checkedAt: config.number })
+      : received;
+    const dryRun = withFields(request, { plan: true });
     execute(dryRun, (preview) => {
       if (!preview.ok) reply(preview);
       else if (!(preview.result as ChangeResult).changed) execute(request, reply);
       else
-        this.#precheck(request, (problem) =>
-          problem === undefined ? execute(request, reply) : reply(problem),
-        );
+        runTask(this.#context, this.#precheck(request, config), (result) => {
+          const problem = result.ok ? result.value : failure('unavailable', result.problem, 'backoff');
+          if (problem === undefined) execute(request, reply);
+          else reply(problem);
+        });
     });
   }
 
-  #precheck(request: CheckedRequest, done: (problem: AdminFailure | undefined) => void): void {
-    const context = this.#context;
-    if (request.method === 'tierInit') {
-      probeAll(context, this.#options.relay, request.params, this.#random, (reply) =>
-        done(reply.ok ? undefined : reply),
-      );
-      return;
-    }
-    runTask(context, this.#recallProblem(request.params.prefix), (result) =>
-      done(result.ok ? result.value : failure('unavailable', result.problem, 'backoff')),
+  *#precheck(request: CheckedRequest, config: ClusterConfig): Task<AdminFailure | undefined> {
+    if (request.method === 'tierRecall') return yield* this.#recallProblem(request.params.prefix);
+    const problem = changesDestination(request, config)
+      ? yield* this.#usageCheck.problemOf(config)
+      : undefined;
+    if (problem !== undefined) return problem;
+    const reply = yield* resultOf<AdminReply>((done) =>
+      probeAll(this.#context, this.#options.relay, request.params, this.#random, done),
     );
+    return reply.ok ? undefined : reply;
   }
 
   *#recallProblem(prefix: string): Task<AdminFailure | undefined> {
     const status = yield* resultOf<TierStatus>((done) => this.status(done));
     return yield* this.#recallCheck.problemOf(prefix, status, yield* resultOf(this.#options.reports));
   }
+}
+
+function changesDestination({ method, params }: CheckedRequest, config: ClusterConfig): boolean {
+  const current = config.extensions?.tiering?.destination;
+  return method === 'tierInit' && current !== undefined && current !== params.destination;
+}
+
+/** `checkedAt` reaches only the local controller replica: the decoder of requests drops it. */
+function withFields(
+  request: CheckedRequest,
+  fields: { readonly plan?: true; readonly checkedAt?: number },
+): CheckedRequest {
+  return { ...request, params: { ...request.params, ...fields } } as CheckedRequest;
 }

@@ -35,6 +35,8 @@ const LOSS_MS = 600_000;
 
 export interface TieringOptions extends Pick<TierAdminOptions, 'reports'> {
   readonly logTime: () => number;
+  /** The number of the last config that this store has persisted. */
+  readonly durableConfig: () => number;
   readonly forwarding: Forwarding;
   readonly compaction: CompactionDriver;
 }
@@ -55,7 +57,10 @@ export class Tiering {
   #isOn = false;
   #loss: { readonly why: string; readonly atMs: number } | undefined;
 
-  constructor(store: StoreContext, { logTime, forwarding, compaction, reports }: TieringOptions) {
+  constructor(
+    store: StoreContext,
+    { logTime, durableConfig, forwarding, compaction, reports }: TieringOptions,
+  ) {
     const tiering = (): TieringConfig | undefined => store.config().extensions?.tiering;
     const context: TierContext = {
       ...store,
@@ -77,7 +82,15 @@ export class Tiering {
     this.recalls = new Recalls(context, this.#cache);
     const groups = new GroupService(context, relay, this.#passes, reader);
     const ownReport = (): TierReport => this.#report();
-    this.admin = new TierAdmin(context, { relay, survey: new Survey(peers), groups, ownReport, reports });
+    const oldestConfig = (): number => Math.min(durableConfig(), this.#passes.oldestConfig);
+    this.admin = new TierAdmin(context, {
+      relay,
+      survey: new Survey(peers),
+      groups,
+      ownReport,
+      oldestConfig,
+      reports,
+    });
     this.#collector = new Collector(context, groups, this.#claims, (done) => this.admin.status(done));
     this.#reclaimer = new SpaceReclaimer(store, compaction);
     this.#advance = new PeriodicTask(store.now, ADVANCE_MS);
