@@ -241,7 +241,9 @@ describe('reads', () => {
   test('a watch passes more lost values than a slow object store can confirm in a few seconds', () =>
     withColdValues(
       async (db, cluster) => {
-        const watch = db.watch({ prefix: 'old/', previous: true });
+        const stop = new AbortController();
+        cluster.time.set(120_000, () => stop.abort());
+        const watch = db.watch({ prefix: 'old/', previous: true, signal: stop.signal });
         await watch.ready;
         cluster.objectStore.objects.clear();
         cluster.objectStore.delayMs = 1_000;
