@@ -554,6 +554,28 @@ describe('a change of destination', () => {
       expect([storedBytes(cluster), objectStore.requests]).toEqual([COLD_BYTES, before]);
     }));
 
+  test('ends a conflict, and a return deletes nothing before a takeover', () =>
+    withColdValues(async (db, cluster) => {
+      const next = addDestination(cluster);
+      const conflict = `${cluster.store('s1').node.clusterId}/claims/000000000000-conflict`;
+      cluster.objectStore.objects.set(conflict, new Uint8Array(0));
+      const recall = async () => finished(cluster, db, await db.admin.tierRecall(''));
+      expect((await recall()).collectionProblem).toContain('take-over');
+      await db.admin.tierInit('/next');
+      await db.admin.tierSet('old/', 0);
+      expect(coldBytes(await run(cluster, db))).toBe(COLD_BYTES);
+      expect((await recall()).collectionProblem).toBeUndefined();
+      expect([...next.objects.keys()].filter((name) => name.includes('/values/'))).toEqual([]);
+
+      const { collectionProblem } = await finished(cluster, db, await db.admin.tierInit('/cold'));
+      expect([collectionProblem, storedBytes(cluster)]).toEqual([
+        expect.stringContaining('take-over'),
+        COLD_BYTES,
+      ]);
+      await finished(cluster, db, await db.admin.tierTakeOver());
+      expect(storedBytes(cluster)).toBe(0);
+    }));
+
   test('waits for the watch events that have cold previous values', () =>
     withColdValues(async (db, cluster) => {
       addDestination(cluster);

@@ -167,7 +167,12 @@ function changeDestination(
   const tiering = { destination, owner: clusterId, rules, run: config.number + 1, collection: undefined };
   const cause = `store cold values in ${destination}`;
   const message = `${cause}\nthe objects in ${former}/${owner} are left in place: delete them once no copy of this cluster's disks needs them`;
-  return { kind: 'changed', cause, message, extensions: { tiering } };
+  return {
+    kind: 'changed',
+    cause,
+    message,
+    extensions: { tiering, ...nextEpoch(config, { isAdopted: false }) },
+  };
 }
 
 function ageText(ms: number): string {
