@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
 import { type Activity, type Context, together } from './context.ts';
 
-/** Lua scripts through the gateway. */
+/** Lua scripts and flushes through the gateway. */
 
 const CALLERS = 100;
 const STOCK = 60;
@@ -47,7 +47,29 @@ async function scriptLock({ deployment }: Context, signal: AbortSignal): Promise
   });
 }
 
+/** The other activities have their keys in databases 0 and 1. */
+async function listAndFlush({ deployment }: Context): Promise<void> {
+  using client = new RespClient(deployment.portOf('gateway'));
+  const at = `${Date.now() + 600_000}`;
+  const fill = `for n = 1, 50 do redis.call('set', 'page:' .. n, ('%d'):format(ARGV[1]), 'pxat', ARGV[1]) end`;
+  const invalidate = "return redis.call('del', unpack(redis.call('keys', 'page:1*')))";
+  assert.deepEqual(await client.send('SELECT 2', ['EVAL', fill, '0', at]), ['+OK', 'null$']);
+  const replies = await client.send(['EVAL', invalidate, '0'], 'GET page:2', 'FLUSHDB', 'DBSIZE');
+  assert.deepEqual(replies, [':11', `$${at}`, '+OK', ':0']);
+}
+
+/** What FLUSHDB does in database 0, within one namespace. */
+async function deleteAroundLock({ db }: Context): Promise<void> {
+  const cache = db.namespace('soak/flushed/');
+  await using lock = await cache.lock('rebuild', { ttl: 30_000 });
+  await cache.putMany({ a: '1', z: '2' });
+  assert.deepEqual(await cache.deleteRange({ prefix: '', keepLocks: true }), { deleted: 2 });
+  await cache.atomic({ checks: [lock.check], writes: [] });
+}
+
 export const scriptActivities: Readonly<Record<string, Activity>> = {
   'script counter': scriptCounter,
   'script lock': scriptLock,
+  'script listing and flush': listAndFlush,
+  'range delete around a lock': deleteAroundLock,
 };

@@ -69,6 +69,15 @@ test.skipIf(!hasKubectl).each(['gateway', 'gateway-tls'])('the component %s fits
   });
 });
 
+test.skipIf(!hasKubectl)('the gateway in the guide has TLS and a prefix', () => {
+  const workspace = temporaryDirectory();
+  writeWorkspace(workspace);
+  const [{ spec }] = ofKind(render(join(workspace, 'shop', 'gateway')), 'Deployment') as [Deployment];
+  expect(spec.template.spec.containers).toMatchObject([
+    { args: expect.arrayContaining(['--tls-ca=/etc/flotilla/ca.crt', '--prefix=redis/']) },
+  ]);
+});
+
 test.skipIf(!hasKubectl)('the component tiering gives the stores credentials and a route to S3', () => {
   const workspace = temporaryDirectory();
   writeWorkspace(workspace);

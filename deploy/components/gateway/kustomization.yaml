@@ -1,4 +1,5 @@
 # Serves Redis clients at flotilla-gateway:6379 (docs/guide/redis.md). If the stores use TLS, use gateway-tls instead.
+# In a new deployment, also add gateway-prefix.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

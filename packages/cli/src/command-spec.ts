@@ -10,6 +10,8 @@ export interface Io {
   readonly stdout: OutputOptions['stdout'];
   readonly stderr: NodeJS.WriteStream;
   readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Set by an interactive shell, which owns the terminal. Resolves to undefined at the end of the input. */
+  readonly ask?: ((question: string) => Promise<string | undefined>) | undefined;
 }
 
 export interface Context {

@@ -2,6 +2,7 @@ import { EMPTY_BYTES } from '@flotilla/base';
 import { type Identity, Op } from '@flotilla/wire';
 import { Admin } from './admin.ts';
 import { adminCall } from './calls/admin-call.ts';
+import { type DeleteRangeOptions, deleteRange } from './calls/delete-range.ts';
 import {
   deleteMany,
   type Entries,
@@ -10,7 +11,7 @@ import {
   peekMany,
   putMany,
 } from './calls/many-keys.ts';
-import { count, deleteRange, type ScanRange, scan, scanKeys, ttlOf } from './calls/ranges.ts';
+import { count, type Expiry, expiryOf, type ScanRange, scan, scanKeys } from './calls/ranges.ts';
 import type { Scope } from './calls/scope.ts';
 import { get, peek, write } from './calls/single-key.ts';
 import type { ClientCore } from './core/index.ts';
@@ -27,15 +28,7 @@ import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './p
 import { traced, tracedScan } from './telemetry.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
 import type { AtomicRequest, OpenTx, Tx } from './transactions/types.ts';
-import {
-  type Bytes,
-  bytesOf,
-  type ColdRecord,
-  type KeyInfo,
-  type KeyRecord,
-  type RangeOptions,
-  wholeNumber,
-} from './values.ts';
+import { type Bytes, bytesOf, type ColdRecord, type KeyInfo, type KeyRecord, wholeNumber } from './values.ts';
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
 import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
 
@@ -158,7 +151,12 @@ export class Db implements AsyncDisposable {
 
   /** Returns the remaining time to live in ms: `Infinity` without an expiry, undefined if the key is absent. */
   ttl(key: Bytes, options: ReadOptions = {}): Promise<number | undefined> {
-    return traced(this.#scope, 'ttl', ttlOf(this.#scope, key, options), key);
+    return this.expiry(key, options).then((expiry) => expiry?.ttl);
+  }
+
+  /** Like `ttl`, but also returns the time at which the key expires. */
+  expiry(key: Bytes, options: ReadOptions = {}): Promise<Expiry | undefined> {
+    return traced(this.#scope, 'ttl', expiryOf(this.#scope, key, options), key);
   }
 
   /** Returns the record of a key, or undefined if it is absent. */
@@ -216,7 +214,7 @@ export class Db implements AsyncDisposable {
    * Deletes all keys in a range; an empty prefix matches every key. Not atomic: after an error, part of the
    * range may be deleted, and a retry deletes the rest. `timeout` applies to each step of at most 1,000 keys.
    */
-  deleteRange(options: RangeOptions & CallOptions): Promise<DeletedRange> {
+  deleteRange(options: DeleteRangeOptions): Promise<DeletedRange> {
     return traced(
       this.#scope,
       'deleteRange',

@@ -62,8 +62,9 @@ export { isBackupId } from './backup/names.ts';
 export { type OpenBackupOptions, openBackup } from './backup/open-backup.ts';
 export type { BackupStore, RestoreSource } from './backup/ports.ts';
 export type { RestoreClusterOptions, RestoreProgress, RestoreResult } from './backup/restore-cluster.ts';
+export type { DeleteRangeOptions } from './calls/delete-range.ts';
 export type { Entries, PutManyOptions } from './calls/many-keys.ts';
-export type { ScanRange } from './calls/ranges.ts';
+export type { Expiry, ScanRange } from './calls/ranges.ts';
 export type { CompactOptions, CompactProgress, CompactResult } from './compact.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
@@ -121,7 +122,7 @@ export type {
   WriteResult,
 } from './promise-operations.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
-export type { AtomicRequest, Check, OpenTx, Tx, TxRange, Write } from './transactions/types.ts';
+export type { AtomicRequest, Check, OpenTx, Tx, TxPutOptions, TxRange, Write } from './transactions/types.ts';
 export { type Bytes, type ColdRecord, type KeyInfo, KeyRecord, type RangeOptions } from './values.ts';
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';
 export type { Mirror, MirrorChange, MirrorOptions } from './watch/mirror.ts';

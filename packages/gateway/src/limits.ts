@@ -3,6 +3,8 @@ export const limits = {
   keyBytes: 1024,
   valueBytes: 1_048_576,
   transactionKeys: 10_000,
+  /** How far the cluster's clock may be from the gateway's for an expiry time to count as exact. */
+  expiryAlignmentMs: 1000,
   /** What combined commands may write. A cluster accepts more only from format 3 on. */
   transactionWrites: 1000,
   /** An inline command or a length header. */
@@ -25,6 +27,7 @@ export const limits = {
   connecting: 16,
   cursors: 65_536,
   scanCount: 1000,
+  prefixBytes: 256,
   databases: 16,
   scriptBytes: 262_144,
   /** The scripts of one credential. */

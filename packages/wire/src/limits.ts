@@ -70,6 +70,8 @@ export const sessionLimits = {
 
 /** Transactions: constants of the entry format. Times in ms. */
 export const transactionLimits = {
+  /** How far `alignTo` can move an expiry, in ms. A wrong clock therefore cannot remove a record much too early. */
+  expiryAlignment: 1_000,
   writes: 10_000,
   writesInFormat2: 1000,
   checks: 10_000,

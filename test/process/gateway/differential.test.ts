@@ -8,10 +8,12 @@ import { removeDirectories } from '../harness/resources.ts';
 import { endAll } from '../harness/running.ts';
 import { type RawReply, RespClient } from './resp-client.ts';
 import { scriptCases } from './script-cases.ts';
+import { ScriptGenerator } from './script-generator.ts';
 import { Workload } from './workload.ts';
 
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 const COMMANDS = 100_000;
+const SCRIPTS = 10_000;
 const CONNECTIONS = 100;
 /** The servers run a command at different times. The workload's expiry times are an hour apart. */
 const TOLERANCE_SECONDS = 60;
@@ -80,6 +82,13 @@ test.skipIf(!hasRedis)(`100,000 commands get the replies of Redis (FLOTILLA_SEED
   using gateway = new RespClient(ours.port);
   using redis = new RespClient(theirs.port);
   await compare(gateway, redis, scriptCases);
+  const generator = new ScriptGenerator(new Prng(seed).fork('scripts'));
+  for (let sent = 0; sent < SCRIPTS; sent += 10)
+    await compare(
+      gateway,
+      redis,
+      Array.from({ length: 10 }, () => ['EVAL', generator.next(), '0']),
+    );
   // Redis counts expired keys until a command such as SCAN has visited them.
   const keys = new Set(await redis.scan());
   expect(new Set(await gateway.scan('TYPE', 'string'))).toEqual(keys);

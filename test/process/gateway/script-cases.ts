@@ -31,6 +31,16 @@ local t\n\nreturn t.field
 return undefined
 global = 1
 string.rep = nil
+redis.call = nil
+rawset(_G, 'tonumber', 1)
+cjson.encode = nil
+return {'a', set = 'x', map = 1, double = 'x', big_number = 1, verbatim_string = 1}
+return {{ok = 'a\0b'}, {err = 'MY a\0b'}, {err = 'MY a\r\n'}, select('#', ...)}
+return redis.error_reply('-MY error')
+return {('%d'):format(1700000000000), loadstring("return string.format('%x', 2^40)")(), _G.tonumber('ffffffffff', 16)}
+return {cjson.new().encode({[1700000000000] = 1}), cjson.encode({id = 1, name = 'a', at = 2, tags = {}})}
+local t = {} for i = 1, 20 do t[i] = {[i] = 2^(60 + i)} end return cmsgpack.pack(t, nil, -1e30)
+return {redis.pcall('keys'), redis.pcall('scan', 'x'), redis.pcall('scan', 0, 'count', 0), redis.call('keys', 'scrip?')}
 return +
 return 'unfinished
 return {cjson.encode({a = {1, 2.5, 'é', cjson.null}}), cjson.decode('{"a": [1, "x"]}').a}

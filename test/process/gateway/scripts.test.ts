@@ -153,7 +153,7 @@ test('--script-timeout must leave time for the commit', async () => {
 
 test('a script inherits no state, and each token has its own bounded cache', async () => {
   const [client, other] = [open(), open()];
-  const change = 'cjson.encode_number_precision(2) redis.call = nil collectgarbage("stop")';
+  const change = 'cjson.encode_number_precision(2) pcall(rawset, redis, "call", nil) collectgarbage("stop")';
   const sha = String(
     await client.call(['SCRIPT', 'LOAD', 'return cjson.encode(1.2345) .. type(redis.call)']),
   ).slice(1);
@@ -197,6 +197,60 @@ test('no key of database 0 names a key of another database', async () => {
     '+RESET',
     ['*'],
   ]);
+});
+
+test('scripts have 64-bit integers, and the name server', async () => {
+  const lock = `server.call('set', KEYS[1], ('%d'):format(1700000000000), 'pxat', ('%d'):format(server.call('time')[1] * 1000 + 6e5))`;
+  expect(await open().send(script(lock, 'wide'), 'GET wide')).toEqual(['null$', '$1700000000000']);
+});
+
+test('KEYS and SCAN in a script see the uncommitted writes of their database', async () => {
+  const client = open();
+  await client.send('MSET own:a 1 own:b 1 own:c 1 own:e 1');
+  const source = `redis.call('del', 'own:b') redis.call('mset', 'own:d', 1, 'own:dd', 1)
+    redis.call('select', 2) redis.call('set', 'own:x', 1) redis.call('select', 0)
+    local cursor, found = 0, {}
+    repeat local page = redis.call('scan', tostring(cursor), 'match', 'own:?', 'count', 1)
+      cursor, found[#found + 1] = tonumber(page[1]), table.concat(page[2]) until cursor == 0
+    return {table.concat(found), table.concat(redis.call('keys', '*own:?'))}`;
+  const replies = await client.send('MULTI', 'DEL own:a', 'SET own:f 1', script(source), 'EXEC');
+  expect(replies.at(-1)?.at(-1)).toEqual(['*', ...times(2, () => '$own:cown:down:eown:f')]);
+  expect(await client.call(script("return redis.pcall('scan', 7).err"))).toMatch(/^\$ERR invalid cursor/);
+});
+
+test('a listing is validated, so concurrent scripts do not exceed a quota', async () => {
+  const replies = await Promise.all(
+    times(20, (at) =>
+      open().call(
+        script(
+          "if #redis.call('keys', 'seat:*') < 5 then return redis.call('incr', KEYS[1]) end return 0",
+          `seat:${at}`,
+        ),
+      ),
+    ),
+  );
+  expect(replies.map(String).sort()).toEqual(times(20, (at) => (at < 15 ? ':0' : ':1')));
+  expect(await db.count({ prefix: 'seat:' })).toBe(5);
+});
+
+test('a script lists 10,000 keys, and more with one SCAN per call', async () => {
+  const client = open();
+  await db.putMany(times(10_000, (at) => [`many:${at}`, '2'] as const));
+  const count = script("return #redis.call('keys', 'many:*')");
+  const sum = script(
+    "local n = 0 for _, key in ipairs(redis.call('keys', 'many:1*')) do n = n + redis.call('get', key) end return n",
+  );
+  expect([await client.call(count), await client.call(sum)]).toEqual([':10000', ':2222']);
+  await db.put('many:more', '2');
+  expect(await client.call(count)).toMatch(/^-ERR the script examines more than 10000 keys/);
+  const step = script(`local page = redis.call('scan', ARGV[1], 'match', 'many:*', 'count', 1000)
+    redis.call('del', unpack(page[2])) return page[1]`);
+  let cursor = '$0';
+  do {
+    cursor = String(await client.call([...step, cursor.slice(1)]));
+    expect(cursor).toMatch(/^\$\d+$/);
+  } while (cursor !== '$0');
+  expect(await db.count({ prefix: 'many:' })).toBe(0);
 });
 
 test('MSET and DEL take 10,000 keys, also in one shard', async () => {

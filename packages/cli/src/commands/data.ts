@@ -116,7 +116,8 @@ const del: CommandSpec = {
       .option('--if-version <version>', 'only if the key has this version')
       .option('--prefix', 'delete all keys that start with <key>; not atomic')
       .option('--all', 'with --prefix: allow the empty prefix, which matches every key')
-      .option('--plan', 'with --prefix: only count the keys');
+      .option('--plan', 'with --prefix: only count the keys')
+      .option('--yes', 'with --prefix: do not ask for confirmation on a terminal');
   },
   async run(context, args, options) {
     if (options.prefix === true) return deletePrefix(context, args, options);

@@ -77,7 +77,7 @@ export const gatewayCommand: CommandSpec = {
   usage: 'gateway',
   summary: 'serve the cluster to Redis clients until SIGTERM',
   examples: [
-    'gateway --listen 127.0.0.1:6379',
+    'gateway --listen 127.0.0.1:6379 --prefix redis/ --disable-commands flushall,flushdb',
     'gateway --listen 0.0.0.0:6379 --listen-cert gateway.crt --listen-key gateway.key --tls-ca ca.crt',
   ],
   options: (command) => {
@@ -87,6 +87,12 @@ export const gatewayCommand: CommandSpec = {
       .option('--listen-key <file>', 'private key for --listen-cert')
       .option('--insecure', 'allow an address other than loopback without TLS')
       .option('--share-credentials', 'give connections without AUTH the rights of --token-file or --tls-cert')
+      .option('--prefix <prefix>', 'store Redis keys under this prefix, apart from those of native clients')
+      .option(
+        '--disable-commands <names>',
+        'refuse these comma-separated commands, also in scripts',
+        (names: string, earlier: string[] | undefined) => [...(earlier ?? []), ...names.split(',')],
+      )
       .option('--max-connections <n>', 'refuse connections beyond this number', '10000')
       .option(
         '--script-timeout <duration>',
@@ -108,6 +114,12 @@ export const gatewayCommand: CommandSpec = {
       connect: connector(context, shares, secrets),
       timeoutMs: globals.timeoutMs,
       scriptTimeoutMs,
+      prefix: options.prefix as string | undefined,
+      disabledCommands: options.disableCommands as string[] | undefined,
+      audit: (record: object) =>
+        output.note(
+          JSON.stringify({ level: 'info', time: new Date().toISOString(), event: 'audit', ...record }),
+        ),
       maxConnections: integerOption(options, 'maxConnections', 1, 1_000_000),
       certificateExpiresAtMs: () => secrets.expiresAtMs,
       warn: (message: string) => output.note(message),

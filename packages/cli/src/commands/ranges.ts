@@ -1,10 +1,15 @@
 import { plural } from '@flotilla/base';
+import type { Db } from '@flotilla/client';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { askerOf } from '../question.ts';
 import { jsonField, jsonRecord, printable } from '../text/bytes.ts';
 import { bytesOf, hexOption, wholeNumberOf } from './data-arguments.ts';
 
 /** Commands on all keys with a prefix. */
+
+/** Limits the time before the question of `del --prefix`. */
+const COUNTED_KEYS = 1_000_000;
 
 export const scan: CommandSpec = {
   usage: 'scan <prefix>',
@@ -59,6 +64,23 @@ export const count: CommandSpec = {
   },
 };
 
+/** On a terminal, throws unless the user agrees. */
+async function confirmDeletion(
+  context: Context,
+  database: Db,
+  prefix: Uint8Array,
+  hex: boolean,
+): Promise<void> {
+  const ask = askerOf(context);
+  if (ask === undefined) return;
+  const found = await database.count({ prefix, limit: COUNTED_KEYS + 1 });
+  if (found === 0) return;
+  const keys = found > COUNTED_KEYS ? `more than ${plural(COUNTED_KEYS, 'key')}` : plural(found, 'key');
+  const answer = await ask(`Delete ${keys} with the prefix "${printable(prefix, hex)}"? [y/N] `);
+  if (!/^y(es)?$/i.test(answer?.trim() ?? ''))
+    throw new CommandFailure('nothing was deleted: answer y, or add --yes');
+}
+
 /** Runs `del --prefix`. */
 export async function deletePrefix(
   context: Context,
@@ -76,6 +98,7 @@ export async function deletePrefix(
     throw new CommandFailure('the prefix is empty: add --all to delete every key');
   }
   const database = await context.database();
+  if (!plan && options.yes !== true) await confirmDeletion(context, database, prefix, options.hex === true);
   const keys = plan ? await database.count({ prefix }) : (await database.deleteRange({ prefix })).deleted;
   if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
   else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);

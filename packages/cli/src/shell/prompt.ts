@@ -68,6 +68,14 @@ export class Prompt {
     return this.#pending.shift();
   }
 
+  /** Like `read`, but a line that was pasted before the question is not its answer. */
+  async ask(question: string): Promise<string | undefined> {
+    const pasted = this.#pending.splice(0);
+    const answer = await this.read(question);
+    this.#pending.unshift(...pasted);
+    return answer;
+  }
+
   /** Forgets pasted lines that have not run yet. */
   discardPending(): void {
     this.#pending = [];

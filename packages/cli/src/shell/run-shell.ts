@@ -11,10 +11,11 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export async function runShell(context: Context, options: Options): Promise<void> {
   const { stdin, stderr } = context.io;
-  const session = new Session(context, options);
   const isInteractive = stdin.isTTY && stderr.isTTY;
   const stop = new AbortController();
   let prompt: Prompt | undefined;
+  const ask = isInteractive ? async (question: string) => prompt?.ask(question) : undefined;
+  const session = new Session({ ...context, io: { ...context.io, ask } }, options);
   const onSignal = (signal: NodeJS.Signals): void => {
     session.interrupt(signal);
     if (isInteractive && signal === 'SIGINT') prompt?.discardPending();

@@ -1,9 +1,9 @@
-import { keyAfter } from '@flotilla/base';
-import type { PageRecord } from '@flotilla/wire';
-import { boundedRange, DeleteRange, ScanCursor, type ScanOptions } from '../core/index.ts';
-import { errorOf, InvalidArgumentError } from '../errors.ts';
+import { keyAfter, Reader } from '@flotilla/base';
+import { type PageRecord, supports } from '@flotilla/wire';
+import { boundedRange, ScanCursor, type ScanOptions } from '../core/index.ts';
+import { errorOf } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
-import { deleteRangeRules, readRules, scanRules } from '../options/rules.ts';
+import { readRules, scanRules } from '../options/rules.ts';
 import { printable } from '../printable.ts';
 import {
   type CallOptions,
@@ -11,7 +11,6 @@ import {
   levelOf,
   type ReadOptions,
   recordOf,
-  runToEnd,
   timeoutOf,
   watchSignal,
 } from '../promise-operations.ts';
@@ -25,7 +24,7 @@ import {
 } from '../values.ts';
 import type { Scope } from './scope.ts';
 
-/** Calls that read or delete a range of keys. */
+/** Calls that read a range of keys. */
 
 /** The options of `scan`, `keys` and `count`. Without `prefix`, `from` and `to`, the range has all keys. */
 export interface ScanRange extends RangeOptions, ReadOptions {
@@ -121,30 +120,26 @@ export async function count(scope: Scope, options: ScanRange): Promise<number> {
   return total;
 }
 
+/** The result of `expiry`. */
+export interface Expiry {
+  /** The remaining time to live in ms, or `Infinity`. */
+  readonly ttl: number;
+  /** The Unix time in ms by the cluster's clock. Undefined without an expiry, and until the upgrade to 0.4.0 is finalized. */
+  readonly at: number | undefined;
+}
+
 /** Scans the range of one key, because a get does not report the TTL. */
-export async function ttlOf(
+export async function expiryOf(
   { core, keys }: Scope,
   key: Bytes,
   options: ReadOptions,
-): Promise<number | undefined> {
+): Promise<Expiry | undefined> {
   checkOptions('a read', options, readRules);
   const shardKey = keys.stored(key);
-  const choice = { ...scanOptions(options, true), withTtl: true, shardKey };
+  const expiries = supports(core.routes.config?.format ?? 0, 'exactExpiry');
+  const choice = { ...scanOptions(options, true), withTtl: true, expiries, shardKey };
   const open = (): ScanCursor => new ScanCursor(core, boundedRange(shardKey, keyAfter(shardKey)), choice);
-  for await (const ttl of iterate(open, options, (record) => record.ttl)) return ttl;
+  for await (const { ttl, value } of iterate(open, options, (record) => record))
+    return { ttl: ttl as number, at: (expiries && new Reader(value).u53()) || undefined };
   return undefined;
-}
-
-/** Returns the number of deleted records. */
-export async function deleteRange(
-  { core, keys }: Scope,
-  options: RangeOptions & CallOptions,
-): Promise<number> {
-  checkOptions('deleteRange', options, deleteRangeRules);
-  if (options.prefix === undefined && options.from === undefined && options.to === undefined) {
-    throw new InvalidArgumentError("deleteRange needs a prefix, from or to; prefix: '' deletes everything");
-  }
-  const create = (done: () => void): DeleteRange =>
-    new DeleteRange(core, keys.range(options), timeoutOf(options), done);
-  return (await runToEnd(options.signal, create)).deleted;
 }

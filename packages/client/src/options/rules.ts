@@ -41,8 +41,9 @@ export const scanRules: OptionRules = {
 };
 
 export const deleteRangeRules: OptionRules = {
-  names: [...bounds, ...call],
-  essential: bounds,
+  names: [...bounds, 'keepLocks', ...call],
+  booleans: ['keepLocks'],
+  essential: [...bounds, 'keepLocks'],
   harmful: adviceByName({
     ...boundAdvice,
     'it deletes every key in the range; select keys with keys() and call deleteMany()': `limit count take after gt offset skip cursor except exclude ${CONDITIONS}`,
@@ -88,8 +89,10 @@ export const txScanRules: OptionRules = {
   ]),
 };
 
+export const txKeysRules: OptionRules = { ...scanRules, names: [...txScanRules.names, 'after'] };
+
 export const txPutRules: OptionRules = {
-  names: ['ttl', 'keepTtl'],
+  names: ['ttl', 'keepTtl', 'alignTo'],
   booleans: ['keepTtl'],
   essential: ['ttl', 'keepTtl'],
   harmful: adviceByName({

@@ -1,5 +1,12 @@
 import { binaryText, compareBytes, keyAfter } from '@flotilla/base';
-import { CheckKind, foldWrites, hasUpdates, ReadLevel, type TransactionWrite } from '@flotilla/wire';
+import {
+  CheckKind,
+  foldWrites,
+  hasUpdates,
+  ReadLevel,
+  supports,
+  type TransactionWrite,
+} from '@flotilla/wire';
 import { getMany, listOf, peekMany } from '../calls/many-keys.ts';
 import { iterate } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
@@ -8,20 +15,28 @@ import { type Contender, type KeyRange, type PlacedCheck, ScanCursor } from '../
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
 import { checkOptions, typeName } from '../options/check.ts';
-import { txAppendRules, txIncrementRules, txPutRules, txScanRules } from '../options/rules.ts';
+import { txAppendRules, txIncrementRules, txKeysRules, txPutRules, txScanRules } from '../options/rules.ts';
 import {
   boundedIncrementOf,
   type IncrementBounds,
   initialTtlOf,
   type UpdateOptions,
 } from '../options/update.ts';
-import type { WriteOptions } from '../options/write.ts';
+import { printable } from '../printable.ts';
 import { type CallOptions, recordOf } from '../promise-operations.ts';
 import { updateError } from '../update-errors.ts';
-import { type Bytes, type ColdRecord, KeyRecord, textOf, valueBytes, wholeNumber } from '../values.ts';
+import {
+  type Bytes,
+  type ColdRecord,
+  type KeyInfo,
+  KeyRecord,
+  textOf,
+  valueBytes,
+  wholeNumber,
+} from '../values.ts';
 import { waitOf } from './contention.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
-import type { Check, Tx, TxRange } from './types.ts';
+import type { Check, Tx, TxPutOptions, TxRange } from './types.ts';
 
 const CONDITIONS = ['version', 'createVersion', 'value'];
 
@@ -133,17 +148,38 @@ export class TransactionBuffer implements Tx {
   async *scanOf(keys: KeySpace, options: TxRange): AsyncGenerator<KeyRecord, void, undefined> {
     this.#checkOpen();
     checkOptions('a scan in a transaction', options, txScanRules);
-    const range = keys.range(options);
+    yield* this.#scan(keys.range(options), options, false);
+  }
+
+  async *keys(options: TxRange & { readonly after?: Bytes } = {}): AsyncGenerator<KeyInfo, void, undefined> {
+    this.#checkOpen();
+    checkOptions('a scan in a transaction', options, txKeysRules);
+    const { keys } = this.#scope;
+    const whole = keys.range(options);
+    const range =
+      options.after === undefined ? whole : keys.after(whole, options.after, options.reverse === true);
+    for await (const { key, keyBytes, version, createVersion } of this.#scan(range, options, true))
+      yield printable({ key, keyBytes, version, createVersion });
+  }
+
+  /** With `keysOnly`, the values of the records are meaningless. */
+  async *#scan(
+    range: KeyRange,
+    options: TxRange,
+    keysOnly: boolean,
+  ): AsyncGenerator<KeyRecord, void, undefined> {
     const reverse = options.reverse === true;
     let left =
       options.limit === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.limit, 'limit', 0);
     if (left === 0) return;
     const start = range.from.slice();
     if (this.#contender?.turns.wantHot([start])) await this.#turns(this.#contender);
-    const log = this.reads.beginScan(start);
+    const log = this.reads.beginScan(start, keysOnly);
     for await (const { key, record } of this.#merge(range, reverse, left, log)) {
       log.consumed = reverse ? { from: key, to: range.to } : { from: range.from, to: keyAfter(key) };
-      const visible = this.#view(key, record, this.#writesOf(key));
+      const writes = this.#writesOf(key);
+      // An update leaves the key present, as a put does, but a put needs no stored value.
+      const visible = this.#view(key, record, keysOnly ? writes.map(({ update: _, ...put }) => put) : writes);
       if (visible === undefined) continue;
       yield visible;
       this.#checkOpen();
@@ -152,14 +188,16 @@ export class TransactionBuffer implements Tx {
     log.consumed = range;
   }
 
-  put(key: Bytes, value: Bytes, options: Pick<WriteOptions, 'ttl' | 'keepTtl'> = {}): void {
+  put(key: Bytes, value: Bytes, options: TxPutOptions = {}): void {
     const stored = this.#stored(key);
     checkOptions('a put in a transaction', options, txPutRules);
     const given = options.ttl === undefined ? 0 : wholeNumber(options.ttl, 'ttl', 1);
     if (options.keepTtl === true && given > 0)
       throw new InvalidArgumentError('give either ttl or keepTtl, not both');
     const ttl = options.keepTtl === true ? this.#keptTtl(stored) : given;
-    this.#write({ key: stored, value: copyOf(valueBytes(value), value), ttl });
+    const write = { key: stored, value: copyOf(valueBytes(value), value), ttl };
+    const alignTo = this.#alignment(stored, options);
+    this.#write(alignTo === undefined || ttl === 'keep' ? write : { ...write, alignTo });
   }
 
   delete(key: Bytes): void {
@@ -228,6 +266,7 @@ export class TransactionBuffer implements Tx {
       level: ReadLevel.linearizable,
       maxAgeMs: 0,
       reverse,
+      keysOnly: log.keysOnly,
       limit: Number.POSITIVE_INFINITY,
       expected: limit + pending.length,
       timeoutMs: options.timeout,
@@ -244,10 +283,9 @@ export class TransactionBuffer implements Tx {
         pending.pop();
         if (order(next.key, key) < 0) yield next;
       }
-      yield {
-        key,
-        record: this.reads.addScanned(key, recordOf(keys.visible(key).slice(), undefined, found)),
-      };
+      const record = recordOf(keys.visible(key).slice(), undefined, found);
+      if (log.keysOnly) yield this.reads.find(key) ?? { key, record };
+      else yield { key, record: this.reads.addScanned(key, record) };
     }
     yield* pending.reverse();
   }
@@ -261,6 +299,14 @@ export class TransactionBuffer implements Tx {
     if (known === undefined)
       throw new InvalidArgumentError('keepTtl needs a key that the transaction has read: call get() first');
     return writes[0]?.ttl ?? (known.record === undefined ? 0 : 'keep');
+  }
+
+  #alignment(key: Uint8Array, { ttl, keepTtl, alignTo }: TxPutOptions): number | undefined {
+    if (alignTo === undefined) return keepTtl === true ? this.#writesOf(key)[0]?.alignTo : undefined;
+    if (ttl === undefined)
+      throw new InvalidArgumentError('alignTo needs a ttl: add ttl: alignTo - Date.now()');
+    const time = wholeNumber(alignTo, 'alignTo', 1);
+    return supports(this.#scope.core.routes.config?.format ?? 0, 'exactExpiry') ? time : undefined;
   }
 
   #update(update: 'append' | 'increment', key: Uint8Array, value: Uint8Array, options: UpdateOptions): void {

@@ -18,6 +18,8 @@ export interface Known {
 /** The pages of one scan, and the part of its range that the caller has seen. */
 export interface ScanLog {
   readonly start: Uint8Array;
+  /** It leaves no records, so it does not answer later reads. */
+  readonly keysOnly: boolean;
   readonly pages: ScannedPage[];
   consumed: Bounds | undefined;
 }
@@ -34,7 +36,9 @@ export class ReadSet {
   find(key: Uint8Array): Known | undefined {
     const known = this.#known.get(binaryText(key));
     if (known !== undefined) return known;
-    return this.#scans.some(({ consumed }) => consumed !== undefined && contains(consumed, key))
+    return this.#scans.some(
+      ({ consumed, keysOnly }) => !keysOnly && consumed !== undefined && contains(consumed, key),
+    )
       ? { key, record: undefined }
       : undefined;
   }
@@ -78,8 +82,8 @@ export class ReadSet {
     return record;
   }
 
-  beginScan(start: Uint8Array): ScanLog {
-    const log: ScanLog = { start, pages: [], consumed: undefined };
+  beginScan(start: Uint8Array, keysOnly: boolean): ScanLog {
+    const log: ScanLog = { start, keysOnly, pages: [], consumed: undefined };
     this.#scans.push(log);
     return log;
   }

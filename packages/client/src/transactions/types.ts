@@ -1,6 +1,6 @@
 import type { IncrementBounds, UpdateOptions } from '../options/update.ts';
 import type { WriteOptions } from '../options/write.ts';
-import type { Bytes, ColdRecord, KeyRecord, RangeOptions } from '../values.ts';
+import type { Bytes, ColdRecord, KeyInfo, KeyRecord, RangeOptions } from '../values.ts';
 
 /** A condition of a transaction. A version of 0 means that the key is absent. */
 export type Check = { readonly key: Bytes } & (
@@ -25,6 +25,15 @@ export interface AtomicRequest {
   readonly writes: readonly Write[];
 }
 
+/** The options of a put in a transaction. */
+export interface TxPutOptions extends Pick<WriteOptions, 'ttl' | 'keepTtl'> {
+  /**
+   * A Unix time in ms. The key expires at exactly this time if `ttl` ends within one second of it by the cluster's clock.
+   * Ignored until the upgrade to 0.4.0 is finalized.
+   */
+  readonly alignTo?: number;
+}
+
 /** The range of a scan in a transaction. */
 export type TxRange = RangeOptions & { readonly limit?: number; readonly reverse?: boolean };
 
@@ -41,8 +50,10 @@ export interface Tx {
   peekMany(keys: readonly Bytes[]): Promise<(KeyRecord | ColdRecord | undefined)[]>;
   /** Iterates over a range in key order. */
   scan(range: TxRange): AsyncIterable<KeyRecord>;
+  /** Like `scan`, without reading the values. `after` skips all keys up to and including that one. */
+  keys(range: TxRange & { readonly after?: Bytes }): AsyncIterable<KeyInfo>;
   /** Sets the value of a key. `keepTtl` keeps the expiry of a key that the transaction has read or written. */
-  put(key: Bytes, value: Bytes, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void;
+  put(key: Bytes, value: Bytes, options?: TxPutOptions): void;
   /** Deletes a key. */
   delete(key: Bytes): void;
   /**

@@ -11,6 +11,10 @@ export function arityError(name: string): ReplyError {
   return new ReplyError(`ERR wrong number of arguments for '${name}' command`);
 }
 
+export function disabledError(name: string): ReplyError {
+  return new ReplyError(`ERR the command '${name}' is disabled on this gateway by --disable-commands`);
+}
+
 export function hasArity(arity: number, words: number): boolean {
   return arity < 0 ? words >= -arity : words === arity;
 }
@@ -51,6 +55,11 @@ export function expiryTime(name: string, unit: TimeUnit, text: string, now: numb
   const time = unit.endsWith('at') ? ms : ms + BigInt(now);
   if (!isInt64(ms) || !isInt64(time)) throw invalidTime(name);
   return Math.min(Number(time), LATEST_MS);
+}
+
+/** Returns `time` if the option gave it as a Unix time, which the cluster then keeps exactly. */
+export function exactTime(option: string | undefined, time: number | undefined): number | undefined {
+  return option === 'exat' || option === 'pxat' ? time : undefined;
 }
 
 export function positiveExpiryTime(name: string, unit: TimeUnit, text: string, now: number): number {

@@ -1,6 +1,6 @@
 import { Access, NEVER, type WorkingSet } from '../execution/working-set.ts';
 import { type Reply, ReplyError } from '../resp/reply.ts';
-import { excerpt, expiryTime, type TimeUnit } from './arguments.ts';
+import { exactTime, excerpt, expiryTime, type TimeUnit } from './arguments.ts';
 import { type Args, type KeyCommand, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
 
 type Condition = 'nx' | 'xx' | 'gt' | 'lt';
@@ -24,11 +24,11 @@ function expire(name: string, unit: TimeUnit): KeyCommand {
     apply(data, [key, text, ...words]) {
       const conditions = parseConditions(words);
       const time = expiryTime(name, unit, text, data.now);
-      const old = data.expiresAt(key);
+      const old = exactTime(unit, data.exactAt(key)) ?? data.expiresAt(key);
       const holds = { nx: old === NEVER, xx: old !== NEVER, gt: time > old, lt: time < old };
       if (!data.has(key) || !conditions.every((condition) => holds[condition])) return 0;
       if (time <= data.now) data.delete(key);
-      else data.set(key, data.get(key) as string, time);
+      else data.set(key, data.get(key) as string, time, exactTime(unit, time));
       return 1;
     },
   };
@@ -43,7 +43,7 @@ function report(unit: TimeUnit): KeyCommand {
       if (!data.has(key)) return -2;
       const time = data.expiresAt(key);
       if (time === NEVER) return -1;
-      const ms = unit.endsWith('at') ? time : Math.max(0, time - data.now);
+      const ms = unit.endsWith('at') ? (data.exactAt(key) ?? time) : Math.max(0, time - data.now);
       return Math.round(unit.startsWith('ex') ? ms / 1000 : ms);
     },
   };

@@ -16,7 +16,7 @@ function exists(data: WorkingSet, keys: Args): Reply {
 function rename(data: WorkingSet, [source, target]: Args): Reply {
   if (!data.has(source)) throw new ReplyError('ERR no such key');
   if (source === target) return OK;
-  data.set(target, data.get(source) as string, data.expiresAt(source));
+  data.set(target, data.get(source) as string, data.expiresAt(source), data.exactAt(source));
   data.delete(source);
   return OK;
 }
@@ -37,7 +37,7 @@ function copy(data: WorkingSet, [source, target, ...words]: Args): Reply {
   }
   if (source === target) throw new ReplyError('ERR source and destination objects are the same');
   if (!data.has(source) || (data.has(target) && !replaces)) return 0;
-  data.set(target, data.get(source) as string, data.expiresAt(source));
+  data.set(target, data.get(source) as string, data.expiresAt(source), data.exactAt(source));
   return 1;
 }
 

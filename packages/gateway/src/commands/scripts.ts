@@ -31,7 +31,7 @@ function evaluate(by: 'source' | 'sha', isReadOnly: boolean): PreparedCommand {
       const keys = distinctKeys(
         request.keys.filter((key) => isValidKey(database, key)).map((key) => storedKey(database, key)),
       );
-      const invocation = new Invocation(shared.workers, id);
+      const invocation = new Invocation(shared, id);
       const find = (): Script | null => {
         if (by === 'source') return scriptOf(text);
         const sha = text.toLowerCase();
@@ -78,7 +78,7 @@ function cacheCommand(
 
 async function load({ login, shared }: Session, [source]: Args, data: WorkingSet): Promise<Reply> {
   const script = scriptOf(source);
-  const invocation = new Invocation(shared.workers, login.id);
+  const invocation = new Invocation(shared, login.id);
   const reply = await invocation.compile(script, data);
   if (invocation.isValid) login.scripts.add(script.sha, source);
   return reply;

@@ -2,7 +2,7 @@ import { toBinary, toBytes } from '../binary.ts';
 import { Access, NEVER, type WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { OK, type Reply, ReplyError } from '../resp/reply.ts';
-import { arityError, int64, positiveExpiryTime, syntaxError, type TimeUnit } from './arguments.ts';
+import { arityError, exactTime, int64, positiveExpiryTime, syntaxError, type TimeUnit } from './arguments.ts';
 import { type Args, type KeyCommand, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
 
 interface SetOptions {
@@ -55,7 +55,7 @@ function set(name: string, data: WorkingSet, key: string, value: string, options
   checkLength(value.length);
   const previous = options.get ? (data.get(key) ?? null) : null;
   const isAllowed = options.condition !== (data.has(key) ? 'nx' : 'xx');
-  if (isAllowed) data.set(key, value, expiresAt);
+  if (isAllowed) data.set(key, value, expiresAt, exactTime(options.expiry, expiresAt));
   if (options.get) return previous;
   return isAllowed ? OK : null;
 }
@@ -74,7 +74,8 @@ function getex(data: WorkingSet, [key, ...words]: Args): Reply {
   const value = data.get(key);
   if (value === undefined) return null;
   const changes = options.expiry === 'persist' ? data.expiresAt(key) !== NEVER : options.expiry !== undefined;
-  if (changes) data.set(key, value, expiryOf('getex', options, data.now));
+  const expiresAt = expiryOf('getex', options, data.now);
+  if (changes) data.set(key, value, expiresAt, exactTime(options.expiry, expiresAt));
   return value;
 }
 

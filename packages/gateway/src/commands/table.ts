@@ -1,10 +1,12 @@
+import { InvalidArgumentError } from '@flotilla/client';
 import { Access } from '../execution/working-set.ts';
 import type { Request } from '../resp/parser.ts';
 import { type Reply, ReplyError, status } from '../resp/reply.ts';
-import { arityError, excerpt, hasArity } from './arguments.ts';
+import { arityError, disabledError, excerpt, hasArity } from './arguments.ts';
 import type { Args, Command, Commands } from './command.ts';
 import { connectionCommands } from './connection.ts';
 import { dataCommands } from './data-commands.ts';
+import { flushCommands } from './flush.ts';
 import { rangeCommands } from './ranges.ts';
 import { scriptCommands } from './scripts.ts';
 import { serverCommands } from './server.ts';
@@ -26,6 +28,7 @@ export const commands: ReadonlyMap<string, Command> = new Map(
     ...dataCommands,
     ...scriptCommands,
     ...rangeCommands,
+    ...flushCommands,
     ...transactionCommands,
     ...connectionCommands,
     ...serverCommands,
@@ -55,20 +58,34 @@ export interface Call {
   readonly args: Args;
 }
 
+/** Returns the given commands with their subcommands. A misspelled name must not leave a command enabled. */
+export function commandsNamed(given: readonly string[]): Set<string> {
+  const resolve = (text: string): string[] => {
+    const name = text.trim().toLowerCase();
+    const found = [...commands.keys()].filter((each) => each === name || each.startsWith(`${name}|`));
+    if (found.length > 0) return found;
+    throw new InvalidArgumentError(
+      `cannot disable "${text}": the gateway has no such command; use names such as flushall or script|flush`,
+    );
+  };
+  return new Set(given.flatMap(resolve));
+}
+
 /** Finds the command of a request and checks its arity. */
-export function lookUp(request: Request): Call | ReplyError {
+export function lookUp(request: Request, disabled?: ReadonlySet<string>): Call | ReplyError {
   const first = request[0].toLowerCase();
   const second = parents.has(first) ? request[1]?.toLowerCase() : undefined;
   const name = second === undefined ? first : `${first}|${second}`;
   const command = first.includes('|') ? undefined : commands.get(name);
   if (command === undefined) {
     if (parents.has(name)) return arityError(name);
-    const what =
-      second === undefined ? `command '${excerpt(request[0])}'` : `subcommand '${excerpt(second)}'`;
-    return new ReplyError(
-      `ERR unknown ${what}: the Flotilla gateway has no data types but strings and no Pub/Sub; COMMAND LIST shows what it supports`,
-    );
+    const problem =
+      second === undefined
+        ? `command '${excerpt(request[0])}': the Flotilla gateway has no data types but strings and no Pub/Sub`
+        : `subcommand '${excerpt(second)}' of '${first}' in the Flotilla gateway`;
+    return new ReplyError(`ERR unknown ${problem}; COMMAND LIST shows what it supports`);
   }
+  if (disabled?.has(name)) return disabledError(name);
   if (!hasArity(command.arity, request.length)) return arityError(name);
   const args: readonly string[] = request.slice(second === undefined ? 1 : 2);
   return { command, args: args as Args };

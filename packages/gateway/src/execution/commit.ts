@@ -3,9 +3,10 @@ import {
   ConflictError,
   type Db,
   DeadlineError,
+  type Expiry,
   type KeyRecord,
   type Tx,
-  type WriteOptions,
+  type TxPutOptions,
 } from '@flotilla/client';
 import { toBinary, toBytes } from '../binary.ts';
 import { limits } from '../limits.ts';
@@ -91,12 +92,19 @@ function load(
   data.checkSize();
 }
 
+function setExpiry(entry: Entry, expiry: Expiry | undefined, askedAt: number): void {
+  entry.expiresAt = askedAt + (expiry?.ttl ?? 0);
+  const tolerance = limits.expiryAlignmentMs + Date.now() - askedAt;
+  if (expiry?.at !== undefined && Math.abs(expiry.at - entry.expiresAt) <= tolerance)
+    entry.exactAt = expiry.at;
+}
+
 /** An expiry is a separate read. It belongs to the value only if the version is validated afterwards. */
 async function loadExpiries(db: Db, entries: Iterable<[string, Entry]>): Promise<void> {
   const now = Date.now();
   await Promise.all(
     Array.from(entries, async ([key, entry]) => {
-      entry.expiresAt ??= now + ((await db.ttl(toBytes(key))) ?? 0);
+      if (entry.expiresAt === undefined) setExpiry(entry, await db.expiry(toBytes(key)), now);
     }),
   );
 }
@@ -131,9 +139,14 @@ function takeWanted({ entries, wanted }: WorkingSet): ColdKey[] {
   return keys;
 }
 
-function ttlOptions({ keepsExpiry, expiresAt = NEVER }: Entry, now: number): WriteOptions | undefined {
+function ttlOptions(
+  { keepsExpiry, expiresAt = NEVER, exactAt }: Entry,
+  now: number,
+): TxPutOptions | undefined {
   if (keepsExpiry) return { keepTtl: true };
-  return expiresAt === NEVER ? undefined : { ttl: Math.max(1, expiresAt - now) };
+  if (expiresAt === NEVER) return undefined;
+  const ttl = Math.max(1, expiresAt - now);
+  return exactAt === undefined ? { ttl } : { ttl, alignTo: exactAt };
 }
 
 async function runOnKey(
@@ -147,8 +160,8 @@ async function runOnKey(
   const keyBytes = toBytes(key);
   if (access === Access.expiry) {
     const now = Date.now();
-    const ttl = await db.ttl(keyBytes);
-    if (ttl !== undefined) data.load(key, '', 0).expiresAt = now + ttl;
+    const expiry = await db.expiry(keyBytes);
+    if (expiry !== undefined) setExpiry(data.load(key, '', 0), expiry, now);
     return applyAll(data, operations);
   }
   const reads = access !== Access.write;
@@ -158,8 +171,9 @@ async function runOnKey(
   const replies = await applyAll(data, operations);
   const entry = data.entries.get(key);
   if (entry?.isChanged === true) {
-    let options = ttlOptions(entry, data.now);
-    if (reads) options = { ...options, ifVersion: entry.version };
+    const ttl = ttlOptions(entry, data.now);
+    if (ttl?.alignTo !== undefined) throw new NeedsTransaction();
+    const options = reads ? { ...ttl, ifVersion: entry.version } : ttl;
     await (entry.value === undefined
       ? db.delete(keyBytes, options)
       : db.put(keyBytes, toBytes(entry.value), options));
@@ -198,6 +212,7 @@ async function runInTransaction(
       keys.filter((key) => !data.entries.has(key)),
       keys,
     );
+  data.list = (range) => tx.keys(range);
   const declared = [...uses.keys()].filter((key) => uses.get(key) !== Access.write);
   await read(
     declared,

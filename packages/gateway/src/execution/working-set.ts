@@ -1,3 +1,4 @@
+import type { Tx } from '@flotilla/client';
 import { checkResultSize, type Reply } from '../resp/reply.ts';
 import type { Claim } from './value-budget.ts';
 
@@ -25,7 +26,7 @@ export function needsCommit({ keys, isScript }: Operation): boolean {
   return keys.length > 0 || isScript === true;
 }
 
-/** Thrown by `fetch` outside a transaction. */
+/** Thrown outside a transaction by `fetch`, by `list` and for a write with an exact expiry. */
 export class NeedsTransaction extends Error {}
 
 export interface Entry {
@@ -35,6 +36,8 @@ export interface Entry {
   coldBytes: number;
   /** Undefined if it has been neither read nor set. */
   expiresAt: number | undefined;
+  /** The expiry as a command gave it or the cluster stores it. `expiresAt` includes the delay of a read. */
+  exactAt: number | undefined;
   /** The version that was read; 0 if the key was absent or not read. */
   readonly version: number;
   isChanged: boolean;
@@ -48,6 +51,10 @@ export class WorkingSet {
   now: number = Date.now();
   /** Adds keys that no operation has declared, with their expiries. */
   fetch: (keys: readonly string[]) => Promise<void> = () => Promise.reject(new NeedsTransaction());
+  /** Reads the keys of a range as they were before the operations. */
+  list: Tx['keys'] = () => {
+    throw new NeedsTransaction();
+  };
   /** How long the scripts have run so far, and the size of their replies. */
   readonly scripts = { ms: 0, replyBytes: 0 };
   /**
@@ -75,6 +82,7 @@ export class WorkingSet {
       coldBytes,
       version,
       expiresAt: keepsExpiry ? undefined : NEVER,
+      exactAt: undefined,
       isChanged: false,
       keepsExpiry,
     };
@@ -104,15 +112,20 @@ export class WorkingSet {
     return this.entries.get(key)?.expiresAt ?? NEVER;
   }
 
+  /** Needs `Access.expiry`. */
+  exactAt(key: string): number | undefined {
+    return this.entries.get(key)?.exactAt;
+  }
+
   hasVersion(key: string, version: number): boolean {
     const entry = this.entries.get(key);
     return entry?.version === version && !entry.isChanged;
   }
 
   /** Without `expiresAt`, the key keeps its expiry. A time that has passed deletes the key. */
-  set(key: string, value: string, expiresAt?: number): void {
+  set(key: string, value: string, expiresAt?: number, exactAt?: number): void {
     if (expiresAt !== undefined && expiresAt <= this.now) this.delete(key);
-    else this.#change(key, value, expiresAt);
+    else this.#change(key, value, expiresAt, exactAt);
   }
 
   delete(key: string): void {
@@ -131,7 +144,7 @@ export class WorkingSet {
     this.#counted.add(key);
   }
 
-  #change(key: string, value: string | undefined, expiresAt: number | undefined): void {
+  #change(key: string, value: string | undefined, expiresAt: number | undefined, exactAt?: number): void {
     if (this.wanted.size > 0) return;
     const entry = this.entries.get(key) ?? this.load(key, undefined, 0);
     this.#bytes += (value?.length ?? 0) - (entry.value?.length ?? 0);
@@ -140,6 +153,7 @@ export class WorkingSet {
     entry.isChanged = true;
     if (expiresAt === undefined) return;
     entry.expiresAt = expiresAt;
+    entry.exactAt = exactAt;
     entry.keepsExpiry = false;
   }
 }

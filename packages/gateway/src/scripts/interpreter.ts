@@ -1,8 +1,9 @@
 import { type LuaEngine, type LuaWasmModule, load, type RedisHost, type ReplyValue } from 'lua-redis-wasm';
 import { limits } from '../limits.ts';
 import { type Reply, ReplyError } from '../resp/reply.ts';
+import { RUN } from './lua/runner.ts';
 import type { FlatReply } from './messages.ts';
-import { PRELUDE } from './prelude.ts';
+import { installPrelude } from './prelude.ts';
 
 /** The part of the WebAssembly instance that the library does not declare. */
 interface Heap {
@@ -44,6 +45,7 @@ export class Interpreter {
     const heap = (module as unknown as { exports: Heap }).exports;
     this.#stackEnd = heap.HEAPU8.subarray(heap._alloc(1) - STACK_BYTES).subarray(0, UNUSED_STACK.length);
     this.#engine = module.create(host);
+    installPrelude(this.#engine, heap.HEAPU8);
     const top = heap._alloc(PROBE_BYTES);
     heap._free_mem(top);
     this.#memory = heap.HEAPU8;
@@ -65,7 +67,7 @@ export class Interpreter {
   run(source: string, keys: readonly string[], args: readonly string[], seed?: number): FlatReply {
     this.#memory.set(this.#initialMemory);
     const result = this.#engine.evalWithArgs(
-      PRELUDE,
+      RUN,
       keys.map(bufferOf),
       [...args, source, String(seed ?? '')].map(bufferOf),
     );

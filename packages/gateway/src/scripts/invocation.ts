@@ -2,8 +2,9 @@ import { randomInt } from 'node:crypto';
 import type { Entry, WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { type Reply, ReplyError, sizeOf, status } from '../resp/reply.ts';
+import type { Shared } from '../server/session.ts';
 import type { FlatReply, Job, Outcome, ScriptCall } from './messages.ts';
-import type { WorkerPool } from './worker-pool.ts';
+import { PageReader } from './pages.ts';
 
 export interface Script {
   readonly sha: string;
@@ -27,15 +28,15 @@ function replyOf(flat: FlatReply): Reply {
 export class Invocation {
   /** Whether a run has shown that the script compiles. */
   isValid = false;
-  readonly #workers: WorkerPool;
+  readonly #shared: Shared;
   readonly #owner: string;
   /** Each run gets the same random numbers, so that it names the same keys. */
   readonly #seed = randomInt(2 ** 31);
   /** A script that has exceeded a limit does not run again. */
   #excess: ReplyError | undefined;
 
-  constructor(workers: WorkerPool, owner: string) {
-    this.#workers = workers;
+  constructor(shared: Shared, owner: string) {
+    this.#shared = shared;
     this.#owner = owner;
   }
 
@@ -52,7 +53,9 @@ export class Invocation {
     declared: readonly string[],
   ): Promise<Reply> {
     const entries = new Map<string, Entry>();
-    const call = { ...request, entries, now: data.now, seed: this.#seed };
+    const { cursors, disabled } = this.#shared;
+    const reader = new PageReader(data, cursors, this.#owner);
+    const call = { ...request, entries, pages: reader.pages, disabled, now: data.now, seed: this.#seed };
     for (let keys = declared; ; ) {
       for (const key of keys) entries.set(key, data.entries.get(key) as Entry);
       const outcome = await this.#run({ owner: this.#owner, source, call }, data);
@@ -62,9 +65,9 @@ export class Invocation {
         return new ReplyError(`${outcome.message} script: ${sha}${place}`);
       }
       if (outcome.kind === 'returned') {
-        for (const [key, { value, keepsExpiry, expiresAt }] of outcome.changes) {
+        for (const [key, { value, keepsExpiry, expiresAt, exactAt }] of outcome.changes) {
           if (value === undefined) data.delete(key);
-          else data.set(key, value, keepsExpiry ? undefined : expiresAt);
+          else data.set(key, value, keepsExpiry ? undefined : expiresAt, exactAt);
         }
         const reply = replyOf(outcome.reply);
         data.scripts.replyBytes += sizeOf(reply);
@@ -75,9 +78,15 @@ export class Invocation {
       // Asking for these values makes the operation void, so its reply does not matter.
       for (const key of cold) data.get(key);
       if (cold.length > 0) return null;
-      if (entries.size + keys.length > limits.transactionKeys)
-        throw this.#exceed(`uses more than ${limits.transactionKeys} keys`);
+      const room = limits.transactionKeys - entries.size - keys.length;
+      if (room < 0) throw this.#exceed(`uses more than ${limits.transactionKeys} keys`);
+      keys = [...keys, ...reader.readAhead(keys, room)];
       await data.fetch(keys);
+      for (const page of outcome.pages)
+        if (!(await reader.read(page)))
+          throw this.#exceed(
+            `examines more than ${limits.transactionKeys} keys with KEYS or SCAN; use a pattern with a longer prefix, or one SCAN per call`,
+          );
     }
   }
 
@@ -88,14 +97,14 @@ export class Invocation {
     if (this.#excess !== undefined) throw this.#excess;
     if (job.source.length > limits.scriptBytes)
       throw this.#exceed(`has more than ${limits.scriptBytes} bytes`);
-    const { scriptMs } = this.#workers;
+    const { scriptMs } = this.#shared.workers;
     const { scripts } = data;
     // Other commands of the commit may have used the time, so the script can still succeed alone.
     if (scripts.ms > scriptMs)
       throw new ReplyError(
         `ERR the scripts of this command ran for more than ${scriptMs} ms in all: nothing was applied`,
       );
-    const { outcome, ms } = await this.#workers.run(job);
+    const { outcome, ms } = await this.#shared.workers.run(job);
     scripts.ms += ms;
     switch (outcome.kind) {
       case 'exceeded':

@@ -1,30 +1,39 @@
-import { databaseIndex, excerpt, hasArity } from '../commands/arguments.ts';
+import { databaseIndex, disabledError, excerpt, hasArity } from '../commands/arguments.ts';
 import { type Args, type KeyCommand, operationOf } from '../commands/command.ts';
 import { dataCommands } from '../commands/data-commands.ts';
+import { Glob } from '../commands/glob.ts';
+import { parseScanOptions } from '../commands/listing.ts';
 import { Access, type Entry, WorkingSet } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import type { ScriptCall } from './messages.ts';
+import { currentKeys, type PageRequest, pageName } from './pages.ts';
 
 const commands: ReadonlyMap<string, KeyCommand> = new Map(Object.entries(dataCommands));
+const OTHER_ARITIES: ReadonlyMap<string, number> = new Map(Object.entries({ select: 2, keys: 2, scan: -2 }));
 
 /** Runs the commands of one script on the worker's copy of its keys. */
 export class ScriptData {
   /** They count as absent, or as empty if they are cold, for the rest of the run, so that it finds as many of them as possible. */
   readonly missing: Set<string> = new Set();
+  /** They count as empty for the rest of the run. */
+  readonly missingPages: Map<string, PageRequest> = new Map();
   /** The limit that the script has exceeded. It fails even if it catches the error. */
   excess: string | undefined;
   readonly #data = new WorkingSet();
+  readonly #call: ScriptCall;
   readonly #isReadOnly: boolean;
   #database: number;
   #voidCommands = 0;
 
-  constructor({ entries, now, database }: ScriptCall, isReadOnly: boolean) {
+  constructor(call: ScriptCall, isReadOnly: boolean) {
+    const { entries, now, database } = call;
+    this.#call = call;
     this.#isReadOnly = isReadOnly;
     this.#database = database;
     this.#data.now = now;
-    for (const [key, { value, coldBytes, expiresAt }] of entries)
-      this.#data.load(key, value, 0, coldBytes).expiresAt = expiresAt;
+    for (const [key, { value, coldBytes, expiresAt, exactAt }] of entries)
+      Object.assign(this.#data.load(key, value, 0, coldBytes), { expiresAt, exactAt });
   }
 
   get changes(): Map<string, Entry> {
@@ -33,7 +42,8 @@ export class ScriptData {
 
   run(words: readonly string[]): Reply {
     // A loop may wait for a value that this run cannot see.
-    const isVoid = this.missing.size > 0 && ++this.#voidCommands > limits.transactionKeys;
+    const isVoid =
+      this.missing.size + this.missingPages.size > 0 && ++this.#voidCommands > limits.transactionKeys;
     if (isVoid || this.excess !== undefined) return new ReplyError('ERR the script cannot continue');
     try {
       return this.#run(words);
@@ -43,19 +53,40 @@ export class ScriptData {
     }
   }
 
-  #run([name, ...args]: readonly string[]): Reply {
-    if (name === undefined)
+  #run([given, ...words]: readonly string[]): Reply {
+    if (given === undefined)
       throw new ReplyError('ERR Please specify at least one argument for this redis lib call');
-    const command = commands.get(name.toLowerCase());
-    if (command === undefined && name.toLowerCase() !== 'select')
+    const name = given.toLowerCase();
+    const args = words as readonly string[] as Args;
+    const command = commands.get(name);
+    const arity = command?.arity ?? OTHER_ARITIES.get(name);
+    if (arity === undefined)
       throw new ReplyError(
-        `ERR unknown command '${excerpt(name)}' in a script: the Flotilla gateway has no data types but strings and no Pub/Sub, and its scripts cannot list keys or manage connections`,
+        `ERR unknown command '${excerpt(given)}' in a script: the Flotilla gateway has no data types but strings and no Pub/Sub, and its scripts cannot manage connections or whole databases`,
       );
-    if (!hasArity(command?.arity ?? 2, args.length + 1))
+    if (this.#call.disabled.has(name)) throw disabledError(name);
+    if (!hasArity(arity, args.length + 1))
       throw new ReplyError('ERR Wrong number of args calling Redis command from script');
-    if (command !== undefined) return this.#apply(command, args as readonly string[] as Args);
-    this.#database = databaseIndex(args[0] as string);
+    if (command !== undefined) return this.#apply(command, args);
+    if (name === 'keys') return this.#list({ database: this.#database, pattern: args[0], cursor: '0' })[1];
+    if (name === 'scan') return this.#scan(args);
+    this.#database = databaseIndex(args[0]);
     return OK;
+  }
+
+  #scan([cursor, ...words]: Args): Reply {
+    if (!/^\d{1,20}$/.test(cursor)) throw new ReplyError('ERR invalid cursor');
+    const { pattern, limit, type } = parseScanOptions(words);
+    return type === 'string' ? this.#list({ database: this.#database, pattern, cursor, limit }) : ['0', []];
+  }
+
+  #list(request: PageRequest): [cursor: string, keys: string[]] {
+    const glob = new Glob(request.pattern);
+    const page = this.#call.pages.get(pageName(request));
+    if (typeof page === 'string') throw new ReplyError(page);
+    if (page !== undefined) return [page.cursor, currentKeys(request.database, glob, page, this.#data)];
+    this.missingPages.set(pageName(request), request);
+    return ['0', []];
   }
 
   #apply(command: KeyCommand, args: Args): Reply {

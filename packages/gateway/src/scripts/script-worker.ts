@@ -7,8 +7,6 @@ import { ScriptData } from './script-data.ts';
 
 const FLAG = '(?:no-writes|allow-oom|allow-stale|no-cluster|allow-cross-slot-keys)';
 const SHEBANG = new RegExp(`^#!lua(?: +flags=(?:${FLAG}(?:,${FLAG})*)?)? *(?=\\r?\\n)`);
-/** How the runtime reports a read of an undefined global. */
-const UNDEFINED_GLOBAL = /(?:user_script:\d+: )?__RLUA_E__:global-read:(.*)/s;
 const MESSAGE_BYTES = 4096;
 
 const port = parentPort as MessagePort;
@@ -30,9 +28,7 @@ function outcomeOf([kind, ...rest]: FlatReply): Outcome {
   }
   const message = String(rest[0]).slice(0, MESSAGE_BYTES);
   if (kind === 'invalid') return { kind, message: `ERR Error compiling script (new function): ${message}` };
-  const line = Number(rest[1]);
-  const undefinedGlobal = `user_script:${line}: Script attempted to access nonexistent global variable '$1'`;
-  return { kind: 'raised', message: message.replace(UNDEFINED_GLOBAL, undefinedGlobal), line };
+  return { kind: 'raised', message, line: Number(rest[1]) };
 }
 
 function run(lua: Interpreter, { source, call }: Job): Outcome {
@@ -57,9 +53,10 @@ function run(lua: Interpreter, { source, call }: Job): Outcome {
     };
   }
   const missing = [...(data?.missing ?? [])];
+  const pages = [...(data?.missingPages.values() ?? [])];
   const excess = data?.excess;
   data = undefined;
-  if (missing.length > 0) return { kind: 'incomplete', missing };
+  if (missing.length + pages.length > 0) return { kind: 'incomplete', missing, pages };
   return excess === undefined ? outcome : { kind: 'exceeded', message: excess };
 }
 

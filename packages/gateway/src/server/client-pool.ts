@@ -20,6 +20,8 @@ export interface Login {
 }
 
 interface Client {
+  /** The executor may have only a namespace, which cannot close it. */
+  readonly db: Promise<Db>;
   readonly executor: Promise<Executor>;
   readonly scripts: ScriptCache;
   logins: number;
@@ -27,9 +29,9 @@ interface Client {
   isAdmitted: boolean;
 }
 
-function close({ executor }: Client): Promise<void> {
-  return executor.then(
-    ({ db }) => db.close(),
+function close(client: Client): Promise<void> {
+  return client.db.then(
+    (db) => db.close(),
     () => {},
   );
 }
@@ -42,12 +44,14 @@ export class ClientPool {
   readonly #connect: Connect;
   readonly #timeoutMs: number;
   readonly #budget: ValueBudget;
+  readonly #prefix: string | undefined;
   readonly #clients = new Map<string, Client>();
   /** Each lane connects one client at a time. A connection has at most one login waiting. */
   readonly #lanes: Promise<unknown>[] = Array.from({ length: limits.connecting }, () => Promise.resolve());
   #isClosed = false;
 
-  constructor(connect: Connect, timeoutMs: number, budget: ValueBudget) {
+  constructor(connect: Connect, timeoutMs: number, budget: ValueBudget, prefix?: string) {
+    this.#prefix = prefix;
     this.#connect = connect;
     this.#timeoutMs = timeoutMs;
     this.#budget = budget;
@@ -82,12 +86,16 @@ export class ClientPool {
   }
 
   #open(id: string, token: string | undefined): Client {
-    const executor = (this.#lanes.shift() as Promise<unknown>).then(async () => {
+    const db = (this.#lanes.shift() as Promise<unknown>).then(() => {
       if (this.#isClosed) throw new ReplyError('TRYAGAIN this gateway is shutting down');
-      return new Executor(await this.#connect(token), this.#timeoutMs, this.#budget);
+      return this.#connect(token);
+    });
+    const executor = db.then((whole) => {
+      const view = this.#prefix === undefined ? whole : whole.namespace(this.#prefix);
+      return new Executor(view, this.#timeoutMs, this.#budget);
     });
     this.#lanes.push(executor.catch(() => {}));
-    const client = { executor, scripts: new ScriptCache(), logins: 0, isAdmitted: false };
+    const client = { db, executor, scripts: new ScriptCache(), logins: 0, isAdmitted: false };
     this.#clients.set(id, client);
     return client;
   }

@@ -10,7 +10,7 @@ interface Position {
 
 /**
  * Maps SCAN cursors to keys, which do not fit in an integer. Cursors are random, so that one from another
- * process is refused instead of skipping keys, and have 48 bits, so that clients can hold them in a double.
+ * process is refused instead of skipping keys, and have 46 bits, so that they fit in the 14 digits of Lua's `tostring`.
  */
 export class Cursors {
   readonly #positions = new Map<string, Position>();
@@ -19,7 +19,7 @@ export class Cursors {
     if (this.#positions.size === limits.cursors)
       this.#positions.delete(this.#positions.keys().next().value as string);
     for (;;) {
-      const cursor = String(randomInt(1, 2 ** 48));
+      const cursor = String(randomInt(1, 2 ** 46));
       if (this.#positions.has(cursor)) continue;
       this.#positions.set(cursor, { owner, key, previous });
       return cursor;

@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type SecureContextOptions } from 'node:tls';
+import { InvalidArgumentError } from '@flotilla/client';
+import { commandsNamed } from '../commands/table.ts';
 import { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
 import { WorkerPool } from '../scripts/worker-pool.ts';
@@ -8,7 +10,7 @@ import { BufferBudget } from './buffer-budget.ts';
 import { ClientPool, type Connect } from './client-pool.ts';
 import { Connection } from './connection.ts';
 import { Cursors } from './cursors.ts';
-import type { Shared } from './session.ts';
+import type { AuditRecord, Shared } from './session.ts';
 
 /** The listener's certificate and key, in PEM. */
 interface ListenerTls {
@@ -30,6 +32,12 @@ export interface GatewayOptions {
   readonly certificateExpiresAtMs?: () => number;
   /** The time after which one run of a script is stopped: at most half of `timeoutMs`. Default: 2 s, or that half. */
   readonly scriptTimeoutMs?: number | undefined;
+  /** Stores all keys under this prefix. By default, database 0 has all keys of the cluster. */
+  readonly prefix?: string | undefined;
+  /** Commands to refuse, such as `flushall` or `script|flush`. */
+  readonly disabledCommands?: readonly string[] | undefined;
+  /** Called after each FLUSHDB and FLUSHALL. */
+  readonly audit?: (record: AuditRecord) => void;
   readonly maxConnections?: number;
   readonly maxBufferBytes?: number;
   readonly maxRunningBytes?: number;
@@ -39,6 +47,14 @@ export interface GatewayOptions {
 const HANDSHAKE_MS = 10_000;
 /** Sockets beyond the connection limit that are accepted only to report it. */
 const SPARE_SOCKETS = 64;
+
+/** An unset shell variable yields an empty prefix. A hash tag would put all keys into one shard. */
+function checkPrefix(prefix: string): void {
+  if (prefix === '' || Buffer.byteLength(prefix) > limits.prefixBytes || prefix.includes('{'))
+    throw new InvalidArgumentError(
+      `the prefix must have 1 to ${limits.prefixBytes} bytes and no "{": use, for example, redis/`,
+    );
+}
 
 function contextOptions({ cert, key, postQuantum }: ListenerTls): SecureContextOptions {
   const curve = postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768' } : {};
@@ -81,12 +97,14 @@ export class Gateway {
     const scriptMs = options.scriptTimeoutMs ?? Math.min(limits.scriptMs, Math.ceil(options.timeoutMs / 2));
     this.#shared = {
       values,
-      pool: new ClientPool(options.connect, options.timeoutMs, values),
+      pool: new ClientPool(options.connect, options.timeoutMs, values, options.prefix),
       workers: new WorkerPool(scriptMs, options.timeoutMs),
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
       totals: { connections: 0, commands: 0 },
       certificateExpiresAtMs: options.certificateExpiresAtMs ?? (() => Number.POSITIVE_INFINITY),
+      disabled: commandsNamed(options.disabledCommands ?? []),
+      audit: options.audit ?? (() => {}),
       warn: options.warn,
     };
     this.#server = createListener(options, (socket) => this.#accept(socket));
@@ -99,6 +117,7 @@ export class Gateway {
 
   /** Rejects if the cluster is unreachable or the address cannot be bound. */
   static async start(options: GatewayOptions): Promise<Gateway> {
+    if (options.prefix !== undefined) checkPrefix(options.prefix);
     const gateway = new Gateway(options);
     const { pool } = gateway.#shared;
     try {

@@ -37,7 +37,7 @@ export class Pipeline {
       const bytes = sizeOf(request);
       try {
         if (this.#hasUnknownOutcome) throw notRunReply();
-        const call = lookUp(request);
+        const call = lookUp(request, session.shared.disabled);
         if (call instanceof ReplyError) throw call;
         if (!session.isLoggedIn && !('beforeAuth' in call.command)) await this.#logIn();
         const started = this.#start(call, bytes, batch);

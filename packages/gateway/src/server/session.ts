@@ -7,6 +7,15 @@ import type { ClientPool, Login } from './client-pool.ts';
 import type { Cursors } from './cursors.ts';
 import { PendingTransaction } from './pending-transaction.ts';
 
+/** A flush, with the fields of a store's audit records. */
+export interface AuditRecord {
+  readonly identity: string;
+  readonly from: string;
+  readonly action: string;
+  readonly result: 'ok' | 'denied' | 'failed';
+  readonly details: { readonly database: number | undefined; readonly deleted?: number };
+}
+
 /** What the connections of one gateway have in common. */
 export interface Shared {
   readonly pool: ClientPool;
@@ -16,6 +25,8 @@ export interface Shared {
   readonly workers: WorkerPool;
   readonly totals: { connections: number; commands: number };
   readonly certificateExpiresAtMs: () => number;
+  readonly disabled: ReadonlySet<string>;
+  readonly audit: (record: AuditRecord) => void;
   readonly warn: (message: string) => void;
 }
 
@@ -25,6 +36,7 @@ const NO_AUTH = 'NOAUTH Authentication required.';
 export class Session {
   readonly shared: Shared;
   readonly id: number;
+  readonly address: string;
   /** Aborted when the socket has closed. */
   readonly signal: AbortSignal;
   protocol: Protocol = 2;
@@ -36,7 +48,8 @@ export class Session {
   #login: Login | undefined;
   #needsToken = false;
 
-  constructor(shared: Shared, signal: AbortSignal) {
+  constructor(shared: Shared, signal: AbortSignal, address: string) {
+    this.address = address;
     this.shared = shared;
     this.signal = signal;
     this.id = ++shared.totals.connections;

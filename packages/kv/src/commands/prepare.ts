@@ -51,6 +51,8 @@ export interface Gates {
   readonly admits?: ((shard: number, bytes: number) => boolean) | undefined;
   /** Also called for range deletes, with the maximum number of keys removed. */
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
+  /** Called for each range delete that is admitted. The command is valid only during the call. */
+  readonly onRangeDelete?: (command: Command) => void;
   /** Protects operations that transactions would starve. `now` returns the log time. */
   readonly reservations?: { readonly gate: ReservationGate; readonly now: () => number };
 }
@@ -117,6 +119,7 @@ function validateCommands(
         scratch.op !== Op.deleteRange ||
         admitsRange(shardOfField(scratch.shard), rangeDeleteKeys(scratch)));
     if (!isAdmitted) refuseCommand(entry, head, at);
+    else if (scratch.op === Op.deleteRange) gates.onRangeDelete?.(scratch);
   }
   from.expectEnd();
 }

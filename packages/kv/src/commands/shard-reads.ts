@@ -1,9 +1,10 @@
-import { compareBytes, EMPTY_BYTES, type Writer } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import {
   beginPage,
   endPage,
   isKeyRead,
+  isScanRead,
   limits,
   type Read,
   ReadKind,
@@ -89,8 +90,7 @@ export function executeRead(
       ? undefined
       : transactions;
   if (isKeyRead(read.kind)) executeGet(records, shard, read, now, context, locks, out);
-  else if (read.kind >= ReadKind.scan && read.kind <= ReadKind.scanWithTtl)
-    executeScan(store, shard, read, now, context, locks, out);
+  else if (isScanRead(read.kind)) executeScan(store, shard, read, now, context, locks, out);
   else writeRefused(out, `a read of kind ${read.kind}`);
 }
 
@@ -221,6 +221,14 @@ export function pageLimits({ limit, bytesMax }: Read): { countMax: number; bytes
   };
 }
 
+function scannedValue(kind: ReadKind, record: Uint8Array): Uint8Array {
+  if (kind === ReadKind.scanKeys) return EMPTY_BYTES;
+  if (kind !== ReadKind.scanExpiries) return valueOrPlaceholder(record);
+  const time = new Writer(8);
+  time.u53(recordExpiresAt(record));
+  return time.take();
+}
+
 /** Adds a stored record to a page. Its remaining TTL is counted from `nowMs`. */
 export function writeScanned(
   out: Writer,
@@ -230,9 +238,9 @@ export function writeScanned(
   nowMs: number,
   holes: ColdHole[] | undefined,
 ): void {
-  const value = kind === ReadKind.scanKeys ? EMPTY_BYTES : valueOrPlaceholder(record);
+  const value = scannedValue(kind, record);
   writePageRecord(out, name, recordVersion(record), recordCreateVersion(record), value);
-  if (kind !== ReadKind.scanKeys) noteHole(holes, out, name, record);
+  if (kind === ReadKind.scan || kind === ReadKind.scanWithTtl) noteHole(holes, out, name, record);
   if (kind === ReadKind.scan) return;
   const expiresAt = recordExpiresAt(record);
   out.u53(expiresAt === 0 ? 0 : Math.max(1, expiresAt - nowMs));

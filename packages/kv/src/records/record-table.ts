@@ -1,6 +1,6 @@
 import { assert, EMPTY_BYTES, equalBytes, Scratch } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { ItemKind } from '@flotilla/wire';
+import { ItemKind, transactionLimits } from '@flotilla/wire';
 import { ItemHandle } from '../items/item-handle.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import type { Shard } from '../shards/shard.ts';
@@ -95,8 +95,10 @@ export class RecordTable {
   }
 
   /** The expiry that a transaction gives the found record. A kept one may have passed while the key was locked. */
-  expiryOf(ttl: number | 'keep'): number {
+  expiryOf(ttl: number | 'keep', alignTo = 0): number {
     if (ttl === 'keep') return this.storedExpiresAt;
+    if (alignTo > this.#now && Math.abs(alignTo - this.#now - ttl) <= transactionLimits.expiryAlignment)
+      return alignTo;
     return ttl === 0 ? 0 : Math.min(this.#now + ttl, Number.MAX_SAFE_INTEGER);
   }
 

@@ -172,12 +172,12 @@ export class RestoreApplier {
     const { writes } = prepareIn(intent, this.#options.format()).part;
     if (hasUpdates(writes)) throw new DecodeError('an intent may only put and delete');
     for (const { key } of writes) this.#checkPlacement(shard, key);
-    for (const { key, value, ttl } of writes) {
+    for (const { key, value, ttl, alignTo } of writes) {
       shard.advanceRevision();
       records.find(shard, key, time);
       this.#work += records.storedBytes + ITEM_WORK;
       if (value === undefined) records.remove();
-      else records.write(records.expiryOf(ttl), EMPTY_BYTES, value);
+      else records.write(records.expiryOf(ttl, alignTo), EMPTY_BYTES, value);
     }
   }
 

@@ -301,14 +301,14 @@ export class TransactionApplier {
   #install(shard: Shard, { writes }: Part): void {
     const records = this.#records;
     const now = this.#now(shard);
-    for (const { key, value, ttl } of writes) {
+    for (const { key, value, ttl, alignTo } of writes) {
       shard.advanceRevision();
       records.find(shard, key, now);
       const bytes = key.length + records.storedBytes + (value?.length ?? 0);
       this.#work += bytes;
       shard.trafficBytes += bytes;
       if (value === undefined) records.remove();
-      else records.write(records.expiryOf(ttl), EMPTY_BYTES, value);
+      else records.write(records.expiryOf(ttl, alignTo), EMPTY_BYTES, value);
     }
   }
 

@@ -86,6 +86,11 @@ export class Access {
     return `permission denied for ${identity}: ${action} needs ${needTexts[needs]}; ask an admin for access`;
   }
 
+  /** Records a command of a range delete. All its commands have the same `end`. */
+  recordRangeDelete(end: Uint8Array): void {
+    this.#source.audit.rangeDelete({ identity: this.identity, from: this.address }, end);
+  }
+
   /** Records an administrative action. */
   record(action: string, result: string, details?: LogFields): void {
     this.#source.audit.record({ identity: this.identity, from: this.address, action, result, details });

@@ -129,5 +129,6 @@ export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
   [ReadKind.scan]: scans,
   [ReadKind.scanKeys]: scans,
   [ReadKind.scanWithTtl]: scans,
+  [ReadKind.scanExpiries]: scans,
   [ReadKind.peek]: readsKey,
 };

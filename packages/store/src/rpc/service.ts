@@ -291,6 +291,7 @@ export class RpcService implements BatchOwner {
       {
         admits: this.#options.throttle.admitsFor(gid),
         admitsRange: (shard, keysMax) => ranges.admit(group, shard, keysMax),
+        onRangeDelete: ({ value }) => connection.access.recordRangeDelete(value),
         reservations: { gate: group.reservations, now: this.logTime },
       },
       group.format,

@@ -27,11 +27,17 @@ export const ReadKind = {
   scanWithTtl: 4,
   /** A get that does not fetch a cold value. Only for a cluster with tiering, because older stores do not know it. */
   peek: 5,
+  /** Like `scanKeys`, but each value is the record's expiry time as a u53, or 0. Since format 4. */
+  scanExpiries: 6,
 } as const;
 export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
 
 export function isKeyRead(kind: number): boolean {
   return kind === ReadKind.get || kind === ReadKind.peek;
+}
+
+export function isScanRead(kind: number): boolean {
+  return (kind >= ReadKind.scan && kind <= ReadKind.scanWithTtl) || kind === ReadKind.scanExpiries;
 }
 
 export const ReadLevel = { linearizable: 0, follower: 1, stale: 2 } as const;
@@ -141,8 +147,7 @@ export function readRead(from: Reader, read: Read): void {
   read.key = from.bytes16(limits.keyBytes + 1);
   if (isKeyRead(kind)) return;
   // An unknown kind has an unknown length, so it cannot be skipped.
-  if (read.kind < ReadKind.scan || read.kind > ReadKind.scanWithTtl)
-    throw new DecodeError(`unknown read kind ${kind}`);
+  if (!isScanRead(read.kind)) throw new DecodeError(`unknown read kind ${kind}`);
   read.hasEnd = from.bool();
   read.to = from.bytes16(limits.keyBytes + 1);
   read.reverse = from.bool();

@@ -10,7 +10,7 @@ import { entryFormats, features, supports } from '../versions.ts';
  *
  *   attempt:       session 16 bytes · floor u53 · seq - floor u16
  *   part:          shard u16 · count u16 · checks · count u16 · writes
- *   write:         key bytes16 · kind u8, and unless it is a delete: expiry kind u8 · [ttl u53] · value bytes32
+ *   write:         key bytes16 · kind u8, and unless it is a delete: expiry kind u8 · [ttl u53] · [time u53] · value bytes32
  *   prepare:       attempt · priority u53 · home u16 · patience ms u16 · part
  *   commit:        attempt · priority u53 · count u16 · participant shards u16 · count u16 · parts, the home's first
  *   resolve:       attempt · commits u8
@@ -52,6 +52,8 @@ export interface TransactionWrite {
   readonly value: Uint8Array | undefined;
   /** Counted from the installation of the write; 0 for none. `keep` leaves the stored expiry, even if it has passed. */
   readonly ttl: number | 'keep';
+  /** A put expires at this log time instead, if its `ttl` ends near it. Since format 4. */
+  readonly alignTo?: number;
   /** `value` is the operand of this change to the current value, as in the plain command. Since format 3. */
   readonly update?: 'append' | 'increment';
   /** An update sets `ttl` only if it creates the key. */
@@ -59,7 +61,7 @@ export interface TransactionWrite {
 }
 
 const WriteKind = { delete: 0, put: 1, append: 2, increment: 3 } as const;
-const ExpiryKind = { set: 0, keep: 1, initial: 2 } as const;
+const ExpiryKind = { set: 0, keep: 1, initial: 2, aligned: 3 } as const;
 
 /** The checks and writes of a transaction in one shard. */
 export interface Part {
@@ -123,6 +125,7 @@ export function partsOf(command: TransactionCommand): readonly Part[] {
 
 /** The oldest entry format that can express a transaction with these writes. */
 export function formatOfWrites(writes: readonly TransactionWrite[]): number {
+  if (writes.some(({ alignTo }) => alignTo !== undefined)) return features.exactExpiry;
   if (writes.length > transactionLimits.writesInFormat2) return features.largeTransactions;
   return hasUpdates(writes) ? features.updates : features.transactions;
 }
@@ -142,7 +145,8 @@ export function partBytes({ checks, writes }: Part): number {
     bytes +=
       15 + check.key.length + ('to' in check ? check.to.length : 'value' in check ? check.value.length : 0);
   }
-  for (const { key, value } of writes) bytes += 16 + key.length + (value?.length ?? 0);
+  for (const { key, value, alignTo } of writes)
+    bytes += (alignTo === undefined ? 16 : 24) + key.length + (value?.length ?? 0);
   return bytes;
 }
 
@@ -176,12 +180,15 @@ function writePart(out: Writer, part: Part): void {
     out.u16(check.count);
   }
   out.u16(writes.length);
-  for (const { key, value, ttl, update, isTtlInitial } of writes) {
+  for (const { key, value, ttl, update, isTtlInitial, alignTo } of writes) {
     out.bytes16(key);
     out.u8(value === undefined ? WriteKind.delete : WriteKind[update ?? 'put']);
     if (value === undefined) continue;
-    out.u8(ttl === 'keep' ? ExpiryKind.keep : isTtlInitial === true ? ExpiryKind.initial : ExpiryKind.set);
+    if (alignTo !== undefined) out.u8(ExpiryKind.aligned);
+    else
+      out.u8(ttl === 'keep' ? ExpiryKind.keep : isTtlInitial === true ? ExpiryKind.initial : ExpiryKind.set);
     if (ttl !== 'keep') out.u53(ttl);
+    if (alignTo !== undefined) out.u53(alignTo);
     out.bytes32(value);
   }
 }
@@ -226,6 +233,8 @@ function readWrite(from: Reader, format: number): TransactionWrite {
   if (isUpdate && (kind > WriteKind.increment || !supports(format, 'updates')))
     throw new DecodeError(`unknown write kind ${kind}`, { kind });
   const expiry = from.u8();
+  if (expiry === ExpiryKind.aligned && !isUpdate && supports(format, 'exactExpiry'))
+    return { key, ttl: from.u53(), alignTo: from.u53(), value: from.bytes32(limits.valueBytes) };
   if (expiry > (isUpdate ? ExpiryKind.initial : ExpiryKind.keep))
     throw new DecodeError(`unknown expiry kind ${expiry}`, { expiry });
   const ttl = expiry === ExpiryKind.keep ? 'keep' : from.u53();

@@ -30,9 +30,11 @@ export function foldWrites(
   let pieces = stored && [stored];
   let length = stored?.length ?? 0;
   let ttl: TransactionWrite['ttl'] = stored === undefined ? 0 : 'keep';
+  let alignTo: number | undefined;
   for (const write of writes) {
     let { value } = write;
-    if (write.ttl !== 'keep' && (write.isTtlInitial !== true || pieces === undefined)) ttl = write.ttl;
+    if (write.ttl !== 'keep' && (write.isTtlInitial !== true || pieces === undefined))
+      ({ ttl, alignTo } = write);
     if (value !== undefined && write.update === 'append') {
       length += value.length;
       if (length > limits.valueBytes) return { reason: TransactionFailure.valueTooLarge, write };
@@ -48,7 +50,7 @@ export function foldWrites(
     pieces = value && [value];
     length = value?.length ?? 0;
   }
-  return { key, value: pieces && join(pieces, length), ttl };
+  return { key, value: pieces && join(pieces, length), ttl, ...(alignTo === undefined ? {} : { alignTo }) };
 }
 
 /** Always copies, because a piece may be a view of the store. */

@@ -35,6 +35,8 @@ export class DeleteRange {
   readonly #range: KeyRange;
   readonly #timeoutMs: number | undefined;
   readonly #done: (all: DeleteRange) => void;
+  /** It sends one command that deletes nothing, for which a store checks the permission and writes an audit record. */
+  readonly #isProbe: boolean;
   #shards: ShardId[] = [];
   #next = 0;
   readonly #open = new Set<Step>();
@@ -48,7 +50,9 @@ export class DeleteRange {
     range: KeyRange,
     timeoutMs: number | undefined,
     done: (all: DeleteRange) => void,
+    isProbe = false,
   ) {
+    this.#isProbe = isProbe;
     this.#core = core;
     this.#range = range;
     this.#timeoutMs = timeoutMs;
@@ -67,6 +71,7 @@ export class DeleteRange {
         return;
       }
       this.#shards = this.#core.routes.shards(this.#core.ports.hasher, taggedPrefix(this.#range));
+      if (this.#isProbe) this.#shards = this.#shards.slice(0, 1);
       while (this.#next < Math.min(SHARD_CONCURRENCY, this.#shards.length) && !this.#isDone)
         this.#nextShard();
     });
@@ -95,7 +100,7 @@ export class DeleteRange {
       this.#fail(unexpectedStatus('range delete', result?.status));
     } else {
       if (result.version > step.countsAbove) this.deleted += result.count;
-      if (result.next.length > 0) this.#send(step, result.next.slice());
+      if (result.next.length > 0 && !this.#isProbe) this.#send(step, result.next.slice());
       else if (this.#next < this.#shards.length) this.#nextShard();
       else if (this.#open.size === 0) this.#finish();
     }
@@ -122,7 +127,7 @@ export class DeleteRange {
     step.key = from;
     step.value = this.#range.to ?? EMPTY_BYTES;
     step.flags = Flag.ttl;
-    step.ttl = limits.rangeDeleteKeys;
+    step.ttl = this.#isProbe ? 0 : limits.rangeDeleteKeys;
     step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
     this.#open.add(step);
     this.#core.submit(step);

@@ -33,6 +33,8 @@ export interface ScanOptions extends ReadChoice {
   /** The records need no values. */
   readonly keysOnly?: boolean;
   readonly withTtl?: boolean;
+  /** The values are expiry times. It needs format 4. */
+  readonly expiries?: boolean;
   /** How many records the caller will probably take. It only sizes the first pages. */
   readonly expected?: number;
   /** The only shard that can hold keys of the range is the one of this key. */
@@ -308,6 +310,7 @@ export class ScanCursor {
     const { level, maxAgeMs, reverse, keysOnly = false, withTtl = false } = this.#options;
     const page = new Page(this, stream);
     page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
+    if (this.#options.expiries === true) page.kind = ReadKind.scanExpiries;
     page.needsTtl = withTtl;
     page.shard = set.shard;
     page.depth = set.depth;
