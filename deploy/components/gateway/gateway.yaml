@@ -45,12 +45,13 @@ spec:
             tcpSocket:
               port: redis
             periodSeconds: 2
+          # Four scripts near their limits need almost 1 GiB, in addition to the buffers of connections and commands.
           resources:
             requests:
               cpu: 250m
-              memory: 1Gi
+              memory: 2Gi
             limits:
-              memory: 1Gi
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
