@@ -8,6 +8,7 @@ import {
   type Part,
   partBytes,
   type TransactionWrite,
+  transactionFields,
 } from './transactions.ts';
 
 const key = Uint8Array.of(0xaa);
@@ -30,4 +31,13 @@ test.each<[TransactionWrite, string]>([
   const part = { shard: 2, checks: [], writes: [write] };
   expect(hexEncode(encodePart(part))).toBe(`0200 0000 0100 ${hex}`.replaceAll(' ', ''));
   expect(encodePart(part).length).toBeLessThanOrEqual(partBytes(part));
+});
+
+test('an aligned expiry needs format 4', () => {
+  const part = { shard: 0, checks: [], writes: [{ key, value: key, ttl: 5, alignTo: 7 }] };
+  const command = { op: Op.reserve, priority: 1, part };
+  const { value, format } = transactionFields(0, command);
+  expect(format).toBe(4);
+  expect(decodeTransactionCommand(Op.reserve, value, 4)).toEqual(command);
+  expect(() => decodeTransactionCommand(Op.reserve, value, 3)).toThrow('unknown expiry kind 3');
 });
