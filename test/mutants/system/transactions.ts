@@ -567,8 +567,8 @@ const moves: readonly Row[] = [
     ['its own version'],
     stateMachine,
     applier(
-      'for (const { key, value, ttl } of writes) {\n      shard.advanceRevision();',
-      'shard.advanceRevision();\n    for (const { key, value, ttl } of writes) {',
+      'for (const { key, value, ttl, alignTo } of writes) {\n      shard.advanceRevision();',
+      'shard.advanceRevision();\n    for (const { key, value, ttl, alignTo } of writes) {',
     ),
   ],
 ];
