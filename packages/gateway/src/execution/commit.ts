@@ -7,6 +7,7 @@ import {
   type KeyRecord,
   type Tx,
   type TxPutOptions,
+  type WriteOptions,
 } from '@flotilla/client';
 import { toBinary, toBytes } from '../binary.ts';
 import { limits } from '../limits.ts';
@@ -173,7 +174,7 @@ async function runOnKey(
   if (entry?.isChanged === true) {
     const ttl = ttlOptions(entry, data.now);
     if (ttl?.alignTo !== undefined) throw new NeedsTransaction();
-    const options = reads ? { ...ttl, ifVersion: entry.version } : ttl;
+    const options: WriteOptions | undefined = reads ? { ...ttl, ifVersion: entry.version } : ttl;
     await (entry.value === undefined
       ? db.delete(keyBytes, options)
       : db.put(keyBytes, toBytes(entry.value), options));
