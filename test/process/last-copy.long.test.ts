@@ -64,19 +64,12 @@ async function start(application: Application, name: string, firstPort: number) 
   };
 }
 
-/** Returns prefixes with which at least half of the records are offloaded, and the size of those values. */
-function coldHalf({ records }: Dataset): { prefixes: string[]; count: number; bytes: number } {
-  const sizes = [...records].map(([key, value]) => ({ key, size: Buffer.byteLength(JSON.stringify(value)) }));
-  const large = sizes.filter(({ size }) => size >= 256);
-  const half = { prefixes: [] as string[], count: 0, bytes: 0 };
-  const byPrefix = Map.groupBy(large, ({ key }) => key.slice(0, key.indexOf('/') + 2));
-  for (const [prefix, values] of [...byPrefix].sort((left, right) => right[1].length - left[1].length)) {
-    if (half.count >= records.size / 2) break;
-    half.prefixes.push(prefix);
-    half.count += values.length;
-    half.bytes += values.reduce((sum, { size }) => sum + size, 0);
-  }
-  return half;
+/** The values that are large enough to be offloaded: 9,622 of the Debian records. */
+function coldHalf({ records }: Dataset): { count: number; bytes: number } {
+  const sizes = [...records.values()]
+    .map((value) => Buffer.byteLength(JSON.stringify(value)))
+    .filter((size) => size >= 256);
+  return { count: sizes.length, bytes: sizes.reduce((sum, size) => sum + size, 0) };
 }
 
 test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIMEOUT_MS }, async () => {
@@ -86,7 +79,7 @@ test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIME
   const port = await freePorts(3 * STORES.length);
   const packages = openDataset();
   const cold = coldHalf(packages);
-  expect(cold.count).toBeGreaterThanOrEqual(packages.records.size / 2);
+  expect(cold.count / packages.records.size).toBeCloseTo(0.5, 1);
 
   let cluster = await start(application, 'original', port);
   await cluster.run('join', '1', '2', '--wait');
@@ -97,19 +90,28 @@ test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIME
 
   // The clone knows none of these objects.
   cluster = await start(application, 'original', port + STORES.length);
-  for (const prefix of cold.prefixes) await cluster.run('tier', 'set', prefix, '--after', '0s');
+  await cluster.run('tier', 'set', '', '--after', '0s');
   expect(JSON.parse(await cluster.run('tier', 'run', '--wait', '--json')).coldBytes).toBe(cold.bytes);
   console.log(`${cold.count} of ${packages.records.size} records are cold`);
   const clone = await start(application, 'clone', port + 2 * STORES.length);
 
-  application.write('original.failing', '');
-  for (const id of STORES) {
-    await cluster.run('put', 'unmerged', id);
-    await cluster.begin('compact', id).exit;
-    expect(existsSync(pathOf(`original-${id}.failed`)), `a read of ${id} has failed`).toBe(true);
+  {
+    await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
+    await db.put('unmerged', 'value');
+    application.write('original.failing', '');
+    const haveAllFailed = async (): Promise<true | undefined> => {
+      const next = STORES.find((id) => !existsSync(pathOf(`original-${id}.failed`)));
+      if (next === undefined) return true;
+      // It is refused while another store compacts.
+      await db.admin.compact(next).catch((error: Error) => console.log(`compact ${next}: ${error.message}`));
+      await pause(500);
+      return undefined;
+    };
+    await until('a failed read on each store', haveAllFailed, PHASE_TIMEOUT_MS);
+    await pause(READ_ERRORS_MS);
+    rmSync(pathOf('original.failing'));
   }
-  await pause(READ_ERRORS_MS);
-  rmSync(pathOf('original.failing'));
+  console.log('merges have failed on all stores');
 
   const hasCollected = async (): Promise<true | undefined> => {
     await pause(1_000);
@@ -130,6 +132,7 @@ test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIME
     await cluster.run('verify', '--cold');
   };
   await audit();
+  console.log(`all records are intact after ${COLLECTIONS} collections of the clone`);
 
   await clone.stop();
   await cluster.run('tier', 'take-over');

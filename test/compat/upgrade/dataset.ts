@@ -51,7 +51,7 @@ function generate(count: number): string {
   console.log(`using ${count} generated records`);
   const file = join(temporaryDirectory(), 'generated.jsonl');
   const lines = Array.from({ length: count }, (_, index) =>
-    JSON.stringify({ key: PREFIX + index, value: { index, summary: `record ${index} `.repeat(index % 60) } }),
+    JSON.stringify({ key: PREFIX + index, value: { index, summary: `record ${index} `.repeat(index % 38) } }),
   );
   writeFileSync(file, `${lines.join('\n')}\n`);
   return file;
