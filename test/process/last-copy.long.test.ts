@@ -102,7 +102,7 @@ test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIME
     const haveAllFailed = async (): Promise<true | undefined> => {
       const next = STORES.find((id) => !existsSync(pathOf(`original-${id}.failed`)));
       if (next === undefined) return true;
-      // It is refused while another store compacts.
+      // It reports the read error.
       await db.admin.compact(next).catch((error: Error) => console.log(`compact ${next}: ${error.message}`));
       await pause(500);
       return undefined;
