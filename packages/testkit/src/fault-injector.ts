@@ -89,6 +89,7 @@ export class FaultInjector {
         return cluster.store(action.store).failNextCommit('log');
       case 'restart': {
         const store = cluster.store(action.store);
+        if (store.endIoErrors()) return true;
         if (store.isRunning) return false;
         store.start();
         return true;
@@ -182,11 +183,9 @@ export class FaultInjector {
       case 'fail-state-commit':
         return this.#cluster.store(action.store).failNextCommit('state');
       case 'fail-read':
+        if (action.errors !== undefined)
+          return this.#cluster.store(action.store).beginIoErrors(action.errors);
         return this.#cluster.store(action.store).failNextRead();
-      case 'io-errors':
-        return this.#cluster.stores.map((store) => store.beginIoErrors(action.errors)).includes(true);
-      case 'io-errors-end':
-        return this.#cluster.stores.map((store) => store.endIoErrors()).includes(true);
       case 'blank-disk':
         // An empty store has no records, so it cannot distinguish a copy from its original.
         this.#copies.end();

@@ -16,7 +16,7 @@ import { ioErrorKinds } from './state-disks/state-disk.ts';
 /** Parses one field of an action. An action without a row in the table is a compile error. */
 
 type Read = (value: unknown, place: string, stores: readonly string[]) => unknown;
-type FieldsOf<A> = { readonly [F in Exclude<keyof A, 'kind' | 'atMs'>]: Read };
+type FieldsOf<A> = { readonly [F in Exclude<keyof A, 'kind' | 'atMs'>]-?: Read };
 type Table = { readonly [K in FaultAction['kind']]: FieldsOf<Extract<FaultAction, { readonly kind: K }>> };
 
 const CLOCK_RATES = [0.6, 1.8] as const;
@@ -97,9 +97,10 @@ const table: Table = {
   'full-disk': { store, freeBytes: whole },
   room: onStore,
   'fail-state-commit': onStore,
-  'fail-read': onStore,
-  'io-errors': { errors: oneOfThese(ioErrorKinds) },
-  'io-errors-end': {},
+  'fail-read': {
+    store,
+    errors: (value, place) => (value === undefined ? undefined : oneOf(value, place, ioErrorKinds)),
+  },
   'blank-disk': onStore,
   'copy-state': onStore,
   'old-state': onStore,

@@ -1,6 +1,7 @@
 import type { Prng } from '@flotilla/base';
 import { MoveStep } from '@flotilla/wire';
 import { lossKinds, type MachineAction, machineFaultActions, machinePausesMs } from './machine-faults.ts';
+import { ioErrorKinds } from './state-disks/state-disk.ts';
 
 /**
  * Faults are plain data generated before the run, so they can be printed, shrunk and replayed. Times are
@@ -151,6 +152,7 @@ const pauseBetweenMs: { readonly [kind in FaultKind]: readonly [number, number] 
   crash: [2_500, 12_000],
   'power-cut': [2_500, 12_000],
   'black-out': [8_000, 40_000],
+  'io-errors': [4_000, 15_000],
   'fail-commit': [8_000, 30_000],
   pause: [3_000, 12_000],
   partition: [2_500, 12_000],
@@ -259,6 +261,13 @@ function strike(
         { atMs: atMs + random.below(5), kind: 'power-cut' as const, store: each },
         { atMs: later(50, 1_500), kind: 'restart' as const, store: each },
       ]);
+    case 'io-errors': {
+      const [errors, endMs] = [pick(random, ioErrorKinds), later(100, 3_000)];
+      return stores.flatMap((each) => [
+        { atMs, kind: 'fail-read' as const, store: each, errors },
+        { atMs: endMs, kind: 'restart' as const, store: each },
+      ]);
+    }
     case 'pause':
       return [
         { atMs, kind, store },

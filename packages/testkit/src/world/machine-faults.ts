@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/base';
-import { type IoErrors, ioErrorKinds } from './state-disks/state-disk.ts';
+import type { IoErrors } from './state-disks/state-disk.ts';
 
 /** Faults of individual machines, disks and links. */
 export type MachineAction =
@@ -20,11 +20,8 @@ export type MachineAction =
   | { readonly kind: 'room'; readonly store: string }
   /** The next commit of the state fails: the process must stop by itself. */
   | { readonly kind: 'fail-state-commit'; readonly store: string }
-  /** The next disk read fails and terminates the process mid-operation. */
-  | { readonly kind: 'fail-read'; readonly store: string }
-  /** The table files of all stores fail at once, until `io-errors-end`. No replica may lose data. */
-  | { readonly kind: 'io-errors'; readonly errors: IoErrors }
-  | { readonly kind: 'io-errors-end' }
+  /** The next disk read fails and terminates the process. With `errors`, the table files fail until the next `restart` instead. */
+  | { readonly kind: 'fail-read'; readonly store: string; readonly errors?: IoErrors }
   /** Replaces the disk with an empty one, which gives the store a new incarnation. */
   | { readonly kind: 'blank-disk'; readonly store: string }
   | { readonly kind: 'copy-state'; readonly store: string }
@@ -37,7 +34,7 @@ export type MachineAction =
   /** Corrupts an entry or a value of the replica that `choice` selects. */
   | { readonly kind: 'bit-flip'; readonly store: string; readonly choice: number };
 
-export type MachineFaultKind = Exclude<MachineAction['kind'], 'room' | 'copy-state' | 'io-errors-end'>;
+export type MachineFaultKind = Exclude<MachineAction['kind'], 'room' | 'copy-state'>;
 
 /** The range of the mean interval between faults of each enabled kind. */
 export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [number, number] } = {
@@ -47,7 +44,6 @@ export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [n
   'full-disk': [6_000, 25_000],
   'fail-state-commit': [6_000, 25_000],
   'fail-read': [5_000, 20_000],
-  'io-errors': [4_000, 15_000],
   'blank-disk': [8_000, 20_000],
   'old-state': [6_000, 20_000],
   'old-disk': [4_000, 12_000],
@@ -119,11 +115,6 @@ export function machineFaultActions(kind: MachineFaultKind, target: FaultTarget)
         { atMs, kind, store },
         { atMs: later(20, 4_000), kind: 'restart', store },
       ];
-    case 'io-errors':
-      return [
-        { atMs, kind, errors: pick(random, ioErrorKinds) },
-        { atMs: later(100, 3_000), kind: 'io-errors-end' },
-      ];
     case 'blank-disk':
       return [{ atMs, kind, store: victim }];
     case 'old-state': {
@@ -159,11 +150,9 @@ export function describeMachineFault(action: MachineAction): string {
     case 'fail-state-commit':
       return `the next state commit of ${action.store} fails`;
     case 'fail-read':
+      if (action.errors !== undefined)
+        return `the tables of ${action.store} have I/O errors (${action.errors})`;
       return `the next read of ${action.store} fails`;
-    case 'io-errors':
-      return `the tables of all stores have I/O errors (${action.errors})`;
-    case 'io-errors-end':
-      return 'the I/O errors end';
     case 'blank-disk':
       return `the disk of ${action.store} is replaced by an empty one`;
     case 'copy-state':

@@ -227,11 +227,10 @@ describe('the schedule of faults', () => {
       const leaders = ['leader-crash', 'leader-pause', 'leader-cut', 'leader-drop', 'move-leader'];
       leaders.push('leader-suspend', 'voter-restart');
       expect(count(...leaders)).toBe(count('leader-back'));
-      expect(count('io-errors')).toBe(count('io-errors-end'));
       expect(count('deaf')).toBe(count('hearing'));
     }
     // Black-outs are power cuts, partitions are cuts, half-open connections are resets.
-    expect(kinds.size).toBe(43);
+    expect(kinds.size).toBe(41);
   });
 
   test('keeps the timing of other kinds when one kind is removed', () => {
