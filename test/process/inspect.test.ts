@@ -125,21 +125,22 @@ test('inspect shows the readable parts of a corrupt directory, reports the corru
   expect(dumped.out.split('\n').length).toBeGreaterThan(1_900);
 });
 
-test.each<[string, (data: string) => void, RegExp]>([
-  ['missing tables', (data) => tableFiles(data).map((file) => rmSync(file)), /cannot be read/],
+test.each<[string, (data: string) => void, RegExp, number]>([
+  ['missing tables', (data) => tableFiles(data).map((file) => rmSync(file)), /cannot be read/, 2],
   [
     'a corrupt catalog',
     (data) => writeFileSync(join(data, CATALOG), readFileSync(join(data, CATALOG)).fill(0xa5, 8_192)),
     /CORRUPT: .*tables: the data file is corrupt/,
+    1,
   ],
-])('inspect and dump report %s', async (_, corrupt, message) => {
+])('inspect and dump report %s', async (_, corrupt, message, dumpCode) => {
   const data = copyOfStopped();
   corrupt(data);
   const before = contentsOf(data);
   const { code, out, err } = await flotilla(['inspect', 'state', data]);
   expect([code, out + err]).toEqual([2, expect.stringMatching(message)]);
   const dumped = await flotilla(['dump', '--from-disk', data]);
-  expect(dumped).toMatchObject({ code: 1, out: '', err: expect.stringContaining('corrupt') });
+  expect(dumped).toMatchObject({ code: dumpCode, out: '', err: expect.stringContaining('corrupt') });
   expect(contentsOf(data)).toEqual(before);
 });
 

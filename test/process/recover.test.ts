@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import { contentsOf } from './harness/directory-contents.ts';
 import { runStep, stepsOf } from './harness/guide-steps.ts';
 import { call } from './harness/in-process.ts';
+import { flipBitIn } from './harness/on-disk.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, Running } from './harness/running.ts';
 import { makeShellContext, type ShellContext } from './harness/shell.ts';
@@ -38,6 +39,15 @@ async function expectRefusal(args: readonly string[], message: string): Promise<
   expect(await call(['recover', ...args])).toMatchObject({ code: 1, err: expect.stringContaining(message) });
 }
 
+function runbook() {
+  const steps = stepsOf('operations/lost-quorum.md').map((step) => ({
+    ...step,
+    command: step.command.replace(/127\.0\.0\.1:740(\d)/g, (_, store) => address(Number(store))),
+  }));
+  const exportAt = steps.findIndex(({ command }) => command.includes('intact.jsonl'));
+  return { recovery: steps.slice(0, exportAt), export: steps.slice(exportAt) };
+}
+
 beforeAll(async () => {
   port = await freePorts(5);
   killed = temporaryDirectory();
@@ -63,10 +73,7 @@ afterEach(endAll);
 afterAll(removeDirectories);
 
 test('the runbook recovers the records and three replicas, and a former member is fenced for good', async () => {
-  const steps = stepsOf('operations/lost-quorum.md').map((step) => ({
-    ...step,
-    command: step.command.replace(/127\.0\.0\.1:740(\d)/g, (_, store) => address(Number(store))),
-  }));
+  const steps = runbook().recovery;
   const severalMachines = steps.splice(steps.findIndex(({ command }) => command.includes('--report ')));
   for (const step of steps) await runStep(step, shell);
   expect(await ask(['dump', ''])).toBe(RECORDS.join('\n'));
@@ -83,6 +90,35 @@ test('the runbook recovers the records and three replicas, and a former member i
 
   for (const step of severalMachines) await runStep(step, shell);
   await expectRecords(1);
+});
+
+test('the runbook moves the intact records of a corrupt single replica to a new cluster', async () => {
+  rmSync(data(1), { recursive: true });
+  // Each record fills a block.
+  const lines = RECORDS.map((_, at) =>
+    JSON.stringify({ key: `k${100 + at}`, value: `old-${at}-`.padEnd(5_000) }),
+  );
+  const store = new Running([...storeArgs(1), '--bootstrap', 's1', '--shards', '1']);
+  await store.line(/ is ready/);
+  await ask(['join', '1', '--stores', 's1', '--wait']);
+  await ask(['load', '-'], lines.join('\n'));
+  await ask(['compact', 's1']);
+  await ask(['put', 'k150', 'new-50-'.padEnd(5_000)]);
+  await store.stop('SIGTERM');
+  for (const text of ['old-10-', 'new-50-', 'old-90-']) flipBitIn(data(1), text);
+  const before = contentsOf(data(1));
+
+  const { err } = await call(['dump', '--from-disk', data(1)]);
+  expect(err).toContain('shard 0 may lack keys from "k109" to "k110"');
+  expect(err).toContain('shard 0: omitted 1 record that may have been replaced or deleted');
+  for (const step of runbook().export) await runStep(step, shell);
+  expect(await ask(['dump', ''])).toBe(lines.filter((_, at) => ![10, 50, 90].includes(at)).join('\n'));
+  expect(readFileSync(join(shell.cwd, 'stale.jsonl'), 'utf8')).toBe(`${lines[50]}\n`);
+  expect(contentsOf(data(1))).toEqual(before);
+  expect(await call(['dump', '', '--include-stale'])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('needs --from-disk'),
+  });
 });
 
 test('a plan and a refusal change nothing', async () => {

@@ -5,6 +5,7 @@ import { writeRecords } from './application-activities.ts';
 import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
 import { importFormats } from './import-formats.ts';
+import { exportCorruptCopy } from './offline-export.ts';
 
 /** What operators do, through the installed command. */
 
@@ -110,6 +111,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'bulk writes and deletes': bulkChurn,
   compact,
   backup,
+  'export of a corrupt copy': exportCorruptCopy,
   'join and leave': joinAndLeave,
   'moves under load': busyMove,
   restart,

@@ -16,8 +16,9 @@ export {
 } from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
 export { waiterName } from './locks/shard-queues.ts';
-export type { StoredRecord } from './offline/offline-shards.ts';
-export { assignShards, storedRecords } from './offline/offline-shards.ts';
+export type { StoredCopy, StoredRecord } from './offline/offline-shards.ts';
+export { assignShards, recordRange, storedCopies, storedRecords } from './offline/offline-shards.ts';
+export { WrittenKeys } from './offline/written-keys.ts';
 export { GROUP_SHARD } from './records/keys.ts';
 export { ShardState } from './shards/shard.ts';
 export type { ShardNames } from './shards/shard-record.ts';

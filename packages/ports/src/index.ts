@@ -12,6 +12,7 @@ export type { LogFields, LogLevel, LogSink } from './observe.ts';
 export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';
 export { Lane } from './peers.ts';
 export type { Clock, Random, TimerId, Timers } from './platform.ts';
+export type { SalvagedState, UnreadableRange } from './salvaged-state.ts';
 export { scanPage } from './scan-page.ts';
 export type { Signer, Signing } from './signing.ts';
 export { assertSorted, ingest, putRecords, RecordCursor, writeRecord } from './sorted-records.ts';

@@ -6,7 +6,13 @@ export type { IntegrityTuning } from './integrity/tuning.ts';
 export { type MoveTuning, moveTuning } from './moves/tuning.ts';
 export type { StoreOptions, StorePorts } from './ports.ts';
 export { exportRecords } from './recovery/export.ts';
-export { type OfflineStore, savedConfig, type WritableOfflineStore } from './recovery/offline-store.ts';
+export {
+  type OfflineStore,
+  readableConfig,
+  /** @public Released in 0.3.0. */
+  savedConfig,
+  type WritableOfflineStore,
+} from './recovery/offline-store.ts';
 export { type GroupPlan, planRecovery, type RecoveryPlan } from './recovery/plan.ts';
 export type { ShardCondition } from './recovery/plan-shards.ts';
 export { rebuildStore } from './recovery/rebuild.ts';

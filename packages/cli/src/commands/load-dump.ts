@@ -232,15 +232,20 @@ const dump: CommandSpec = {
   options: (command) => {
     command
       .option('--hex', 'the prefix is hexadecimal')
-      .option('--from-disk <dir>', 'read the data directory of a stopped store; the prefix is then optional');
+      .option('--from-disk <dir>', 'read the data directory of a stopped store; the prefix is then optional')
+      .option(
+        '--include-stale',
+        'with --from-disk: add the values that unreadable data may have replaced or deleted',
+      );
   },
   async run(context, args, options) {
     const { output, globals } = context;
     const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex === true);
     if (typeof options.fromDisk === 'string') {
       const { dumpFromDisk } = await import('../transfer/dump-from-disk.ts');
-      return dumpFromDisk(options.fromDisk, prefix, output);
+      return dumpFromDisk(options.fromDisk, prefix, options.includeStale === true, output);
     }
+    if (options.includeStale === true) throw new CommandFailure('--include-stale needs --from-disk');
     if (args.length === 0)
       throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);

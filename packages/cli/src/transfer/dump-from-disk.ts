@@ -6,7 +6,12 @@ import type { Output } from '../output.ts';
 import { dumpFields } from './record.ts';
 
 /** Prints the records of a stopped store as `dump` does. Exits with 2 if corruption or the object store withheld any. */
-export async function dumpFromDisk(directory: string, prefix: Uint8Array, output: Output): Promise<void> {
+export async function dumpFromDisk(
+  directory: string,
+  prefix: Uint8Array,
+  includeStale: boolean,
+  output: Output,
+): Promise<void> {
   let isCorrupt = false;
   const note = (message: string): void =>
     output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
@@ -17,7 +22,7 @@ export async function dumpFromDisk(directory: string, prefix: Uint8Array, output
   await withOfflineDirectory(resolveDataPath(directory), async ({ store }) => {
     const nowMs = Date.now();
     function* selected(): ReturnType<typeof exportRecords> {
-      for (const record of exportRecords(store, { note, damage })) {
+      for (const record of exportRecords(store, { note, damage }, { includeStale })) {
         const isLive = record.expiresAt === 0 || record.expiresAt > nowMs;
         if (isLive && startsWithBytes(record.key, prefix)) yield record;
       }

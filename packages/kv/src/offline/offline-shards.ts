@@ -2,7 +2,8 @@ import { EMPTY_BYTES, keyAfter, Writer } from '@flotilla/base';
 import { type Hasher, type StateStore, type StateView, scanPage } from '@flotilla/ports';
 import { ItemWriter } from '../items/item-writer.ts';
 import { ChangeIndex } from '../moves/change-index.ts';
-import { KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
+import { getOrdered } from '../records/fields.ts';
+import { GROUP_SHARD, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
 import { isCold, recordExpiresAt, recordValue } from '../records/record-format.ts';
 import { Shard, ShardState } from '../shards/shard.ts';
 import { readShard, writeShard } from '../shards/shard-record.ts';
@@ -96,16 +97,41 @@ export interface StoredRecord {
   readonly expiresAt: number;
 }
 
+export type StoredCopy = Pick<ShardStatus, 'shard' | 'generation'>;
+
+/** The state keys of a copy's records. Each is the start of this range followed by the record's key. */
+export function recordRange(prefix: Uint8Array, { shard, generation }: StoredCopy): [Uint8Array, Uint8Array] {
+  const head = new KeySpace(prefix).head(shard, generation, Kind.record);
+  return [head, kindPrefixEnd(head)];
+}
+
+/** Finds the copies that have records, without the shard records. It includes unfinished and dropped copies. */
+export function storedCopies(state: StateView, prefix: Uint8Array): StoredCopy[] {
+  const keys = new KeySpace(prefix);
+  const at = prefix.length;
+  const copies: StoredCopy[] = [];
+  const starts = [prefix];
+  for (const from of starts) {
+    state.scan(from, keys.copyHead(GROUP_SHARD, 0), (key) => {
+      const shard = (key[at] as number) * 256 + (key[at + 1] as number);
+      const generation = getOrdered(key, at + 2);
+      if (key[keys.nameAt - 1] === Kind.record) copies.push({ shard, generation });
+      starts.push(keys.copyHead(shard, generation + 1));
+      return false;
+    });
+  }
+  return copies;
+}
+
 /** Yields the records of a copy in key order or its reverse, including expired ones, up to the first corrupt one. */
 export function* storedRecords(
   state: StateView,
   prefix: Uint8Array,
-  { shard, generation }: Pick<ShardStatus, 'shard' | 'generation'>,
+  copy: StoredCopy,
   reverse: boolean,
 ): Generator<StoredRecord> {
-  const head = new KeySpace(prefix).head(shard, generation, Kind.record);
-  let from = head;
-  let to = kindPrefixEnd(head);
+  let [from, to] = recordRange(prefix, copy);
+  const head = from;
   for (;;) {
     const page: StoredRecord[] = [];
     let bytes = 0;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '@flotilla/base';
 import { type ColdValue, isColdValue, type StoredRecord } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
-import { type OfflineStore, savedConfig } from '@flotilla/store';
+import { type OfflineStore, readableConfig } from '@flotilla/store';
 import { objectPrefix } from '@flotilla/wire';
 import { ObjectStores } from '../objects/object-stores.ts';
 
@@ -19,7 +19,7 @@ export async function* withColdValues(
   store: OfflineStore,
   damage: (message: string) => void,
 ): AsyncGenerator<StoredRecord> {
-  const tiering = savedConfig(store).extensions?.tiering;
+  const tiering = readableConfig(store).extensions?.tiering;
   const stores = new ObjectStores();
   const objects = tiering && stores.open(tiering.destination);
   /** Counts by cause. */

@@ -1,4 +1,5 @@
-import type { Hasher, LogReader, StateStore, Timers } from '@flotilla/ports';
+import type { Hasher, LogReader, SalvagedState, StateStore, Timers } from '@flotilla/ports';
+import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import { readOnlyStore } from '../memtable/read-only-store.ts';
 import { StoredLogReader } from '../stored-log-reader.ts';
 import { DataLock } from './data-lock.ts';
@@ -11,6 +12,8 @@ export interface DirectoryContents {
   readonly logStore: LogReader;
   /** Writes stay in its open transaction, because it rejects commits. */
   readonly stateStore: StateStore;
+  /** Undefined for the state of versions 0.1.0 and 0.2.0. */
+  readonly salvage?: (() => SalvagedState) | undefined;
 }
 
 /**
@@ -35,6 +38,7 @@ export async function readDataDirectory<T>(
             identity: file.identity,
             logStore,
             stateStore: readOnlyStore(stored, options.timers),
+            salvage: stored instanceof StoppedTables ? () => stored.salvage(options.timers) : undefined,
           });
         } finally {
           logStore.close();

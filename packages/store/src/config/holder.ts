@@ -12,7 +12,7 @@ import {
 } from '@flotilla/wire';
 
 /** Sorts after every group's range in the state store, because 0xffffffff is not a valid gid. */
-const CONFIG_KEY = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x01);
+export const CONFIG_KEY: Uint8Array = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x01);
 
 /** An update of the local config. */
 export interface ConfigChange {

@@ -1,85 +1,73 @@
-import { equalBytes, groupNameText, plural, sameGroup } from '@flotilla/base';
-import { machinePrefix, quarantineReason, replayReplica } from '@flotilla/host';
 import {
-  DataGroup,
-  recoveryEntry,
-  ShardState,
-  type ShardStatus,
-  type StoredRecord,
-  storedRecords,
-} from '@flotilla/kv';
-import type { StateView } from '@flotilla/ports';
-import { encodeTransactionCommand, initialShardCount, Op, shardOf } from '@flotilla/wire';
-import { copyOf, newestCopies, partsAt } from './copies.ts';
-import { corruptionOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
+  binaryText,
+  concatBytes,
+  equalBytes,
+  groupNameText,
+  hexEncode,
+  plural,
+  sameGroup,
+} from '@flotilla/base';
+import { recordRange, recoveryEntry, type StoredRecord, storedRecords } from '@flotilla/kv';
+import type { SalvagedState, UnreadableRange } from '@flotilla/ports';
+import { type ClusterConfig, encodeTransactionCommand, Op } from '@flotilla/wire';
+import { type ExportObserver, ExportReplay } from './export-replay.ts';
+import { type ExportSource, exportSources } from './export-sources.ts';
+import { corruptionOf, type OfflineStore, readableConfig } from './offline-store.ts';
 
 /** Above the index of every log entry. */
 const AFTER_LOG = Number.MAX_SAFE_INTEGER;
 
-export interface ExportObserver {
-  /** A limit of what this store knows. */
-  note(message: string): void;
-  /** Records are missing or doubtful because of corruption. */
-  damage(message: string): void;
-}
-
-interface ReplayedGroup {
-  readonly name: string;
-  readonly machine: DataGroup;
-  readonly prefix: Uint8Array;
-}
-
 /**
  * Yields the records of a stopped store, shard by shard, as of the end of its logs. The replay stays in the open state
  * transaction, which the caller must discard. The caller must also fetch the value of each record that has `cold`.
+ * Records that unreadable data may have replaced or deleted are omitted unless `includeStale` is set.
  */
-export function* exportRecords(store: OfflineStore, observer: ExportObserver): Generator<StoredRecord> {
-  const groups = replayGroups(store, observer);
+export function* exportRecords(
+  store: OfflineStore,
+  observer: ExportObserver,
+  { includeStale = false }: { readonly includeStale?: boolean } = {},
+): Generator<StoredRecord> {
+  const state: SalvagedState = store.salvage?.() ?? {
+    stateStore: store.stateStore,
+    uncertainReads: () => 0,
+    mayBeStale: () => false,
+    unreadableIn: () => [],
+  };
+  const config = readableConfig(store, () => observer.damage('the stored cluster config is corrupt'));
+  const groups = replayGroups(store, state, config, observer);
   resolveIntents(groups, observer);
-  const config = savedConfig(store);
-  const held = groups.flatMap((group) => [...group.machine.shards()].map((status) => ({ group, status })));
-  // Groups split at different times, so a copy may be the newest for only some of its keys.
-  const depth = held.reduce((most, { status }) => Math.max(most, status.depth ?? 0), config.depth ?? 0);
-  const initialCount = initialShardCount(config);
-  const parts = newestCopies(
-    held.flatMap((source) => {
-      const whole = copyOf(source.status);
-      // Only a serving copy has its depth loaded.
-      const own = whole.state === ShardState.serving ? whole : { ...whole, depth: config.depth ?? 0 };
-      return partsAt(own, initialCount, depth).map((copy) => ({ source, copy }));
-    }),
-  );
-  const shardCount = initialCount * 2 ** depth;
-  if (parts.size < shardCount) observer.note(`the store holds ${parts.size} of ${shardCount} shards`);
-  const sources = new Map([...parts.values()].map(({ source, copy }) => [source, copy]));
-  for (const [source, copy] of [...sources].sort(
-    ([left], [right]) => left.status.shard - right.status.shard,
-  )) {
-    const { group, status } = source;
-    const { shard } = status;
-    if (!copy.isComplete) observer.note(`shard ${shard} is the unfinished copy of a move and lacks keys`);
-    if (group.machine.restoring(shard) !== undefined)
-      observer.note(`shard ${shard} is part of an unfinished restore and may lack keys`);
-    const isNewest = ({ key }: StoredRecord): boolean =>
-      copy.splitsBehind === undefined || parts.get(shardOf(key, shardCount, store.hasher))?.source === source;
-    for (const record of readableRecords(store.stateStore, group.prefix, status, observer)) {
-      if (isNewest(record)) yield record;
+  for (const source of exportSources({ ...store, stateStore: state.stateStore }, groups, config, observer)) {
+    const { group, shard } = source;
+    const [head, end] = recordRange(group.prefix, source);
+    let stale = 0;
+    for (const record of readableRecords(state, source, observer)) {
+      if (source.isNewest?.(record.key) === false) continue;
+      const mayBeStale = source.mayBeStale || group.mayBeStale(record.key, concatBytes(head, record.key));
+      if (mayBeStale) stale++;
+      if (includeStale || !mayBeStale) yield record;
     }
+    for (const range of state.unreadableIn(head, end))
+      observer.damage(`shard ${shard} may lack keys ${rangeText(range, head.length)}: ${range.reason}`);
+    if (stale === 0) continue;
+    const records = `${plural(stale, 'record')} that may have been replaced or deleted`;
+    observer.damage(
+      `shard ${shard}: ${includeStale ? `included ${records}` : `omitted ${records} (see --include-stale)`}`,
+    );
   }
 }
 
-/** A scan cannot pass a corrupt record, so the records after it are read from the end. */
+/** Without `salvage`, a scan cannot pass a corrupt record, so the records after it are read from the end. */
 function* readableRecords(
-  state: StateView,
-  prefix: Uint8Array,
-  status: ShardStatus,
+  state: SalvagedState,
+  source: ExportSource,
   observer: ExportObserver,
 ): Generator<StoredRecord> {
+  const { group, shard, recordCount } = source;
   let count = 0;
   let corruption: string | undefined;
   for (const reverse of [false, true]) {
     try {
-      for (const record of storedRecords(state, prefix, status, reverse)) {
+      for (const record of storedRecords(state.stateStore, group.prefix, source, reverse)) {
         count++;
         yield record;
       }
@@ -88,55 +76,62 @@ function* readableRecords(
       corruption ??= corruptionOf(error);
     }
   }
-  if (corruption === undefined && count === status.recordCount) return;
+  if (corruption === undefined && count === (recordCount ?? count)) return;
+  corruption ??= state.unreadableIn(...recordRange(group.prefix, source))[0]?.reason;
   const why = corruption === undefined ? '' : `: ${corruption}`;
-  observer.damage(`shard ${status.shard}: read ${count} of ${status.recordCount} records${why}`);
+  observer.damage(`shard ${shard}: read ${count} of ${recordCount ?? 'its'} records${why}`);
 }
 
-function replayGroups(store: OfflineStore, observer: ExportObserver): ReplayedGroup[] {
-  const config = savedConfig(store);
+function rangeText({ from, to }: UnreadableRange, keyAt: number): string {
+  const boundText = (bound: Uint8Array): string => {
+    // The limit of a block is its last key followed by a zero byte.
+    const key = bound.subarray(keyAt, bound.at(-1) === 0 ? -1 : undefined);
+    return /^[ -~]*$/.test(binaryText(key)) ? JSON.stringify(binaryText(key)) : `0x${hexEncode(key)}`;
+  };
+  return `from ${from.length > keyAt ? boundText(from) : 'its start'} to ${to.length > keyAt ? boundText(to) : 'its end'}`;
+}
+
+function replayGroups(
+  store: OfflineStore,
+  state: SalvagedState,
+  config: ClusterConfig,
+  observer: ExportObserver,
+): ExportReplay[] {
   const records = store.logStore.replicas();
-  const groups: ReplayedGroup[] = [];
   for (const group of store.logStore.damaged()) {
     if (group.gid === 0 || records.some((record) => sameGroup(record.group, group))) continue;
     observer.damage(`group ${groupNameText(group)} is skipped: its record in the log is corrupt`);
   }
-  for (const record of records) {
-    const machine = offlineMachine(store, record, config);
-    if (record.removed || !(machine instanceof DataGroup)) continue;
-    const name = `group ${record.group.gid}`;
-    groups.push({ name, machine, prefix: machinePrefix(record.group, record.generation) });
-    try {
-      const { appliedIndex, commit } = replayReplica(store, record, machine);
-      const unconfirmed = plural(appliedIndex - commit, 'log entry', 'log entries');
-      if (appliedIndex > commit) observer.note(`${name}: included ${unconfirmed} of unknown outcome`);
-      const reason = quarantineReason(store.stateStore, record);
-      if (reason !== undefined) observer.damage(`${name} is quarantined: ${reason}`);
-    } catch (error) {
-      observer.damage(`${name} lacks its latest writes: ${corruptionOf(error)}`);
-    }
-  }
+  const groups = records
+    .filter(({ group, removed }) => group.gid !== 0 && !removed)
+    .map((record) => new ExportReplay(store, state, record, config));
+  for (const group of groups) group.run(observer);
   return groups;
 }
 
 /** Installs the prepared writes of the transactions that this store knows to have committed. */
-function resolveIntents(groups: readonly ReplayedGroup[], observer: ExportObserver): void {
+function resolveIntents(groups: readonly ExportReplay[], observer: ExportObserver): void {
   const decisions = groups.flatMap(({ machine }) => machine.transactions.open().decisions);
-  for (const { name, machine } of groups) {
-    const { intents } = machine.transactions.open();
+  for (const group of groups) {
+    const { intents } = group.machine.transactions.open();
     const committed = intents.filter(({ attempt: { session, seq } }) =>
       decisions.some(({ attempt }) => attempt.seq === seq && equalBytes(attempt.session, session)),
     );
     for (const { shard, attempt } of committed) {
       const value = encodeTransactionCommand({ op: Op.resolve, attempt, commits: true });
       try {
-        machine.apply(AFTER_LOG, recoveryEntry([{ op: Op.resolve, shard, value }]), undefined);
+        group.apply(AFTER_LOG, recoveryEntry([{ op: Op.resolve, shard, value }]));
       } catch (error) {
         observer.damage(`shard ${shard} lacks part of a committed transaction: ${corruptionOf(error)}`);
       }
     }
+    // The decision of any other intent may be unreadable.
+    if (groups.some(({ isExact }) => !isExact))
+      for (const intent of intents) if (!committed.includes(intent)) group.uncertainKeys.addIntent(intent);
     const open = intents.length - committed.length;
     if (open > 0)
-      observer.note(`${name}: omitted ${plural(open, 'prepared transaction part')} of unknown outcome`);
+      observer.note(
+        `group ${group.gid}: omitted ${plural(open, 'prepared transaction part')} of unknown outcome`,
+      );
   }
 }

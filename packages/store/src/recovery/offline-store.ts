@@ -1,10 +1,18 @@
-import { CorruptionError, DecodeError } from '@flotilla/base';
-import { ControllerGroup } from '@flotilla/controller';
+import { CorruptionError, DecodeError, InvariantError } from '@flotilla/base';
+import { ControllerGroup, EMPTY_CONFIG } from '@flotilla/controller';
 import { isNewerFormat, machinePrefix } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import type { ControlCodec, Hasher, LogReader, LogStore, ReplicaRecord, StateStore } from '@flotilla/ports';
+import type {
+  ControlCodec,
+  Hasher,
+  LogReader,
+  LogStore,
+  ReplicaRecord,
+  SalvagedState,
+  StateStore,
+} from '@flotilla/ports';
 import { type ClusterConfig, initialShardCount, limits } from '@flotilla/wire';
-import { ConfigHolder } from '../config/holder.ts';
+import { CONFIG_KEY, ConfigHolder } from '../config/holder.ts';
 
 /** The storage of a stopped store. */
 export interface OfflineStore {
@@ -12,6 +20,8 @@ export interface OfflineStore {
   readonly stateStore: StateStore;
   readonly hasher: Hasher;
   readonly codec: ControlCodec;
+  /** Undefined if the storage cannot skip unreadable blocks. */
+  readonly salvage?: (() => SalvagedState) | undefined;
 }
 
 export interface WritableOfflineStore extends OfflineStore {
@@ -23,6 +33,33 @@ export function savedConfig({ stateStore }: OfflineStore): ClusterConfig {
   const holder = new ConfigHolder(stateStore, () => {});
   holder.load();
   return holder.config;
+}
+
+/** The saved config. If that is unreadable, the newest of an older one and that of the controller's replica. */
+export function readableConfig(store: OfflineStore, onCorruption?: () => void): ClusterConfig {
+  const attempt = (read: () => ClusterConfig): ClusterConfig | undefined => {
+    try {
+      return read();
+    } catch (error) {
+      // The controller asserts that its config history is complete.
+      if (!(error instanceof InvariantError)) corruptionOf(error);
+      return undefined;
+    }
+  };
+  const state = store.salvage?.();
+  const salvaged = { ...store, stateStore: state?.stateStore ?? store.stateStore };
+  const saved = attempt(() => savedConfig(salvaged));
+  if (saved !== undefined && state?.mayBeStale(CONFIG_KEY) !== true) return saved;
+  onCorruption?.();
+  const older = saved ?? EMPTY_CONFIG;
+  const record = store.logStore.replicas().find(({ group, removed }) => group.gid === 0 && !removed);
+  if (record === undefined) return older;
+  const replicated = attempt(() => {
+    const controller = offlineMachine(salvaged, record, older) as ControllerGroup;
+    controller.load();
+    return controller.config;
+  });
+  return replicated !== undefined && replicated.number > older.number ? replicated : older;
 }
 
 /** Returns the replica's state machine, not yet loaded. It writes only to the open transaction. */
@@ -39,7 +76,7 @@ export function offlineMachine(
 }
 
 /** A release is not transactional. The store repeats it when it next starts. */
-function withoutRelease(store: StateStore): StateStore {
+export function withoutRelease(store: StateStore): StateStore {
   return {
     get: (key) => store.get(key),
     scan: (...range) => store.scan(...range),

@@ -1,10 +1,11 @@
 import type { CorruptionError } from '@flotilla/base';
 import { keyAfter } from '@flotilla/base';
-import type { StateView } from '@flotilla/ports';
+import type { SalvagedState, StateView, Timers } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 import type { Stored } from '../../memtable/table-stack.ts';
 import { ALL_KEYS, intersection, isEmptyRange } from '../keys.ts';
 import type { CatalogEntry } from '../ports.ts';
+import { SalvagedTables } from '../salvage/salvaged-tables.ts';
 import { TableReaders } from '../table/table-reader.ts';
 import { decodeCatalog } from '../tree/catalog.ts';
 import { CorruptRangeError } from '../tree/run-cursor.ts';
@@ -19,11 +20,14 @@ export class StoppedTables implements Stored {
   readonly #version: Version;
   readonly #readers: TableReaders;
   readonly #reader: TreeReader;
+  readonly #files: DirectoryFiles;
+  #salvaged: SalvagedTables | undefined;
 
   /** Throws `CorruptionError` if the catalog is corrupt. */
   constructor(directory: string, catalog: readonly CatalogEntry[]) {
     this.#version = decodeCatalog(catalog).version;
-    this.#readers = new TableReaders(new DirectoryFiles(directory), limits);
+    this.#files = new DirectoryFiles(directory);
+    this.#readers = new TableReaders(this.#files, limits);
     this.#reader = new TreeReader(this.#readers);
   }
 
@@ -79,7 +83,14 @@ export class StoppedTables implements Stored {
     return { get, scan };
   }
 
+  /** The first call reads all indexes. */
+  salvage(timers: Timers): SalvagedState {
+    this.#salvaged ??= new SalvagedTables(this.#files, this.#version, limits, timers);
+    return this.#salvaged;
+  }
+
   close(): void {
+    this.#salvaged?.close();
     this.#readers.close();
   }
 }
