@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import { contentsOf } from './harness/directory-contents.ts';
 import { runStep, stepsOf } from './harness/guide-steps.ts';
 import { call } from './harness/in-process.ts';
-import { flipBitIn } from './harness/on-disk.ts';
+import { flipBitIn, tableFiles } from './harness/on-disk.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, Running } from './harness/running.ts';
 import { makeShellContext, type ShellContext } from './harness/shell.ts';
@@ -37,6 +37,12 @@ async function expectRecords(...stores: readonly number[]): Promise<void> {
 
 async function expectRefusal(args: readonly string[], message: string): Promise<void> {
   expect(await call(['recover', ...args])).toMatchObject({ code: 1, err: expect.stringContaining(message) });
+}
+
+/** A stop can leave the latest writes only in the log. */
+async function untilFlushed(text: string): Promise<void> {
+  const isInTable = () => tableFiles(data(1)).some((file) => readFileSync(file).includes(text));
+  await expect.poll(isInTable, { timeout: 120_000, interval: 200 }).toBe(true);
 }
 
 function runbook() {
@@ -102,8 +108,10 @@ test('the runbook moves the intact records of a corrupt single replica to a new 
   await store.line(/ is ready/);
   await ask(['join', '1', '--stores', 's1', '--wait']);
   await ask(['load', '-'], lines.join('\n'));
+  await untilFlushed('old-99-');
   await ask(['compact', 's1']);
   await ask(['put', 'k150', 'new-50-'.padEnd(5_000)]);
+  await untilFlushed('new-50-');
   await store.stop('SIGTERM');
   for (const text of ['old-10-', 'new-50-', 'old-90-']) flipBitIn(data(1), text);
   const before = contentsOf(data(1));
