@@ -1,4 +1,13 @@
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createBackup } from '../../packages/cli/src/backup/create.ts';
@@ -186,4 +195,35 @@ test.skipIf(!hasS3Server)('backups in S3 are created, pruned and restored with d
   expect(await source.json(['backup', 'list', location])).toMatchObject([
     { id: latest.id, state: 'complete' },
   ]);
+});
+
+test('pruning removes nothing while the backup that would remain is unusable, or its volume is missing', async () => {
+  const location = temporaryDirectory();
+  const ids = [(await backUp(location)).id, (await backUp(location)).id];
+  const prune = (from: string): Promise<unknown> => call(['backup', 'prune', from, '--keep', '1']);
+  const file = join(location, `${ids[1]}/shard-0000.records`);
+  renameSync(file, `${file}.away`);
+  expect(await prune(location)).toMatchObject(refusal('nothing was pruned'));
+  symlinkSync(file, file);
+  expect(await prune(location)).toMatchObject({ err: expect.stringContaining('ELOOP') });
+  expect(await prune(join(location, 'unmounted'))).toMatchObject({ out: 'removed 0 of 0 backups' });
+  expect(readdirSync(location)).toEqual(ids);
+  renameSync(`${file}.away`, file);
+  expect(await prune(location)).toMatchObject({ code: 0 });
+  expect(readdirSync(location)).toEqual(ids.slice(1));
+});
+
+test('pruning keeps a backup from a clock that was behind, because it has the latest writes', async () => {
+  const location = temporaryDirectory();
+  await backUp(location);
+  await change(4);
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() - 86_400_000, shouldAdvanceTime: true });
+  const created = await call(['backup', 'create', location, '--endpoints', source.endpoints.join()]).finally(
+    () => vi.useRealTimers(),
+  );
+  expect(created.code).toBe(0);
+  expect(await call(['backup', 'prune', location, '--keep', '1'])).toMatchObject({
+    out: 'removed 0 of 2 backups',
+    err: expect.stringContaining('has writes that later backups lack'),
+  });
 });

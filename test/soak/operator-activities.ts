@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readdirSync, renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { verifyDataset } from '../compat/upgrade/dataset.ts';
 import { writeRecords } from './application-activities.ts';
@@ -42,6 +43,22 @@ async function backup(context: Context): Promise<void> {
   await duringWrites(context, () => deployment.flotilla('backup', 'create', 'backups', ...kind));
   await deployment.flotilla('backup', 'verify', 'backups');
   await deployment.flotilla('backup', 'prune', 'backups', '--keep', '2');
+}
+
+/** The older backups must stay while the newest lacks a file. */
+async function pruneWithMissingFile({ deployment }: Context): Promise<void> {
+  const location = 'pruned-backups';
+  const ids = (): string[] => readdirSync(deployment.pathOf(location)).sort();
+  const prune = (): Promise<unknown> => deployment.flotilla('backup', 'prune', location, '--keep', '1');
+  for (let count = 0; count < 2; count++) await deployment.flotilla('backup', 'create', location);
+  const before = ids();
+  const file = deployment.pathOf(`${location}/${before.at(-1)}/shard-0000.records`);
+  renameSync(file, `${file}.away`);
+  await assert.rejects(prune, /nothing was pruned/);
+  assert.deepEqual(ids(), before);
+  renameSync(`${file}.away`, file);
+  await prune();
+  assert.deepEqual(ids(), before.slice(-1));
 }
 
 /** Writes enough for several flushes and merges. The records are deleted again, so their space must return. */
@@ -112,6 +129,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   compact,
   backup,
   'export of a corrupt copy': exportCorruptCopy,
+  'pruning with a missing file': pruneWithMissingFile,
   'join and leave': joinAndLeave,
   'moves under load': busyMove,
   restart,

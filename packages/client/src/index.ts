@@ -54,7 +54,12 @@ export type {
   UserRevocations,
 } from './auth/auth-admin.ts';
 export { BackupError, type BackupErrorReason } from './backup/backup-error.ts';
-export { type BackupInfo, readBackupBase, readBackupInfo } from './backup/backup-info.ts';
+export {
+  type BackupInfo,
+  readBackupBase,
+  readBackupInfo,
+  readBackupRevisions,
+} from './backup/backup-info.ts';
 export { BACKUP_INCREMENTS_MAX } from './backup/chain.ts';
 export type { BackupOptions } from './backup/create-backup.ts';
 export type { BackupProgress } from './backup/each-shard.ts';

@@ -10,7 +10,7 @@ import { type Listed, listBackups } from './catalog.ts';
 import { createBackup } from './create.ts';
 import { readKeyFile } from './key-file.ts';
 import { openBackupStore } from './open-store.ts';
-import { planPrune, removeBackup } from './prune.ts';
+import { planPrune, readRevisions, removeBackup, verifySuccessor } from './prune.ts';
 
 /** The actions of `flotilla backup`. */
 
@@ -102,7 +102,15 @@ const prune: Action = async ({ output }, location, options) => {
     addressing: options.s3Addressing as string | undefined,
   });
   const backups = await listBackups(store);
-  const removed = planPrune(backups, keep, Date.now()).map(({ id }) => id);
+  const planned = planPrune(backups, await readRevisions(store, backups), keep, Date.now());
+  for (const id of planned.diverged) {
+    const message =
+      `backup ${id} is kept, because it has writes that later backups lack. ` +
+      'Check for a clone of the cluster, restored disks or a wrong clock';
+    output.note(output.json ? JSON.stringify({ event: 'diverged', id, message }) : `warning: ${message}`);
+  }
+  if (!plan) for (const id of planned.successors) await verifySuccessor(store, id, output);
+  const removed = planned.removed.map(({ id }) => id);
   const verb = plan ? 'would remove' : 'removed';
   for (const id of removed) {
     if (!plan) await removeBackup(store, id);

@@ -29,7 +29,7 @@ function incomplete(number: number, base: number, modifiedAt: number): Listed {
 }
 
 function removed(backups: readonly Listed[], keep: number, now = NOW): number[] {
-  return planPrune(backups, keep, now).map(({ id }) => Number(id.slice(-8)));
+  return planPrune(backups, new Map(), keep, now).removed.map(({ id }) => Number(id.slice(-8)));
 }
 
 test('pruning keeps the bases of kept backups, and removes a backup before its base', () => {
@@ -59,6 +59,33 @@ test('broken backups and those of another cluster do not displace usable ones', 
 test('a backup dated in the future does not displace those taken after it', () => {
   const future = backup(9, undefined, { id: '20300101T000000.000Z-00000009' });
   expect(removed([backup(1), backup(2), future], 1)).toEqual([1]);
+});
+
+test('a clock that is ahead does not remove the backup in progress', () => {
+  expect(removed([backup(1), incomplete(2, 1, START)], 1)).toEqual([]);
+});
+
+test('the backups of an idle clone do not displace those of its original, also across a doubling', () => {
+  const history = [
+    [5, 5],
+    [9, 5],
+    [9, 7, 9, 5],
+    [5, 6],
+    [5, 6],
+  ];
+  const revisions = new Map(history.map((each, at) => [idOf(at), each]));
+  expect(
+    planPrune(
+      history.map((_, at) => backup(at)),
+      revisions,
+      1,
+      NOW,
+    ),
+  ).toEqual({
+    removed: [backup(0), backup(1), backup(3)],
+    successors: new Set([idOf(2), idOf(4)]),
+    diverged: [idOf(2)],
+  });
 });
 
 test('an unreadable manifest stops pruning', () => {

@@ -1,4 +1,7 @@
+import { BackupError, type BackupInfo, openBackup, readBackupRevisions } from '@flotilla/client';
 import { CommandFailure, ExitCode } from '../failure.ts';
+import type { Output } from '../output.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
 import { chainOf, type Listed } from './catalog.ts';
 import type { Destination } from './destination.ts';
 
@@ -10,13 +13,48 @@ function startTime(id: string): number {
   return Date.parse(id.replace(/^(....)(..)(..)T(..)(..)(.{6}Z).*/, '$1-$2-$3T$4:$5:$6'));
 }
 
+/** The revisions of the shards in each backup that has a manifest, by ID. */
+type Revisions = ReadonlyMap<string, readonly number[]>;
+
+interface PrunePlan {
+  /** A backup precedes its base, so an interrupted prune breaks no chain. */
+  readonly removed: readonly Listed[];
+  /** The IDs of the kept backups that take the place of the removed ones. */
+  readonly successors: ReadonlySet<string>;
+  /** The IDs of the backups that are kept only because later ones lack some of their writes. */
+  readonly diverged: readonly string[];
+}
+
+export async function readRevisions(store: Destination, backups: readonly Listed[]): Promise<Revisions> {
+  const revisions = new Map<string, number[]>();
+  for (const backup of backups)
+    if ('clusterId' in backup) revisions.set(backup.id, await readBackupRevisions(store, backup.id));
+  return revisions;
+}
+
 /**
- * Chooses the backups to remove. It keeps the newest `keep` complete backups of each cluster, the backups in progress,
- * and all that these depend on. A backup precedes its base in the result, so an interrupted prune breaks no chain.
+ * IDs follow a clock, and a clone shares the cluster ID, so neither shows that one backup continues another. After a
+ * doubling, the lower half of a shard has its number and its revision.
  */
-export function planPrune(backups: readonly Listed[], keep: number, now: number): Listed[] {
+function continues(later: readonly number[] = [], earlier: readonly number[] = []): boolean {
+  return earlier.every((revision, shard) => (later[shard] ?? -1) >= revision);
+}
+
+/**
+ * Chooses the backups to remove: those that `keep` complete backups of their cluster continue, and abandoned ones that a
+ * complete backup follows. The bases of all others are kept.
+ */
+export function planPrune(
+  backups: readonly Listed[],
+  revisions: Revisions,
+  keep: number,
+  now: number,
+): PrunePlan {
   const kept = new Set<Listed>();
-  const counts = new Map<string, number>();
+  /** Newest first. */
+  const counted: BackupInfo[] = [];
+  const successorOf = new Map<Listed, string>();
+  const diverged: string[] = [];
   for (const backup of backups.toReversed()) {
     if (backup.state === 'unreadable') {
       throw new CommandFailure(
@@ -26,22 +64,53 @@ export function planPrune(backups: readonly Listed[], keep: number, now: number)
         'FLOTILLA_BACKUP',
       );
     }
+    let successor: BackupInfo | undefined;
     if (backup.state === 'incomplete') {
-      if (now - Math.max(backup.modifiedAt, startTime(backup.id)) > ABANDONED_AFTER_MS) continue;
+      if (now - Math.max(backup.modifiedAt, startTime(backup.id)) > ABANDONED_AFTER_MS)
+        successor = counted[0];
     } else if (startTime(backup.id) <= now) {
       // A backup from a clock that was ahead is kept without counting. Otherwise it would displace all later ones.
-      const count = counts.get(backup.clusterId) ?? 0;
-      if (count >= keep) continue;
-      if (backup.state === 'complete') counts.set(backup.clusterId, count + 1);
+      const later = counted.filter(({ clusterId }) => clusterId === backup.clusterId);
+      const continuing = later.filter(({ id }) => continues(revisions.get(id), revisions.get(backup.id)));
+      if (continuing.length >= keep) successor = continuing[0];
+      else {
+        if (later.length >= keep) diverged.push(backup.id);
+        if (backup.state === 'complete') counted.push(backup);
+      }
     }
-    for (const needed of chainOf(backup, backups)) kept.add(needed);
+    if (successor === undefined) for (const needed of chainOf(backup, backups)) kept.add(needed);
+    else successorOf.set(backup, successor.id);
   }
   // Ordered by depth and not by ID, because the clocks of the machines that took the backups may differ.
-  return backups
+  const removed = backups
     .filter((backup) => !kept.has(backup))
     .map((backup) => ({ backup, depth: chainOf(backup, backups).length }))
     .sort((left, right) => right.depth - left.depth)
     .map(({ backup }) => backup);
+  return {
+    removed,
+    successors: new Set(removed.flatMap((backup) => successorOf.get(backup) ?? [])),
+    diverged,
+  };
+}
+
+/** A manifest does not show that the files of its backup are still intact. */
+export async function verifySuccessor(store: Destination, id: string, output: Output): Promise<void> {
+  const progress = new LoggedProgress(output, 'verifying');
+  try {
+    await openBackup(store, id, {
+      onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
+    });
+  } catch (error) {
+    if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
+    throw new CommandFailure(
+      `nothing was pruned, because backup ${id} cannot be restored. Take a full backup first: ${error.message}`,
+      ExitCode.refused,
+      'FLOTILLA_BACKUP',
+    );
+  } finally {
+    progress.clear();
+  }
 }
 
 /** Deletes the manifest first, so that a partly removed backup is never taken for a complete one. */

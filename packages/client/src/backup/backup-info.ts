@@ -36,6 +36,11 @@ export async function readBackupInfo(store: BackupStore, id: string): Promise<Ba
   return infoOf(await readManifest(store, id));
 }
 
+/** Returns the revision of each shard in a complete backup. Within one history of a cluster, revisions never decrease. */
+export async function readBackupRevisions(store: BackupStore, id: string): Promise<number[]> {
+  return (await readManifest(store, id)).shards.map(({ mark }) => mark.revision);
+}
+
 /** The first file of a backup. It names the base, so that pruning keeps the base while the backup runs. */
 export function writeStart(store: BackupStore, id: string, base: string | undefined): Promise<void> {
   return writeJson(store, startName(id), { base });
