@@ -9,7 +9,7 @@ const SHARDS = 16;
 
 /** The config after this one, without group 1. */
 function without(config: ClusterConfig): ClusterConfig {
-  const shards = config.shards.map((shard) => ({ ...shard, owner: 0 }));
+  const shards = config.shards.map((shard) => ({ ...shard, owner: 0, epoch: shard.epoch + 1 }));
   return { ...config, number: config.number + 1, groups: [], shards };
 }
 

@@ -62,6 +62,7 @@ export {
 export { Prng } from './prng.ts';
 export type { ConfState, Entry, HardState, Message, RaftId, SnapshotMeta } from './raft-values.ts';
 export { APPEND_THREAD, APPLY_THREAD, EntryKind, MessageKind } from './raft-values.ts';
+export { isReadError, READ_ERROR_ADVICE } from './read-error.ts';
 export { REBUILD_ADVICE } from './rebuild-advice.ts';
 export { Scratch } from './scratch.ts';
 export { shell, shellWord } from './shell.ts';

@@ -1,4 +1,4 @@
-import type { Entry, GroupName, Message, StoreId } from '@flotilla/base';
+import type { Entry, GroupName, Message, RaftId, StoreId } from '@flotilla/base';
 import type {
   Clock,
   DiskSpace,
@@ -52,6 +52,11 @@ export interface HostOptions {
   readonly onApplied?: (replica: Replica, entry: Entry) => void;
   /** Observes each granted vote: those of local replicas once they are durable, and those that they receive. */
   readonly onVote?: (replica: Replica, vote: Message) => void;
+  /**
+   * The voter that the cluster's config lists on this store. Unless that replica is running, a rebuild is incomplete, and the
+   * state of the group's former replicas is kept. See `Host.releaseReplacedState`.
+   */
+  readonly listedVoter?: (group: GroupName) => RaftId | undefined;
   /** Identifies state machine errors that stop only their replica. */
   readonly isReplicaFault?: (cause: unknown) => boolean;
 }

@@ -89,6 +89,11 @@ export class Host {
     this.#components.lifecycle.destroy(group, lastRaftId, done);
   }
 
+  /** Deletes the former state of the replicas whose rebuild is complete. To be called when `listedVoter` may have changed. */
+  releaseReplacedState(): void {
+    this.#components.registry.releaseReplacedState();
+  }
+
   /** Adds the proposal to the next batch, or rejects it immediately. */
   propose(replica: Replica, proposal: Proposal): void {
     this.#components.proposer.propose(replica, proposal);

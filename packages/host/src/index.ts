@@ -7,6 +7,7 @@ export {
   forcedLogWrites,
   putForcedMeta,
   quarantineReason,
+  reachesLog,
   recordOf,
   replayReplica,
   storedMeta,

@@ -5,7 +5,7 @@ export * from './deprecated.ts';
 export type { DiskSpace } from './disk-space.ts';
 export { type Failpoint, type Failpoints, failpointDescriptions, noFailpoints } from './failpoints.ts';
 export type { Hasher } from './hash.ts';
-export type { LogReader, LogStore, LogWrite, ReplicaRecord } from './log-store.ts';
+export type { LogReader, LogReadFault, LogStore, LogWrite, ReplicaRecord } from './log-store.ts';
 export type { Listener, Network, Socket, SocketHandler, SocketPath, TrustLevel } from './network.ts';
 export type { ObjectPage, ObjectResult, ObjectStore, OpenObjectStore } from './object-store.ts';
 export type { LogFields, LogLevel, LogSink } from './observe.ts';

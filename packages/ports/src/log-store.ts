@@ -28,6 +28,11 @@ export interface LogWrite {
   readonly compactTo?: number;
 }
 
+export interface LogReadFault {
+  readonly group: GroupName;
+  readonly why: string;
+}
+
 export interface LogStore {
   /** All replicas found at open, tombstones included. */
   replicas(): readonly ReplicaRecord[];
@@ -36,6 +41,8 @@ export interface LogStore {
    * write allowed replaces the whole replica. A group with an unreadable record is not listed by `replicas`.
    */
   damaged(): readonly GroupName[];
+  /** Entries that keep failing with an I/O error. The log frees no space until they are readable or no longer needed. */
+  readFault?(): LogReadFault | undefined;
   /** Undefined for a replica without one. */
   hardState(group: GroupName): HardState | undefined;
   /** First index present is `start.index + 1`; an empty log has `last = first - 1`. Includes pending commits. */

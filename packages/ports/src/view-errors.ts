@@ -14,7 +14,7 @@ export function isViewUnavailable(cause: unknown): cause is Error {
   return cause instanceof ViewUnavailableError || (cause instanceof Error && cause.constructor === Error);
 }
 
-/** A block of the state keeps failing its reads. No wrong data was returned, so the state is valid if the block becomes readable. */
+/** A block of the state or the log cannot be read. No wrong data was returned, so the state is valid if the block becomes readable. */
 export class UnreadableStateError extends CorruptionError {}
 
 /** The disk keeps failing reads, which says nothing about the data. The process must exit without a commit. */

@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { Xxh64 } from '@flotilla/base';
+import { reachesLog } from '@flotilla/host';
 import type { LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type DataDirectory, openDataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
 import { StoreNode } from '@flotilla/store';
@@ -74,7 +75,11 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
   const timers = new NodeTimers();
   const memory = config.memory ?? defaultMemoryBytes();
   const stateSizes = stateSizesOf(memory);
-  const directory = await openDataDirectory(config.data, { storeId }, { timers, hasher, log, stateSizes });
+  const directory = await openDataDirectory(
+    config.data,
+    { storeId },
+    { timers, hasher, log, stateSizes, reachesLog },
+  );
   try {
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);

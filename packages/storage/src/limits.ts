@@ -77,6 +77,10 @@ export const logLimits: {
   readonly segmentBytes: number;
   /** After one to two such intervals without a write, an empty frame confirms the last one. */
   readonly confirmMs: number;
+  /** A run that cannot be moved because of an I/O error is read again at this interval. */
+  readonly readRetryMs: number;
+  /** After this many failed retries it is reported. */
+  readonly readRetries: number;
   readonly space: LogSpace;
   /** Applies below `logSpareFreeBytesMin`, and fits `reserveLimits.bytesMax`. */
   readonly lowSpace: LogSpace;
@@ -85,6 +89,8 @@ export const logLimits: {
   frameRecordsMax: 2_000,
   segmentBytes: 16 * mebibyte,
   confirmMs: 100,
+  readRetryMs: 1_000,
+  readRetries: 30,
   space: { liveFactor: 2, spareSegments: 4 },
   lowSpace: { liveFactor: 1.25, spareSegments: 2 },
 };

@@ -14,6 +14,7 @@ interface CheckedLog {
   readonly log: StoredLog;
   readonly last: number;
   readonly corruption: string | undefined;
+  readonly cause: Error | undefined;
 }
 
 interface Cursor {
@@ -31,11 +32,13 @@ export class StoredLogReader implements LogReader {
     for (const log of logs) {
       let last = log.record?.start.index ?? 0;
       let [corruption] = log.damage;
+      let cause: Error | undefined;
       for (const run of log.runs()) {
+        cause ??= run.readError;
         corruption ??= run.damage && `log of group ${groupNameText(log.group)}: ${run.damage}`;
         last = run.first + run.entries.length - 1;
       }
-      this.#groups.add(log.group, { log, last, corruption });
+      this.#groups.add(log.group, { log, last, corruption, cause });
     }
   }
 
@@ -77,7 +80,7 @@ export class StoredLogReader implements LogReader {
   #readable(group: GroupName): CheckedLog | undefined {
     const found = this.#groups.get(group);
     if (found?.corruption !== undefined)
-      throw new CorruptionError(found.corruption, { group: groupNameText(group) });
+      throw new CorruptionError(found.corruption, { group: groupNameText(group) }, { cause: found.cause });
     return found;
   }
 
@@ -92,7 +95,11 @@ export class StoredLogReader implements LogReader {
       if (next.done === true || next.value.damage !== undefined) {
         this.close();
         const text = groupNameText(group);
-        throw new CorruptionError(`log of group ${text}: entry ${index} cannot be read`, { group: text });
+        throw new CorruptionError(
+          `log of group ${text}: entry ${index} cannot be read`,
+          { group: text },
+          { cause: next.value?.readError },
+        );
       }
       cursor.run = next.value;
     }

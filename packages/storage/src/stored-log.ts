@@ -20,4 +20,6 @@ export interface StoredRun {
   readonly entries: readonly Entry[];
   /** Why the entries are corrupt or do not follow the preceding run. */
   readonly damage: string | undefined;
+  /** Set if the damage is an I/O error, so that the entries may be intact. */
+  readonly readError?: Error;
 }

@@ -23,6 +23,7 @@ import { isDataReplica } from './node/data-replicas.ts';
 import { Drain } from './node/drain.ts';
 import { Lifecycle } from './node/lifecycle.ts';
 import { readinessFailures } from './node/readiness.ts';
+import { listedVoter } from './placement/replica-reconciler.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { collectStats, type StoreStats } from './stats.ts';
 
@@ -178,6 +179,7 @@ export class StoreNode {
       machines: (group, prefix) => this.#createMachine(group, prefix),
       spares: ({ gid }, data) => gid === 0 || isAllowedOnFullDisk(data),
       ...(options.tuning === undefined ? {} : { tuning: options.tuning }),
+      listedVoter: (group) => listedVoter(this.#holder.config, group, options.storeId),
       onFatal: options.onFatal,
       logTime: () => this.#components.logClock.nowMs(),
       onTurnEnd: () => this.#onTurnEnd(),

@@ -218,14 +218,17 @@ const rows: readonly Row[] = [
     'a source keeps its frozen copy until a config shows that the move has ended',
     ['content is kept'],
     moving,
-    cleanup('if (shard.state === ShardState.frozen && isOver)', 'if (shard.state === ShardState.frozen)'),
+    cleanup(
+      'if (shard.state === ShardState.frozen && isOver && isSuperseded(shard, config))',
+      'if (shard.state === ShardState.frozen)',
+    ),
   ],
   [
     'never-forgotten',
     'a source forgets its frozen copy when the move has ended',
     ['liveness'],
     { ...moving, seconds: 2 },
-    cleanup('if (shard.state === ShardState.frozen && isOver)', 'if (false)'),
+    cleanup('if (shard.state === ShardState.frozen && isOver && isSuperseded(shard, config))', 'if (false)'),
   ],
   [
     'staging-given-up-at-once',

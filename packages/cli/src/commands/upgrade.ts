@@ -19,13 +19,15 @@ async function finalize({ output, database }: Context): Promise<void> {
 }
 
 async function rollBack({ output }: Context, directory: string): Promise<void> {
-  const { rollBackDirectory, rollbackVersion } = await import('@flotilla/server/inspect');
+  const { reachesLog, rollBackDirectory, rollbackVersion } = await import('@flotilla/server/inspect');
   const path = resolveDataPath(directory);
   const oldestVersion = await rollbackVersion(path);
   if (!output.json) output.note(`Preparing ${path} for version ${oldestVersion}.`);
   const progress = new LoggedProgress(output, 'converting');
-  const converted = await rollBackDirectory(path, (records, total) =>
-    progress.update(records, total, records),
+  const converted = await rollBackDirectory(
+    path,
+    (records, total) => progress.update(records, total, records),
+    reachesLog,
   ).finally(() => progress.clear());
   if (output.json) await output.value({ directory: path, converted, oldestVersion });
   else

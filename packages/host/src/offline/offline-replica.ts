@@ -30,9 +30,21 @@ export interface ReplayedReplica extends ReplicaMeta {
 }
 
 /** Returns undefined if the generation has no state. */
-export function storedMeta(state: StateView, group: GroupName, generation: number): ReplicaMeta | undefined {
+export function storedMeta(
+  state: Pick<StateView, 'get'>,
+  group: GroupName,
+  generation: number,
+): ReplicaMeta | undefined {
   const stored = state.get(metaKey(group, generation));
   return stored && decodeMeta(stored);
+}
+
+/** Whether a replica's state includes all entries that its log has dropped. */
+export function reachesLog(
+  state: Pick<StateView, 'get'>,
+  { group, generation, start }: ReplicaRecord,
+): boolean {
+  return (storedMeta(state, group, generation)?.appliedIndex ?? -1) >= start.index;
 }
 
 /** Returns why the replica was quarantined, if it was. */

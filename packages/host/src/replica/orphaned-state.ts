@@ -32,12 +32,9 @@ export function removeOrphanedState(
     if (group === undefined) return isFound;
     const end = must(prefixEnd(groupPrefix(group)), 'no group has the highest id');
     const generation = nextGeneration(group);
-    if (generation !== undefined) {
-      const record = metaKey(group, generation);
-      if (isOrphaned(stateStore, generationPrefix(group, generation), end, record)) {
-        stateStore.delete(record);
-        isFound = true;
-      }
+    if (generation !== undefined && contentsFrom(stateStore, group, generation) === 'orphan') {
+      stateStore.delete(metaKey(group, generation));
+      isFound = true;
     }
     from = end.slice();
   }
@@ -58,17 +55,25 @@ function firstGroup(stateStore: StateStore, from: Uint8Array): GroupName | undef
   return group;
 }
 
-/** Whether the range holds only a metadata record with applied index 0. */
-function isOrphaned(stateStore: StateStore, begin: Uint8Array, end: Uint8Array, record: Uint8Array): boolean {
-  let isEmpty = false;
+/** Whether a new replica at this generation would overwrite or release data. */
+export function hasUsedState(stateStore: StateStore, group: GroupName, generation: number): boolean {
+  return contentsFrom(stateStore, group, generation) === 'used';
+}
+
+type Contents = 'empty' | 'orphan' | 'used';
+
+/** Of this generation and the later ones. An orphan is only a metadata record with applied index 0. */
+function contentsFrom(stateStore: StateStore, group: GroupName, generation: number): Contents {
+  const record = metaKey(group, generation);
+  let contents: Contents = 'empty';
   try {
-    stateStore.scan(begin, end, (key, value) => {
-      isEmpty = compareBytes(key, record) === 0 && decodeMeta(value).appliedIndex === 0;
-      return isEmpty;
+    stateStore.scan(generationPrefix(group, generation), prefixEnd(groupPrefix(group)), (key, value) => {
+      contents = compareBytes(key, record) === 0 && decodeMeta(value).appliedIndex === 0 ? 'orphan' : 'used';
+      return contents === 'orphan';
     });
   } catch (cause) {
     if (!(cause instanceof CorruptionError)) throw cause;
-    return false;
+    return 'used';
   }
-  return isEmpty;
+  return contents;
 }

@@ -25,7 +25,7 @@ import {
   metaKey,
 } from './layout.ts';
 import { initialMembership } from './membership.ts';
-import { removeOrphanedState } from './orphaned-state.ts';
+import { hasUsedState, removeOrphanedState } from './orphaned-state.ts';
 import { ReplicaRemoval } from './removal.ts';
 import { Replica } from './replica.ts';
 
@@ -84,7 +84,7 @@ export class ReplicaRegistry {
     this.#ports = ports;
     this.#options = options;
     this.#tuning = tuning;
-    this.#removal = new ReplicaRemoval(ports, failed);
+    this.#removal = new ReplicaRemoval(ports, options, failed);
   }
 
   /** Prevents further writes. */
@@ -189,7 +189,7 @@ export class ReplicaRegistry {
     const meta = decodeMeta(stored);
     const broken = stateStore.get(brokenKey(group, generation));
     if (broken !== undefined) throw new CorruptionError(utf8Decode(broken));
-    const generationsUsed = this.#releaseStale(group, generation);
+    const generationsUsed = highestGeneration(stateStore, group, generation);
     const replica: Replica = new Replica({
       record,
       meta,
@@ -206,6 +206,7 @@ export class ReplicaRegistry {
       quietChanged: () => this.#quietChanged(replica),
       failpoints: this.#ports.failpoints ?? this.#ports.rare ?? noFailpoints,
     });
+    this.#releaseStale(replica, generationsUsed);
     this.#replicas.set(group.gid, replica);
     this.#awake = undefined;
     return replica;
@@ -224,18 +225,19 @@ export class ReplicaRegistry {
     }
   }
 
-  /** Releases all generations except the current one. Returns the highest one found. */
-  #releaseStale(group: GroupName, current: number): number {
-    const { stateStore } = this.#ports;
-    const begin = groupPrefix(group);
-    const kept = generationPrefix(group, current);
-    const after = prefixEnd(kept);
-    const highest = highestGeneration(stateStore, group, current);
-    stateStore.release(begin, kept);
+  /** Releases the other generations of a replica, once its current one has been loaded. */
+  #releaseStale(replica: Replica, highest: number): void {
+    const { group, generation } = replica;
+    this.#removal.releaseState(group, generation - 1, replica);
     // Stops at the highest generation: deletion is asynchronous, and a new one may be staged by then.
+    const after = prefixEnd(generationPrefix(group, generation));
     const beyond = prefixEnd(generationPrefix(group, highest));
-    if (after !== undefined && beyond !== undefined && highest > current) stateStore.release(after, beyond);
-    return highest;
+    if (after !== undefined && beyond !== undefined && highest > generation)
+      this.#ports.stateStore.release(after, beyond);
+  }
+
+  releaseReplacedState(): void {
+    this.#removal.releaseKept((group) => this.find(group));
   }
 
   create(
@@ -251,9 +253,15 @@ export class ReplicaRegistry {
       done(undefined, refused);
       return;
     }
+    const generation = this.#nextGeneration(group) ?? FIRST_GENERATION;
+    if (hasUsedState(stateStore, group, generation)) {
+      const why = `group ${name} has a state but no log: the log may be an older copy`;
+      this.#cannotOpen(group, raftId, new CorruptionError(why));
+      done(undefined, why);
+      return;
+    }
     this.#creating.set(group.gid, group);
     const state = initialMembership(initialMembers);
-    const generation = this.#nextGeneration(group) ?? FIRST_GENERATION;
     const start = { index: 0, term: 0, confState: state.confState };
     const record: ReplicaRecord = { group, raftId, generation, start, removed: false };
     // The state comes first: a log without a state looks like data loss, while an orphaned state is harmless.
@@ -375,13 +383,12 @@ export class ReplicaRegistry {
 
 /** The highest generation under which anything is stored, and at least `lowest`. */
 function highestGeneration(stateStore: StateStore, group: GroupName, lowest: number): number {
-  const begin = groupPrefix(group);
   let highest = lowest;
   const take = (key: Uint8Array): boolean => {
     highest = Math.max(highest, generationOf(key));
     return false;
   };
-  stateStore.scan(begin, prefixEnd(begin), take, { reverse: true });
+  stateStore.scan(generationPrefix(group, lowest), prefixEnd(groupPrefix(group)), take, { reverse: true });
   return highest;
 }
 

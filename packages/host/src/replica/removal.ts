@@ -8,12 +8,15 @@ import {
   sameGroup,
 } from '@flotilla/base';
 import type { ReplicaRecord } from '@flotilla/ports';
-import type { HostPorts } from '../host-ports.ts';
+import type { HostOptions, HostPorts } from '../host-ports.ts';
 import { generationPrefix, groupPrefix } from './layout.ts';
+import type { Replica } from './replica.ts';
 
 interface PendingRemoval {
   readonly group: GroupName;
   readonly generation: number;
+  /** Undefined if the replica had no readable record. */
+  readonly former: ReplicaRecord | undefined;
   readonly waiting: (() => void)[];
 }
 
@@ -21,15 +24,22 @@ interface PendingRemoval {
  * Removes replicas from storage: first it writes the tombstone, then it releases the state. After a crash in
  * between, the next start releases the state. The reverse order would leave a log without a state, which
  * looks like corruption.
+ *
+ * The state of a voter that is rebuilt on this store stays until its replacement is a voter, because the other replicas
+ * may be lost before then.
  */
 export class ReplicaRemoval {
   readonly #ports: HostPorts;
   readonly #failed: (what: string, cause: Error) => void;
   /** Removals whose tombstone is not yet durable, by gid. */
   readonly #pending = new Map<number, PendingRemoval>();
+  /** The last generation of each state that is kept for a rebuild, by gid. */
+  readonly #kept = new Map<number, Pick<ReplicaRecord, 'group' | 'generation'>>();
+  readonly #listedVoter: HostOptions['listedVoter'];
   #stopped = false;
 
-  constructor(ports: HostPorts, failed: (what: string, cause: Error) => void) {
+  constructor(ports: HostPorts, { listedVoter }: HostOptions, failed: (what: string, cause: Error) => void) {
+    this.#listedVoter = listedVoter;
     this.#ports = ports;
     this.#failed = failed;
   }
@@ -47,7 +57,10 @@ export class ReplicaRemoval {
    * `generation` is the last one that may hold its data.
    */
   begin(group: GroupName, raftId: RaftId, generation: number): void {
-    this.#pending.set(group.gid, { group, generation, waiting: [] });
+    const former = this.#ports.logStore
+      .replicas()
+      .find((each) => sameGroup(each.group, group) && !each.removed);
+    this.#pending.set(group.gid, { group, generation, former, waiting: [] });
     const confState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     const tombstone: ReplicaRecord = {
       group,
@@ -73,25 +86,52 @@ export class ReplicaRemoval {
   }
 
   #end(group: GroupName): void {
-    const { generation, waiting } = must(this.#pending.get(group.gid), 'a removal completes only once');
+    const { generation, former, waiting } = must(
+      this.#pending.get(group.gid),
+      'a removal completes only once',
+    );
     this.#pending.delete(group.gid);
-    this.releaseState(group, generation);
-    // A range is released only after the open transaction commits, and no other commit may be coming.
-    this.#ports.stateStore.commit((failure) => {
-      if (failure !== undefined && !this.#stopped) this.#failed('a commit of the state failed', failure);
-    });
+    const isKept = !this.releaseState(group, generation);
+    // The partial copies of failed replacements must not accumulate.
+    if (isKept && former !== undefined && former.raftId !== this.#listedVoter?.(group))
+      this.#release(group, former.generation, generation);
+    this.#commit();
     this.#ports.log.log('info', 'replica-removed', { group: groupNameText(group) });
     for (const done of waiting) done();
   }
 
   /**
    * Releases any remaining state of a removed replica, but only up to its last generation: deletion is
-   * asynchronous, and a new replica may be using the next generation by then.
+   * asynchronous, and a new replica may be using the next generation by then. Returns false if the state is kept.
    */
-  releaseState(group: GroupName, generation: number): void {
+  releaseState(group: GroupName, generation: number, successor?: Replica): boolean {
+    const voter = this.#listedVoter?.(group);
+    const isReplaced = voter === undefined || (successor?.raftId === voter && successor.broken === undefined);
+    if (isReplaced) this.#release(group, 0, generation);
+    else this.#kept.set(group.gid, { group, generation });
+    return isReplaced;
+  }
+
+  releaseKept(successorOf: (group: GroupName) => Replica | undefined): void {
+    if (this.#stopped) return;
+    for (const [gid, { group, generation }] of this.#kept) {
+      if (!this.releaseState(group, generation, successorOf(group))) continue;
+      this.#kept.delete(gid);
+      this.#commit();
+    }
+  }
+
+  /** A range is released only after the open transaction commits, and no other commit may be coming. */
+  #commit(): void {
+    this.#ports.stateStore.commit((failure) => {
+      if (failure !== undefined && !this.#stopped) this.#failed('a commit of the state failed', failure);
+    });
+  }
+
+  #release(group: GroupName, first: number, last: number): void {
     const { stateStore } = this.#ports;
-    const begin = groupPrefix(group);
-    const end = must(prefixEnd(generationPrefix(group, generation)), 'no group has the highest id');
+    const begin = first === 0 ? groupPrefix(group) : generationPrefix(group, first);
+    const end = must(prefixEnd(generationPrefix(group, last)), 'no group has the highest id');
     let isEmpty = true;
     try {
       stateStore.scan(begin, end, () => {

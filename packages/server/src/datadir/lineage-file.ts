@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DecodeError } from '@flotilla/base';
+import { DecodeError, REBUILD_ADVICE } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import { type DataDirectory, syncDirectory } from '@flotilla/storage';
+import { type DataDirectory, DataDirectoryError, syncDirectory } from '@flotilla/storage';
 import type { LineageStorage } from '@flotilla/transport';
 import { type Lineage, readLineage, writeLineage } from '@flotilla/wire';
 import { decodeChecksummed, encodeChecksummed } from './checksummed.ts';
@@ -50,24 +50,25 @@ export class LineageFile implements LineageStorage {
   }
 }
 
-/** A corrupt or unreadable file counts as absent. That is safe for this store: peers that hold a record of it refuse it. */
+/**
+ * A corrupt file counts as absent. That is safe for this store: peers that hold a record of it refuse it. An unreadable
+ * one ends the start, which would replace it.
+ */
 function readStored(path: string, log: LogSink): Lineage | undefined {
   try {
-    return decodeChecksummed(readTwice(path), FORMAT, readLineage);
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (error instanceof DecodeError || code === 'EIO')
-      log.log('error', 'lineage-corrupt', { path, why: message });
-    else if (code !== 'ENOENT') throw error;
+    return decodeChecksummed(readFileSync(path), FORMAT, readLineage);
+  } catch (cause) {
+    const { code, message } = cause as NodeJS.ErrnoException;
+    if (cause instanceof DecodeError) log.log('error', 'lineage-corrupt', { path, why: message });
+    else if (code !== 'ENOENT') {
+      const advice = `Check the disk and start the store again. ${REBUILD_ADVICE}`;
+      throw new DataDirectoryError(
+        'unreadable',
+        `${path} cannot be read: ${message}. ${advice}`,
+        { path },
+        { cause },
+      );
+    }
     return undefined;
-  }
-}
-
-/** The loss of this file means a rebuild, so one failed read is not enough. */
-function readTwice(path: string): Uint8Array {
-  try {
-    return readFileSync(path);
-  } catch {
-    return readFileSync(path);
   }
 }

@@ -1,11 +1,11 @@
-import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DataDirectory } from '@flotilla/storage';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { AddressBookFile } from '../address-book-file.ts';
-import { readJournal } from '../recovery/markers.ts';
+import { checkNotFenced, checkNotRecovering, readJournal } from '../recovery/markers.ts';
 import { LineageFile } from './lineage-file.ts';
 
 let path: string;
@@ -34,16 +34,20 @@ test('an unreadable address book is reset', () => {
   expect(book).toMatchObject({ corruption: expect.stringContaining('EIO'), ownVersion: 5 });
 });
 
+test('an unreadable lineage file ends the start, which would replace it', () => {
+  failReads(2);
+  expect(() => new LineageFile({ path } as DataDirectory, { log: () => {} })).toThrow(
+    `${join(path, 'lineage')} cannot be read`,
+  );
+});
+
 test.each([
-  [1, []],
-  [2, ['lineage-corrupt']],
-])('a lineage file counts as corrupt only after two failed reads (%i)', (count, expected) => {
-  const events: string[] = [];
-  failReads(count);
-  const file = new LineageFile({ path } as DataDirectory, {
-    log: (_level, event) => void events.push(event),
-  });
-  expect([file.stored, events]).toEqual([undefined, expected]);
+  ['recovery', checkNotRecovering],
+  ['recovery', readJournal],
+  ['fenced', checkNotFenced],
+])('a failed lookup of the file %s is not taken for its absence (%#)', (name, check) => {
+  symlinkSync(name, join(path, name));
+  expect(() => check(path)).toThrow('ELOOP');
 });
 
 test('an unreadable journal of a recovery is reported with its path', () => {

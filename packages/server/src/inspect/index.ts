@@ -1,4 +1,6 @@
 /** Reports on the data directory of a stopped store. Each package decodes its own formats. */
+
+export { reachesLog } from '@flotilla/host';
 export type { StoppedLogs, StoppedState, StoppedStore, StoredLog } from '@flotilla/storage';
 export { openStoppedLogs, openStoppedState, rollBackDirectory, rollbackVersion } from '@flotilla/storage';
 export type { EntryReport } from './entry-report.ts';

@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DataDirectoryError, syncDirectory } from '@flotilla/storage';
+import { DataDirectoryError, pathExists, syncDirectory } from '@flotilla/storage';
 import type { SurvivorReport } from '@flotilla/store';
 import { decodeReports, encodeReport } from './reports.ts';
 
@@ -19,7 +19,7 @@ export const FENCED_REASON: string =
 
 export function readJournal(directory: string): SurvivorReport[] | undefined {
   const path = join(directory, JOURNAL);
-  if (!existsSync(path)) return undefined;
+  if (!pathExists(path)) return undefined;
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -48,12 +48,12 @@ export function markFenced(directory: string): void {
 }
 
 export function checkNotFenced(directory: string): void {
-  if (!existsSync(join(directory, FENCED))) return;
+  if (!pathExists(join(directory, FENCED))) return;
   throw new DataDirectoryError('fenced', `${directory}: ${FENCED_REASON}`, { directory });
 }
 
 export function checkNotRecovering(directory: string): void {
-  if (!existsSync(join(directory, JOURNAL))) return;
+  if (!pathExists(join(directory, JOURNAL))) return;
   const message = `the recovery of ${directory} was interrupted: run the same flotilla recover command again`;
   throw new DataDirectoryError('recovering', message, { directory });
 }

@@ -1,4 +1,5 @@
 import { Xxh64 } from '@flotilla/base';
+import { reachesLog } from '@flotilla/host';
 import type { Hasher, Timers } from '@flotilla/ports';
 import {
   type DataDirectory,
@@ -35,7 +36,7 @@ export async function withWritableDirectory(
 ): Promise<void> {
   const identity = await requireIdentity(path);
   await withPorts(async (ports) => {
-    const directory = await openDataDirectory(path, identity, ports);
+    const directory = await openDataDirectory(path, identity, { ...ports, reachesLog });
     try {
       const { logStore, stateStore } = directory;
       await use(

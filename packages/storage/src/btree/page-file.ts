@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { assert, CorruptionError } from '@flotilla/base';
+import { assert, CorruptionError, isReadError } from '@flotilla/base';
 import { type MetaPages, readMetaPages } from '../lmdb/meta-pages.ts';
 
 /** Reads the pages of an LMDB data file. Unlike a memory map, it cannot crash the process. */
@@ -33,13 +33,15 @@ export class PageFile {
   /** Fills `into` from the start of the page. Throws `CorruptionError`. */
   read(number: number, into: Uint8Array): void {
     assert(!this.#isClosed, 'the data file is closed');
-    let bytes: number;
-    try {
-      bytes = readSync(this.#descriptor, into, 0, into.length, number * this.pageBytes);
-    } catch (cause) {
-      throw readError(number, cause);
+    // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
+    for (let at = 0, bytes = 0; at < into.length; at += bytes) {
+      try {
+        bytes = readSync(this.#descriptor, into, at, into.length - at, number * this.pageBytes + at);
+      } catch (cause) {
+        throw readError(number, cause);
+      }
+      if (bytes === 0) throw corruptPage(number, 'lies beyond the end of the file');
     }
-    if (bytes < into.length) throw corruptPage(number, 'lies beyond the end of the file');
   }
 
   close(): void {
@@ -49,8 +51,8 @@ export class PageFile {
 }
 
 function readError(page: number, cause: unknown): unknown {
-  return (cause as NodeJS.ErrnoException).code === 'EIO'
-    ? corruptPage(page, 'cannot be read (I/O error)')
+  return isReadError(cause)
+    ? new CorruptionError(`page ${page} of the data file cannot be read (I/O error)`, { page }, { cause })
     : cause;
 }
 

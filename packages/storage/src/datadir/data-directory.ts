@@ -24,10 +24,11 @@ import {
   type StoreIdentity,
   writeIdentity,
 } from './identity.ts';
-import { logSpaceOptions, openLog, refuseUsedLog, segmentedLogPath } from './log-directory.ts';
+import { logSpaceOptions, openLog, refuseUsedLog, replicasIn, segmentedLogPath } from './log-directory.ts';
 import { type CheckedEnvironment, openOrExplain, TABLES, writeSentinel } from './sentinel.ts';
 import { checkState, openState } from './state-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
+import { checkUnnamedTables, type ReachesLog } from './unnamed-tables.ts';
 
 export interface DirectoryExpectations {
   readonly storeId: StoreId;
@@ -46,6 +47,8 @@ export interface DirectoryOptions {
   readonly stateSizes?: StateSizes;
   /** Overrides the sizes of tables and the merge policy. */
   readonly stateTuning?: Partial<LsmTuning>;
+  /** Without it, an outdated catalog is recognized only if one of its tables is gone. */
+  readonly reachesLog?: ReachesLog;
 }
 
 /** An open data directory. This process holds its lock until `close`. */
@@ -99,6 +102,7 @@ export async function openDataDirectory(
         : await markUninitialized(path, expectations.storeId);
     const log = await openLog(path, own, { ...options, hasher });
     const state = await openState(path, own, { ...options, hasher }, opened);
+    checkUnnamedTables(path, state.environment, () => replicasIn(log), options.reachesLog);
     const directory = new OpenDirectory(path, lock, log, state, own, expectations, { ...options, hasher });
     if (file?.state === 'establishing') await directory.finishEstablishing(file.identity);
     return directory;

@@ -1,4 +1,10 @@
-import { CorruptionError, FlotillaError, REBUILD_ADVICE } from '@flotilla/base';
+import {
+  CorruptionError,
+  FlotillaError,
+  isReadError,
+  READ_ERROR_ADVICE,
+  REBUILD_ADVICE,
+} from '@flotilla/base';
 import { causeOf } from '../lmdb/commit-error.ts';
 
 export type DataDirectoryProblem =
@@ -65,15 +71,18 @@ export async function notConverted(
   error: unknown,
 ): Promise<DataDirectoryError> {
   const cause = await causeOf(error);
-  const advice =
-    cause instanceof CorruptionError
-      ? 'Start the version that last ran on this directory; version 0.1.0 first needs flotilla upgrade rollback. Run ' +
-        `flotilla verify, wait until the corrupt replicas are rebuilt, and try again. ${REBUILD_ADVICE}`
-      : `Make sure that the disk has space for a second copy of the ${part}, and try again`;
   return new DataDirectoryError(
     'not-converted',
-    `the ${part} in ${path} could not be converted: ${String(cause)}. The data is unchanged. ${advice}`,
+    `the ${part} in ${path} could not be converted: ${String(cause)}. The data is unchanged. ${conversionAdvice(part, cause)}`,
     { directory: path },
     { cause },
   );
+}
+
+function conversionAdvice(part: string, cause: unknown): string {
+  if (isReadError(cause)) return READ_ERROR_ADVICE;
+  return cause instanceof CorruptionError
+    ? 'Start the version that last ran on this directory; version 0.1.0 first needs flotilla upgrade rollback. Run ' +
+        `flotilla verify, wait until the corrupt replicas are rebuilt, and try again. ${REBUILD_ADVICE}`
+    : `Make sure that the disk has space for a second copy of the ${part}, and try again`;
 }

@@ -1,8 +1,7 @@
-import { existsSync } from 'node:fs';
 import { rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CorruptionError } from '@flotilla/base';
-import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
+import type { DiskSpace, Hasher, LogSink, ReplicaRecord, Timers } from '@flotilla/ports';
 import { logLimits, logSpareFreeBytesMin } from '../limits.ts';
 import { commitCounter } from '../lmdb/commit-record.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
@@ -19,6 +18,7 @@ import { writeSegmentedLogs } from '../wal/write-logs.ts';
 import { SampledDiskSpace } from './disk-space.ts';
 import { notConverted } from './errors.ts';
 import { type IdentityFile, type StoreIdentity, writeIdentity } from './identity.ts';
+import { pathExists } from './path-exists.ts';
 import {
   checkIncarnation,
   noIdentity,
@@ -56,7 +56,7 @@ export async function refuseUsedLog(
   file: IdentityFile | undefined,
   hasher: Hasher,
 ): Promise<void> {
-  if (existsSync(join(lmdbLogPath(path), 'data.mdb'))) await withLmdbLog(path, file, () => undefined);
+  if (pathExists(join(lmdbLogPath(path), 'data.mdb'))) await withLmdbLog(path, file, () => undefined);
   if (segmentNumbers(segmentedLogPath(path)).length === 0) return;
   if (readIntactLog(path, hasher).last?.commits !== 0) throw noIdentity(path, segmentedLogPath(path));
 }
@@ -91,6 +91,10 @@ export function readOwnLog(path: string, identity: StoreIdentity, hasher: Hasher
   return log;
 }
 
+export function replicasIn({ groups }: RecoveredLog): ReplicaRecord[] {
+  return groups.map(({ log }) => log.record);
+}
+
 export function checkLogOwner(path: string, { segments, next }: RecoveredLog, identity: StoreIdentity): void {
   for (const segment of [...segments, ...(next === undefined ? [] : [next])]) {
     checkIncarnation(path, SEGMENTED_LOG, segment.incarnation, identity);
@@ -115,7 +119,7 @@ export async function withStoredLogs<T>(
 
 export async function removeLmdbLog(directory: string): Promise<void> {
   const path = lmdbLogPath(directory);
-  if (!existsSync(path)) return;
+  if (!pathExists(path)) return;
   for (const name of ['data.mdb', 'lock.mdb']) await rm(join(path, name), { force: true });
   await syncDirectory(path);
   // The folder stays if it is a mount point or a link, or holds files of the operator.

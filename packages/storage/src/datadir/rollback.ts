@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
@@ -17,10 +16,25 @@ import {
   TABLES_FORMAT,
   writeIdentity,
 } from './identity.ts';
-import { lmdbLogPath, readOwnLog, refuseUsedLog, removeLmdbLog, segmentedLogPath } from './log-directory.ts';
-import { writeSentinel } from './sentinel.ts';
-import { type ConversionProgress, checkState, convertToLmdbState, removeTables } from './state-directory.ts';
+import {
+  lmdbLogPath,
+  readOwnLog,
+  refuseUsedLog,
+  removeLmdbLog,
+  replicasIn,
+  segmentedLogPath,
+} from './log-directory.ts';
+import { pathExists } from './path-exists.ts';
+import { TABLES, writeSentinel } from './sentinel.ts';
+import {
+  type ConversionProgress,
+  checkState,
+  convertToLmdbState,
+  removeTables,
+  withEnvironment,
+} from './state-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
+import { checkUnnamedTables, type ReachesLog } from './unnamed-tables.ts';
 
 /** The earlier version that introduced each storage format. A directory of any other format cannot be rolled back. */
 const EARLIER_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' };
@@ -38,6 +52,7 @@ export async function rollbackVersion(path: string): Promise<string> {
 export async function rollBackDirectory(
   path: string,
   onProgress: ConversionProgress = () => {},
+  reachesLog?: ReachesLog,
 ): Promise<boolean> {
   // Taking the lock creates files, so first make sure that this is a data directory.
   await planRollback(path);
@@ -49,6 +64,16 @@ export async function rollBackDirectory(
     // Under an outdated identity file, the form that does not count could be the only data.
     await checkState(path, ifInitialized(found));
     if (found.state !== 'established') await refuseUsedLog(path, ifInitialized(found), hasher);
+    else if (found.hasLmdbState !== true) {
+      await withEnvironment(path, TABLES, found, (environment) =>
+        checkUnnamedTables(
+          path,
+          environment,
+          () => replicasIn(readOwnLog(path, found.identity, hasher)),
+          reachesLog,
+        ),
+      );
+    }
     // A killed process may have replaced the identity file without making that durable.
     await syncDirectory(path);
     const file =
@@ -68,7 +93,7 @@ export async function rollBackDirectory(
 }
 
 async function planRollback(path: string): Promise<{ file: IdentityFile; version: string }> {
-  const file = existsSync(path) ? await readIdentity(path) : undefined;
+  const file = pathExists(path) ? await readIdentity(path) : undefined;
   if (file === undefined) {
     throw new DataDirectoryError(
       'no-store',
@@ -92,7 +117,7 @@ async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Has
   const log = readOwnLog(path, file.identity, hasher);
   await removeLmdbLog(path);
   try {
-    await requireSpaceForEnvironment(existsSync(lmdbLogPath(path)) ? lmdbLogPath(path) : path);
+    await requireSpaceForEnvironment(pathExists(lmdbLogPath(path)) ? lmdbLogPath(path) : path);
     const environment = new LmdbEnvironment(lmdbLogPath(path));
     try {
       const logs = storedLogs(segmentedLogPath(path), log, hasher);

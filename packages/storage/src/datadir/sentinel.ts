@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, CorruptionError, REBUILD_ADVICE } from '@flotilla/base';
 import { checkDataFile } from '../btree/check-file.ts';
@@ -6,6 +5,7 @@ import { commitCounter } from '../lmdb/commit-record.ts';
 import { LmdbEnvironment, type LmdbTable } from '../lmdb/environment.ts';
 import { DataDirectoryError } from './errors.ts';
 import { decodeIdentity, encodeIdentity, type IdentityFile, type StoreIdentity } from './identity.ts';
+import { pathExists } from './path-exists.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 /** Checks that the data in a directory belongs to its identity file (rule L7). */
@@ -46,10 +46,10 @@ export function openEnvironment(
   const where = join(path, name);
   const established = file?.state === 'established';
   const data = join(where, 'data.mdb');
-  if (established && !existsSync(data)) throw noSentinel(where, file.identity);
   let environment: LmdbEnvironment;
   let meta: LmdbTable;
   try {
+    if (established && !pathExists(data)) throw noSentinel(where, file.identity);
     if (established) checkDataFile(data, name);
     environment = new LmdbEnvironment(where, PAGE_BYTES);
     opened.push(environment);

@@ -5,7 +5,7 @@
  * decides which counts. A conversion in either direction first completes the other form and then replaces that file, so
  * after a crash one form is whole, and the other is discarded.
  */
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Hasher, LogSink, Timers } from '@flotilla/ports';
@@ -21,6 +21,7 @@ import type { Stored } from '../memtable/table-stack.ts';
 import { requireSpaceForEnvironment } from './conversion-space.ts';
 import { DataDirectoryError, notConverted } from './errors.ts';
 import { type IdentityFile, ifInitialized, readIdentity, writeIdentity } from './identity.ts';
+import { pathExists } from './path-exists.ts';
 import {
   type CheckedEnvironment,
   LMDB_STATE,
@@ -31,6 +32,7 @@ import {
   writeSentinel,
 } from './sentinel.ts';
 import { syncDirectory } from './sync-directory.ts';
+import { refuseTables } from './unnamed-tables.ts';
 
 const COMMIT_BYTES = 16 * 1024 * 1024;
 const PROGRESS_MS = 5_000;
@@ -56,7 +58,8 @@ export async function checkState(path: string, file: IdentityFile | undefined): 
   }
   // A directory that is not established must not have commits in either form.
   for (const name of [LMDB_STATE, TABLES] as const)
-    if (existsSync(join(path, name, 'data.mdb'))) await withEnvironment(path, name, file, () => {});
+    if (pathExists(join(path, name, 'data.mdb'))) await withEnvironment(path, name, file, () => {});
+  refuseTables(path);
 }
 
 /** Returns the environment of the catalog, and adds it to `opened`. The log must have been converted. */
@@ -244,7 +247,7 @@ function storedLmdbState(path: string, environment: LmdbEnvironment, hasher: Has
   return openOrExplain(path, LMDB_STATE, () => new StoredLmdbState(environment.pages(), hasher));
 }
 
-async function withEnvironment<T>(
+export async function withEnvironment<T>(
   path: string,
   name: typeof LMDB_STATE | typeof TABLES,
   file: IdentityFile | undefined,

@@ -68,7 +68,8 @@ function* runPuts(
 ): Generator<Put, boolean> {
   let prevTerm = start.term;
   let prevSum = 0;
-  for (const { first, entries, damage } of log.runs()) {
+  for (const { first, entries, damage, readError } of log.runs()) {
+    if (readError !== undefined) throw readError;
     if (damage !== undefined) return false;
     const value = encodeRun(hasher, group, { epoch: EPOCH, first, prevTerm, prevSum }, entries);
     yield [table, runKey(groupKey(group), EPOCH, first).slice(), value];

@@ -1,4 +1,4 @@
-import { CorruptionError } from '@flotilla/base';
+import { CorruptionError, isReadError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { attempt } from '../attempt.ts';
 import { correctOneBit } from '../btree/bit-search.ts';
@@ -26,12 +26,12 @@ export class RecordVerifier {
     this.#hasher = hasher;
   }
 
-  /** The value, valid until the next call; undefined if the record is corrupt. `key`: the stored key. */
+  /** The value, valid until the next call; undefined if the record is corrupt. Throws on an I/O error. `key`: the stored key. */
   value(index: number, key: Uint8Array = this.cursor.leaf.key(index)): Uint8Array | undefined {
     try {
       return verifiedState(this.#hasher, key, this.#joiner.join(key, this.cursor.value(index)));
     } catch (error) {
-      if (error instanceof CorruptionError) return undefined;
+      if (error instanceof CorruptionError && !isReadError(error)) return undefined;
       throw error;
     }
   }
@@ -61,6 +61,7 @@ export class RecordVerifier {
   originalKey(index: number): Uint8Array | undefined {
     const { leaf } = this.cursor;
     const stored = attempt(() => this.cursor.value(index));
+    if (isReadError(stored)) throw stored;
     if (stored instanceof CorruptionError) return undefined;
     const key = leaf.key(index).slice();
     if (leaf.overflow(index) === undefined) {

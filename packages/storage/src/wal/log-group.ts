@@ -5,9 +5,10 @@ import {
   type GroupName,
   groupNameText,
   type HardState,
+  isReadError,
   must,
 } from '@flotilla/base';
-import type { LogWrite, ReplicaRecord } from '@flotilla/ports';
+import { type LogWrite, type ReplicaRecord, UnreadableStateError } from '@flotilla/ports';
 import { LogCache } from './log-cache.ts';
 import {
   type NewRecord,
@@ -18,6 +19,7 @@ import {
   type StateRecord,
   storedBytesOf,
 } from './records.ts';
+import { segmentName } from './segment.ts';
 
 /** Maximum size of a run with several entries. Reading one entry reads its whole run. */
 const RUN_BYTES_MAX = 256 * 1024;
@@ -34,6 +36,17 @@ export function corruptLog(group: GroupName, what: string): CorruptionError {
   return new CorruptionError(
     `log of group ${text}: ${what}. The replica must not vote or serve requests, and must be replaced under a new raft id`,
     { group: text },
+  );
+}
+
+/** Throws `cause` unless it is an I/O error. The result stops a replica only until the next start. */
+export function unreadableRun({ group, first, segment }: Run, cause: unknown): CorruptionError {
+  if (!isReadError(cause)) throw cause;
+  const text = groupNameText(group);
+  return new UnreadableStateError(
+    `log of group ${text}: entries from ${first} on cannot be read from ${segmentName(segment)} (${String(cause)})`,
+    { group: text },
+    { cause },
   );
 }
 
@@ -64,6 +77,8 @@ export class LogGroup {
   record: ReplicaRecord;
   hardState: HardState | undefined;
   corruption: CorruptionError | undefined;
+  /** Set unless the corruption follows from the runs, which each start reads again. */
+  recordedCorruption: string | undefined;
   /** The latest state record is in this segment or a later one. */
   stateSegment = 0;
   /** The cost of all runs. */
@@ -123,7 +138,7 @@ export class LogGroup {
   stateRecord(segment: number, kind: StateRecord['kind'] = RecordKind.state): StateRecord {
     this.stateSegment = segment;
     const { name: group, record: replica, hardState } = this;
-    return { kind, group, replica, hardState, corruption: this.corruption?.message };
+    return { kind, group, replica, hardState, corruption: this.recordedCorruption };
   }
 
   #replace(record: ReplicaRecord): void {
@@ -136,6 +151,7 @@ export class LogGroup {
     if (isCorrupt || record.raftId !== old.raftId || record.removed) this.hardState = undefined;
     this.#drop(0, this.runs.length);
     this.corruption = undefined;
+    this.recordedCorruption = undefined;
     this.record = record;
     this.cache.reset(this.first);
   }

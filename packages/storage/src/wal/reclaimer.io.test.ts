@@ -1,9 +1,12 @@
 import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptionError, VirtualTime } from '@flotilla/base';
+import { UnreadableStateError } from '@flotilla/ports';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { storageTuning } from '../limits.ts';
+import { logLimits, storageTuning } from '../limits.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
+import { breakFileBlocks, repairDisk } from '../testing/bad-blocks.ts';
+import { BLOCK_BYTES } from './frame.ts';
 import { segmentNumbers, segmentPath } from './segment.ts';
 import type { SegmentedLogStore } from './segmented-log-store.ts';
 import {
@@ -31,7 +34,10 @@ beforeEach(() => {
   path = join(directory.path, 'wal');
   timers = new VirtualTime();
 });
-afterEach(() => directory.remove());
+afterEach(() => {
+  repairDisk();
+  directory.remove();
+});
 
 const open = (): Promise<SegmentedLogStore> => openLog(path, { timers, segmentBytes, cacheBytesMax: 0 });
 
@@ -123,6 +129,65 @@ test.each(['open', 'closed'])(
     await again.close();
   },
 );
+
+const largeEntries = entriesOf(9, 9, 3, 4 * BLOCK_BYTES);
+
+/** Adds a run to the idle group, and makes a block in its middle unreadable. Returns its segment. */
+async function addUnreadableRun(store: SegmentedLogStore): Promise<number> {
+  await commit(store, { group: idle, entries: largeEntries });
+  const { segment, offset } = storedRun(path, idle, -1);
+  breakFileBlocks(segmentPath(path, segment), Math.floor(offset / BLOCK_BYTES) + 2);
+  return segment;
+}
+
+/** Writes enough to make the oldest segment due, while its reads are retried `retries` times. */
+async function writeDuring(store: SegmentedLogStore, retries: number): Promise<void> {
+  for (let round = -20; round < retries; round++) {
+    if (round >= 0) timers.advance(logLimits.readRetryMs);
+    const { last } = store.span(busy);
+    await commit(store, { group: busy, entries: entriesOf(last + 1, last + 1, 1, 40_000), compactTo: last });
+  }
+}
+
+test.each(['while the log is open', 'at startup'])(
+  'a temporary read error %s loses no entry',
+  async (when) => {
+    let store = await created();
+    const segment = await addUnreadableRun(store);
+    if (when === 'at startup') {
+      await store.close();
+      store = await open();
+      expect(store.damaged()).toEqual([idle]);
+    }
+    await writeDuring(store, 0);
+    repairDisk();
+    timers.advance(1_000);
+    await writePast(store, segment + 8);
+    await store.close();
+    const again = await open();
+    expect([again.hardState(idle), allEntries(again, idle)]).toEqual([
+      hardState,
+      [...idleEntries, ...largeEntries],
+    ]);
+    await again.close();
+  },
+);
+
+test('a run that stays unreadable is reported, and keeps its segment until its replica is removed', async () => {
+  const store = await created();
+  const segment = await addUnreadableRun(store);
+  await writeDuring(store, logLimits.readRetries - 1);
+  expect(store.readFault()).toBeUndefined();
+  await writeDuring(store, 1);
+  expect(store.readFault()).toEqual({ group: idle, why: expect.stringContaining('EIO') });
+  expect(recover(path).last?.oldestSegment).toBe(segment);
+  expect(() => store.entries(idle, 9, 10, 1e9)).toThrow(UnreadableStateError);
+  await commit(store, { group: idle, replica: replicaOf(idle, { removed: true }) });
+  expect(store.readFault()).toBeUndefined();
+  await writePast(store, segment);
+  await store.close();
+  expect(timers.waiting).toBe(0);
+});
 
 test('an idle log frees its segments without counting commits, and leaves no timer', async () => {
   const store = await created();

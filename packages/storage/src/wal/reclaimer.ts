@@ -1,7 +1,8 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, isReadError } from '@flotilla/base';
+import type { LogReadFault, TimerId, Timers } from '@flotilla/ports';
 import type { GroupMap } from '../group-map.ts';
 import { logLimits } from '../limits.ts';
-import type { LogGroup } from './log-group.ts';
+import { type LogGroup, unreadableRun } from './log-group.ts';
 import { type NewRecord, RecordKind, type Run } from './records.ts';
 import type { RunReader } from './run-reader.ts';
 import type { Segment } from './segment.ts';
@@ -11,6 +12,8 @@ export interface ReclaimerOptions {
   readonly segments: readonly Segment[];
   readonly groups: GroupMap<LogGroup>;
   readonly reader: RunReader;
+  readonly timers: Timers;
+  readonly onRetryDue: () => void;
   readonly segmentBytes: number;
   readonly liveBytes: () => number;
   readonly mayGrow: () => boolean;
@@ -19,7 +22,7 @@ export interface ReclaimerOptions {
 /**
  * Frees segments, oldest first: a record may cancel older ones, so it must outlive them. Compaction usually
  * leaves nothing live in the oldest segment. Otherwise its live runs are written again, but only once the log
- * is much larger than its live data.
+ * is much larger than its live data. A run that cannot be read keeps its segment, and thereby all later ones.
  */
 export class Reclaimer {
   readonly #options: ReclaimerOptions;
@@ -27,6 +30,8 @@ export class Reclaimer {
   #oldest: number;
   /** The runs of that segment before this position are dead or queued. */
   #cursor = 0;
+  #unreadable: { readonly run: Run; readonly why: string; readonly retries: number } | undefined;
+  #retryTimer: TimerId | undefined;
 
   constructor(options: ReclaimerOptions) {
     this.#options = options;
@@ -60,6 +65,26 @@ export class Reclaimer {
     return ++this.#oldest;
   }
 
+  get readFault(): LogReadFault | undefined {
+    if (this.#unreadable === undefined) return undefined;
+    const { run, why, retries } = this.#unreadable;
+    return run.isLive && retries >= logLimits.readRetries ? { group: run.group, why } : undefined;
+  }
+
+  close(): void {
+    if (this.#retryTimer !== undefined) this.#options.timers.clear(this.#retryTimer);
+  }
+
+  /** A read of a bad sector can block for long, so it is not repeated with every commit. */
+  #retryLater(run: Run, cause: unknown): void {
+    const retries = this.#unreadable?.run === run ? this.#unreadable.retries + 1 : 0;
+    this.#unreadable = { run, why: unreadableRun(run, cause).message, retries };
+    this.#retryTimer ??= this.#options.timers.set(logLimits.readRetryMs, () => {
+      this.#retryTimer = undefined;
+      this.#options.onRetryDue();
+    });
+  }
+
   #isTooLarge(from: number): boolean {
     const { segments, segmentBytes, liveBytes, mayGrow } = this.#options;
     const { liveFactor, spareSegments } = mayGrow() ? logLimits.space : logLimits.lowSpace;
@@ -69,14 +94,16 @@ export class Reclaimer {
   }
 
   #move(run: Run, records: NewRecord[]): boolean {
+    if (this.#retryTimer !== undefined && this.#unreadable?.run === run) return false;
     let payload: Uint8Array | undefined;
     try {
       payload = this.#options.reader.payload(run);
-    } catch {
-      // The file cannot be opened. A later step tries again, and the guard reports a missing file.
+    } catch (cause) {
+      // A later step tries again, and the guard reports a missing file.
+      if (isReadError(cause)) this.#retryLater(run, cause);
       return false;
     }
-    if (payload === undefined) run.isCorrupt = true;
+    this.#unreadable = undefined;
     records.push({
       kind: RecordKind.move,
       group: run.group,

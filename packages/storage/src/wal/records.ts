@@ -33,7 +33,7 @@ export interface Run {
   offset: number;
   /** False once the run is compacted, truncated away or discarded. */
   isLive: boolean;
-  /** The payload has failed its checksum. */
+  /** The payload could not be verified when the log was recovered. A later read may succeed. */
   isCorrupt: boolean;
 }
 

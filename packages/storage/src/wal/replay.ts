@@ -77,6 +77,7 @@ function finishGroup({ name, state, stateSegment, hardState, runs }: PartialGrou
   else if (state.corruption !== undefined) {
     log.corruption = new CorruptionError(state.corruption, { group: groupNameText(name) });
   }
+  log.recordedCorruption = log.corruption?.message;
   const damage = log.corruption === undefined ? [] : [log.corruption.message];
   for (let at = 0; at < live.length && log.corruption === undefined; at++) {
     const problem = runProblem(log, at);

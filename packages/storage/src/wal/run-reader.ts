@@ -24,16 +24,15 @@ export class RunReader {
     return payload && unlessInvalid(() => readPayload(payload, run));
   }
 
-  /** Undefined if the run is corrupt. Throws on an error that says nothing about the data. */
+  /** Undefined if the run is corrupt. Throws on an error that says nothing about the data, which includes `EIO`. */
   payload(run: Run): Uint8Array | undefined {
-    if (run.isCorrupt) return undefined;
+    if (run.bytes === 0) return undefined;
     const bytes = this.#arena.take(run.bytes);
-    try {
-      if (readSync(this.#fdOf(run.segment), bytes, 0, bytes.length, run.offset) < bytes.length)
-        return undefined;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'EIO') return undefined;
-      throw error;
+    // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
+    for (let at = 0; at < bytes.length; ) {
+      const count = readSync(this.#fdOf(run.segment), bytes, at, bytes.length - at, run.offset + at);
+      if (count === 0) return undefined;
+      at += count;
     }
     return (this.#hasher.hash(bytes) | 0) === run.sum ? bytes : undefined;
   }

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, plainBytes, Reader, Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
+import { pathExists } from '../datadir/path-exists.ts';
 import { BLOCK_BYTES, SALT_BYTES, unlessInvalid } from './frame.ts';
 import type { Run } from './records.ts';
 
@@ -44,7 +45,7 @@ export function segmentPath(directory: string, number: number): string {
 
 /** The numbers of the segment files, ascending. */
 export function segmentNumbers(directory: string): number[] {
-  const names = existsSync(directory) ? readdirSync(directory) : [];
+  const names = pathExists(directory) ? readdirSync(directory) : [];
   const numbers = names.flatMap((name) => NAME.exec(name)?.[1] ?? []).map(Number);
   return numbers.sort((left, right) => left - right);
 }

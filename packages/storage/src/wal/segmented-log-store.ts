@@ -1,10 +1,18 @@
 import { assert, type Entry, type GroupName, groupNameText, type HardState, must } from '@flotilla/base';
-import type { Hasher, LogStore, LogWrite, ReplicaRecord, TimerId, Timers } from '@flotilla/ports';
+import type {
+  Hasher,
+  LogReadFault,
+  LogStore,
+  LogWrite,
+  ReplicaRecord,
+  TimerId,
+  Timers,
+} from '@flotilla/ports';
 import type { SpaceRetry } from '../datadir/disk-reserve.ts';
 import { GroupMap } from '../group-map.ts';
 import { logLimits, storageTuning } from '../limits.ts';
 import { unknownReplica } from '../replica-codec.ts';
-import { corruptLog, LogGroup } from './log-group.ts';
+import { corruptLog, LogGroup, unreadableRun } from './log-group.ts';
 import { LogWriter } from './log-writer.ts';
 import { ReadPages } from './read-pages.ts';
 import { Reclaimer } from './reclaimer.ts';
@@ -80,6 +88,8 @@ export class SegmentedLogStore implements LogStore {
       segments: this.#writer.segments,
       groups: this.#groups,
       reader: this.#reader,
+      timers,
+      onRetryDue: () => this.#reclaimLater(),
       segmentBytes,
       liveBytes: () => this.#liveBytes,
       mayGrow,
@@ -95,6 +105,10 @@ export class SegmentedLogStore implements LogStore {
     return [...this.#groups.values()].flatMap((group) =>
       group.corruption === undefined ? [] : [group.name],
     );
+  }
+
+  readFault(): LogReadFault | undefined {
+    return this.#reclaimer.readFault;
   }
 
   hardState(group: GroupName): HardState | undefined {
@@ -209,6 +223,7 @@ export class SegmentedLogStore implements LogStore {
     await this.#writer.close();
     for (const timer of [this.#reclaimTimer, this.#ageTimer])
       if (timer !== undefined) this.#timers.clear(timer);
+    this.#reclaimer.close();
     this.#reader.close();
   }
 
@@ -243,8 +258,12 @@ export class SegmentedLogStore implements LogStore {
   }
 
   #readRun(run: Run): readonly Entry[] {
-    const entries = this.#reader.entries(run);
-    if (entries !== undefined) return entries;
+    try {
+      const entries = this.#reader.entries(run);
+      if (entries !== undefined) return entries;
+    } catch (cause) {
+      throw unreadableRun(run, cause);
+    }
     throw corruptLog(run.group, `entries from ${run.first} on: the checksum does not match`);
   }
 

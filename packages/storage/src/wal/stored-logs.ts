@@ -1,7 +1,8 @@
 import { Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import type { StoredLog, StoredRun } from '../stored-log.ts';
-import type { LogGroup } from './log-group.ts';
+import { type LogGroup, unreadableRun } from './log-group.ts';
+import type { Run } from './records.ts';
 import { type RecoveredLog, recoverLog } from './recovery.ts';
 import { runProblem } from './replay.ts';
 import { RunReader } from './run-reader.ts';
@@ -29,12 +30,20 @@ export function storedLogs(path: string, recovered: RecoveredLog, hasher: Hasher
 
 function* storedRuns(reader: RunReader, log: LogGroup): Generator<StoredRun> {
   try {
-    for (const [at, run] of log.runs.entries()) {
-      const entries = reader.entries(run);
-      if (entries === undefined) run.isCorrupt = true;
-      yield { first: run.first, entries: entries ?? [], damage: runProblem(log, at) };
-    }
+    for (const at of log.runs.keys()) yield readRun(reader, log, at);
   } finally {
     reader.close();
+  }
+}
+
+function readRun(reader: RunReader, log: LogGroup, at: number): StoredRun {
+  const run = log.runs[at] as Run;
+  try {
+    const entries = reader.entries(run);
+    run.isCorrupt = entries === undefined;
+    return { first: run.first, entries: entries ?? [], damage: runProblem(log, at) };
+  } catch (cause) {
+    const damage = `entries from ${run.first} on: they cannot be read (I/O error)`;
+    return { first: run.first, entries: [], damage, readError: unreadableRun(run, cause) };
   }
 }

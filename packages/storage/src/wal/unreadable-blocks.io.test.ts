@@ -1,10 +1,10 @@
-import fs, { copyFileSync, mkdirSync, statSync } from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
+import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Entry, VirtualTime, Xxh64 } from '@flotilla/base';
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openDataDirectory } from '../datadir/data-directory.ts';
 import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
+import { breakFileBlocks, repairDisk } from '../testing/bad-blocks.ts';
 import { BLOCK_BYTES } from './frame.ts';
 import { segmentPath } from './segment.ts';
 import { SegmentFiles } from './segment-files.ts';
@@ -34,40 +34,8 @@ afterEach(() => {
   directory.remove();
 });
 
-function repairDisk(): void {
-  vi.restoreAllMocks();
-  syncBuiltinESMExports();
-}
-
-/** Reads of these blocks fail with `EIO` until `writeSync` overwrites them or the file is replaced. */
 function breakBlocks(segment: number, ...blocks: number[]): void {
-  const { ino } = statSync(segmentPath(path, segment));
-  // An open file keeps its inode number from being reused.
-  const held = fs.openSync(segmentPath(path, segment), 'r');
-  onTestFinished(() => fs.closeSync(held));
-  const bad = new Set(blocks);
-  const { readFileSync, readSync, writeSync } = fs;
-  const within = (stats: fs.Stats, at: number, bytes: number): number[] =>
-    [...bad].filter(
-      (block) => stats.ino === ino && block * BLOCK_BYTES < at + bytes && (block + 1) * BLOCK_BYTES > at,
-    );
-  const check = (hit: number[]): void => {
-    if (hit.length > 0) throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
-  };
-  type Call = [fd: number, buffer: Uint8Array, offset: number, bytes: number, at: number];
-  vi.spyOn(fs, 'readFileSync').mockImplementation(((file: string, options?: undefined) => {
-    check(within(statSync(file), 0, Number.POSITIVE_INFINITY));
-    return readFileSync(file, options);
-  }) as typeof readFileSync);
-  vi.spyOn(fs, 'readSync').mockImplementation(((...call: Call) => {
-    check(within(fs.fstatSync(call[0]), call[4], call[3]));
-    return readSync(...call);
-  }) as typeof readSync);
-  vi.spyOn(fs, 'writeSync').mockImplementation(((...call: Call) => {
-    for (const block of within(fs.fstatSync(call[0]), call[4], call[3])) bad.delete(block);
-    return writeSync(...call);
-  }) as typeof writeSync);
-  syncBuiltinESMExports();
+  breakFileBlocks(segmentPath(path, segment), ...blocks);
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   quarantinedReplicas,
   schedule,
   unchecked,
+  unreadableLog,
 } from './context.ts';
 import type { DigestSampler } from './digest-sampler.ts';
 import { Scrub } from './scrub.ts';
@@ -105,6 +106,11 @@ export class Checker {
     if (replica === undefined || replica.broken !== undefined) {
       const unopened = [...this.#context.host.unopened()].find(({ group }) => group.gid === gid);
       done(unchecked(replica?.broken ?? unopened?.why ?? 'the replica does not exist on this store'));
+      return;
+    }
+    const unreadable = unreadableLog(this.#context);
+    if (unreadable?.replica === replica) {
+      done(unchecked(unreadable.why));
       return;
     }
     const { generation } = replica;

@@ -73,3 +73,14 @@ export function* quarantinedReplicas(
   }
   for (const replica of host.unopened()) if (!replica.awaitsUpgrade) yield replica;
 }
+
+/** Why the log of a running replica cannot be read. It keeps serving, but must be rebuilt for the log to free space. */
+export function unreadableLog({
+  ports,
+  host,
+}: IntegrityContext): { readonly replica: Replica; readonly why: string } | undefined {
+  const fault = ports.logStore.readFault?.();
+  if (fault === undefined) return undefined;
+  const replica = host.replica(fault.group.gid);
+  return replica === undefined || replica.broken !== undefined ? undefined : { replica, why: fault.why };
+}

@@ -96,6 +96,11 @@ export class Integrity {
         detail,
       ),
     );
+    const fault = this.#context.ports.logStore.readFault?.();
+    if (fault !== undefined)
+      findings.push(
+        problem(fault.group.gid, 'has unreadable entries, so the log of the store keeps growing', fault.why),
+      );
     const deferred = [...this.#rebuilder.suspects]
       .filter(([, { obstacle }]) => obstacle !== '')
       .map(([gid, { obstacle }]) => problem(gid, 'is not being rebuilt', obstacle));

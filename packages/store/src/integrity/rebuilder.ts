@@ -9,6 +9,7 @@ import {
   quarantinedReplicas,
   quorumOf,
   remoteMembers,
+  unreadableLog,
 } from './context.ts';
 import { RebuildCooldown } from './rebuild-cooldown.ts';
 import type { IntegrityStats } from './stats.ts';
@@ -17,7 +18,7 @@ import { verifyQuorum } from './verify-quorum.ts';
 const CONCURRENT_REBUILDS_MAX = 2;
 const RETRY_MS_MAX = 3_600_000;
 
-/** A local replica that is quarantined, has a finding, or blocks its own replacement. */
+/** A local replica that is quarantined, has a finding or an unreadable log, or blocks its own replacement. */
 export interface Suspect {
   readonly group: GroupName;
   /** 0 if it cannot be read. */
@@ -32,7 +33,7 @@ export interface Suspect {
 }
 
 /**
- * Replaces the corrupt replicas of this store by new ones on the same store. That deletes their data, so the other
+ * Replaces the corrupt replicas of this store by new ones on the same store. That deletes their logs, so the other
  * members must first pass a fresh check and form a quorum by themselves.
  */
 export class Rebuilder {
@@ -101,6 +102,8 @@ export class Rebuilder {
     for (const replica of quarantinedReplicas(this.#context.host))
       add(replica, this.#context.tuning.rebuildDelayMs);
     for (const { replica } of this.#checker.findings().values()) add(replica, 0);
+    const unreadable = unreadableLog(this.#context);
+    if (unreadable !== undefined) add(unreadable.replica, 0);
     const { controller, groups } = this.#context.config();
     for (const record of [controller, ...groups]) {
       const replica = this.#blockingReplica(record);
@@ -181,6 +184,9 @@ export class Rebuilder {
       return false;
     }
     this.#checker.quarantine(gid);
+    const unreadable = unreadableLog(this.#context);
+    if (unreadable?.replica.group.gid === gid)
+      this.#context.host.quarantine(unreadable.replica, unreadable.why);
     return this.#admit(suspect) !== undefined;
   }
 

@@ -29,7 +29,7 @@ const dutyOf = (shard: ShardStatus, config: ClusterConfig): MoveEntry | undefine
 function config(number: number, moveId?: number, paused = false): ClusterConfig {
   const intent: MoveIntent | undefined =
     moveId === undefined ? undefined : { moveId, target: 2, phase: MovePhase.moving, paused, next: 0 };
-  const shards = [{ owner: 1, epoch: 3, intent, pinned: false }];
+  const shards = [{ owner: 1, epoch: 4, intent, pinned: false }];
   return { number, shards } as unknown as ClusterConfig;
 }
 
@@ -62,6 +62,10 @@ test('an unread change index is trimmed only when it exceeds the limit', () => {
   const heavy = { ...serving, openExport: { ...open, bytes: moveTuning.indexBytesMax + 1 } };
   expect(dutyOf(heavy, config(31, 30))).toEqual({ step: MoveStep.trimExport, moveId: 30, shard: 0, to: 90 });
   expect(dutyOf({ ...heavy, openExport: { ...heavy.openExport, r0: 90 } }, config(31, 30))).toBeUndefined();
+});
+
+test('a frozen copy is kept unless the config has a later epoch', () => {
+  expect(dutyOf({ ...empty, state: ShardState.frozen, epoch: 4 }, config(18))).toBeUndefined();
 });
 
 test('a pause comes too late for a move that has frozen its source', () => {

@@ -13,6 +13,14 @@ const IDLE_MS = 1_000;
 const OPEN_MAX = 256;
 
 /**
+ * Whether the config shows a later owner than this copy's. A higher config number alone does not, because the controller
+ * may have continued from an older copy of its disks.
+ */
+export function isSuperseded({ shard, epoch }: ShardStatus, config: ClusterConfig): boolean {
+  return (config.shards[shard]?.epoch ?? 0) > epoch;
+}
+
+/**
  * Returns the cleanup step that a shard needs, if any. A missing intent proves that a move has ended only if
  * the config is newer than the move. A removed intent never returns, so the config alone is enough for any
  * leader to remove what a move left behind.
@@ -25,7 +33,8 @@ export function dutyOf(
   const { moveId, shard: number } = shard;
   const isOver = config.number > moveId && config.shards[number]?.intent?.moveId !== moveId;
   if (shard.state === ShardState.importing && isOver) return { step: MoveStep.abort, moveId, shard: number };
-  if (shard.state === ShardState.frozen && isOver) return { step: MoveStep.forget, moveId, shard: number };
+  if (shard.state === ShardState.frozen && isOver && isSuperseded(shard, config))
+    return { step: MoveStep.forget, moveId, shard: number };
   const open = shard.openExport;
   const isOversized = open !== undefined && open.bytes > indexBytesMax && open.r0 < shard.revision;
   if (shard.state !== ShardState.serving || !isOversized) return undefined;

@@ -34,7 +34,11 @@ class FakeHost {
     return this.broken.map((group) => ({ group, raftId: group.raftId ?? 1 }));
   }
 
+  replica() {}
+
   learnMembers() {}
+
+  releaseReplacedState() {}
 
   create(group: GroupName, raftId: number, _founders: unknown, done: (refused: string | undefined) => void) {
     this.open.push(() => {

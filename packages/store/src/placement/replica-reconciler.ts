@@ -1,7 +1,16 @@
-import { assert, type GroupName, groupNameText, type RaftId, type StoreId } from '@flotilla/base';
+import { assert, type GroupName, groupNameText, type RaftId, type StoreId, sameGroup } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
+import { ShardState } from '@flotilla/kv';
 import type { LogSink } from '@flotilla/ports';
-import { type ClusterConfig, type GroupRecord, namedReplicas, type ReplicaPlace } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type GroupRecord,
+  namedReplicas,
+  type ReplicaPlace,
+  type StatusProblem,
+} from '@flotilla/wire';
+import { isSuperseded } from '../moves/cleanup.ts';
+import { isDataReplica } from '../node/data-replicas.ts';
 
 export interface ReplicaReconcilerOptions {
   readonly storeId: StoreId;
@@ -29,6 +38,8 @@ export class ReplicaReconciler {
   readonly #options: ReplicaReconcilerOptions;
   /** Gids whose replica is being created or removed. */
   readonly #busy = new Set<number>();
+  /** The replicas of unlisted groups that may hold the only copy of a shard, by gid. */
+  readonly #kept = new Map<number, StatusProblem>();
 
   constructor(options: ReplicaReconcilerOptions) {
     this.#options = options;
@@ -40,6 +51,7 @@ export class ReplicaReconciler {
     const newest = config();
     // There is no desired state until the store has a cluster ID and a config.
     if (newest.number === 0 || clusterId() === '') return;
+    host.releaseReplacedState();
     // Include the controller: a store may have joined before it received the bootstrap announcement.
     const records = new Map([newest.controller, ...newest.groups].map((record) => [record.gid, record]));
     const localReplicas = new Map<number, LocalReplica>();
@@ -50,11 +62,38 @@ export class ReplicaReconciler {
       localReplicas.set(group.gid, { group, raftId, isHealthy: false });
     for (const local of localReplicas.values()) {
       const record = records.get(local.group.gid);
-      if (isGroupRemoved(local.group, record, newest.number))
-        this.#remove(local.group, 0, 'group-dismantled');
+      if (isGroupRemoved(local.group, record, newest.number)) this.#dismantle(local.group, newest);
       else if (record?.incarnation === local.group.incarnation) this.#reconcileReplica(local, record);
     }
     for (const record of records.values()) if (!localReplicas.has(record.gid)) this.#create(record);
+  }
+
+  conditions(): StatusProblem[] {
+    return [...this.#kept.values()];
+  }
+
+  #dismantle(group: GroupName, config: ClusterConfig): void {
+    const { host, log, storeId } = this.#options;
+    const replica = host.replica(group.gid);
+    const needed = [...(isDataReplica(replica) ? replica.machine.shards() : [])].find(
+      (shard) =>
+        (shard.state === ShardState.serving || shard.state === ShardState.frozen) &&
+        !isSuperseded(shard, config),
+    );
+    if (needed === undefined) {
+      this.#kept.delete(group.gid);
+      this.#remove(group, 0, 'group-dismantled');
+    } else if (!this.#kept.has(group.gid)) {
+      const why = `config ${config.number} has no later owner of its shard ${needed.shard}`;
+      log.log('error', 'replica-kept', { group: groupNameText(group), why });
+      this.#kept.set(group.gid, {
+        severity: 'warning',
+        what: `store ${storeId} keeps a replica of group ${group.gid}, which the config does not list`,
+        evidence: why,
+        next: 'the controller may run on older copies of its disks: stop this store, and save its records with flotilla dump --from-disk',
+        command: '',
+      });
+    }
   }
 
   /** Keeps or removes the replica of a group that still exists. */
@@ -111,6 +150,12 @@ export class ReplicaReconciler {
     this.#busy.delete(gid);
     this.reconcile();
   }
+}
+
+/** The Raft ID of the group's voter on a store. During a rebuild, it is still that of the former replica. */
+export function listedVoter(config: ClusterConfig, group: GroupName, storeId: StoreId): RaftId | undefined {
+  const record = group.gid === 0 ? config.controller : config.groups.find((each) => sameGroup(each, group));
+  return record?.replicas.find((place) => place.storeId === storeId)?.raftId;
 }
 
 /**

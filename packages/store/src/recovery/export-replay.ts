@@ -69,6 +69,10 @@ export class ExportReplay {
     const name = `group ${this.gid}`;
     try {
       this.#track(() => this.machine.load());
+      if (this.#record.removed) {
+        observer.damage(`the former replica of ${name} is included, and may lack its latest writes`);
+        return;
+      }
       const appliedIndex = this.#appliedIndex();
       for (const { index, data } of commandsAfter(this.#logStore, group, appliedIndex))
         this.apply(index, data);

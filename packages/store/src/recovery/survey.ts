@@ -4,7 +4,10 @@ import {
   EntryKind,
   groupNameText,
   hexEncode,
+  isReadError,
+  READ_ERROR_ADVICE,
   sameGroup,
+  UsageError,
   Writer,
 } from '@flotilla/base';
 import { controllerCheck } from '@flotilla/controller';
@@ -70,6 +73,11 @@ function surveyReplica(store: OfflineStore, record: ReplicaRecord, config: Clust
     if (reason !== undefined) throw new CorruptionError(reason);
     return { group, raftId, generation, content: contentOf(store, record, config) };
   } catch (error) {
+    if (isReadError(error)) {
+      throw new UsageError(
+        `the replica of group ${group.gid} cannot be read, and a recovery would delete it: ${(error as Error).message}. ${READ_ERROR_ADVICE}`,
+      );
+    }
     return { group, raftId, generation, damage: corruptionOf(error) };
   }
 }

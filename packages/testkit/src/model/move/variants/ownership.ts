@@ -93,7 +93,7 @@ export const ownership: readonly Variant[] = [
     patches: [
       patch(
         duties,
-        'if (shard.state === ShardState.frozen && isOver)',
+        'if (shard.state === ShardState.frozen && isOver && isSuperseded(shard, config))',
         'if (shard.state === ShardState.frozen)',
       ),
     ],
