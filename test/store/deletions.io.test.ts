@@ -73,7 +73,7 @@ test('a recovery gives up no replica because of a read error, a missing mount or
   const value = new Uint8Array(8 * BLOCK_BYTES).fill(0xab);
   const store = await start();
   await expect.poll(() => store.node.readiness().reasons, { timeout: 30_000 }).toEqual([]);
-  const db = await connect(store.address, { timeout: 30_000 });
+  const db = await connect({ endpoints: [store.address], timeoutMs: 30_000 });
   await db.admin.join({ 1: ['s1'] });
   await db.put('key', value);
   // A check flushes the state.

@@ -17,7 +17,7 @@ function filled(stores: string, count = 3): ClusterFixture {
   cluster.join([1, ...stores.split(' ')]);
   cluster.settled();
   cluster.fill(RECORDS);
-  for (const { state } of cluster.stores) state.commit(() => {}, 'soon');
+  for (const { state } of cluster.stores) state.commit(() => {});
   cluster.run(5_000);
   return cluster;
 }
