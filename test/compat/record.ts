@@ -4,7 +4,9 @@ import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
 import type { Checkout } from './checkout.ts';
 import { generateFixture } from './fixture/generate.ts';
+import { generateTiered } from './fixture/generate-tiered.ts';
 import { generateUnfinished } from './fixture/generate-unfinished.ts';
+import { TIERED_SINCE } from './fixture/tiered.ts';
 import { UNFINISHED_SINCE } from './fixture/unfinished.ts';
 import { compareVersions, installRelease, recordingOf } from './releases.ts';
 import { DECLARATIONS_SINCE, recordDeclarations } from './signatures/declarations.ts';
@@ -24,6 +26,7 @@ const recorders: readonly Recorder[] = [
   ['declarations', DECLARATIONS_SINCE, recordDeclarations],
   ['data', '0.1.0', generateFixture],
   ['unfinished', UNFINISHED_SINCE, generateUnfinished],
+  ['tiered', TIERED_SINCE, generateTiered],
 ];
 
 const parts = recorders.map(([part]) => part);

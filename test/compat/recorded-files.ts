@@ -9,8 +9,8 @@ import { recordingOf } from './releases.ts';
 export function saveFiles(release: Checkout, part: string, directory: string): void {
   const target = join(recordingOf(release.name), part);
   rmSync(target, { recursive: true, force: true });
-  // Lock files identify the host and the process, and are recreated at every start.
-  for (const file of filesIn(directory).filter((path) => !basename(path).startsWith('lock'))) {
+  // Lock files identify the host and the process, and the reserve holds random bytes. A start recreates both.
+  for (const file of filesIn(directory).filter((path) => !/^lock|^reserve$/.test(basename(path)))) {
     const bytes = readFileSync(join(directory, file));
     const leaked = [directory, release.root, `"${hostname()}"`].find((text) => bytes.includes(text));
     if (leaked !== undefined)

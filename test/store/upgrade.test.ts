@@ -82,7 +82,7 @@ describe('bootstrap', () => {
     expect([...firstKinds.values()]).toEqual([EntryBody.upgrade, EntryBody.upgrade]);
   });
 
-  test.each(ALL.flatMap((id) => [1, 2].map((from) => [id, from] as const)))(
+  test.each(ALL.flatMap((id) => [1, 2, 3].map((from) => [id, from] as const)))(
     'with an old binary on %s it starts at format %i',
     (id, from) => {
       const cluster = new ClusterFixture();
@@ -93,7 +93,7 @@ describe('bootstrap', () => {
   );
 });
 
-describe.each([1, 2])('before finalization of format %i', (from) => {
+describe.each([1, 2, 3])('before finalization of format %i', (from) => {
   test('upgraded stores write no newer format, and can be rolled back', () => {
     const cluster = oldCluster(from);
     const formats = new Set<number>();
@@ -148,7 +148,7 @@ describe.each([1, 2])('before finalization of format %i', (from) => {
   });
 });
 
-describe.each([1, 2])('finalization of format %i', (from) => {
+describe.each([1, 2, 3])('finalization of format %i', (from) => {
   test('switches quiesced groups, is idempotent, and moves work afterwards', () => {
     const cluster = oldCluster(from);
     cluster.run(10_000);

@@ -1,9 +1,9 @@
 // Upgrades a cluster from each release to the working tree under load: `npm run test:long -- upgrade`.
-// With versions as arguments, it upgrades only from those. `--keys N` generates a dataset of that size.
+// `--from VERSION` selects a release, and can be repeated. `--keys N` generates a dataset of that size.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { entryFormats } from '@flotilla/wire';
+import { entryFormats, supports } from '@flotilla/wire';
 import { removeDirectories } from '../../process/harness/resources.ts';
 import { endAll } from '../../process/harness/running.ts';
 import { type Checkout, workingTree } from '../checkout.ts';
@@ -11,6 +11,7 @@ import { describeRelease, installRelease, recordedReleases } from '../releases.t
 import { CheckedLoad } from './checked-load.ts';
 import { CheckedLocks } from './checked-locks.ts';
 import { CheckedTransfers } from './checked-transfers.ts';
+import { ColdValues } from './cold-values.ts';
 import { openDataset, verifyDataset } from './dataset.ts';
 import { MixedCluster, STORES } from './mixed-cluster.ts';
 import {
@@ -22,9 +23,8 @@ import {
   rollBack,
 } from './operations.ts';
 
-const { values, positionals: named } = parseArgs({
-  options: { keys: { type: 'string' } },
-  allowPositionals: true,
+const { values } = parseArgs({
+  options: { keys: { type: 'string' }, from: { type: 'string', multiple: true } },
 });
 const keys = values.keys === undefined ? undefined : Number(values.keys);
 assert(keys === undefined || (Number.isSafeInteger(keys) && keys > 0), '--keys takes a positive integer');
@@ -49,8 +49,11 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   await release.output([...cluster.command('load'), dataset.file]);
   await using oldClient = await cluster.connect(release);
   await using newClient = await cluster.connect(workingTree);
+  const { format } = describeRelease(release.name);
+  if (supports(format, 'evidence')) await release.output(cluster.command('policy --evidence on'));
+  const cold = supports(format, 'tiering') ? await ColdValues.start(cluster, oldClient, release) : undefined;
   const load = new CheckedLoad({ oldClient, newClient }, seed);
-  const hasFormat2 = describeRelease(release.name).format >= 2;
+  const hasFormat2 = format >= 2;
   const transfers = hasFormat2 ? await CheckedTransfers.start([oldClient, newClient], seed) : undefined;
   const locks = hasFormat2 ? new CheckedLocks([oldClient, newClient], seed) : undefined;
 
@@ -70,6 +73,9 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
       if (version === release) await rollBack(cluster, id, release, workingTree);
       await cluster.start(id, version);
     });
+  const offload = async (cli: Checkout): Promise<void> => {
+    if (cold !== undefined) await step(`offload and collect with the CLI of ${cli.name}`, () => cold.pass(cli));
+  };
   const finalize = cluster.command('upgrade finalize');
 
   await step('use the new CLI on the old cluster', () => exerciseCommands(cluster, workingTree));
@@ -78,11 +84,13 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
     await placeLeaders(newClient, ['s3', 's1', 's2']);
     await moveShard(cluster, workingTree, 1, 2);
   });
+  await offload(workingTree);
   await step('move a shard from an old leader to a new one, under a new controller', async () => {
     await placeLeaders(oldClient, ['s1', 's1', 's2']);
     await moveShard(cluster, release, 2, 1);
     await exerciseCommands(cluster, release);
   });
+  await offload(release);
   await restart('s2', workingTree, 'SIGKILL');
   for (const controller of ['s3', 's1']) {
     await step(`finalize is refused while s3 is old and ${controller} leads the controller`, async () => {
@@ -102,6 +110,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
     await placeLeaders(oldClient, ['s1', 's1', 's1']);
     await verifyDataset(newClient, dataset);
   });
+  await offload(release);
   await restart('s1', workingTree);
   await restart('s3', workingTree);
   // Upgrading the last store must not end rollback either.
@@ -116,6 +125,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   );
   await step('finalize', () => workingTree.output(finalize));
   await expectUpgradeState(cluster, 'finalized');
+  await offload(release);
   await step('use the old CLI on the finalized cluster', () => exerciseCommands(cluster, release));
   await step('add and remove a group with the old CLI', () => changeGroups(cluster, release, oldClient));
   for (const id of STORES) {
@@ -126,6 +136,8 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
     });
   }
   await verifyDataset(newClient, dataset);
+  await offload(workingTree);
+  assert.deepEqual((await newClient.admin.evidence()).proofs, []);
   if (transfers !== undefined) progress(`${await transfers.verify()} transactions, none failed, all watched`);
   if (locks !== undefined)
     progress(`${(await locks.verify()).join(' and ')} turns at one lock, never two holders`);
@@ -154,7 +166,7 @@ async function timeout(): Promise<never> {
 }
 
 try {
-  const releases = (named.length > 0 ? named : recordedReleases()).map((name) => installRelease(name));
+  const releases = (values.from ?? recordedReleases()).map((name) => installRelease(name));
   const runs = releases.flatMap((release) => {
     // The rolling upgrade ends with a finalization, which needs a newer format.
     const isOlder = describeRelease(release.name).format < entryFormats.max;

@@ -4,6 +4,7 @@ import type { Db } from '@flotilla/client';
 import { settled, shardsOf } from '../../process/harness/shards.ts';
 import { until } from '../../process/harness/waits.ts';
 import type { Checkout } from '../checkout.ts';
+import { describeRelease } from '../releases.ts';
 import { type MixedCluster, STORES } from './mixed-cluster.ts';
 
 /** Transfers the leadership of group N to `stores[N]`. Group 0 is the controller. */
@@ -72,16 +73,17 @@ export async function expectRollbackRefused(
   await cluster.healthy(current);
 }
 
-/** Prepares a stopped store for the release, which must refuse the directory until then. */
+/** Prepares a stopped store for the release. One that cannot read sorted tables must refuse the directory until then. */
 export async function rollBack(
   cluster: MixedCluster,
   id: string,
   release: Checkout,
   current: Checkout,
 ): Promise<void> {
-  await expectDirectoryRefused(cluster, id, release);
+  const converted = describeRelease(release.name).format < 3;
+  if (converted) await expectDirectoryRefused(cluster, id, release);
   const answer = JSON.parse(await current.output(['upgrade', 'rollback', '--json', cluster.data(id)]));
-  assert.partialDeepStrictEqual(answer, { converted: true, oldestVersion: release.name });
+  assert.partialDeepStrictEqual(answer, { converted, oldestVersion: release.name });
 }
 
 async function expectDirectoryRefused(cluster: MixedCluster, id: string, release: Checkout): Promise<void> {
