@@ -15,6 +15,8 @@ const model = 'packages/testkit/src/model/model-main.ts';
 const suites = {
   // The installed product under light use in real time.
   soak: [bootstrap('test/soak/main.ts'), { FLOTILLA_SEED: seed }],
+  // The same activities on bounded data. Memory, descriptors and disk space must stay level.
+  'steady-soak': [bootstrap('test/soak/main.ts', '--steady', '--minutes', '60'), { FLOTILLA_SEED: seed }],
   // The property tests and simulations that otherwise run with fixed seeds.
   'fresh-seeds': [vitest('--project=*:unit', '--project=*:sim'), { FLOTILLA_SEED: seed }],
   // One minute for each untrusted input format.

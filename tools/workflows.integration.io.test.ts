@@ -36,5 +36,7 @@ test('every external action is pinned to a commit', () => {
 test('the list of long suites is a JSON array on one line, as the scheduled workflow expects', () => {
   const { status, stdout } = run(process.execPath, ['tools/test-long.mjs', '--list']);
   expect([status, stdout.trimEnd().split('\n').length]).toEqual([0, 1]);
-  expect(JSON.parse(stdout)).toEqual(expect.arrayContaining(['soak', 'control-plane', 'upgrade']));
+  expect(JSON.parse(stdout)).toEqual(
+    expect.arrayContaining(['soak', 'steady-soak', 'control-plane', 'upgrade']),
+  );
 });

@@ -18,12 +18,21 @@ export type ServerName = (typeof STORES)[number] | 'gateway';
 export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
 export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
 
-/** Four stores and a gateway with default settings, run from packages that are installed outside the checkout. */
+export interface DeploymentSettings {
+  /** Commands start on the pinned Node.js, which saves a process each. */
+  readonly skipsOlderNode?: boolean;
+  /** This and the environment apply to the servers. */
+  readonly nodeArguments?: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
+}
+
+/** Four stores and a gateway, run from packages that are installed outside the checkout. */
 export class Deployment {
   /** The installed client library. */
   readonly clientModule: typeof Client;
   readonly #application: Application;
   readonly #firstPort: number;
+  readonly #settings: DeploymentSettings;
   readonly #running = new Map<ServerName, Running>();
   readonly #started: { readonly name: ServerName; readonly running: Running }[] = [];
   readonly #onFailure: (error: Error) => void;
@@ -32,16 +41,18 @@ export class Deployment {
     application: Application,
     library: typeof Client,
     firstPort: number,
+    settings: DeploymentSettings,
     onFailure: (error: Error) => void,
   ) {
     this.#application = application;
     this.clientModule = library;
     this.#firstPort = firstPort;
+    this.#settings = settings;
     this.#onFailure = onFailure;
   }
 
   /** `onFailure` is called when a server exits without being asked to. */
-  static async install(onFailure: (error: Error) => void): Promise<Deployment> {
+  static async install(settings: DeploymentSettings, onFailure: (error: Error) => void): Promise<Deployment> {
     const tarballs = await writeTarballs(temporaryDirectory());
     const port = await freePorts(SERVERS.length, PORTS);
     const application = new Application({
@@ -56,7 +67,7 @@ export class Deployment {
       cpSync(join(root, 'examples', `${name}.ts`), join(application.directory, `${name}.mts`));
     application.write('library.mjs', "export * from 'flotilla/client';");
     const library = await import(pathToFileURL(join(application.directory, 'library.mjs')).href);
-    return new Deployment(application, library, port, onFailure);
+    return new Deployment(application, library, port, settings, onFailure);
   }
 
   portOf(name: ServerName): number {
@@ -68,8 +79,8 @@ export class Deployment {
   }
 
   /** Undefined while the server is stopped. */
-  pidOf(name: ServerName): number | undefined {
-    return this.#running.get(name)?.pid;
+  processOf(name: ServerName): Running | undefined {
+    return this.#running.get(name);
   }
 
   pathOf(name: string): string {
@@ -82,6 +93,8 @@ export class Deployment {
 
   /** Runs the installed command, and rejects unless it exits with 0. */
   flotilla(...args: readonly string[]): Promise<string> {
+    if (this.#settings.skipsOlderNode === true)
+      return this.#application.run(process.execPath, FLOTILLA, ...args);
     return this.#application.run(FLOTILLA, ...args);
   }
 
@@ -97,8 +110,10 @@ export class Deployment {
 
   /** Resolves when the server is ready. */
   async start(name: ServerName): Promise<void> {
+    const { nodeArguments = [], environment } = this.#settings;
+    const args = [...nodeArguments, FLOTILLA, ...this.#argumentsOf(name)];
     // On an older Node.js the command would start a second process, and the samples would describe only the first.
-    const running = this.#application.start(process.execPath, [FLOTILLA, ...this.#argumentsOf(name)]);
+    const running = this.#application.start(process.execPath, args, environment);
     this.#running.set(name, running);
     this.#started.push({ name, running });
     void running.exit.then(({ code, signal }) => {

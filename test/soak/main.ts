@@ -1,13 +1,13 @@
 // The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
 //
-//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1]
+//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--steady [--plant-leak]]
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '@flotilla/base';
-import { positiveOption, printLine, printTable, readOptions } from '../../tools/bench/program.ts';
+import { positiveOption, printLine, printTable, readOptions, refuse } from '../../tools/bench/program.ts';
 import { openDataset } from '../compat/upgrade/dataset.ts';
 import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
@@ -22,6 +22,10 @@ import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { ResourceSamples } from './resources.ts';
 import { shellActivities } from './shell-activities.ts';
+import { Levels } from './steady/levels.ts';
+import { requestsToGateway, requestsToStore, storeFiller } from './steady/requests.ts';
+import { MEASUREMENTS_MIN } from './steady/rise.ts';
+import { STEADY_POLICY, STEADY_RECORDS, steadySettings } from './steady/settings.ts';
 import { startTiering, tierActivities } from './tier-activities.ts';
 import { typedActivities } from './typed-activities.ts';
 import { watchActivities } from './watch-activities.ts';
@@ -35,13 +39,19 @@ const SAMPLE_MS = 5_000;
 const PAUSE_MS_MAX = { firstRound: 10_000, later: 40_000 };
 
 const options = readOptions('Runs the installed product under light use, and fails on any fault or leak.', {
-  minutes: { fallback: '30', help: 'length of the run; the first round always completes' },
+  minutes: { fallback: '30', help: 'length of the run; one round always completes, or five with --steady' },
   seed: {
     fallback: process.env.FLOTILLA_SEED ?? `${Math.floor(Date.now() / 1000)}`,
     help: 'selects the bursts',
   },
   scale: { fallback: '1', help: 'multiplies the records that each burst writes' },
+  steady: {
+    fallback: false,
+    help: 'repeats equal rounds, after which memory, descriptors and disk must be level',
+  },
+  'plant-leak': { fallback: false, help: 'makes store s2 leak 100 bytes per request, so --steady must fail' },
 });
+if (options['plant-leak'] && !options.steady) refuse('--plant-leak needs --steady');
 const durationMs = 60_000 * positiveOption(options, 'minutes');
 const scale = Math.ceil(positiveOption(options, 'scale'));
 const random = new Prng(positiveOption(options, 'seed'));
@@ -73,38 +83,70 @@ async function startCluster(deployment: Deployment): Promise<void> {
   await deployment.start('gateway');
 }
 
+function allActivities(): [string, Activity][] {
+  return Object.entries({
+    ...applicationActivities,
+    ...lockActivities,
+    ...watchActivities,
+    ...shellActivities,
+    ...typedActivities,
+    ...tierActivities,
+    ...operatorActivities,
+  });
+}
+
+function run(context: Context, name: string, activity: Activity): Promise<void> {
+  return step(name, (signal) => activity(context, signal));
+}
+
+async function checkCluster(context: Context, observers: Observers): Promise<void> {
+  await step('observers', (signal) => observers.check(signal));
+  await run(context, 'evidence', checkEvidence);
+  await step('doctor', (signal) => context.deployment.untilHealthy(signal));
+  await run(context, 'audit', audit);
+}
+
 /** Each round runs every activity once, in a random order, and ends with a check of all data. */
 async function runRounds(context: Context, observers: Observers): Promise<void> {
-  const run = (name: string, activity: Activity): Promise<void> =>
-    step(name, (signal) => activity(context, signal));
   // Apart from the activities' own choices, whose number depends on timing.
   const schedule = new Prng(random.below(2 ** 31));
-  await run('load', load);
-  await run('start tiering', startTiering);
   for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
-    const left = Object.entries({
-      ...applicationActivities,
-      ...lockActivities,
-      ...watchActivities,
-      ...shellActivities,
-      ...typedActivities,
-      ...tierActivities,
-      ...operatorActivities,
-    });
+    const left = allActivities();
     while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {
       const [name, activity] = left.splice(schedule.below(left.length), 1)[0] as [string, Activity];
-      await run(name, activity);
+      await run(context, name, activity);
       const pauseMs = schedule.below(round === 0 ? PAUSE_MS_MAX.firstRound : PAUSE_MS_MAX.later);
       // Resident memory takes several rounds to reach its peak, which must happen within the warm-up.
       if (elapsedMs() < durationMs / PERIODS) continue;
       await Promise.race([sleep(Math.max(0, Math.min(pauseMs, durationMs - elapsedMs()))), failure.promise]);
     }
-    if (round === 0) await run('backup and doubling', backupAndDoubling);
-    await step('observers', (signal) => observers.check(signal));
-    await run('evidence', checkEvidence);
-    await step('doctor', (signal) => context.deployment.untilHealthy(signal));
-    await run('audit', audit);
+    if (round === 0) await run(context, 'backup and doubling', backupAndDoubling);
+    await checkCluster(context, observers);
   }
+}
+
+/** All rounds have the same order and end in the same state, so their measurements can be compared. */
+async function runSteadyRounds(context: Context, observers: Observers): Promise<void> {
+  const { deployment, db } = context;
+  const levels = new Levels(deployment);
+  await step('short retentions', () => deployment.flotilla('policy', ...STEADY_POLICY));
+  await run(context, 'backup and doubling', backupAndDoubling);
+  await run(context, 'store values that fill the cache', storeFiller);
+  const measure = async (round: number): Promise<void> => {
+    for (const id of ['s2', 's1']) await step(`requests to ${id}`, () => requestsToStore(context, id));
+    await run(context, 'requests to the gateway', requestsToGateway);
+    await step('compact all stores', async () => {
+      for (const id of STORES) await db.admin.compact(id);
+    });
+    await step(`measure after round ${round}`, () => levels.measure());
+  };
+  await measure(0);
+  for (let round = 1; round < MEASUREMENTS_MIN || elapsedMs() < durationMs; round++) {
+    for (const [name, activity] of allActivities()) await run(context, name, activity);
+    await checkCluster(context, observers);
+    await measure(round);
+  }
+  levels.check();
 }
 
 function checkLogs(deployment: Deployment): void {
@@ -140,9 +182,12 @@ async function soak(deployment: Deployment): Promise<void> {
   }, SAMPLE_MS);
   {
     await using db = await deployment.connect();
-    const context = { deployment, db, dataset: openDataset(), random, scale, records: new Map() };
+    const dataset = openDataset(options.steady ? STEADY_RECORDS : undefined);
+    const context = { deployment, db, dataset, random, scale, records: new Map() };
     const observers = await step('open a console, a mirror and a lock', () => Observers.open(context));
-    await runRounds(context, observers);
+    await run(context, 'load', load);
+    await run(context, 'start tiering', startTiering);
+    await (options.steady ? runSteadyRounds : runRounds)(context, observers);
     await observers.close();
   }
   report(deployment, samples);
@@ -161,11 +206,14 @@ function saveLogs(deployment: Deployment): void {
 
 failure.promise.catch(() => {});
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => failure.reject(new Error(signal)));
-printLine(`soak: --minutes ${options.minutes} --seed ${options.seed} --scale ${scale}`);
+printLine(
+  `soak: --minutes ${options.minutes} --seed ${options.seed} --scale ${scale}${options.steady ? ' --steady' : ''}`,
+);
 let deployment: Deployment | undefined;
 try {
+  const settings = options.steady ? steadySettings(options['plant-leak']) : {};
   // Not a step: building and downloading have no time limit.
-  deployment = await Promise.race([Deployment.install(failure.reject), failure.promise]);
+  deployment = await Promise.race([Deployment.install(settings, failure.reject), failure.promise]);
   await soak(deployment);
   printLine(`soak: passed after ${(elapsedMs() / 60_000).toFixed(1)} minutes`);
 } catch (error) {

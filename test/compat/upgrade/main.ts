@@ -74,7 +74,8 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
       await cluster.start(id, version);
     });
   const offload = async (cli: Checkout): Promise<void> => {
-    if (cold !== undefined) await step(`offload and collect with the CLI of ${cli.name}`, () => cold.pass(cli));
+    if (cold !== undefined)
+      await step(`offload and collect with the CLI of ${cli.name}`, () => cold.pass(cli));
   };
   const finalize = cluster.command('upgrade finalize');
 
