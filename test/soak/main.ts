@@ -79,7 +79,7 @@ async function step<T>(name: string, work: (signal: AbortSignal) => Promise<T>):
 async function startCluster(deployment: Deployment): Promise<void> {
   await Promise.all(STORES.map((id) => deployment.start(id)));
   await deployment.flotilla('join', '1', '--stores', 's1,s2,s3', '--wait');
-  await deployment.flotilla('policy', '--evidence', 'on');
+  await deployment.flotilla('policy', ...(options.steady ? STEADY_POLICY : ['--evidence', 'on']));
   await deployment.start('gateway');
 }
 
@@ -101,7 +101,7 @@ function run(context: Context, name: string, activity: Activity): Promise<void> 
 
 async function checkCluster(context: Context, observers: Observers): Promise<void> {
   await step('observers', (signal) => observers.check(signal));
-  await run(context, 'evidence', checkEvidence);
+  if (!options.steady) await run(context, 'evidence', checkEvidence);
   await step('doctor', (signal) => context.deployment.untilHealthy(signal));
   await run(context, 'audit', audit);
 }
@@ -129,7 +129,6 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
 async function runSteadyRounds(context: Context, observers: Observers): Promise<void> {
   const { deployment, db } = context;
   const levels = new Levels(deployment);
-  await step('short retentions', () => deployment.flotilla('policy', ...STEADY_POLICY));
   await run(context, 'backup and doubling', backupAndDoubling);
   await run(context, 'store values that fill the cache', storeFiller);
   const measure = async (round: number): Promise<void> => {

@@ -5,12 +5,22 @@ import { freePorts, temporaryDirectory } from '../../process/harness/resources.t
 import type { Running } from '../../process/harness/running.ts';
 import { settled } from '../../process/harness/shards.ts';
 import { pause } from '../../process/harness/waits.ts';
-import type { Checkout } from '../checkout.ts';
+import { type Checkout, workingTree } from '../checkout.ts';
+import { compareVersions } from '../releases.ts';
 
 export const STORES: readonly string[] = ['s1', 's2', 's3'];
 export const SHARDS = 12;
 
 const TIMEOUT_MS = 30_000;
+
+/** With these flags, collections delete objects within a run. Each has the first version that accepts it. */
+const TIER_FLAGS = { '--tier-upload-timeout=15s': '0.3.0', '--tier-retention=0s': '0.4.0' };
+
+function tierFlagsOf(version: Checkout): string[] {
+  return Object.entries(TIER_FLAGS)
+    .filter(([, since]) => version === workingTree || compareVersions(version.name, since) >= 0)
+    .map(([flag]) => flag);
+}
 
 /** Three store processes, each of which can run a different version. */
 export class MixedCluster {
@@ -56,6 +66,7 @@ export class MixedCluster {
       `--join=${this.#addresses.filter((address) => address !== own).join(',')}`,
       `--bootstrap=${STORES.join(',')}`,
       `--shards=${SHARDS}`,
+      ...tierFlagsOf(version),
     ]);
     this.#running.set(id, store);
     this.#versions.set(id, version);

@@ -36,6 +36,8 @@ export async function requestsToGateway({ deployment }: Context): Promise<void> 
   await together(CONNECTIONS, async (caller) => {
     using client = new RespClient(deployment.portOf('gateway'));
     const key = `soak/requests/${caller}`;
+    // Concurrent scripts start all worker threads, each of which has descriptors.
+    assert.equal(await client.call(['EVAL', 'return 1', '1', key]), ':1');
     await writeAndRead(
       async (value) => assert.equal(await client.call(`SET ${key} ${value}`), '+OK'),
       async (value) => assert.equal(await client.call(`GET ${key}`), `$${value}`),

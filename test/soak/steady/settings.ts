@@ -1,6 +1,7 @@
 import type { DeploymentSettings } from '../deployment.ts';
 
 export const STEADY_RECORDS = 2_000;
+/** Signed evidence stays off, because its window of statements needs about 20 minutes to fill. */
 export const STEADY_POLICY: readonly string[] = ['--watch-retention', '60s', '--watch-history', '16MiB'];
 
 export function steadySettings(hasPlantedLeak: boolean): DeploymentSettings {
