@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { libraries } from '../../tools/pack/packages.ts';
@@ -17,6 +17,8 @@ test.each(recordedReleases(DECLARATIONS_SINCE))(
     const directory = temporaryDirectory();
     const files = unpackFiles(release, 'declarations', directory);
     expect(files).toEqual(expect.arrayContaining(['client.d.cts', 'testkit.d.cts']));
+    // The declarations import the package's dependencies.
+    symlinkSync(join(workingTree.root, 'node_modules'), join(directory, 'node_modules'));
     const sources = Object.entries(libraries).map(([name, path]) => [name, join(workingTree.root, path)]);
     expect(incompatibleSignatures(directory, files, Object.fromEntries(sources)).join('\n\n')).toBe('');
   },
@@ -33,6 +35,7 @@ const compatible: Readonly<Record<string, Change>> = {
   ],
   newMethod: ['declare class X { m(other: X): void }', 'declare class X { m(other: X): void; n(): void }'],
   newAlternative: ["type X = 'a' | 'b'", "type X = 'a' | 'b' | 'c'"],
+  newGenericAlternative: ['type X<T> = T | 1', 'type X<T> = T | 1 | 2'],
   newResultField: ['declare function X(): { a: 1 }', 'declare function X(): { a: 1; b: 2 }'],
 };
 const breaking: Readonly<Record<string, Change>> = {
@@ -53,6 +56,7 @@ const breaking: Readonly<Record<string, Change>> = {
     'declare function X(): { m(a: 1 | 2): void }',
     'declare function X(): { m(a: 1): void }',
   ],
+  lostGenericAlternative: ['type X<T> = T | 1', 'type X<T> = T[] | 1'],
   lostAlternative: ["type X = 'a' | 'b' | 'c'", "type X = 'a' | 'b'"],
 };
 

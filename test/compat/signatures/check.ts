@@ -24,13 +24,15 @@ interface DeclarationFile {
   readonly text: string;
   readonly program: ReturnType<typeof parseSync>['program'];
   readonly declared: ReadonlyMap<string, Kind>;
+  /** The number of type parameters of each generic class or type alias. */
+  readonly arities: ReadonlyMap<string, number>;
   readonly imported: ReadonlySet<string>;
   /** Whether each export is only a type. */
   readonly exported: ReadonlyMap<string, boolean>;
 }
 
 /** A declaration, and the entry point that exports it, if any. */
-type Resolve = (file: DeclarationFile, name: string) => { kind: Kind; entry: string | undefined };
+type Resolve = (file: DeclarationFile, name: string) => { kind: Kind; arity: number; entry: string | undefined };
 
 /**
  * Describes each signature that no longer holds. `directory` has the released `files`, among them `NAME.d.cts` for each
@@ -49,7 +51,7 @@ export function incompatibleSignatures(
       ? entries.filter((each) => each === home)
       : entries.filter(({ imported }) => imported.has(name));
     const entry = candidates.find(({ exported }) => exported.has(name));
-    return { kind: home?.declared.get(name) ?? 'other', entry: entry && nameOf(entry) };
+    return { kind: home?.declared.get(name) ?? 'other', arity: home?.arities.get(name) ?? 0, entry: entry && nameOf(entry) };
   };
   const imports = entries.map(
     (entry) => `import type * as ${current(nameOf(entry))} from ${JSON.stringify(sources[nameOf(entry)])};`,
@@ -82,10 +84,12 @@ const current = (entry: string): string => `current_${entry}`;
 function assertionsOf(entry: DeclarationFile, resolve: Resolve): string[] {
   return [...entry.exported].flatMap(([name, isType]) => {
     const [before, now] = [`${nameOf(entry)}.${name}`, `${current(nameOf(entry))}.${name}`];
-    const { kind } = resolve(entry, name);
-    if (kind === 'union') return [`Assignable<${before}, ${now}>`];
+    const { kind, arity } = resolve(entry, name);
+    // A distinct literal type stands for each type parameter.
+    const args = arity === 0 ? '' : `<${Array.from({ length: arity }, (_, at) => `'T${at}'`).join(', ')}>`;
+    if (kind === 'union') return [`Assignable<${before}${args}, ${now}${args}>`];
     // Interfaces are checked where functions accept or return them, which decides the direction.
-    if (isType) return kind === 'class' ? [`Assignable<${now}, ${before}>`] : [];
+    if (isType) return kind === 'class' ? [`Assignable<${now}${args}, ${before}${args}>`] : [];
     if (kind === 'list') return [`Assignable<(typeof ${before})[number], (typeof ${now})[number]>`];
     const value = `Assignable<typeof ${now}, typeof ${before}>`;
     if (kind !== 'class') return [value];
@@ -98,11 +102,9 @@ function assertionsOf(entry: DeclarationFile, resolve: Resolve): string[] {
 function readDeclarations(path: string): DeclarationFile {
   const text = readFileSync(path, 'utf8');
   const { program, module } = parseSync(path, text);
-  const declared = new Map(
-    program.body.flatMap((node) =>
-      declarationsOf(node.type === 'ExportNamedDeclaration' ? node.declaration : node),
-    ),
-  );
+  const nodes = program.body.map((node) => (node.type === 'ExportNamedDeclaration' ? node.declaration : node));
+  const declared = new Map(nodes.flatMap(declarationsOf));
+  const arities = new Map(nodes.flatMap(aritiesOf));
   const imported = module.staticImports.flatMap(({ entries }) =>
     entries.map(({ localName }) => localName.value),
   );
@@ -115,7 +117,12 @@ function readDeclarations(path: string): DeclarationFile {
       ),
     ];
   });
-  return { path, text, program, declared, imported: new Set(imported), exported: new Map(exported) };
+  return { path, text, program, declared, arities, imported: new Set(imported), exported: new Map(exported) };
+}
+
+function aritiesOf(node: Node | null): [string, number][] {
+  if (node?.type !== 'ClassDeclaration' && node?.type !== 'TSTypeAliasDeclaration') return [];
+  return node.id && node.typeParameters ? [[node.id.name, node.typeParameters.params.length]] : [];
 }
 
 function declarationsOf(node: Node | null): [string, Kind][] {
