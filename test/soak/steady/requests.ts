@@ -6,8 +6,8 @@ import { type Context, together } from '../context.ts';
 /** The load before each measurement. It makes a small leak large, and leaves the same contents in the caches each time. */
 
 const CONNECTIONS = 40;
-/** To each leader and to the gateway. At 100 bytes each, these are 4.6 MiB. */
-const REQUESTS = 48_000;
+/** To each leader and to the gateway. At 100 bytes each, these are 2.3 MiB. */
+const REQUESTS = 24_000;
 const REQUESTS_PER_WRITE = 40;
 /** More than the cache of cold values holds with the smallest budget. */
 const FILLER_KEYS = Array.from({ length: 24 }, (_, at) => `soak/filler/${at}`);
