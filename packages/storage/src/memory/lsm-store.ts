@@ -1,4 +1,5 @@
 import type { StateView } from '@flotilla/ports';
+import type { KeyRange } from '../key-range.ts';
 import { type LsmOptions, LsmStateStore } from '../lsm/lsm-state-store.ts';
 import type { MemoryDisk } from '../lsm/memory-disk.ts';
 import { defaultLsmTuning, type LsmTuning } from '../lsm/tuning.ts';
@@ -19,6 +20,7 @@ export interface MemoryLsmOptions
 export class MemoryLsmStore extends LsmStateStore {
   /** The memtables over a {@link MemoryTableView}. Its results may be retained. */
   readonly raw: StateView;
+  readonly #view: MemoryTableView;
 
   constructor(disk: MemoryDisk, { deliver, tuning, sizes = fixedStateSizes, ...options }: MemoryLsmOptions) {
     const catalog = disk.openCatalog((changes, done) =>
@@ -35,10 +37,16 @@ export class MemoryLsmStore extends LsmStateStore {
     const view = new MemoryTableView(disk, catalog);
     const walk: StateFile['walk'] = (from, to, reverse, visit) =>
       view.scan(from, to, (key, value) => visit(key, () => value), { reverse });
+    this.#view = view;
     this.raw = {
       get: (key) => this.tables.peek(key, view)?.slice(),
       scan: (from, to, visit, options) =>
         this.tables.scan({ walk }, from, to, (key, value) => visit(key.slice(), value.slice()), options),
     };
+  }
+
+  /** Reads of `raw` fail within these. */
+  get corruptRanges(): readonly KeyRange[] {
+    return this.#view.corruptRanges;
   }
 }

@@ -32,6 +32,11 @@ export class MemoryTableView implements StateView {
     this.#reader = new TreeReader(this.#readers);
   }
 
+  /** What the catalog records as corrupt. */
+  get corruptRanges(): readonly KeyRange[] {
+    return this.#catalog.version.flatMap(({ slices }) => slices.filter(({ table }) => table === undefined));
+  }
+
   get tableNumbers(): readonly number[] {
     return [...tablesOf([this.#catalog.version]).keys()];
   }
