@@ -132,7 +132,8 @@ async function runSteadyRounds(context: Context, observers: Observers): Promise<
   await run(context, 'backup and doubling', backupAndDoubling);
   await run(context, 'store values that fill the cache', storeFiller);
   const measure = async (round: number): Promise<void> => {
-    for (const id of ['s2', 's1', 's2', 's1']) await step(`requests to ${id}`, () => requestsToStore(context, id));
+    for (const id of ['s2', 's1', 's2', 's1'])
+      await step(`requests to ${id}`, () => requestsToStore(context, id));
     for (let burst = 0; burst < 2; burst++) await run(context, 'requests to the gateway', requestsToGateway);
     await step('compact all stores', async () => {
       for (const id of STORES) await db.admin.compact(id);

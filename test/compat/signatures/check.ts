@@ -32,7 +32,10 @@ interface DeclarationFile {
 }
 
 /** A declaration, and the entry point that exports it, if any. */
-type Resolve = (file: DeclarationFile, name: string) => { kind: Kind; arity: number; entry: string | undefined };
+type Resolve = (
+  file: DeclarationFile,
+  name: string,
+) => { kind: Kind; arity: number; entry: string | undefined };
 
 /**
  * Describes each signature that no longer holds. `directory` has the released `files`, among them `NAME.d.cts` for each
@@ -51,7 +54,11 @@ export function incompatibleSignatures(
       ? entries.filter((each) => each === home)
       : entries.filter(({ imported }) => imported.has(name));
     const entry = candidates.find(({ exported }) => exported.has(name));
-    return { kind: home?.declared.get(name) ?? 'other', arity: home?.arities.get(name) ?? 0, entry: entry && nameOf(entry) };
+    return {
+      kind: home?.declared.get(name) ?? 'other',
+      arity: home?.arities.get(name) ?? 0,
+      entry: entry && nameOf(entry),
+    };
   };
   const imports = entries.map(
     (entry) => `import type * as ${current(nameOf(entry))} from ${JSON.stringify(sources[nameOf(entry)])};`,
@@ -102,7 +109,9 @@ function assertionsOf(entry: DeclarationFile, resolve: Resolve): string[] {
 function readDeclarations(path: string): DeclarationFile {
   const text = readFileSync(path, 'utf8');
   const { program, module } = parseSync(path, text);
-  const nodes = program.body.map((node) => (node.type === 'ExportNamedDeclaration' ? node.declaration : node));
+  const nodes = program.body.map((node) =>
+    node.type === 'ExportNamedDeclaration' ? node.declaration : node,
+  );
   const declared = new Map(nodes.flatMap(declarationsOf));
   const arities = new Map(nodes.flatMap(aritiesOf));
   const imported = module.staticImports.flatMap(({ entries }) =>
