@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { ClusterFixture } from './fixture/cluster.ts';
 import { expectMembers, sendAdmin } from './fixture/membership.ts';
 import { afterStep } from './fixture/moves.ts';
-import { dump, stopAll } from './fixture/recovery.ts';
+import { dump, plan, stopAll } from './fixture/recovery.ts';
 import type { StoreFixture } from './fixture/store.ts';
 
 const RECORDS = Array.from({ length: 40 }, (_, at) => [`key ${at}`, `value ${at}`] as const);
@@ -58,6 +58,11 @@ describe('the state of a quarantined replica', () => {
       records: Object.fromEntries(RECORDS),
       damage: [expect.stringContaining('former replica')],
     });
+  });
+
+  test('is named by the plan of a recovery', () => {
+    const damaged = plan(interruptedRebuild(), 's3').groups.flatMap((group) => group.damaged);
+    expect(damaged).toEqual([{ storeId: 's3', why: expect.stringContaining('dump --from-disk') }]);
   });
 
   test('outlasts a replacement that fails, and is deleted once one has become a voter', () => {

@@ -130,6 +130,17 @@ describe('retention', () => {
     expect([namesIn(restored), remedies(restored)]).toEqual([[], []]);
   });
 
+  test('covers an original whose collection waits for a group that is down', () => {
+    const original = start({ retentionMs: 75_000 });
+    const { host } = original.store('s1').node;
+    host.suspend(must(host.replica(1), 'a replica'), 'a read failed');
+    original.run(SETTLE_MS);
+    const copy = original.clone();
+    copy.put('shared', 'local');
+    run(85_000, original, copy);
+    expect([namesIn(original).length, remedies(copy)]).toEqual([1, [TAKE_OVER]]);
+  });
+
   test('covers a copy that acts first', () => {
     const original = start({ retentionMs: RETENTION_MS });
     const copy = original.clone();

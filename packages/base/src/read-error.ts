@@ -1,5 +1,9 @@
+import { CorruptionError } from './errors.ts';
+
 /** Whether an error is, or was caused by, an I/O error. Unlike a wrong checksum, that does not show that data is lost. */
 export function isReadError(error: unknown): boolean {
+  if (error instanceof CorruptionError && error.cause instanceof Error && 'syscall' in error.cause)
+    return true;
   return error instanceof Error && (('code' in error && error.code === 'EIO') || isReadError(error.cause));
 }
 

@@ -1,7 +1,7 @@
 import { must, Prng } from '@flotilla/base';
 import { DiskReadError, UnreadableStateError } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
-import { LOST_AFTER_MS, OUTAGE_MS_MAX } from './table/read-retries.ts';
+import { LOST_AFTER_MS, OUTAGE_MS_MAX } from '../read-errors/wait-for-read.ts';
 import { bytes, Rig, recordsOf, textOf, tinyTuning } from './test-harness.ts';
 
 const records = (owner: string, value: string, count = 60): [string, string][] =>
@@ -112,6 +112,16 @@ describe('a lookup that cannot read', () => {
     rig.disk.failsRead = (number) => rig.disk.pausedMs < ms && (what === 'all tables' || number === table);
     expect(rig.get('a100')).toBe('old');
     expect(rig.disk.pausedMs).toBeGreaterThanOrEqual(ms);
+  });
+
+  test('waits for a missing mount', () => {
+    const { rig } = start();
+    const { disk } = rig;
+    const [list, open] = [disk.list.bind(disk), disk.open.bind(disk)];
+    const checkMount = () => void (disk.pausedMs < 2 * LOST_AFTER_MS && open(-1));
+    disk.list = () => checkMount() ?? list();
+    disk.open = (number) => checkMount() ?? open(number);
+    expect(rig.get('a100')).toBe('old');
   });
 
   test('does not take a longer outage for corruption', () => {

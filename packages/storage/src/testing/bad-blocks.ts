@@ -22,7 +22,8 @@ export function breakFileBlocks(path: string, ...blocks: number[]): void {
       (block) => stats.ino === ino && block * BLOCK_BYTES < at + bytes && (block + 1) * BLOCK_BYTES > at,
     );
   const check = (hit: number[]): void => {
-    if (hit.length > 0) throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
+    if (hit.length > 0)
+      throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', syscall: 'read' });
   };
   type Call = [fd: number, buffer: Uint8Array, offset: number, bytes: number, at: number];
   fs.readFileSync = ((file: string, options?: undefined) => {

@@ -5,7 +5,6 @@ import {
   type GroupName,
   groupNameText,
   type HardState,
-  isReadError,
   must,
 } from '@flotilla/base';
 import { type LogWrite, type ReplicaRecord, UnreadableStateError } from '@flotilla/ports';
@@ -39,9 +38,8 @@ export function corruptLog(group: GroupName, what: string): CorruptionError {
   );
 }
 
-/** Throws `cause` unless it is an I/O error. The result stops a replica only until the next start. */
+/** The result stops a replica only until the next start. */
 export function unreadableRun({ group, first, segment }: Run, cause: unknown): CorruptionError {
-  if (!isReadError(cause)) throw cause;
   const text = groupNameText(group);
   return new UnreadableStateError(
     `log of group ${text}: entries from ${first} on cannot be read from ${segmentName(segment)} (${String(cause)})`,

@@ -121,6 +121,7 @@ test.each(['open', 'closed'])(
       await store.close();
       store = await open();
     }
+    await writeDuring(store, 6);
     await writePast(store, 10);
     expect(() => store.entries(idle, 5, 6, 100)).toThrow(CorruptionError);
     await store.close();
@@ -172,6 +173,30 @@ test.each(['while the log is open', 'at startup'])(
     await again.close();
   },
 );
+
+test('a temporary wrong checksum loses no entry', async () => {
+  const store = await created();
+  const run = storedRun(path, idle, 1);
+  flipBit(path, run);
+  await writeDuring(store, 3);
+  flipBit(path, run);
+  timers.advance(logLimits.readRetryMs);
+  await writePast(store, 10);
+  expect(allEntries(store, idle)).toEqual(idleEntries);
+  await store.close();
+});
+
+test('a read of entries waits for the end of a read error', async () => {
+  const store = await created();
+  await addUnreadableRun(store);
+  let pauses = 0;
+  using _wait = vi.spyOn(Atomics, 'wait').mockImplementation(() => {
+    if (++pauses === 3) repairDisk();
+    return 'timed-out';
+  });
+  expect([store.entries(idle, 9, 10, 1e9), pauses]).toEqual([largeEntries, 3]);
+  await store.close();
+});
 
 test('a run that stays unreadable is reported, and keeps its segment until its replica is removed', async () => {
   const store = await created();

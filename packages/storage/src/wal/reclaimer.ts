@@ -7,6 +7,9 @@ import { type NewRecord, RecordKind, type Run } from './records.ts';
 import type { RunReader } from './run-reader.ts';
 import type { Segment } from './segment.ts';
 
+/** A run is recorded as corrupt only if its checksum is still wrong after this many retries. */
+const MISMATCH_RETRIES = 5;
+
 export interface ReclaimerOptions {
   /** The writer's list, which changes in place. */
   readonly segments: readonly Segment[];
@@ -101,6 +104,11 @@ export class Reclaimer {
     } catch (cause) {
       // A later step tries again, and the guard reports a missing file.
       if (isReadError(cause)) this.#retryLater(run, cause);
+      return false;
+    }
+    const retries = this.#unreadable?.run === run ? this.#unreadable.retries : 0;
+    if (payload === undefined && run.bytes > 0 && retries < MISMATCH_RETRIES) {
+      this.#retryLater(run, 'the checksum does not match');
       return false;
     }
     this.#unreadable = undefined;

@@ -1,8 +1,10 @@
 import { closeSync, openSync, readSync } from 'node:fs';
-import type { Entry } from '@flotilla/base';
+import { CorruptionError, type Entry } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { Arena } from '../lmdb/arena.ts';
-import { unlessInvalid } from './frame.ts';
+import { pauseThread, probeFile } from '../read-errors/system-disk.ts';
+import { failureOf, waitForRead } from '../read-errors/wait-for-read.ts';
+import { BLOCK_BYTES, unlessInvalid } from './frame.ts';
 import { type Run, readPayload } from './records.ts';
 import { segmentPath } from './segment.ts';
 
@@ -22,6 +24,31 @@ export class RunReader {
   entries(run: Run): Entry[] | undefined {
     const payload = this.payload(run);
     return payload && unlessInvalid(() => readPayload(payload, run));
+  }
+
+  /** Like `entries`, but waits for a failing disk. Returns the last failure if the run is lost. */
+  awaitEntries(run: Run): Entry[] | Error {
+    let entries: Entry[] = [];
+    const read = (): void => {
+      const found = this.entries(run);
+      if (found === undefined) throw new CorruptionError('the checksum does not match');
+      entries = found;
+    };
+    if (failureOf(read) === undefined) return entries;
+    const path = segmentPath(this.#path, run.segment);
+    const failure = waitForRead({
+      what: path,
+      read: () => {
+        this.close();
+        read();
+      },
+      isIsolated: (each) =>
+        each instanceof CorruptionError ||
+        probeFile(path, 0) ||
+        probeFile(path, run.offset + run.bytes + BLOCK_BYTES),
+      pause: pauseThread,
+    });
+    return failure ?? entries;
   }
 
   /** Undefined if the run is corrupt. Throws on an error that says nothing about the data, which includes `EIO`. */

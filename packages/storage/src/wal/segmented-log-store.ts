@@ -12,7 +12,7 @@ import type { SpaceRetry } from '../datadir/disk-reserve.ts';
 import { GroupMap } from '../group-map.ts';
 import { logLimits, storageTuning } from '../limits.ts';
 import { unknownReplica } from '../replica-codec.ts';
-import { corruptLog, LogGroup, unreadableRun } from './log-group.ts';
+import { LogGroup, unreadableRun } from './log-group.ts';
 import { LogWriter } from './log-writer.ts';
 import { ReadPages } from './read-pages.ts';
 import { Reclaimer } from './reclaimer.ts';
@@ -258,13 +258,9 @@ export class SegmentedLogStore implements LogStore {
   }
 
   #readRun(run: Run): readonly Entry[] {
-    try {
-      const entries = this.#reader.entries(run);
-      if (entries !== undefined) return entries;
-    } catch (cause) {
-      throw unreadableRun(run, cause);
-    }
-    throw corruptLog(run.group, `entries from ${run.first} on: the checksum does not match`);
+    const entries = this.#reader.awaitEntries(run);
+    if (entries instanceof Error) throw unreadableRun(run, entries);
+    return entries;
   }
 
   #durable(logs: readonly LogGroup[]): void {

@@ -1,4 +1,4 @@
-import { Xxh64 } from '@flotilla/base';
+import { isReadError, Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import type { StoredLog, StoredRun } from '../stored-log.ts';
 import { type LogGroup, unreadableRun } from './log-group.ts';
@@ -44,6 +44,7 @@ function readRun(reader: RunReader, log: LogGroup, at: number): StoredRun {
     return { first: run.first, entries: entries ?? [], damage: runProblem(log, at) };
   } catch (cause) {
     const damage = `entries from ${run.first} on: they cannot be read (I/O error)`;
+    if (!isReadError(cause)) throw cause;
     return { first: run.first, entries: [], damage, readError: unreadableRun(run, cause) };
   }
 }

@@ -7,12 +7,12 @@ import {
   plural,
   sameGroup,
 } from '@flotilla/base';
-import { storedReplicas } from '@flotilla/host';
 import { recordRange, recoveryEntry, type StoredRecord, storedRecords } from '@flotilla/kv';
-import type { ReplicaRecord, SalvagedState, UnreadableRange } from '@flotilla/ports';
+import type { SalvagedState, UnreadableRange } from '@flotilla/ports';
 import { type ClusterConfig, encodeTransactionCommand, Op } from '@flotilla/wire';
 import { type ExportObserver, ExportReplay } from './export-replay.ts';
 import { type ExportSource, exportSources } from './export-sources.ts';
+import { formerReplicas } from './former-replicas.ts';
 import { corruptionOf, type OfflineStore, readableConfig } from './offline-store.ts';
 
 /** Above the index of every log entry. */
@@ -105,29 +105,14 @@ function replayGroups(
   }
   const groups = records
     .filter(({ group, removed }) => group.gid !== 0 && !removed)
-    .concat(records.flatMap((record) => [...formerReplicas(state, record, config, observer)]))
+    .concat(
+      records.flatMap((record) => [
+        ...formerReplicas(state.stateStore, record, config, (message) => observer.damage(message)),
+      ]),
+    )
     .map((record) => new ExportReplay(store, state, record, config));
   for (const group of groups) group.run(observer);
   return groups;
-}
-
-/** The states that an incomplete rebuild has kept. They have no log. */
-function* formerReplicas(
-  { stateStore }: SalvagedState,
-  record: ReplicaRecord,
-  config: ClusterConfig,
-  observer: ExportObserver,
-): Generator<ReplicaRecord> {
-  const listed = config.groups.find((each) => sameGroup(each, record.group));
-  const isVoter = !record.removed && listed?.replicas.some(({ raftId }) => raftId === record.raftId) === true;
-  if (listed === undefined || isVoter) return;
-  const last = record.removed ? record.generation : record.generation - 1;
-  try {
-    for (const { group, generation } of storedReplicas(stateStore, listed.gid))
-      if (sameGroup(group, listed) && generation <= last) yield { ...record, generation, removed: true };
-  } catch (error) {
-    observer.damage(`a former replica of group ${listed.gid} may be omitted: ${corruptionOf(error)}`);
-  }
 }
 
 /** Installs the prepared writes of the transactions that this store knows to have committed. */

@@ -19,7 +19,7 @@ export interface SurvivorReport {
   readonly replicas: readonly ReplicaReport[];
 }
 
-/** A removed replica has neither `content` nor `damage`. */
+/** A removed replica has no `content`. */
 export interface ReplicaReport {
   readonly group: GroupName;
   /** 0 if its record is unreadable. */
@@ -27,7 +27,7 @@ export interface ReplicaReport {
   /** The highest generation that may hold data. */
   readonly generation: number;
   readonly content?: ReplicaContent;
-  /** Why the replica cannot be used. */
+  /** Why the replica, or the former state that its rebuild has kept, cannot be used. */
   readonly damage?: string;
 }
 

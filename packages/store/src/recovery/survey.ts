@@ -16,11 +16,14 @@ import { DataGroup, storedShards } from '@flotilla/kv';
 import type { ReplicaRecord } from '@flotilla/ports';
 import { type ClusterConfig, clusterFormat, EntryBody, writeConfig } from '@flotilla/wire';
 import { copyOf } from './copies.ts';
+import { formerReplicas } from './former-replicas.ts';
 import { corruptionOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
 import type { ReplicaContent, ReplicaReport, ShardCopy, SurvivorReport } from './report.ts';
 
 /** More generations than a replica ever uses, for one whose own are unknown. */
 const UNREADABLE_GENERATIONS = 1_000_000;
+const FORMER_STATE =
+  'an incomplete rebuild has kept its former state, which the recovery deletes. Save it first with flotilla dump --from-disk';
 
 /**
  * Replays and verifies every replica of a stopped store. The replay stays in the open state transaction, which the
@@ -35,7 +38,8 @@ export function surveyStore(
   const records = store.logStore.replicas();
   const replicas = records.map((record, at) => {
     onProgress(at, records.length);
-    return surveyReplica(store, record, config);
+    const report = surveyReplica(store, record, config);
+    return hasFormerState(store, record, config) ? { ...report, damage: FORMER_STATE } : report;
   });
   for (const group of store.logStore.damaged()) {
     if (records.some((record) => sameGroup(record.group, group))) continue;
@@ -63,6 +67,12 @@ function configText(config: ClusterConfig): string {
   const out = new Writer(4096);
   writeConfig(out, config);
   return hexEncode(out.take());
+}
+
+function hasFormerState({ stateStore }: OfflineStore, record: ReplicaRecord, config: ClusterConfig): boolean {
+  const unreadable: string[] = [];
+  const found = [...formerReplicas(stateStore, record, config, (message) => unreadable.push(message))];
+  return found.length + unreadable.length > 0;
 }
 
 function surveyReplica(store: OfflineStore, record: ReplicaRecord, config: ClusterConfig): ReplicaReport {

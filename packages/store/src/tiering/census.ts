@@ -4,9 +4,10 @@ import { isObjectId, objectPrefix } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import type { GroupService } from './group-service.ts';
 import { decodeObjects, readSliceReply } from './messages.ts';
-import { resultOf, sleep, type Task } from './task.ts';
+import { resultOf, sleep, type Task, TaskFailure } from './task.ts';
 
 const RETRY_MS = 250;
+const WAIT_MS_MIN = 30_000;
 
 /** The objects that existed before a sweep, and what it found. */
 export interface Census {
@@ -69,7 +70,8 @@ export class CensusTaker {
 
   /** Returns undefined if a split has made the sweep void. */
   *#sweep(): Task<Omit<Census, 'sizes'> | undefined> {
-    const { config, logTime } = this.#context;
+    const { config, logTime, now, tuning } = this.#context;
+    let advancedAtMs = now();
     const time = logTime();
     const referenced = new Map<string, number>();
     const ofRecords = new Set<string>();
@@ -91,10 +93,14 @@ export class CensusTaker {
           if (!ofEvents.has(object)) ofRecords.add(object);
         }
         sweep = next;
+        advancedAtMs = now();
         this.problem = undefined;
         continue;
       }
       this.problem = slice.ok ? `shard ${shard} is being moved, split or backed up` : slice.problem;
+      // The next attempt compares the claim again, which a group that stays down must not prevent.
+      if (now() - advancedAtMs > Math.max(WAIT_MS_MIN, tuning.passIntervalMs / 4))
+        throw new TaskFailure(this.problem);
       yield* sleep(this.#context, RETRY_MS);
       if (next === 'restart') return undefined;
     }

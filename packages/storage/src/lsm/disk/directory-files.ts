@@ -1,6 +1,5 @@
 import {
   closeSync,
-  constants,
   fdatasyncSync,
   fsyncSync,
   openSync,
@@ -10,10 +9,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { pauseThread, probeFile } from '../../read-errors/system-disk.ts';
 import type { ReadableFile, TableFiles, WritableFile } from '../ports.ts';
 
 const NAME = /^(\d{10,})\.table$/;
-const PAGE_BYTES = 4_096;
 
 /** The table files in one directory. */
 export class DirectoryFiles implements TableFiles {
@@ -64,27 +63,11 @@ export class DirectoryFiles implements TableFiles {
   }
 
   probe(number: number, offset: number): boolean {
-    // Direct I/O needs aligned memory, and a resizable buffer has its own pages.
-    const page = new Uint8Array(new ArrayBuffer(PAGE_BYTES, { maxByteLength: PAGE_BYTES }));
-    for (const flags of [constants.O_RDONLY | (constants.O_DIRECT ?? 0), constants.O_RDONLY]) {
-      try {
-        const fd = openSync(tablePath(this.#directory, number), flags);
-        try {
-          return readSync(fd, page, 0, PAGE_BYTES, offset - (offset % PAGE_BYTES)) > 0;
-        } finally {
-          closeSync(fd);
-        }
-      } catch (error) {
-        // `EINVAL` means that the file system has no direct I/O.
-        if ((error as NodeJS.ErrnoException).code !== 'EINVAL') break;
-      }
-    }
-    return false;
+    return probeFile(tablePath(this.#directory, number), offset);
   }
 
   pause(ms: number): number {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
-    return performance.now();
+    return pauseThread(ms);
   }
 }
 
