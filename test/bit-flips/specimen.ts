@@ -9,6 +9,7 @@ import {
   openDataDirectory,
 } from '@flotilla/storage';
 import { createWasmHasher, NodeTimers } from '@flotilla/transport';
+import { skipPauses } from '../../packages/storage/src/testing/skip-pauses.ts';
 import { Checker, type Logs, type Rows, readLogs, readRows } from './checker.ts';
 import { DirectoryImage, LOG } from './directory-image.ts';
 
@@ -35,6 +36,7 @@ export async function withStore(
   use: (directory: DataDirectory) => Promise<void> | void,
   tableBytes = 2 ** 20,
 ): Promise<void> {
+  using _pauses = skipPauses();
   const timers = new NodeTimers();
   const options = { timers, hasher, stateTuning: { ...tuning, tableBytes } };
   const directory = await openDataDirectory(path, { storeId: 's1' }, options);

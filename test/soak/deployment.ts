@@ -13,6 +13,14 @@ const HOST = '127.0.0.1';
 /** Apart from the ports of the integration tests, which may run at the same time. */
 const PORTS = { first: 30_000, count: 2_000 };
 
+/** While this file exists, the merges of store s1 cannot read. */
+export const READ_ERRORS_FLAG = 'read-errors';
+const READ_ERRORS = {
+  NODE_OPTIONS: `--import=${import.meta.resolve('../process/harness/failing-merges.ts')}`,
+  FAILING_MERGES: READ_ERRORS_FLAG,
+  FAILED_READS: 'failed-reads',
+};
+
 export const STORES = ['s1', 's2', 's3', 's4'] as const;
 export type ServerName = (typeof STORES)[number] | 'gateway';
 export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
@@ -113,7 +121,10 @@ export class Deployment {
     const { nodeArguments = [], environment } = this.#settings;
     const args = [...nodeArguments, FLOTILLA, ...this.#argumentsOf(name)];
     // On an older Node.js the command would start a second process, and the samples would describe only the first.
-    const running = this.#application.start(process.execPath, args, environment);
+    const running = this.#application.start(process.execPath, args, {
+      ...environment,
+      ...(name === 's1' && READ_ERRORS),
+    });
     this.#running.set(name, running);
     this.#started.push({ name, running });
     void running.exit.then(({ code, signal }) => {

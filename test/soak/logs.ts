@@ -20,7 +20,8 @@ export function summarizeLogs(deployment: Deployment): LogSummary {
         : { level: 'error', event: '' };
       // A store that catches up may be late with its statements. Any other finding blames an honest store.
       if (action === 'evidence' && details.kind !== 'withheld') errors.push(`${name}: ${line}`);
-      if (level === 'info') continue;
+      if (level === 'info' || (event === 'state-job-failed' && line.includes('injected read error')))
+        continue;
       if (level !== 'warn' || FORBIDDEN_WARNINGS.test(event)) errors.push(`${name}: ${line}`);
       else warnings.set(event, (warnings.get(event) ?? 0) + 1);
     }

@@ -7,6 +7,7 @@ import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
 import { importFormats } from './import-formats.ts';
 import { exportCorruptCopy } from './offline-export.ts';
+import { readErrors } from './read-errors.ts';
 
 /** What operators do, through the installed command. */
 
@@ -127,6 +128,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   benchmark,
   'bulk writes and deletes': bulkChurn,
   compact,
+  'read errors during a merge': readErrors,
   backup,
   'export of a corrupt copy': exportCorruptCopy,
   'pruning with a missing file': pruneWithMissingFile,

@@ -26,9 +26,12 @@ describe('a merge that cannot read', () => {
     rig.disk.failsRead = () => true;
     for (let flush = 0; flush < 3 * tinyTuning.runsMax; flush++) rig.write(records('a', 'new', 30));
     rig.time.advance(10_000);
+    const { merge } = statsOf(rig).failures;
+    rig.time.advance(100 * tinyTuning.retryMs);
     expect(rig.disk.list()).toEqual(expect.arrayContaining([...before]));
-    expect(statsOf(rig).failures.merge).toBeGreaterThan(10);
-    expect(statsOf(rig).failures.merge).toBeLessThan(100);
+    // Each of the two owners is checked at four times the first interval.
+    expect(statsOf(rig).failures.merge - merge).toBeGreaterThan(20);
+    expect(statsOf(rig).failures.merge - merge).toBeLessThanOrEqual(50);
     expect([rig.events.includes('state-table-corrupt'), rig.disk.pausedMs]).toEqual([false, 0]);
 
     rig.disk.failsRead = () => false;
@@ -112,6 +115,18 @@ describe('a lookup that cannot read', () => {
     rig.disk.failsRead = (number) => rig.disk.pausedMs < ms && (what === 'all tables' || number === table);
     expect(rig.get('a100')).toBe('old');
     expect(rig.disk.pausedMs).toBeGreaterThanOrEqual(ms);
+  });
+
+  test('waits while the disk returns wrong bytes', () => {
+    const { rig, table } = start();
+    const contents = rig.disk.contentsOf(table);
+    const intact = contents.slice();
+    rig.disk.failsRead = () => {
+      if (rig.disk.pausedMs < LOST_AFTER_MS - 1_000) contents.fill(0);
+      else contents.set(intact);
+      return false;
+    };
+    expect(rig.get('a100')).toBe('old');
   });
 
   test('waits for a missing mount', () => {

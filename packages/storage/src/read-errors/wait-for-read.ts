@@ -39,14 +39,15 @@ export function waitForRead({
     const failure = failureOf(read);
     if (failure === undefined) return undefined;
     if (isIsolated(failure)) {
-      const hasPersisted = failure instanceof CorruptionError || nowMs - outageEndMs >= lostAfterMs;
+      const hasPersisted = nowMs - outageEndMs >= lostAfterMs;
       if (++isolatedFailures >= ISOLATED_FAILURES_MIN && hasPersisted) return failure;
     } else if (nowMs - startMs >= OUTAGE_MS_MAX) throw new DiskReadError(what, failure);
     else {
       outageEndMs = nowMs;
       isolatedFailures = 0;
     }
-    nowMs = pause(backoffMs(retries, 1, PAUSE_MS_MAX));
+    const pauseMs = backoffMs(retries, 1, PAUSE_MS_MAX);
+    nowMs = Math.max(nowMs + pauseMs, pause(pauseMs));
   }
 }
 

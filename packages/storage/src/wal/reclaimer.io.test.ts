@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { logLimits, storageTuning } from '../limits.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
 import { breakFileBlocks, repairDisk } from '../testing/bad-blocks.ts';
+import { skipPauses } from '../testing/skip-pauses.ts';
 import { BLOCK_BYTES } from './frame.ts';
 import { segmentNumbers, segmentPath } from './segment.ts';
 import type { SegmentedLogStore } from './segmented-log-store.ts';
@@ -113,7 +114,7 @@ test('a moved run can be truncated', async () => {
 });
 
 test.each(['open', 'closed'])(
-  'a run that is corrupted while the log is %s stays corrupt when it moves',
+  'a run that is corrupted while the log is %s is reported, and keeps its segment',
   async (state) => {
     let store = await created();
     flipBit(path, storedRun(path, idle, 1));
@@ -121,8 +122,10 @@ test.each(['open', 'closed'])(
       await store.close();
       store = await open();
     }
-    await writeDuring(store, 6);
-    await writePast(store, 10);
+    await writeDuring(store, logLimits.readRetries + 5);
+    expect(store.readFault()).toEqual({ group: idle, why: expect.stringContaining('checksum') });
+    expect(recover(path).last?.oldestSegment).toBe(1);
+    using _pauses = skipPauses();
     expect(() => store.entries(idle, 5, 6, 100)).toThrow(CorruptionError);
     await store.close();
     const again = await open();
@@ -206,6 +209,7 @@ test('a run that stays unreadable is reported, and keeps its segment until its r
   await writeDuring(store, 1);
   expect(store.readFault()).toEqual({ group: idle, why: expect.stringContaining('EIO') });
   expect(recover(path).last?.oldestSegment).toBe(segment);
+  using _pauses = skipPauses();
   expect(() => store.entries(idle, 9, 10, 1e9)).toThrow(UnreadableStateError);
   await commit(store, { group: idle, replica: replicaOf(idle, { removed: true }) });
   expect(store.readFault()).toBeUndefined();

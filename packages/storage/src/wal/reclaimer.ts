@@ -7,9 +7,6 @@ import { type NewRecord, RecordKind, type Run } from './records.ts';
 import type { RunReader } from './run-reader.ts';
 import type { Segment } from './segment.ts';
 
-/** A run is recorded as corrupt only if its checksum is still wrong after this many retries. */
-const MISMATCH_RETRIES = 5;
-
 export interface ReclaimerOptions {
   /** The writer's list, which changes in place. */
   readonly segments: readonly Segment[];
@@ -106,8 +103,8 @@ export class Reclaimer {
       if (isReadError(cause)) this.#retryLater(run, cause);
       return false;
     }
-    const retries = this.#unreadable?.run === run ? this.#unreadable.retries : 0;
-    if (payload === undefined && run.bytes > 0 && retries < MISMATCH_RETRIES) {
+    // An empty run is one that an earlier version has recorded as corrupt.
+    if (payload === undefined && run.bytes > 0) {
       this.#retryLater(run, 'the checksum does not match');
       return false;
     }

@@ -1,4 +1,4 @@
-import { CorruptionError, REBUILD_ADVICE } from '@flotilla/base';
+import { CorruptionError, isReadError, REBUILD_ADVICE } from '@flotilla/base';
 import { attempt } from '../../attempt.ts';
 import { checkPages } from '../../btree/check-file.ts';
 import { Commit } from '../../btree/commit.ts';
@@ -82,7 +82,8 @@ export class LmdbCatalog {
     const { path } = this.#environment;
     const cause = attempt(() => checkPages(this.#environment.pages(), 'state/tables'));
     if (cause === undefined) return undefined;
-    const message = `the catalog in ${path} cannot be written: ${cause.message}. Check the disk. ${REBUILD_ADVICE}`;
+    const advice = isReadError(cause) ? 'Start the store again when the disk works' : REBUILD_ADVICE;
+    const message = `the catalog in ${path} cannot be written: ${cause.message}. Check the disk. ${advice}`;
     return new CorruptionError(message, cause.details, { cause });
   }
 }

@@ -16,10 +16,10 @@ export const retryAtOnce: RetryRead = (read, _table, offset) => {
 
 /** For lookups and scans. Throws `CorruptionError` for a lost block, and `DiskReadError` if the whole disk keeps failing. */
 export function retryWithPauses(files: TableFiles): RetryRead {
-  /** The replicas that share a table do not each wait for the same result. */
-  let lastLoss: { readonly table: number; readonly atMs: number } | undefined;
+  /** One fault often affects many blocks and replicas, which must not each block the store for the whole time. */
+  let lostAtMs = Number.NEGATIVE_INFINITY;
   return (read, table, offset) => {
-    const isKnown = lastLoss?.table === table.number && files.pause(0) - lastLoss.atMs < LOST_AFTER_MS;
+    const isKnown = files.pause(0) - lostAtMs < LOST_AFTER_MS;
     const failure = waitForRead({
       what: `table ${table.number} of the state`,
       read,
@@ -28,7 +28,7 @@ export function retryWithPauses(files: TableFiles): RetryRead {
       lostAfterMs: isKnown ? 0 : LOST_AFTER_MS,
     });
     if (failure === undefined) return;
-    lastLoss = { table: table.number, atMs: files.pause(0) };
+    lostAtMs = files.pause(0);
     throw unreadable(failure, offset);
   };
 }

@@ -9,8 +9,8 @@ import { ALL_RUNS, type Edit, overlapping, type Slice, type Version } from './ve
 
 /** A range is lost after this many successive failures during which other reads succeeded. */
 const FAILURES_UNTIL_LOST = 4;
-/** In units of `retryMs`. */
-const BACKOFF_MAX = 32;
+/** In units of `retryMs`. Until a range is lost, its failures must be frequent enough to stay in the status. */
+const BACKOFF_MAX = { suspected: 4, lost: 32 };
 
 interface Suspect {
   failure: ReadFailure;
@@ -125,7 +125,8 @@ export class UnreadableRanges {
       log.log('warn', 'state-job-failed', { job: 'merge', why: failure.message });
     if (suspect.isolatedFailures === FAILURES_UNTIL_LOST)
       log.log('error', 'state-table-corrupt', { why: failure.message });
-    suspect.timer = timers.set(backoffMs(suspect.attempts++, 1, BACKOFF_MAX) * tuning.retryMs, () => {
+    const backoffMax = BACKOFF_MAX[suspect.isolatedFailures < FAILURES_UNTIL_LOST ? 'suspected' : 'lost'];
+    suspect.timer = timers.set(backoffMs(suspect.attempts++, 1, backoffMax) * tuning.retryMs, () => {
       suspect.timer = undefined;
       this.#onCheckDue();
     });
