@@ -132,10 +132,17 @@ async function runSteadyRounds(context: Context, observers: Observers): Promise<
   await run(context, 'backup and doubling', backupAndDoubling);
   await run(context, 'store values that fill the cache', storeFiller);
   const measure = async (round: number): Promise<void> => {
+    // What is still retained would otherwise depend on the speed of the machine.
+    await step('drop the history, and find unreferenced objects', async () => {
+      await db.admin.policy({ watchRetentionMs: 1_000 });
+      await deployment.flotilla('tier', 'run', '--wait');
+    });
     for (const id of ['s2', 's1', 's2', 's1'])
       await step(`requests to ${id}`, () => requestsToStore(context, id));
     for (let burst = 0; burst < 2; burst++) await run(context, 'requests to the gateway', requestsToGateway);
-    await step('compact all stores', async () => {
+    await step('collect and compact', async () => {
+      await deployment.flotilla('tier', 'run', '--wait');
+      await deployment.flotilla('policy', ...STEADY_POLICY);
       for (const id of STORES) await db.admin.compact(id);
     });
     await step(`measure after round ${round}`, () => levels.measure());
