@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 
 /** The allowances do not depend on the length of the run, so a longer run finds a slower leak. */
 const ALLOWANCES = {
-  // The log's index follows the number of commits, and the console collects an hour of history.
+  // The sessions of commands last 30 minutes, and the log's index follows the number of commits.
   'objects MiB': 6,
   // Memtables and encoders keep the buffers of their last burst.
   'buffers MiB': 16,

@@ -18,7 +18,7 @@ export async function storeFiller({ deployment, db }: Context): Promise<void> {
   await deployment.flotilla('tier', 'run', '--wait');
 }
 
-/** Each connection waits for its reply, so no two operations share a request. */
+/** Each connection waits for its reply, so no two reads share a request. */
 export async function requestsToStore({ deployment, db }: Context, store: string): Promise<void> {
   await placeLeaders(db, [store, store]);
   for (const key of FILLER_KEYS) assert.equal((await db.get(key))?.text(), key.padEnd(FILLER_BYTES, 'x'));
@@ -26,7 +26,8 @@ export async function requestsToStore({ deployment, db }: Context, store: string
     await using client = await deployment.connect();
     const key = `soak/requests/${caller}`;
     await writeAndRead(
-      (value) => client.put(key, value),
+      // A write by each new client would leave a session for 30 minutes.
+      (value) => db.put(key, value),
       async (value) => assert.equal((await client.get(key))?.text(), value),
     );
   });
