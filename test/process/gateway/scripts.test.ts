@@ -218,19 +218,15 @@ test('KEYS and SCAN in a script see the uncommitted writes of their database', a
   expect(await client.call(script("return redis.pcall('scan', 7).err"))).toMatch(/^\$ERR invalid cursor/);
 });
 
-test('a listing is validated, so concurrent scripts do not exceed a quota', async () => {
-  const replies = await Promise.all(
-    times(20, (at) =>
-      open().call(
-        script(
-          "if #redis.call('keys', 'seat:*') < 5 then return redis.call('incr', KEYS[1]) end return 0",
-          `seat:${at}`,
-        ),
-      ),
-    ),
-  );
-  expect(replies.map(String).sort()).toEqual(times(20, (at) => (at < 15 ? ':0' : ':1')));
-  expect(await db.count({ prefix: 'seat:' })).toBe(5);
+test.each([
+  [100, 'share their commits', "'keys'"],
+  [20, 'conflict', "'ke' .. 'ys'"],
+])('%i scripts that list keys and %s do not exceed a quota', async (count, _, command) => {
+  const prefix = `seat${count}:`;
+  const source = `if #redis.call(${command}, '${prefix}*') < 5 then return redis.call('incr', KEYS[1]) end return 0`;
+  const replies = await Promise.all(times(count, (at) => open().call(script(source, `${prefix}${at}`))));
+  expect(replies.map(String).sort()).toEqual(times(count, (at) => (at < count - 5 ? ':0' : ':1')));
+  expect(await db.count({ prefix })).toBe(5);
 });
 
 test('a script lists 10,000 keys, and more with one SCAN per call', async () => {

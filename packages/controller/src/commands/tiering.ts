@@ -166,7 +166,7 @@ function changeDestination(
     );
   const tiering = { destination, owner: clusterId, rules, run: config.number + 1, collection: undefined };
   const cause = `store cold values in ${destination}`;
-  const message = `${cause}\nthe objects in ${former}/${owner} are left in place: delete them once no copy of this cluster's disks needs them`;
+  const message = `${cause}\nthe objects in ${former}/${owner} are left in place. If this cluster is a clone, its original still needs them, and so does any copy of the disks`;
   return {
     kind: 'changed',
     cause,

@@ -21,6 +21,8 @@ function keyCountOf(text: string, available: number): number {
   return count;
 }
 
+const LISTING_CALL = /call\(\s*['"](keys|scan)['"]/i;
+
 function evaluate(by: 'source' | 'sha', isReadOnly: boolean): PreparedCommand {
   return {
     arity: -3,
@@ -43,6 +45,7 @@ function evaluate(by: 'source' | 'sha', isReadOnly: boolean): PreparedCommand {
         keys,
         access: Access.value | Access.expiry | (isReadOnly ? 0 : Access.write),
         isScript: true,
+        listsKeys: LISTING_CALL.test((by === 'source' ? text : find()?.source) ?? ''),
         async apply(data) {
           if (script === undefined) script = find();
           if (script === null) return new ReplyError('NOSCRIPT No matching script. Please use EVAL.');

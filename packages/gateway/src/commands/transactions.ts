@@ -17,6 +17,7 @@ function combine(queued: readonly Operation[], watched: ReadonlyMap<string, numb
     keys: distinctKeys([...watched.keys(), ...queued.flatMap(({ keys }) => keys)]),
     access: queued.reduce<number>((bits, { access }) => bits | access, watched.size > 0 ? Access.value : 0),
     isScript: queued.some(({ isScript }) => isScript),
+    listsKeys: queued.some(({ listsKeys }) => listsKeys),
     async apply(data) {
       for (const [key, version] of watched) if (!data.hasVersion(key, version)) return { type: 'null-array' };
       let bytes = 0;

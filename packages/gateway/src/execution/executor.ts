@@ -56,6 +56,9 @@ const OVERWRITES = '';
  */
 const SCRIPTED = '\u0100';
 
+/** A key of all scripts that list keys. A listing is validated in every shard, so separate commits would keep conflicting. */
+const LISTINGS = SCRIPTED + SCRIPTED;
+
 /**
  * Runs the operations of all connections that use one credential. A key is in one commit at a time, and the tasks
  * that have waited for it share the next, so they never conflict with each other. A task that needs a cold value waits
@@ -84,6 +87,7 @@ export class Executor {
     const hasScripts = operations.some(({ isScript }) => isScript);
     const used = [...new Set(operations.flatMap((operation) => operation.keys))];
     const keys = hasScripts ? used.map((key) => SCRIPTED + key) : used;
+    if (operations.some(({ listsKeys }) => listsKeys)) keys.push(LISTINGS);
     const overwrites =
       keys.length > 1 && operations.length > 1 && operations.every(({ access }) => access === Access.write);
     const links = overwrites ? [OVERWRITES, ...keys] : keys;

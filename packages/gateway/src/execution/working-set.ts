@@ -14,6 +14,8 @@ export interface Operation {
   readonly access: number;
   /** It may wait for a worker, and use further keys. */
   readonly isScript?: boolean;
+  /** A script that seems to list keys. This affects only its scheduling. */
+  readonly listsKeys?: boolean;
   /** Runs again after a conflict, so it may change only `data`. */
   readonly apply: (data: WorkingSet) => Reply | Promise<Reply>;
 }

@@ -21,7 +21,7 @@ export function suspensionOf(
       severity: 'warning',
       what: 'no objects are deleted, because another copy of this cluster has written to the tiering destination',
       evidence: 'the disks were cloned, or restored from an earlier copy',
-      next: 'stop the other copy permanently if it still runs, then let the remaining cluster take over',
+      next: 'stop the other copy permanently if it still runs, then let the remaining cluster take over; the other copy will lose cold values',
       command: TAKE_OVER,
     };
   if (claim?.isAdopted === true || (findings?.retainedBytes ?? 0) === 0) return undefined;

@@ -11,6 +11,7 @@ import { runInProcess } from '../../testing/run-in-process.ts';
 import { emptyPage, refuse, S3Mock } from '../../testing/s3-mock.ts';
 import type { StoreOptions } from '../destination.ts';
 import { openBackupStore } from '../open-store.ts';
+import { removeBackup } from '../prune.ts';
 
 const MIB = 1024 * 1024;
 const large = randomBytes(10 * MIB);
@@ -159,10 +160,12 @@ describe('an upload', () => {
   });
 });
 
-test('prune removes abandoned backups from a server that refuses to delete absent keys', async () => {
+test('incomplete backups can be removed from a server that refuses to delete absent keys', async () => {
   for (const day of [1, 2]) mock.objects.set(`2020010${day}T000000.000Z-00000000/file`, Buffer.alloc(1));
   const result = await runInProcess(['backup', 'prune', 's3://bucket', '--keep', '1']);
-  expect(result).toMatchObject({ code: 0, out: expect.stringContaining('removed 2 of 2') });
+  // No complete backup follows them.
+  expect(result).toMatchObject({ code: 0, out: expect.stringContaining('removed 0 of 2') });
+  for (const day of [1, 2]) await removeBackup(await open(), `2020010${day}T000000.000Z-00000000`);
   expect([...mock.objects.keys()]).toEqual(['a/large']);
   await expect((await openBackupStore('s3://absent')).delete('a/b')).rejects.toThrow('NoSuchBucket');
 });
