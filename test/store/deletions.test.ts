@@ -162,6 +162,21 @@ test('a replica with unreadable log entries serves until the others are verified
   expect(cluster.lines('replica-rebuild')).toHaveLength(1);
 });
 
+test('a sole replica drops unreadable log entries that its durable state includes', () => {
+  const cluster = filled('s1');
+  const store = cluster.store('s1');
+  const { log } = store;
+  const { group, durableIndex } = must(store.node.host.replica(1), 'a replica');
+  const readFault = () => (log.span(group).first < durableIndex ? { group, why: 'EIO' } : undefined);
+  expect(readFault()).toBeDefined();
+  Object.assign(log, { readFault });
+  cluster.run(2_000);
+  expect(readFault()).toBeUndefined();
+  store.crash();
+  store.start();
+  expectRecords(cluster);
+});
+
 describe('a controller that continues from an older copy', () => {
   /** Restores the controller's stores to the time before `meanwhile`, and lets its config numbers pass the former ones. Returns the status. */
   function fork(cluster: ClusterFixture, meanwhile: () => void): string {

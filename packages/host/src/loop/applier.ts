@@ -1,4 +1,4 @@
-import { type Entry, Histogram, type Message, must } from '@flotilla/base';
+import { type Entry, Histogram, type Message, must, sameGroup } from '@flotilla/base';
 import {
   type CommitUrgency,
   type DiskSpace,
@@ -286,6 +286,17 @@ export class Applier {
           this.#waits.set(replica, { since: now, index: replica.raft.commitIndex });
     }
     this.commit();
+    this.#compactUnreadable();
+  }
+
+  /** Unreadable entries keep the log from freeing space, but are not needed once the durable state includes them. */
+  #compactUnreadable(): void {
+    const fault = this.#logStore.readFault?.();
+    if (fault === undefined) return;
+    for (const replica of this.#replicas()) {
+      if (replica.broken === undefined && sameGroup(replica.group, fault.group))
+        this.#guard(replica, () => this.#compact(replica, 0));
+    }
   }
 
   /** Ends the state transaction, if anything was applied since the last one. */
