@@ -34,6 +34,8 @@ import { watchActivities } from './watch-activities.ts';
 const STUCK_MS = 240_000;
 /** After its signal aborts, an activity has this long to say what it was waiting for. */
 const EXPLAIN_MS = 15_000;
+/** Steady rounds are spread over the run, so that it leaves the processor to other work. */
+const STEADY_ROUNDS = { countMin: 8, msMax: 450_000 };
 const SAMPLE_MS = 5_000;
 /** The first round must be short enough for a run of a few minutes. */
 const PAUSE_MS_MAX = { firstRound: 10_000, later: 40_000 };
@@ -150,6 +152,8 @@ async function runSteadyRounds(context: Context, observers: Observers): Promise<
   await measure(0);
   for (let round = 1; round < MEASUREMENTS_MIN || elapsedMs() < durationMs; round++) {
     for (const [name, activity] of allActivities()) await run(context, name, activity);
+    const dueMs = round * Math.min(durationMs / STEADY_ROUNDS.countMin, STEADY_ROUNDS.msMax);
+    await Promise.race([sleep(Math.max(0, dueMs - elapsedMs())), failure.promise]);
     await checkCluster(context, observers);
     await measure(round);
   }
