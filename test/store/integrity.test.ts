@@ -1,6 +1,7 @@
 import { keyAfter, must, prefixEnd } from '@flotilla/base';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
 import { GROUP_SHARD } from '@flotilla/kv';
+import { UnreadableStateError } from '@flotilla/ports';
 import type { IntegrityTuning } from '@flotilla/store';
 import type { VerifyStatus } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
@@ -300,6 +301,8 @@ describe('nothing is quarantined or deleted', () => {
     verify(cluster, 's2');
     expectUntouched(cluster);
     for (const id of ['s2', 's3']) expect(statusText(cluster)).toContain(`group 1 on ${id} is corrupt`);
+    cluster.lead(1, 's1');
+    for (const [key, value] of RECORDS) expect(cluster.get(key)).toBe(value);
   });
 
   test('if the corrupt replica is the only one', () => {
@@ -370,6 +373,22 @@ describe('a loss that a merge has found', () => {
 });
 
 describe('verify', () => {
+  test.each([
+    [[1], []],
+    [[1, 1], ['corrupt']],
+    [[1, 2, 3, 4], ['unchecked']],
+  ])('after failed reads of the blocks %j reports %j', (blocks, kinds) => {
+    const cluster = startCluster();
+    const snapshot = vi.spyOn(cluster.store('s2').state, 'snapshot');
+    for (const block of blocks) {
+      const fail = () => {
+        throw new UnreadableStateError(`block ${block} is unreadable`);
+      };
+      snapshot.mockReturnValueOnce({ get: fail, scan: fail, close() {} });
+    }
+    expect(verify(cluster, 's2', 1).problems.map(({ kind }) => kind)).toEqual(kinds);
+  });
+
   test('detects a lost entry in the change index of a move', () => {
     const cluster = startCluster();
     cluster.policy({ moveBytesPerSecond: 65_536 });

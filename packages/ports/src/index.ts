@@ -29,6 +29,7 @@ export type {
   CommitUrgency,
   LostRange,
   ScanOptions,
+  SnapshotOptions,
   SortedRecords,
   StateSnapshot,
   StateStore,

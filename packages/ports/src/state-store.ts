@@ -37,6 +37,14 @@ export interface SortedRecords {
   readonly records: Uint8Array;
 }
 
+export interface SnapshotOptions {
+  /**
+   * Reads do not wait for a failing disk, so the caller must confirm an `UnreadableStateError` by a later read. If other reads
+   * fail too, they throw `ViewUnavailableError`.
+   */
+  readonly failsFast?: boolean;
+}
+
 /** A view of the durable state at the time it was opened. Expires when idle for long; reads then throw `ViewUnavailableError`. */
 export interface StateSnapshot extends StateView {
   close(): void;
@@ -94,7 +102,7 @@ export interface StateStore extends StateView {
    */
   prefetch?(keys: readonly Uint8Array[], done: () => void): boolean;
   /** Opens a view of all that is durable now. At most two at a time; undefined if that many are open. */
-  snapshot(): StateSnapshot | undefined;
+  snapshot(options?: SnapshotOptions): StateSnapshot | undefined;
   /**
    * Deletes an unused key range in the background. This is not transactional, so the owner of
    * the range must repeat the call after a restart. The store retains `from` and `to`.

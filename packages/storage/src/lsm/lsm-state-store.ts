@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/base';
-import type { LostRange, StateCompactor, StateSnapshot } from '@flotilla/ports';
+import type { LostRange, SnapshotOptions, StateCompactor, StateSnapshot } from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 import { storageTuning } from '../limits.ts';
 import type { StateSizes } from '../memory-budget.ts';
@@ -7,7 +7,7 @@ import { type Flush, type StateFile, TableStateStore } from '../memtable/table-s
 import { TreeCompactor } from './compactor.ts';
 import { JobMeter } from './jobs/job-meter.ts';
 import type { PageCache, TableFiles } from './ports.ts';
-import { retryWithPauses } from './table/read-retries.ts';
+import { retryOrPostpone, retryWithPauses } from './table/read-retries.ts';
 import { TableReaders } from './table/table-reader.ts';
 import { Prefetcher } from './tree/prefetcher.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
@@ -151,13 +151,14 @@ class TreeFile implements StateFile {
     );
   }
 
-  snapshot(): StateSnapshot | undefined {
+  snapshot(options?: SnapshotOptions): StateSnapshot | undefined {
     if (this.#snapshots.size >= storageTuning.snapshotsMax) return undefined;
+    const retry = options?.failsFast === true ? retryOrPostpone(this.#options.files) : undefined;
     const unpin = this.tree.pin(() => snapshot.evict());
     // The store's caches would hide corruption on the disk from the scrub.
     const snapshot: TreeSnapshot = new TreeSnapshot(
       this.tree.version,
-      new TreeReader(this.readers.withOwnCache(SNAPSHOT_INDEX_BYTES)),
+      new TreeReader(this.readers.withOwnCache(SNAPSHOT_INDEX_BYTES, retry)),
       this.#options.timers,
       () => {
         this.#snapshots.delete(snapshot);

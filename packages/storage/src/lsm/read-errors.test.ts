@@ -1,5 +1,5 @@
 import { must, Prng } from '@flotilla/base';
-import { DiskReadError, UnreadableStateError } from '@flotilla/ports';
+import { DiskReadError, UnreadableStateError, ViewUnavailableError } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 import { LOST_AFTER_MS, OUTAGE_MS_MAX } from '../read-errors/wait-for-read.ts';
 import { bytes, Rig, recordsOf, textOf, tinyTuning } from './test-harness.ts';
@@ -151,6 +151,16 @@ describe('a lookup that cannot read', () => {
     for (const key of ['a100', 'a101', 'a102']) expect(() => rig.get(key)).toThrow(UnreadableStateError);
     expect(Math.round(rig.disk.pausedMs / LOST_AFTER_MS)).toBe(1);
   });
+});
+
+test('a snapshot that fails fast tells a bad table from an outage, without a pause', () => {
+  const { rig, table } = start();
+  const view = must(rig.store.snapshot({ failsFast: true }), 'a snapshot');
+  rig.disk.failsRead = () => true;
+  expect(() => recordsOf(view)).toThrow(ViewUnavailableError);
+  rig.disk.failsRead = (number) => number === table;
+  expect(() => recordsOf(view)).toThrow(UnreadableStateError);
+  expect(rig.disk.pausedMs).toBe(0);
 });
 
 test('a rollback undoes the open puts, deletions, ingested records and releases of one range', () => {

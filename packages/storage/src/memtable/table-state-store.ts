@@ -3,6 +3,7 @@ import {
   assertSorted,
   type CommitUrgency,
   putRecords,
+  type SnapshotOptions,
   type SortedRecords,
   type StateSnapshot,
   type StateStore,
@@ -140,8 +141,8 @@ export class TableStateStore implements StateStore {
     this.#flushIfDue();
   }
 
-  snapshot(): StateSnapshot | undefined {
-    return this.#file.snapshot();
+  snapshot(options?: SnapshotOptions): StateSnapshot | undefined {
+    return this.#file.snapshot(options);
   }
 
   release(from: Uint8Array, to: Uint8Array): void {

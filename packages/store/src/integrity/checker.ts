@@ -53,8 +53,8 @@ export class Checker {
 
   /** By gid. A finding ends when its replica is quarantined or removed, installs a snapshot, or passes the check. */
   findings(): ReadonlyMap<number, Finding> {
-    for (const [gid, { replica, generation, kind }] of this.#findings) {
-      const isSuspended = kind === 'corrupt' && this.#context.host.replica(gid) === replica;
+    for (const [gid, { replica, generation, stopsAtOnce }] of this.#findings) {
+      const isSuspended = stopsAtOnce === true && this.#context.host.replica(gid) === replica;
       if ((replica.broken !== undefined && !isSuspended) || replica.generation !== generation)
         this.#findings.delete(gid);
     }
@@ -130,6 +130,7 @@ export class Checker {
 
   #compare(replica: Replica, done: CheckDone): void {
     const { gid } = replica.group;
+    if (this.#findings.get(gid)?.kind === 'corrupt') this.#findings.delete(gid);
     const record = groupRecord(this.#context, gid);
     if (record !== undefined && isMember(replica, record)) {
       new Comparison(this.#context, this.#sampler, replica, record, done).start();
@@ -140,12 +141,12 @@ export class Checker {
 
   report(finding: Finding): void {
     const { host, ports } = this.#context;
-    const { replica, kind, detail } = finding;
+    const { replica, kind, detail, stopsAtOnce } = finding;
     ports.log.log('error', 'integrity-finding', { group: replica.name, kind, why: detail });
     this.#findings.set(replica.group.gid, finding);
     // No checksum protects the readers of a divergent replica, and the comparison has just shown a quorum without it.
     if (kind === 'divergent') this.quarantine(replica.group.gid);
-    else if (kind === 'corrupt') host.suspend(replica, detail);
+    else if (stopsAtOnce) host.suspend(replica, detail);
   }
 }
 

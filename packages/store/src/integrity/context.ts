@@ -27,7 +27,10 @@ export interface IntegrityContext {
   readonly isStopped: () => boolean;
 }
 
-export type Problem = Omit<VerifyProblem, 'gid'>;
+export interface Problem extends Omit<VerifyProblem, 'gid'> {
+  /** The replica must not run until the others have been verified (decision 63). */
+  readonly stopsAtOnce?: boolean;
+}
 
 /** Called with undefined if the check passed. */
 export type CheckDone = (problem: Problem | undefined) => void;

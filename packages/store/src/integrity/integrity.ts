@@ -73,6 +73,8 @@ export class Integrity {
     ) {
       return failure('no-replica', 'the replica is not running');
     }
+    if (this.#checker.findings().get(gid)?.kind === 'corrupt')
+      return failure('corrupt', 'the replica is corrupt');
     return success({ samples: this.#sampler.request(replica) });
   }
 

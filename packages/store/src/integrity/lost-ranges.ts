@@ -13,7 +13,7 @@ export function handleLostRanges(context: IntegrityContext, checker: Checker): v
     for (const replica of context.host.replicas()) {
       const { group, generation, broken } = replica;
       if (broken === undefined && startsWithBytes(lost.from, generationPrefix(group, generation)))
-        checker.report({ kind: 'corrupt', detail: lost.why, replica, generation });
+        checker.report({ kind: 'corrupt', detail: lost.why, stopsAtOnce: true, replica, generation });
     }
     if (!holdsConfig(lost)) continue;
     saveConfig(stateStore, context.config());

@@ -1,13 +1,14 @@
 import { CorruptionError, DecodeError, keyAfter } from '@flotilla/base';
 import { controllerCheck } from '@flotilla/controller';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
-import { groupMetadataRange, ShardCheck } from '@flotilla/kv';
+import { groupMetadataRange, ShardCheck, ShardMismatchError } from '@flotilla/kv';
 import {
   isViewUnavailable,
   type StateCheck,
   type StateSnapshot,
   type StateView,
   scanPage,
+  UnreadableStateError,
   ViewUnavailableError,
 } from '@flotilla/ports';
 import { type CheckDone, type IntegrityContext, type Problem, schedule, unchecked } from './context.ts';
@@ -17,6 +18,8 @@ const ITEM_COST = 256;
 const SNAPSHOT_COST = 16_384;
 const SNAPSHOT_RETRY_MS = 100;
 const SNAPSHOT_WAIT_MS_MAX = 30_000;
+const REREAD_AFTER_MS = 5_000;
+const REREADS_MAX = 3;
 
 export interface ScrubHooks {
   /** A caller is waiting for a result. */
@@ -25,7 +28,7 @@ export interface ScrubHooks {
   readonly done: CheckDone;
 }
 
-/** Yields after each slice, and while it waits for a snapshot. */
+/** Yields after each slice, and while it waits. */
 type Steps<T> = Generator<'slice' | 'wait', T, void>;
 
 /**
@@ -73,7 +76,7 @@ export class Scrub {
     try {
       step = this.#steps.next();
     } catch (cause) {
-      this.#hooks.done(problemOf(cause));
+      this.#hooks.done(problemOf(cause, this.#replica));
       return;
     }
     if (step.done) this.#hooks.done(undefined);
@@ -103,7 +106,22 @@ export class Scrub {
     }
   }
 
+  /** A block counts as corrupt only if it fails in the same way after a pause. */
   *#check<C extends StateCheck>(create: (view: StateView) => C | undefined): Steps<C | undefined> {
+    let failure = '';
+    for (let rereads = 0; ; rereads++) {
+      try {
+        return yield* this.#checkOnce(create);
+      } catch (cause) {
+        if (!(cause instanceof UnreadableStateError) || cause.message === failure) throw cause;
+        failure = cause.message;
+      }
+      if (rereads === REREADS_MAX) throw new ViewUnavailableError(`reads fail intermittently: ${failure}`);
+      for (let waitedMs = 0; waitedMs < REREAD_AFTER_MS; waitedMs += SNAPSHOT_RETRY_MS) yield 'wait';
+    }
+  }
+
+  *#checkOnce<C extends StateCheck>(create: (view: StateView) => C | undefined): Steps<C | undefined> {
     this.#sliceCost += SNAPSHOT_COST;
     if (this.#isSliceFull) yield 'slice';
     const view = yield* this.#openSnapshot();
@@ -129,7 +147,8 @@ export class Scrub {
     const { host, ports } = this.#context;
     for (let waitedMs = 0; waitedMs < SNAPSHOT_WAIT_MS_MAX; ) {
       const isUrgent = this.#hooks.isUrgent();
-      const view = isUrgent || !host.isSendingSnapshot ? ports.stateStore.snapshot() : undefined;
+      const view =
+        isUrgent || !host.isSendingSnapshot ? ports.stateStore.snapshot({ failsFast: true }) : undefined;
       if (view !== undefined) return view;
       if (isUrgent) waitedMs += SNAPSHOT_RETRY_MS;
       yield 'wait';
@@ -172,9 +191,13 @@ function checksumsOnly(range: StateCheck['ranges'][number]): StateCheck {
   return { ranges: [range], visit() {}, finish() {} };
 }
 
-function problemOf(cause: unknown): Problem {
+function problemOf(cause: unknown, { isAlone }: Replica): Problem {
   if (cause instanceof CorruptionError || cause instanceof DecodeError)
-    return { kind: 'corrupt', detail: cause.message };
+    return {
+      kind: 'corrupt',
+      detail: cause.message,
+      stopsAtOnce: isAlone || cause instanceof ShardMismatchError,
+    };
   if (isViewUnavailable(cause)) return unchecked(cause.message);
   throw cause;
 }

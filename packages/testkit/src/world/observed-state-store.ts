@@ -5,6 +5,7 @@ import {
   type LostRange,
   putRecords,
   type ScanOptions,
+  type SnapshotOptions,
   type SortedRecords,
   type StateSnapshot,
   type StateStore,
@@ -155,8 +156,8 @@ export class ObservedStateStore implements StateStore {
     this.#inner.release(from, to);
   }
 
-  snapshot(): StateSnapshot | undefined {
-    return this.#inner.snapshot();
+  snapshot(options?: SnapshotOptions): StateSnapshot | undefined {
+    return this.#inner.snapshot(options);
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

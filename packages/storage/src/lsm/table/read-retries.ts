@@ -1,4 +1,5 @@
 import { CorruptionError } from '@flotilla/base';
+import { ViewUnavailableError } from '@flotilla/ports';
 import { failureOf, LOST_AFTER_MS, waitForRead } from '../../read-errors/wait-for-read.ts';
 import type { TableFiles } from '../ports.ts';
 import type { TableInfo } from './format.ts';
@@ -13,6 +14,16 @@ export const retryAtOnce: RetryRead = (read, _table, offset) => {
   const failure = failureOf(read) && failureOf(read);
   if (failure !== undefined) throw unreadable(failure, offset);
 };
+
+/** For a reader that tries again later, as `SnapshotOptions.failsFast` describes. */
+export function retryOrPostpone(files: TableFiles): RetryRead {
+  return (read, table, offset) => {
+    const failure = failureOf(read) && failureOf(read);
+    if (failure === undefined) return;
+    if (isIsolated(failure, files, table)) throw unreadable(failure, offset);
+    throw new ViewUnavailableError(`the disk fails its reads (${failure.message}): check it, and try again`);
+  };
+}
 
 /** For lookups and scans. Throws `CorruptionError` for a lost block, and `DiskReadError` if the whole disk keeps failing. */
 export function retryWithPauses(files: TableFiles): RetryRead {

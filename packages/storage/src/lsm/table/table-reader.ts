@@ -60,8 +60,8 @@ export class TableReaders {
   }
 
   /** Readers that use the open files of these but none of their cached blocks. They need not be closed. */
-  withOwnCache(indexCacheBytes: number): TableReaders {
-    const { files, retry } = this.#shared;
+  withOwnCache(indexCacheBytes: number, retry: RetryRead = this.#shared.retry): TableReaders {
+    const { files } = this.#shared;
     const readers = new TableReaders(files, { indexCacheBytes, blockCacheBytes: 0, openFilesMax: 0 }, retry);
     readers.#fileOwners = this;
     return readers;
