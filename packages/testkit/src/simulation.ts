@@ -287,7 +287,7 @@ class Simulation {
     this.#recoveryMs = world.time.monoMs() - healedMs;
     checks.expire();
     if (tiering !== undefined) {
-      tiering.finish();
+      tiering.finish(this.#schedule.shape.upgradeFrom);
       checks.answer([]);
     }
     this.#signedBatches = evidence?.finish();

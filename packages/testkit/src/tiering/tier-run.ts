@@ -6,6 +6,7 @@ import {
   type AdminResults,
   type ClusterConfig,
   objectDeadline,
+  supports,
   type TierStatus,
 } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
@@ -51,11 +52,15 @@ export class TierRun {
   }
 
   /** Recalls everything, waits for the collection, offloads everything again and lets the groups become idle. No call or move may be open. */
-  finish(): void {
+  finish(upgradeFrom = 1): void {
     const { time } = this.#cluster.world;
     const awaitedUntilMs = time.monoMs() + AWAITED_MS;
     this.enable();
     this.#recallAll();
+    this.#expectNoFalseAlarm();
+    // Objects from before the first claim have no proof of their origin, so the operator must take them over.
+    if (supports(upgradeFrom, 'tiering') && !supports(upgradeFrom, 'tierClaims'))
+      this.#request('tierTakeOver', { plan });
     this.#collect();
     // A pass skips the values that the last commands asked for.
     time.advance(Math.max(0, awaitedUntilMs - time.monoMs()));
