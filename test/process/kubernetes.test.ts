@@ -142,7 +142,9 @@ test.skipIf(!hasKubectl)(
     const gateway = await startGateway(pods, join(directory, 'shop', 'gateway'));
     using redis = new RespClient(connectTls({ ...gateway, ca: authority.ca, servername }));
     expect(await redis.call('GET greeting')).toMatch(/^-NOAUTH/);
-    expect(await redis.send('AUTH the-token-that-jobs-use', 'GET greeting')).toEqual(['+OK', '$hello']);
+    // The guide confines the gateway to a prefix.
+    await db.put('redis/greeting', 'hi');
+    expect(await redis.send('AUTH the-token-that-jobs-use', 'GET greeting')).toEqual(['+OK', '$hi']);
     expect(await scrape(authority.ca)).toContain('flotilla_ready');
     await expect(connect({ endpoints: 'flotilla:7401', tls: { ca: authority.ca } })).rejects.toThrow();
     await db.close();
