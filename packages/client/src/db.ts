@@ -27,7 +27,7 @@ import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { traced, tracedScan } from './telemetry.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
-import type { AtomicRequest, OpenTx, Tx } from './transactions/types.ts';
+import type { AtomicRequest, ListingTx, OpenTx } from './transactions/types.ts';
 import { type Bytes, bytesOf, type ColdRecord, type KeyInfo, type KeyRecord, wholeNumber } from './values.ts';
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
 import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
@@ -228,7 +228,7 @@ export class Db implements AsyncDisposable {
    * by the commit, `body` runs again. A run that will be repeated may see inconsistent data, so `body` must have no
    * side effects. `timeout` covers all runs.
    */
-  transaction<T>(body: (tx: Tx) => Promise<T>, options: CallOptions = {}): Promise<T> {
+  transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<T> {
     return traced(this.#scope, 'transaction', runTransaction(this.#scope, body, options));
   }
 

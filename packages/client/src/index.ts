@@ -127,7 +127,16 @@ export type {
   WriteResult,
 } from './promise-operations.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
-export type { AtomicRequest, Check, OpenTx, Tx, TxPutOptions, TxRange, Write } from './transactions/types.ts';
+export type {
+  AtomicRequest,
+  Check,
+  ListingTx,
+  OpenTx,
+  Tx,
+  TxPutOptions,
+  TxRange,
+  Write,
+} from './transactions/types.ts';
 export { type Bytes, type ColdRecord, type KeyInfo, KeyRecord, type RangeOptions } from './values.ts';
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';
 export type { Mirror, MirrorChange, MirrorOptions } from './watch/mirror.ts';

@@ -18,7 +18,7 @@ export class JsonTx<T, Input = T> {
   readonly #codec: JsonCodec<T>;
 
   /** @internal */
-  constructor(tx: Omit<Tx, 'keys'>, scope: Scope, codec: JsonCodec<T>) {
+  constructor(tx: Tx, scope: Scope, codec: JsonCodec<T>) {
     if (!(tx instanceof TransactionBuffer)) {
       throw new InvalidArgumentError(
         'in() needs a transaction from db.transaction() or db.begin(); for that of another view, pass tx.raw',

@@ -127,7 +127,7 @@ export class JsonView<T, Input = T> {
   }
 
   /** Returns this view within a transaction of `db.transaction` or `db.begin`, which may span several views. */
-  in(tx: Omit<Tx, 'keys'>): JsonTx<T, Input> {
+  in(tx: Tx): JsonTx<T, Input> {
     return new JsonTx(tx, this.#scope, this.#codec);
   }
 

@@ -36,7 +36,7 @@ import {
 } from '../values.ts';
 import { waitOf } from './contention.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
-import type { Check, Tx, TxPutOptions, TxRange } from './types.ts';
+import type { Check, ListingTx, TxPutOptions, TxRange } from './types.ts';
 
 const CONDITIONS = ['version', 'createVersion', 'value'];
 
@@ -50,7 +50,7 @@ function isCold(record: KeyRecord | ColdRecord | undefined): record is ColdRecor
 }
 
 /** One run of a transaction: it performs the reads and collects the checks and writes. */
-export class TransactionBuffer implements Tx {
+export class TransactionBuffer implements ListingTx {
   readonly reads: ReadSet = new ReadSet();
   /** The caller's own checks. */
   readonly explicit: PlacedCheck[] = [];

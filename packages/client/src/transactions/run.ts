@@ -10,7 +10,7 @@ import { traced } from '../telemetry.ts';
 import { TransactionBuffer } from './buffer.ts';
 import { commit, conflictError, validate } from './commit.ts';
 import { waitOf, withContendedKey } from './contention.ts';
-import type { AtomicRequest, OpenTx, Tx, Write } from './types.ts';
+import type { AtomicRequest, ListingTx, OpenTx, Tx, Write } from './types.ts';
 
 /** The three ways to run a transaction. */
 
@@ -47,7 +47,7 @@ async function staleRead(
 
 export async function runTransaction<T>(
   scope: Scope,
-  body: (tx: Tx) => Promise<T>,
+  body: (tx: ListingTx) => Promise<T>,
   options: CallOptions,
 ): Promise<T> {
   if (typeof body !== 'function')
@@ -68,7 +68,7 @@ export async function runTransaction<T>(
 
 async function runUntilValid<T>(
   scope: Scope,
-  body: (tx: Tx) => Promise<T>,
+  body: (tx: ListingTx) => Promise<T>,
   options: CallOptions,
   contender: Contender,
 ): Promise<{ readonly value: T; readonly run: Footprint }> {

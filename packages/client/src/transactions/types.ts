@@ -50,8 +50,6 @@ export interface Tx {
   peekMany(keys: readonly Bytes[]): Promise<(KeyRecord | ColdRecord | undefined)[]>;
   /** Iterates over a range in key order. */
   scan(range: TxRange): AsyncIterable<KeyRecord>;
-  /** Like `scan`, without reading the values. `after` skips all keys up to and including that one. */
-  keys(range: TxRange & { readonly after?: Bytes }): AsyncIterable<KeyInfo>;
   /** Sets the value of a key. `keepTtl` keeps the expiry of a key that the transaction has read or written. */
   put(key: Bytes, value: Bytes, options?: TxPutOptions): void;
   /** Deletes a key. */
@@ -65,6 +63,12 @@ export interface Tx {
   append(key: Bytes, value: Bytes, options?: UpdateOptions): void;
   /** Adds a condition. The commit fails with `ConflictError` unless it holds for the stored record. */
   check(check: Check): void;
+}
+
+/** The transaction that `db.transaction` passes, which can also list keys. Other implementations of `Tx` need not. */
+export interface ListingTx extends Tx {
+  /** Like `scan`, without reading the values. `after` skips all keys up to and including that one. */
+  keys(range: TxRange & { readonly after?: Bytes }): AsyncIterable<KeyInfo>;
 }
 
 /** A transaction from `begin`, which the caller ends. Disposing of it rolls it back. */

@@ -5,6 +5,7 @@ import {
   DeadlineError,
   type Expiry,
   type KeyRecord,
+  type ListingTx,
   type Tx,
   type TxPutOptions,
   type WriteOptions,
@@ -196,7 +197,7 @@ async function runInTransaction(
   cold: ColdValues,
   data: WorkingSet,
   claim: Claim,
-  tx: Tx,
+  tx: ListingTx,
   uses: ReadonlyMap<string, number>,
   operations: readonly Operation[],
 ): Promise<Reply[]> {

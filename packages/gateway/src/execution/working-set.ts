@@ -1,4 +1,4 @@
-import type { Tx } from '@flotilla/client';
+import type { ListingTx } from '@flotilla/client';
 import { checkResultSize, type Reply } from '../resp/reply.ts';
 import type { Claim } from './value-budget.ts';
 
@@ -54,7 +54,7 @@ export class WorkingSet {
   /** Adds keys that no operation has declared, with their expiries. */
   fetch: (keys: readonly string[]) => Promise<void> = () => Promise.reject(new NeedsTransaction());
   /** Reads the keys of a range as they were before the operations. */
-  list: Tx['keys'] = () => {
+  list: ListingTx['keys'] = () => {
     throw new NeedsTransaction();
   };
   /** How long the scripts have run so far, and the size of their replies. */
