@@ -34,6 +34,12 @@ const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
 const long = 'test/**/*.long.test.ts';
 
+/** Makes a project start the bundled command. It is built below node_modules, so that it finds lmdb. */
+function bundled(name: string): TestProjectInlineConfiguration['test'] {
+  const directory = join(import.meta.dirname, `node_modules/.cache/flotilla/package-${name}-${process.pid}`);
+  return { globalSetup: 'test/process/harness/bundle.ts', env: { FLOTILLA_TEST_PACKAGE: directory } };
+}
+
 function project(
   name: string,
   include: string,
@@ -79,17 +85,10 @@ export default defineConfig({
       project('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
         ...mixed,
         ...processes,
-        globalSetup: 'test/process/harness/bundle.ts',
-        // Below node_modules, so that the bundle finds lmdb.
-        env: {
-          FLOTILLA_TEST_PACKAGE: join(
-            import.meta.dirname,
-            `node_modules/.cache/flotilla/package-${process.pid}`,
-          ),
-        },
+        ...bundled('process'),
       }),
       // Tests that measure real time run last, one at a time.
-      project('integration:timed', timed, [], { ...serial, ...processes }),
+      project('integration:timed', timed, [], { ...serial, ...processes, ...bundled('timed') }),
       project('long', long, [], { ...serial, ...processes }),
     ],
   },

@@ -7,7 +7,7 @@ import { bundleFlotilla } from '../../../tools/pack/packages.ts';
 
 /**
  * Bundles the command once for the process tests. They start it hundreds of times, and it starts faster from
- * the bundle than from its sources. The smoke test and the timed tests still start the sources.
+ * the bundle than from its sources. The smoke test still starts the sources.
  */
 export async function setup({ config }: TestProject): Promise<() => void> {
   const directory = must(config.env.FLOTILLA_TEST_PACKAGE, 'a directory for the package');
