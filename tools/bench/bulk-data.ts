@@ -2,12 +2,14 @@
 // process, on real tables, without log or network. Each figure includes the flushes and merges that follow. Linux only.
 //
 //   node tools/bootstrap.mjs tools/bench/bulk-data.ts [--keys 1000000] [--value 128] [--memory 2GB]
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { EMPTY_BYTES, must, plainBytes, prefixEnd, Writer } from '../../packages/base/src/index.ts';
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { BackgroundScheduler } from '../../packages/host/src/index.ts';
 import { generationPrefix, machinePrefix } from '../../packages/host/src/replica/layout.ts';
 import type { Replica } from '../../packages/host/src/replica/replica.ts';
@@ -37,7 +39,7 @@ const options = readOptions('Restores, moves, splits and copies records between 
   memory: { fallback: '2048MiB', help: 'memory budget of each store' },
 });
 const keyCount = positiveOption(options, 'keys');
-const value = new Uint8Array(positiveOption(options, 'value')).fill(2);
+const valueBytes = positiveOption(options, 'value');
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-bulk-'));
 const hasher = await createWasmHasher();
 const timers = new NodeTimers();
@@ -145,12 +147,18 @@ function restoreEntry(shard: number, request: wire.RestoreRequest): Uint8Array {
 }
 
 function* loadEntries(shard: number, shardOfKey: Uint8Array): Generator<Uint8Array> {
-  const count = Math.min(2_048, Math.ceil(CHUNK_BYTES / (16 + value.length)));
+  const count = Math.min(2_048, Math.ceil(CHUNK_BYTES / (16 + valueBytes)));
   for (let number = 0, position = 0; number < keyCount; position += count) {
     const records: wire.BackupRecord[] = [];
     for (; number < keyCount && records.length < count; number++) {
       if (shardOfKey[number] === shard)
-        records.push({ key: keyOf(number), version: 1, createVersion: 1, expiresAt: 0, value });
+        records.push({
+          key: keyOf(number),
+          version: 1,
+          createVersion: 1,
+          expiresAt: 0,
+          value: randomValue(valueBytes),
+        });
     }
     yield restoreEntry(shard, { step: RestoreStep.load, position, records });
   }

@@ -1,15 +1,17 @@
 // Measures how long a restarted store takes to catch up by snapshot, and the effect on write latency.
 //
 //   node tools/bootstrap.mjs tools/bench/catch-up.ts [--bytes 200MB] [--values 128] [--rate 5000]
+
 import { randomInt } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Fleet } from '../../test/process/harness/fleet.ts';
 import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
-import { fill, keyOf, noise, type Observed, OpenLoop, SHARDS, spreadOf } from './move-bench.ts';
+import { fill, keyOf, type Observed, OpenLoop, SHARDS, spreadOf } from './move-bench.ts';
 import { bytesOf, printLine, readOptions } from './program.ts';
 
 const QUIET_MS = 20_000;
@@ -42,9 +44,9 @@ try {
   await fleet.kill(away);
   const bytes = bytesOf(options.bytes);
   const records = await fill(db, NAME, bytes, bytesOf(options.values));
-  const value = noise(bytesOf(options.values));
-  const writers = new OpenLoop(Number(options.rate), (at) =>
-    db.put(keyOf(NAME, randomInt(records)), value(at)),
+  const valueBytes = bytesOf(options.values);
+  const writers = new OpenLoop(Number(options.rate), () =>
+    db.put(keyOf(NAME, randomInt(records)), randomValue(valueBytes)),
   );
   // Wait for the stores to flush the preloaded data.
   await pause(QUIET_MS / 2);

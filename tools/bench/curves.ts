@@ -8,7 +8,6 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/bench/load.ts';
 import { Operations } from '../../packages/cli/src/bench/operations.ts';
-import { seededRandom } from '../../packages/cli/src/bench/random.ts';
 import { workloads } from '../../packages/cli/src/bench/workloads.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
@@ -95,7 +94,7 @@ async function putsAndGets(
 }
 
 async function filled(db: Db, shape: Shape): Promise<Shape> {
-  await operationsOf(shape).preload(targetOf(db), seededRandom(7));
+  await operationsOf(shape).preload(targetOf(db));
   return shape;
 }
 

@@ -1,14 +1,16 @@
 // Measures client latency while 64 shards double. The data is loaded once, and each round starts from a copy of it.
 //
 //   node tools/bootstrap.mjs tools/bench/doubling.ts [--size 1GB] [--rounds 3] [--rate 1000] [--seconds 10]
+
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
-import { DataSet, randomValue } from './backup/data-set.ts';
+import { DataSet, VALUE_BYTES } from './backup/data-set.ts';
 import { underLoad } from './backup/steady-load.ts';
 import { bytesOf, positiveOption, printLine, readOptions } from './program.ts';
 import { printRatios } from './ratios.ts';
@@ -35,7 +37,9 @@ interface Round {
 async function load({ endpoints }: Cluster): Promise<void> {
   await using db = await connect({ endpoints: [...endpoints], timeoutMs: 300_000 });
   for (let at = 0; at < data.keys.length; at += LOAD_BATCH)
-    await db.putMany(data.keys.slice(at, at + LOAD_BATCH).map((key) => [key, randomValue()] as const));
+    await db.putMany(
+      data.keys.slice(at, at + LOAD_BATCH).map((key) => [key, randomValue(VALUE_BYTES)] as const),
+    );
 }
 
 async function measure({ endpoints }: Cluster): Promise<Round> {

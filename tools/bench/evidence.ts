@@ -1,6 +1,7 @@
 // Measures the cost of signed evidence, as ratios of on to off in one cluster of three stores.
 //
 //   node tools/bootstrap.mjs tools/bench/evidence.ts [--rounds 3] [--seconds 1] [--groups 200]
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { settled } from '../../test/process/harness/shards.ts';
@@ -74,9 +75,8 @@ function ratiosOf(all: readonly Pair<number>[]): number[] {
 
 function puts(db: Db, callers: number, duration = seconds): Promise<Measurement> {
   const { keys, valueBytes } = loadOf('put', callers);
-  const value = new Uint8Array(valueBytes).fill(120);
   return closedLoop(callers, { warmupSeconds: 0.2, seconds: duration }, (random) =>
-    db.put(`key/${random(keys)}`, value),
+    db.put(`key/${random(keys)}`, randomValue(valueBytes)),
   );
 }
 

@@ -1,16 +1,18 @@
 // Compares the rate of inserts of new keys with another checkout. Each insert looks up a key that is not stored.
 //
 //   node tools/bootstrap.mjs tools/bench/inserts.ts --against DIR [--records 300000] [--seconds 8] [--rounds 3]
+
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { devArgs } from '../../test/process/harness/cluster.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
-import { noise, spreadOf } from './move-bench.ts';
+import { spreadOf } from './move-bench.ts';
 import { bytesOf, printLine, readOptions } from './program.ts';
 
 const STORES = 3;
@@ -38,7 +40,7 @@ if (options.against === '' || !existsSync(join(options.against, 'node_modules'))
 for (const name of ['records', 'callers', 'seconds', 'rounds'] as const) {
   if (!/^[1-9]\d*$/.test(options[name])) reject(`--${name} must be a positive integer`);
 }
-const value = noise(bytesOf(options.values));
+const valueBytes = bytesOf(options.values);
 const port = await freePorts(STORES);
 
 /** Runs the stores of `checkout`. They write a checkpoint when they stop. The client is always that of this checkout. */
@@ -68,7 +70,10 @@ async function insertWhile(db: Db, goesOn: (count: number, elapsedMs: number) =>
   const startedAt = performance.now();
   let count = 0;
   const caller = async (): Promise<void> => {
-    while (goesOn(count, performance.now() - startedAt)) await db.put(randomUUID(), value(count++));
+    while (goesOn(count, performance.now() - startedAt)) {
+      count++;
+      await db.put(randomUUID(), randomValue(valueBytes));
+    }
   };
   await Promise.all(Array.from({ length: Number(options.callers) }, caller));
   return Math.round((1_000 * count) / (performance.now() - startedAt));

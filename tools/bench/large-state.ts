@@ -1,9 +1,11 @@
 // Measures random overwrites and cold reads at the level of the state store, in one process. Linux only.
 //
 //   node tools/bootstrap.mjs tools/bench/large-state.ts --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
+
 import { existsSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import type { StateStore } from '../../packages/ports/src/index.ts';
 import { LmdbEnvironment } from '../../packages/storage/src/lmdb/environment.ts';
 import { DiskStateStore } from '../../packages/storage/src/lsm/disk/disk-state-store.ts';
@@ -31,7 +33,7 @@ if (options.data === '') refuse('--data must name a directory');
 const keyCount = positiveOption(options, 'keys');
 const timers = new NodeTimers();
 const key = Buffer.alloc(46, 1);
-const value = Buffer.alloc(150, 2);
+const VALUE_BYTES = 150;
 
 function keyOf(number: number): Uint8Array {
   key.writeUInt32BE(number, key.length - 4);
@@ -96,7 +98,7 @@ async function write(store: StateStore, count: number, put: (number: number) => 
 function overwrite(store: StateStore): void {
   const chosen = randomKey();
   if (store.get(chosen) === undefined) refuse(`${options.data} holds fewer than ${keyCount} records`);
-  store.put(chosen, value);
+  store.put(chosen, randomValue(VALUE_BYTES));
 }
 
 async function measurePuts(store: StateStore): Promise<void> {
@@ -170,7 +172,8 @@ function report(figures: Readonly<Record<string, number>>): void {
 if (!existsSync(options.data)) {
   printLine(`loading ${keyCount} records`);
   await withStore(
-    async (store) => void (await write(store, keyCount, (number) => store.put(keyOf(number), value))),
+    async (store) =>
+      void (await write(store, keyCount, (number) => store.put(keyOf(number), randomValue(VALUE_BYTES)))),
   );
 }
 await (options.cold ? measureColdReads() : withStore(measurePuts));

@@ -1,7 +1,8 @@
 // Shared setup of the move benchmarks: a local cluster with two groups, one shard of a given size, open-loop
 // writers, and moves between the groups.
-import { randomBytes } from 'node:crypto';
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { type ClientEvent, connect, type Db, EVENT_CHANNEL } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/resources.ts';
@@ -28,12 +29,6 @@ export async function withCluster(run: (db: Db, cluster: Cluster) => Promise<voi
   }
 }
 
-/** Returns a generator of incompressible values. */
-export function noise(bytes: number): (at: number) => Uint8Array {
-  const pool = randomBytes(bytes + 4_096);
-  return (at) => pool.subarray(at % 4_096, (at % 4_096) + bytes);
-}
-
 const TAG = tagOf(SHARD, SHARDS);
 
 /** Returns the key of the record that `fill` writes at position `at`. */
@@ -43,11 +38,10 @@ export function keyOf(name: string, at: number): string {
 
 /** Fills the shard to the given size and returns the record count. */
 export async function fill(db: Db, name: string, bytes: number, valueBytes: number): Promise<number> {
-  const value = noise(valueBytes);
   const records = Math.max(1, Math.round(bytes / (valueBytes + keyOf(name, 0).length)));
   let next = 0;
   const writer = async (): Promise<void> => {
-    for (let at = next++; at < records; at = next++) await db.put(keyOf(name, at), value(at));
+    for (let at = next++; at < records; at = next++) await db.put(keyOf(name, at), randomValue(valueBytes));
   };
   await Promise.all(Array.from({ length: FILL_IN_FLIGHT }, writer));
   return records;

@@ -7,20 +7,11 @@
 //
 //   … --rate 2000 --keys 10000000 --bytes 400MB --moves 1
 //   … --rate 200 --keys 1000 --append-to 100KB --write-bytes 10 --moves 1
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import type { Cluster } from '../../test/process/harness/cluster.ts';
 import { tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
-import {
-  fill,
-  moveShard,
-  noise,
-  OpenLoop,
-  percentile,
-  SHARD,
-  SHARDS,
-  spreadOf,
-  withCluster,
-} from './move-bench.ts';
+import { fill, moveShard, OpenLoop, percentile, SHARD, SHARDS, spreadOf, withCluster } from './move-bench.ts';
 import { bytesOf, printLine, readOptions } from './program.ts';
 import { metricsOf } from './vitals.ts';
 
@@ -49,16 +40,16 @@ async function moveCounters({
 
 await withCluster(async (db, cluster) => {
   const tag = tagOf(SHARD, SHARDS);
-  const value = noise(bytesOf(options['write-bytes']));
+  const valueBytes = bytesOf(options['write-bytes']);
   const keys = Number(options.keys);
   await fill(db, 'cold', bytesOf(options.bytes), 4_096);
   const keyOf = (at: number): string => `hot${tag}${at % keys}`;
   const operation = options['append-to'] === '' ? 'put' : 'append';
   if (operation === 'append') {
-    const first = noise(bytesOf(options['append-to']));
-    for (let at = 0; at < keys; at++) await db.put(keyOf(at), first(at));
+    const firstBytes = bytesOf(options['append-to']);
+    for (let at = 0; at < keys; at++) await db.put(keyOf(at), randomValue(firstBytes));
   }
-  const load = new OpenLoop(Number(options.rate), (at) => db[operation](keyOf(at), value(at)));
+  const load = new OpenLoop(Number(options.rate), (at) => db[operation](keyOf(at), randomValue(valueBytes)));
   await pause(WARM_MS);
   load.take();
   const rows: { tookMs: number; pauseMs: number; gapMs: number; p99Ms: number; throttledShare: number }[] =

@@ -7,7 +7,9 @@
 // A pause is the time from freezing the source to activating the target, as reported by the store. The first
 // moves warm up the JIT compiler; they are printed but not counted. After a move, the stores flush its last
 // pages and delete the old copy. That period is reported separately and excluded from the baseline.
+
 import { must } from '../../packages/base/src/index.ts';
+import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../packages/client/src/index.ts';
 import { flushLimits } from '../../packages/storage/src/limits.ts';
 import { shardOfKey, tagOf } from '../../test/process/harness/shards.ts';
@@ -17,7 +19,6 @@ import {
   fill,
   type MoveResult,
   moveShard,
-  noise,
   type Observed,
   OpenLoop,
   percentile,
@@ -61,15 +62,17 @@ interface Load {
 }
 
 function startLoad(db: Db): Load {
-  const value = noise(bytesOf(options['write-bytes']));
+  const valueBytes = bytesOf(options['write-bytes']);
   const tag = tagOf(SHARD, SHARDS);
   const otherKeys = Array.from({ length: 2 * HOT_KEYS }, (_, at) => `other/${at}`).filter(
     (key) => shardOfKey(key, SHARDS) !== SHARD,
   );
   return {
-    moving: new OpenLoop(Number(options.rate), (at) => db.put(`hot${tag}${at % HOT_KEYS}`, value(at))),
+    moving: new OpenLoop(Number(options.rate), (at) =>
+      db.put(`hot${tag}${at % HOT_KEYS}`, randomValue(valueBytes)),
+    ),
     others: new OpenLoop(Number(options['other-rate']), (at) =>
-      db.put(otherKeys[at % otherKeys.length] as string, value(at)),
+      db.put(otherKeys[at % otherKeys.length] as string, randomValue(valueBytes)),
     ),
   };
 }

@@ -1,15 +1,10 @@
-import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
+import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 
-const VALUE_BYTES = 1024;
+export const VALUE_BYTES = 1024;
 const LINES_PER_WRITE = 1_000;
 /** One in this many keys is overwritten between the full and the incremental backup. */
 const CHANGED_EVERY = 100;
-
-/** Random text, which compresses by a quarter at best. */
-export function randomValue(): string {
-  return randomBytes((VALUE_BYTES * 3) / 4).toString('base64');
-}
 
 export class DataSet {
   readonly keys: readonly string[];
@@ -28,7 +23,12 @@ export class DataSet {
     function* chunks(): Generator<string> {
       for (let at = 0; at < keys.length; at += LINES_PER_WRITE) {
         const part = keys.slice(at, at + LINES_PER_WRITE);
-        yield part.map((key) => `${JSON.stringify({ key, value: randomValue() })}\n`).join('');
+        yield part
+          .map(
+            (key) =>
+              `${JSON.stringify({ key, valueHex: Buffer.from(randomValue(VALUE_BYTES)).toString('hex') })}\n`,
+          )
+          .join('');
       }
     }
     return writeFile(path, chunks());

@@ -1,5 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import { connect } from '../../../packages/client/src/index.ts';
 import { outputOf } from '../../../test/process/harness/application.ts';
 import { Cluster } from '../../../test/process/harness/cluster.ts';
@@ -7,7 +8,7 @@ import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { commandLine, runShell } from '../../../test/process/harness/running.ts';
 import { pause } from '../../../test/process/harness/waits.ts';
 import { memoryMiB } from '../vitals.ts';
-import { DataSet, randomValue } from './data-set.ts';
+import { DataSet, VALUE_BYTES } from './data-set.ts';
 import { underLoad } from './steady-load.ts';
 
 export interface Settings {
@@ -81,7 +82,7 @@ export async function measureRound(bytes: number, { rate, seconds }: Settings): 
     const backup = await underLoad(db, data, rate, () => measure(cluster, `backup create ${backups} --json`));
     const after = await alone();
     const dump = await underLoad(db, data, rate, () => measure(cluster, `dump '' > ${file}`));
-    await db.putMany(data.changing.map((key) => [key, randomValue()] as const));
+    await db.putMany(data.changing.map((key) => [key, randomValue(VALUE_BYTES)] as const));
     const incremental = await measure(cluster, `backup create ${backups} --incremental --json`);
     const full: { id: string; fileBytes: number } = JSON.parse(backup.result.out);
     return {

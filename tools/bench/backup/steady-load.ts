@@ -1,7 +1,7 @@
-import { seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import { atRate } from '../open-loop.ts';
-import { type DataSet, randomValue } from './data-set.ts';
+import { type DataSet, VALUE_BYTES } from './data-set.ts';
 
 /** Runs `work` while gets and puts alternate at a fixed rate. A failed operation fails the measurement. */
 export async function underLoad<T>(
@@ -14,7 +14,7 @@ export async function underLoad<T>(
   const operate = (number: number): Promise<unknown> =>
     number % 2 === 0
       ? db.get(keys[random(keys.length)] as string)
-      : db.put(changing[random(changing.length)] as string, randomValue());
+      : db.put(changing[random(changing.length)] as string, randomValue(VALUE_BYTES));
   const { result, p99Ms, failures } = await atRate(rate, operate, work);
   if (failures.length > 0) throw failures[0];
   return { result, p99Ms };

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { randomBytes, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import type { Checkout } from '../../../test/compat/checkout.ts';
 import { type DevStore, devArgs } from '../../../test/process/harness/cluster.ts';
@@ -81,10 +81,9 @@ async function spreadGroups(db: Db, stores: number, groups: number): Promise<voi
 
 /** Writes every key of the load once. */
 export async function fill(db: Db, { keys, valueBytes }: Load): Promise<void> {
-  const value = randomBytes(valueBytes, seededRandom(7));
   let next = 0;
   const caller = async (): Promise<void> => {
-    while (next < keys) await db.put(benchKey(next++), value);
+    while (next < keys) await db.put(benchKey(next++), randomValue(valueBytes));
   };
   const report = (): void => progress(`    loaded ${formatCount(next)} of ${formatCount(keys)} keys`);
   const timer = setInterval(report, PROGRESS_MS);
@@ -96,10 +95,9 @@ function expectRecords(found: number, expected: number): void {
 }
 
 function stepOf(db: Db, { workload, keys, valueBytes }: Load): Step {
-  const value = randomBytes(valueBytes, seededRandom(8));
   switch (workload) {
     case 'put':
-      return (random) => db.put(benchKey(random(keys)), value);
+      return (random) => db.put(benchKey(random(keys)), randomValue(valueBytes));
     case 'get':
       return (random) => db.get(benchKey(random(keys))).then((record) => expectRecords(record ? 1 : 0, 1));
     case 'scan':

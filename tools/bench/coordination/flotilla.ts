@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Operations } from '../../../packages/cli/src/bench/operations.ts';
-import { type RandomInt, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import type { RandomInt } from '../../../packages/cli/src/bench/random.ts';
 import { needsPreload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
 import type { Db, Watch } from '../../../packages/client/src/index.ts';
 import type { DevStore } from '../../../test/process/harness/cluster.ts';
@@ -34,7 +34,7 @@ export async function measureLoad(db: Db, load: Load, timing: Timing): Promise<M
   const workload = workloads[load.workload];
   const operations = new Operations({ ...load, workload, distribution: 'uniform' });
   const target = targetOf(db);
-  if (needsPreload(workload)) await operations.preload(target, seededRandom(7));
+  if (needsPreload(workload)) await operations.preload(target);
   return closedLoop(load.callers, timing, (random) => operations.run(target, random));
 }
 

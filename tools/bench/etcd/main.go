@@ -33,7 +33,8 @@ var (
 
 const (
 	// etcd's default limit on the operations of a transaction.
-	preloadBatch = 128
+	preloadBatch   = 128
+	preloadWriters = 4
 	// Omits the last two digits, so a scan covers 100 keys.
 	scanPrefixBytes = 14
 	scanRecords     = 100
@@ -82,15 +83,23 @@ func findLeader(ctx context.Context, urls []string) string {
 	return ""
 }
 
-func preload(ctx context.Context, client *clientv3.Client, key func(int) string, value string) {
-	for first := 0; first < *keys; first += preloadBatch {
-		var puts []clientv3.Op
-		for number := first; number < first+preloadBatch && number < *keys; number++ {
-			puts = append(puts, clientv3.OpPut(key(number), value))
-		}
-		_, err := client.Txn(ctx).Then(puts...).Commit()
-		must(err)
+func preload(ctx context.Context, client *clientv3.Client, key func(int) string, value func() string) {
+	var group sync.WaitGroup
+	for writer := 0; writer < preloadWriters; writer++ {
+		group.Add(1)
+		go func(first int) {
+			defer group.Done()
+			for ; first < *keys; first += preloadWriters * preloadBatch {
+				var puts []clientv3.Op
+				for number := first; number < first+preloadBatch && number < *keys; number++ {
+					puts = append(puts, clientv3.OpPut(key(number), value()))
+				}
+				_, err := client.Txn(ctx).Then(puts...).Commit()
+				must(err)
+			}
+		}(writer * preloadBatch)
 	}
+	group.Wait()
 }
 
 // Takes one request for both reads and one per attempt: a failed attempt returns the current records.
@@ -132,11 +141,10 @@ func randomValue() string {
 
 // Returns the operation of the workload, after opening the accounts of transfers.
 func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
-	value := randomValue()
 	switch *workload {
 	case "put":
 		return func(ctx context.Context, random *rand.Rand) error {
-			_, err := client.Put(ctx, plainKey(random.Intn(*keys)), value)
+			_, err := client.Put(ctx, plainKey(random.Intn(*keys)), randomValue())
 			return err
 		}, nil
 	case "get":
@@ -151,7 +159,7 @@ func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
 		if *keys < 2 {
 			return nil, errors.New("-keys: a transfer needs at least 2")
 		}
-		preload(ctx, client, accountKey, "0")
+		preload(ctx, client, accountKey, func() string { return "0" })
 		return func(ctx context.Context, random *rand.Rand) error {
 			from := random.Intn(*keys)
 			to := (from + 1 + random.Intn(*keys-1)) % *keys
@@ -242,7 +250,7 @@ func main() {
 	defer client.Close()
 	if *workload == "fill" {
 		// Millions of keys take longer than the setup may.
-		preload(context.Background(), client, plainKey, randomValue())
+		preload(context.Background(), client, plainKey, randomValue)
 		return
 	}
 	run, err := prepare(ctx, client)

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
 import { cpSync, createWriteStream, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { formatBytes, formatCount } from '../../../packages/base/src/index.ts';
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
+import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import type { Checkout } from '../../../test/compat/checkout.ts';
 import { outputOf } from '../../../test/process/harness/application.ts';
@@ -21,24 +21,17 @@ export interface DataSet {
 export const layout: Layout = { stores: 3, shards: 64 };
 
 const CALL_BYTES = 8_388_608;
-/** Text that compresses no better than random letters do. */
-const noise = Buffer.from(randomBytes(3 * 1_048_576).toString('base64'));
 
 export function describeData({ records, valueBytes }: DataSet): string {
   return `${formatCount(records)} × ${formatBytes(valueBytes)}`;
 }
 
-export function valueAt(index: number, { valueBytes }: DataSet): Buffer {
-  const at = (index * (valueBytes + 1)) % (noise.length - valueBytes);
-  return noise.subarray(at, at + valueBytes);
-}
-
 /** Yields the records in parts of a size that an application would pass to `putMany`. */
-function* partsOf(data: DataSet): Generator<(readonly [Uint8Array, Buffer])[]> {
+function* partsOf(data: DataSet): Generator<(readonly [Uint8Array, Uint8Array])[]> {
   const step = Math.ceil(CALL_BYTES / data.valueBytes);
   for (let first = 0; first < data.records; first += step) {
     const length = Math.min(step, data.records - first);
-    yield Array.from({ length }, (_, at) => [benchKey(first + at), valueAt(first + at, data)] as const);
+    yield Array.from({ length }, (_, at) => [benchKey(first + at), randomValue(data.valueBytes)] as const);
   }
 }
 
@@ -113,7 +106,12 @@ export class DataStore {
   async inputFile(data: DataSet): Promise<string> {
     function* chunks(): Generator<string> {
       for (const part of partsOf(data))
-        yield part.map(([key, value]) => `{"key":"${Buffer.from(key)}","value":"${value}"}\n`).join('');
+        yield part
+          .map(
+            ([key, value]) =>
+              `{"key":"${Buffer.from(key)}","valueHex":"${Buffer.from(value).toString('hex')}"}\n`,
+          )
+          .join('');
     }
     const write = (directory: string): Promise<void> =>
       pipeline(chunks(), createWriteStream(join(directory, 'records.jsonl')));

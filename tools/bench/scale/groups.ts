@@ -1,12 +1,12 @@
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import type { Checkout } from '../../../test/compat/checkout.ts';
 import { pause } from '../../../test/process/harness/waits.ts';
 import { fill, measure } from '../compare/flotilla.ts';
 import { loadOf, type Timing } from '../load.ts';
 import { atRate } from '../open-loop.ts';
 import { processorMs } from '../vitals.ts';
-import { layout, valueAt, withScratchCluster } from './data-sets.ts';
+import { layout, withScratchCluster } from './data-sets.ts';
 
 /** What more groups and more stores cost. Both overwrite random keys. */
 
@@ -38,12 +38,12 @@ export function replicaCost(
 ): Promise<number> {
   const { seconds, warmupSeconds } = stretched(timing);
   const load = loadOf('put', CALLERS, keys);
-  const value = valueAt(0, { records: keys, valueBytes: load.valueBytes });
   return withScratchCluster(checkout, { stores, shards: 8 * stores, groups: stores }, async (cluster) => {
     await fill(cluster.db, load);
     const random = seededRandom(1);
     let puts = 0;
-    const put = (): Promise<unknown> => cluster.db.put(benchKey(random(keys)), value).then(() => puts++);
+    const put = (): Promise<unknown> =>
+      cluster.db.put(benchKey(random(keys)), randomValue(load.valueBytes)).then(() => puts++);
     const usedMs = (): number => cluster.stores.reduce((sum, { pid }) => sum + processorMs(pid), 0);
     const { result, failures } = await atRate(PUTS_PER_STORE * stores, put, async () => {
       await pause(1_000 * warmupSeconds);

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import { MoveTracker } from '../../../packages/cli/src/moves/tracker.ts';
 import { combinedProgress } from '../../../packages/cli/src/text/moves.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
@@ -22,7 +22,6 @@ import {
   endpointsOf,
   layout,
   putAll,
-  valueAt,
   withScratchCluster,
 } from './data-sets.ts';
 import { type Duration, timeWork, withPeakMemory } from './timed-work.ts';
@@ -98,7 +97,7 @@ async function timeBusyJoin(cluster: LocalCluster, { data, timing, windowMs }: S
   let count = 0;
   const operate = (): Promise<unknown> => {
     const key = benchKey(random(data.records));
-    return count++ % 2 === 0 ? db.get(key) : db.put(key, valueAt(count, data));
+    return count++ % 2 === 0 ? db.get(key) : db.put(key, randomValue(data.valueBytes));
   };
   const warm = { seconds: 2 * timing.seconds, warmupSeconds: 3 * timing.warmupSeconds };
   const rate = (await closedLoop(CALLERS, warm, operate)).opsPerSecond / 2;

@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { must } from '../../../packages/base/src/index.ts';
+import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../../packages/client/src/index.ts';
 import { Cluster, type ClusterOptions } from '../../../test/process/harness/cluster.ts';
 import { Destination } from '../../../test/process/harness/destination.ts';
 import { runS3Server } from '../../../test/process/harness/s3-server.ts';
 import { settled } from '../../../test/process/harness/shards.ts';
-import { COLD_PREFIX, type TierData, VALUE_BYTES, valueAt } from '../../../test/process/harness/tier-data.ts';
+import { COLD_PREFIX, type TierData, VALUE_BYTES } from '../../../test/process/harness/tier-data.ts';
 import { pause, until } from '../../../test/process/harness/waits.ts';
 import { closedLoop, type Step } from '../closed-loop.ts';
 import { median, progress } from '../program.ts';
@@ -59,10 +60,9 @@ export async function compactedDisk({ stores, directory }: Cluster, db: Db): Pro
 async function hotRates(db: Db, { hot }: TierData, seconds: number): Promise<Rates> {
   const rate = async (step: Step): Promise<number> =>
     (await closedLoop(CALLERS, { warmupSeconds: seconds / 2, seconds }, step)).opsPerSecond;
-  const value = valueAt('');
   return {
     gets: await rate((random) => db.get(hot[random(hot.length)] as string)),
-    puts: await rate((random) => db.put(hot[random(hot.length)] as string, value)),
+    puts: await rate((random) => db.put(hot[random(hot.length)] as string, randomValue(VALUE_BYTES))),
   };
 }
 

@@ -1,3 +1,4 @@
+import { brotliCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type Distribution, keyChoice } from './key-choice.ts';
 import { Latencies } from './latencies.ts';
@@ -122,7 +123,7 @@ test('a transfer uses two different preloaded accounts', async () => {
     void pairs.add(keys.map((key) => new TextDecoder().decode(key)).join());
   const operations = operationsOf('txn', 2);
   const random = seededRandom(3);
-  await operations.preload(target, random);
+  await operations.preload(target);
   for (let at = 0; at < 50; at++) await operations.run(target, random);
   const accounts = ['bench-t000000000', 'bench-t000000001'];
   expect([...target.keys]).toEqual(accounts);
@@ -162,8 +163,24 @@ test.each([
     keys: 600,
     valueBytes,
   });
-  await operations.preload(target, seededRandom(7));
+  await operations.preload(target);
   expect([target.inFlightMax, target.keys.size]).toEqual([writers, 600]);
+});
+
+test.each([
+  [128, 300],
+  [70_000, 2],
+])('the %i-byte values of a preload and of puts do not compress together', async (valueBytes, keys) => {
+  const values: Uint8Array[] = [];
+  const target: BenchTarget = new Target();
+  target.put = (_, value) => Promise.resolve(values.push(value));
+  const operations = new Operations({ workload: workloads.put, distribution: 'uniform', keys, valueBytes });
+  await operations.preload(target);
+  const random = seededRandom(1);
+  for (let count = 0; count < keys; count++) await operations.run(target, random);
+  const all = Buffer.concat(values);
+  expect(all.length).toBe(2 * keys * valueBytes);
+  expect(brotliCompressSync(all).length).toBeGreaterThan(0.99 * all.length);
 });
 
 const plan: LoadPlan = { callers: 4, rate: undefined, seconds: 0.15, warmupSeconds: 0 };

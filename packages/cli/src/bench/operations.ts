@@ -1,5 +1,5 @@
 import { type Distribution, type KeyChoice, keyChoice } from './key-choice.ts';
-import { type RandomInt, randomBytes } from './random.ts';
+import { type RandomInt, randomValue } from './random.ts';
 import { type Action, actionTable, type Workload } from './workloads.ts';
 
 /** The system under test. Each promise settles when its operation completes. */
@@ -67,7 +67,6 @@ export class Operations {
   /** Inserts that completed out of order. */
   readonly #endedEarly = new Set<number>();
   readonly #valueBytes: number;
-  #value: Uint8Array | undefined;
 
   constructor({ workload, distribution, keys, valueBytes }: OperationsPlan) {
     this.#actions = actionTable(workload);
@@ -80,30 +79,32 @@ export class Operations {
   }
 
   run(target: BenchTarget, random: RandomInt): Promise<unknown> {
-    this.#value ??= randomBytes(this.#valueBytes, random);
-    const value = this.#value;
     const action = this.#actions[random(this.#actions.length)] as Action;
-    if (action === 'insert') return this.#insert(target, value);
+    if (action === 'insert') return this.#insert(target, this.#value());
     const number = this.#choose(this.#keyCount, random);
     const key = benchKey(number, this.#firstKey);
     switch (action) {
       case 'read':
         return target.get(key);
       case 'write':
-        return target.put(key, value);
+        return target.put(key, this.#value());
       case 'append':
-        return target.append(key, value.subarray(0, APPEND_BYTES));
+        return target.append(key, randomValue(Math.min(this.#valueBytes, APPEND_BYTES)));
       case 'scan':
         return target.scan(key.subarray(0, SCAN_PREFIX_BYTES));
       case 'readAndWrite':
-        return target.get(key).then(() => target.put(key, value));
+        return target.get(key).then(() => target.put(key, this.#value()));
       case 'transfer':
         return target.transfer(key, benchKey(this.#chooseOther(number, random), this.#firstKey));
       case 'watchedWrite':
-        return target.watchedPut(key, value);
+        return target.watchedPut(key, this.#value());
       default:
         return action satisfies never;
     }
+  }
+
+  #value(): Uint8Array {
+    return randomValue(this.#valueBytes);
   }
 
   /** Requires at least two keys. */
@@ -124,11 +125,11 @@ export class Operations {
   }
 
   /** Writes every key once, so that reads hit. */
-  async preload(target: BenchTarget, random: RandomInt): Promise<void> {
-    const value = this.#firstKey === FIRST_ACCOUNT ? OPENING_BALANCE : randomBytes(this.#valueBytes, random);
+  async preload(target: BenchTarget): Promise<void> {
+    const value = (): Uint8Array => (this.#firstKey === FIRST_ACCOUNT ? OPENING_BALANCE : this.#value());
     let next = 0;
     const writer = async (): Promise<void> => {
-      while (next < this.#keyCount) await target.put(benchKey(next++, this.#firstKey), value);
+      while (next < this.#keyCount) await target.put(benchKey(next++, this.#firstKey), value());
     };
     const fitting = Math.ceil(PRELOAD_BYTES_AT_A_TIME / (KEY_BYTES + this.#valueBytes));
     await Promise.all(Array.from({ length: Math.min(PRELOADS_AT_A_TIME, fitting) }, writer));

@@ -1,3 +1,5 @@
+import { randomFillSync } from 'node:crypto';
+
 /** Returns an integer in [0, limit). The limit is at most 2^32. */
 export type RandomInt = (limit: number) => number;
 
@@ -12,6 +14,17 @@ export function seededRandom(seed: number): RandomInt {
   };
 }
 
-export function randomBytes(count: number, random: RandomInt): Uint8Array {
-  return Uint8Array.from({ length: count }, () => random(256));
+/** One call of the generator serves many small values. */
+const POOL_BYTES = 65_536;
+let pool = new Uint8Array();
+let used = 0;
+
+/** Returns bytes that no other value shares, so that a block of many values is incompressible too. */
+export function randomValue(bytes: number): Uint8Array {
+  if (used + bytes > pool.length) {
+    pool = randomFillSync(new Uint8Array(Math.max(bytes, POOL_BYTES)));
+    used = 0;
+  }
+  used += bytes;
+  return pool.subarray(used - bytes, used);
 }

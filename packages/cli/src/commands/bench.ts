@@ -168,11 +168,10 @@ export const benchCommand: CommandSpec = {
     }
     const [operationsPlan, load] = [operationsOf(options), loadOf(options)];
     const connections = integerOption(options, 'connections', 1, CONNECTIONS_MAX);
-    const [{ Operations }, { runLoad }, { resultOf }, { seededRandom }] = await Promise.all([
+    const [{ Operations }, { runLoad }, { resultOf }] = await Promise.all([
       import('../bench/operations.ts'),
       import('../bench/load.ts'),
       import('../bench/result.ts'),
-      import('../bench/random.ts'),
     ]);
     const databases = [];
     for (let made = 0; made < connections; made++) databases.push(await context.database());
@@ -180,7 +179,7 @@ export const benchCommand: CommandSpec = {
     const operations = new Operations(operationsPlan);
     if (needsPreload(operationsPlan.workload)) {
       output.note(`preloading ${plural(operationsPlan.keys, 'key')}`);
-      await operations.preload(targets[0] as BenchTarget, seededRandom(7));
+      await operations.preload(targets[0] as BenchTarget);
     }
     if (load.warmupSeconds > 0) output.note(`warming up for ${load.warmupSeconds} s`);
     let hasReportedError = false;
