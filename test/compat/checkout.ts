@@ -43,10 +43,10 @@ export class Checkout {
   }
 
   /** Starts `flotilla` as a child process, on the Node version that this checkout pins. */
-  spawn(args: readonly string[]): Running {
+  spawn(args: readonly string[], env: Readonly<Record<string, string>> = {}): Running {
     const main = join(this.root, 'packages/cli/src/main.ts');
     const file = join(this.root, 'node_modules/node/bin/node');
-    return new Running(['--conditions=flotilla-source', main, ...args], { file });
+    return new Running(['--conditions=flotilla-source', main, ...args], { file, env });
   }
 
   /** Starts a single-store cluster, and resolves when it is ready. */

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { temporaryDirectory } from '../process/harness/resources.ts';
 import { Checkout, workingTree } from './checkout.ts';
@@ -34,13 +34,14 @@ export function recordingOf(release: string): string {
   return join(RECORDINGS, release);
 }
 
-/** Installs a release in a temporary directory, unless FLOTILLA_RELEASE_CHECKOUT lists an installed checkout of it. */
-export function installRelease(release: string): Checkout {
+/** Installs a release in `place` or a temporary directory, unless FLOTILLA_RELEASE_CHECKOUT lists an installed checkout of it. */
+export function installRelease(release: string, place?: string): Checkout {
   const commit = commitOf(workingTree.root, describeRelease(release).commit);
   const checkouts = (process.env.FLOTILLA_RELEASE_CHECKOUT ?? '').split(delimiter).filter(Boolean);
   const existing = checkouts.find((path) => commitOf(path, 'HEAD') === commit);
   if (existing !== undefined) return new Checkout(release, realpathSync(existing));
-  const directory = realpathSync(temporaryDirectory());
+  if (place !== undefined) mkdirSync(place, { recursive: true });
+  const directory = realpathSync(place ?? temporaryDirectory());
   const archive = join(temporaryDirectory(), 'release.tar');
   execFileSync('git', ['-C', workingTree.root, 'archive', '--output', archive, commit]);
   execFileSync('tar', ['-xf', archive, '-C', directory]);

@@ -8,7 +8,7 @@ import { workingTree } from '../../test/compat/checkout.ts';
 import { temporaryDirectory } from '../../test/process/harness/resources.ts';
 import { withCleanUp } from './clean-up.ts';
 import { dataSetOf, loadOnce } from './compare/data-set.ts';
-import { fill, type LocalCluster, measure, withCluster } from './compare/flotilla.ts';
+import { fillAndCompact, type LocalCluster, measure, withCluster } from './compare/flotilla.ts';
 import { loadOf } from './load.ts';
 import { median, positiveOption, printTable, progress, readOptions } from './program.ts';
 import { allocatedBytes, evictFromPageCache, memoryMiB, metricsOf } from './vitals.ts';
@@ -94,7 +94,9 @@ await withCleanUp(async () => {
     'flotilla',
     load,
   );
-  await loadOnce(directory, () => withCluster(workingTree, directory, layout, ({ db }) => fill(db, load)));
+  await loadOnce(directory, () =>
+    withCluster(workingTree, directory, layout, (cluster) => fillAndCompact(cluster, load)),
+  );
   const rounds: Results[] = [];
   while (rounds.length < positiveOption(options, 'rounds')) {
     progress(`round ${rounds.length + 1} of ${options.rounds}`);

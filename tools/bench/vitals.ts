@@ -46,7 +46,9 @@ export function evictFromPageCache(directory: string): void {
     execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0', 'status=none']);
 }
 
-/** Bytes that a process has read from the disk rather than from the page cache. */
-export function diskReadBytes(pid: number): number {
-  return Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
+/** Bytes that these processes have read from the disk rather than from the page cache. */
+export function diskReadBytes(pids: readonly number[]): number {
+  const bytesOf = (pid: number): number =>
+    Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
+  return pids.reduce((sum, pid) => sum + bytesOf(pid), 0);
 }

@@ -1,26 +1,26 @@
 import { join } from 'node:path';
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import type { Checkout } from '../../../test/compat/checkout.ts';
 import { type DevStore, devArgs } from '../../../test/process/harness/cluster.ts';
 import { freePorts } from '../../../test/process/harness/resources.ts';
 import { settled } from '../../../test/process/harness/shards.ts';
-import { pause } from '../../../test/process/harness/waits.ts';
 import { closedLoop, type Step } from '../closed-loop.ts';
 import type { Load, Measurement, Timing } from '../load.ts';
 import { progress } from '../program.ts';
+import { ratesDuring } from '../rates.ts';
 import { diskReadBytes, processorMs } from '../vitals.ts';
+import { type Records, randomRecords } from './records.ts';
 
 /** Starts, fills and measures a local cluster of any checkout, through the client of that checkout. */
 
 /** A scan reads the keys that differ only in their last two digits. */
 export const SCAN_RECORDS = 100;
 const SCAN_DIGITS = 2;
-const FILL_CALLERS = 2_048;
+const FILL_RECORDS = 50_000;
 const PROGRESS_MS = 5_000;
-const TIMEOUT_MS = 120_000;
+export const TIMEOUT_MS = 120_000;
 const REPLICAS = 3;
 
 export interface Layout {
@@ -30,6 +30,8 @@ export interface Layout {
   readonly groups?: number;
   /** Without `groups`: how many groups `flotilla dev` creates. */
   readonly devGroups?: number;
+  /** Environment variables of the stores. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export interface LocalCluster {
@@ -40,20 +42,20 @@ export interface LocalCluster {
 export interface StoreMeasurement extends Measurement {
   /** CPU time of the store that used the most, per operation of the whole cluster. */
   readonly busiestUs: number;
-  /** What all stores read from the disk. More than a few MiB means that the page cache has lost part of the data. */
-  readonly diskReadMib: number;
+  /** What all stores read from the disk, for any purpose, per operation. */
+  readonly diskBytesPerOp: number;
 }
 
 /** Runs a cluster in `directory`, which may hold the data of an earlier run with the same layout. */
 export async function withCluster<T>(
   checkout: Checkout,
   directory: string,
-  { stores, shards, groups, devGroups }: Layout,
+  { stores, shards, groups, devGroups, env }: Layout,
   use: (cluster: LocalCluster) => Promise<T>,
 ): Promise<T> {
   const created = groups === undefined ? devGroups : 0;
   const args = [`--shards=${shards}`, ...(created === undefined ? [] : [`--groups=${created}`])];
-  const dev = checkout.spawn(devArgs(join(directory, 'dev'), await freePorts(stores), stores, args));
+  const dev = checkout.spawn(devArgs(join(directory, 'dev'), await freePorts(stores), stores, args), env);
   try {
     const ready = await dev.event('ready');
     const { connect } = await checkout.import('@flotilla/client');
@@ -80,26 +82,46 @@ async function spreadGroups(db: Db, stores: number, groups: number): Promise<voi
 }
 
 /** Writes every key of the load once. */
-export async function fill(db: Db, { keys, valueBytes }: Load): Promise<void> {
+export async function fill(db: Db, load: Load, records: Records = randomRecords(load)): Promise<void> {
   let next = 0;
-  const caller = async (): Promise<void> => {
-    while (next < keys) await db.put(benchKey(next++), randomValue(valueBytes));
-  };
-  const report = (): void => progress(`    loaded ${formatCount(next)} of ${formatCount(keys)} keys`);
-  const timer = setInterval(report, PROGRESS_MS);
-  await Promise.all(Array.from({ length: FILL_CALLERS }, caller)).finally(() => clearInterval(timer));
+  const report = (): void => progress(`    loaded ${formatCount(next)} of ${formatCount(load.keys)} keys`);
+  using _timer = setInterval(report, PROGRESS_MS);
+  for (; next < load.keys; next += FILL_RECORDS) {
+    const length = Math.min(FILL_RECORDS, load.keys - next);
+    await db.putMany(
+      Array.from({ length }, (_, at) => [records.keyAt(next + at), records.valueAt(next + at)] as const),
+    );
+  }
+}
+
+/** Leaves no merge that could run during a later measurement. */
+export async function fillAndCompact(
+  { db, stores }: LocalCluster,
+  load: Load,
+  records?: Records,
+): Promise<void> {
+  await fill(db, load, records);
+  for (const { id } of stores) {
+    progress(`    compacting ${id}`);
+    await db.admin.compact(id);
+  }
 }
 
 function expectRecords(found: number, expected: number): void {
   if (found !== expected) throw new Error(`read ${found} records instead of ${expected}: keys are missing`);
 }
 
-function stepOf(db: Db, { workload, keys, valueBytes }: Load): Step {
+export function stepOf(db: Db, load: Load, records: Records = randomRecords(load)): Step {
+  const { workload, keys } = load;
   switch (workload) {
     case 'put':
-      return (random) => db.put(benchKey(random(keys)), randomValue(valueBytes));
+      return (random) => {
+        const number = random(keys);
+        return db.put(records.keyAt(number), records.valueAt(number));
+      };
     case 'get':
-      return (random) => db.get(benchKey(random(keys))).then((record) => expectRecords(record ? 1 : 0, 1));
+      return (random) =>
+        db.get(records.keyAt(random(keys))).then((record) => expectRecords(record ? 1 : 0, 1));
     case 'scan':
       return async (random) => {
         let found = 0;
@@ -111,31 +133,21 @@ function stepOf(db: Db, { workload, keys, valueBytes }: Load): Step {
   }
 }
 
-/** What the stores used during the measurement. `cores` is that of the busiest store. */
-async function usageOf(
-  stores: readonly DevStore[],
-  timing: Timing,
-): Promise<{ cores: number; readBytes: number }> {
-  const readBytes = (): number => stores.reduce((sum, { pid }) => sum + diskReadBytes(pid), 0);
-  await pause(timing.warmupSeconds * 1000);
-  const [startedAt, readBefore] = [performance.now(), readBytes()];
-  const before = stores.map(({ pid }) => processorMs(pid));
-  await pause(timing.seconds * 1000);
-  const usedMs = stores.map(({ pid }, at) => processorMs(pid) - (before[at] as number));
-  return {
-    cores: Math.max(...usedMs) / (performance.now() - startedAt),
-    readBytes: readBytes() - readBefore,
-  };
-}
-
 export async function measure(
   { db, stores }: LocalCluster,
   load: Load,
   timing: Timing,
+  records?: Records,
 ): Promise<StoreMeasurement> {
-  const [found, { cores, readBytes }] = await Promise.all([
-    closedLoop(load.callers, timing, stepOf(db, load)),
-    usageOf(stores, timing),
+  const pids = stores.map(({ pid }) => pid);
+  const [found, [bytes = 0, ...usedMs]] = await Promise.all([
+    closedLoop(load.callers, timing, stepOf(db, load, records)),
+    ratesDuring(timing, () => [diskReadBytes(pids), ...pids.map(processorMs)]),
   ]);
-  return { ...found, busiestUs: (1e6 * cores) / found.opsPerSecond, diskReadMib: readBytes / 2 ** 20 };
+  const { opsPerSecond } = found;
+  return {
+    ...found,
+    busiestUs: (1_000 * Math.max(...usedMs)) / opsPerSecond,
+    diskBytesPerOp: bytes / opsPerSecond,
+  };
 }

@@ -1,36 +1,58 @@
 // Measures puts, gets and scans against their targets. docs/reference/performance.md describes the method.
 //
 //   npm run bench:compare -- [--rows put1,scan64] [--rounds 3] [--seconds 3] [--warmup 4] [--keys 100000]
-//                            [--large 1000000,5000000] [--data DIR]
+//                            [--large 1000000,5000000] [--records FILE] [--memory 512MiB] [--data DIR] [--prepare]
+import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { withCleanUp } from '../clean-up.ts';
 import { countsOption, positiveOption, progress, readOptions, refuse } from '../program.ts';
 import { SCAN_RECORDS } from './flotilla.ts';
-import { printRows, type Round } from './report.ts';
+import { type Records, repeatedRecords } from './records.ts';
+import { printRows, type Round, reportRatios } from './report.ts';
 import { planOf, select } from './rows.ts';
 import { Runner } from './runner.ts';
 
 const rowIds = [...new Set(planOf(SCAN_RECORDS, [SCAN_RECORDS]).rows.map(({ id }) => id))];
 
 const options = readOptions(
-  'Compares Flotilla with etcd, with version 0.2.0, and with itself at other sizes. Prints a Markdown table.',
+  'Compares Flotilla with etcd, with earlier versions, and with itself at other sizes. Prints a Markdown table after each round.',
   {
-    rows: { fallback: rowIds.join(), help: 'rows to measure' },
+    rows: { fallback: '', help: `rows to measure, by default all: ${rowIds.join()}` },
     rounds: { fallback: '3', help: 'measurements of each row' },
-    seconds: { fallback: '3', help: 'duration of a measurement; times 7 for large, and 1.5 for cpu' },
-    warmup: { fallback: '4', help: 'seconds of load before it; times 6 for large, and 4 for cpu' },
+    seconds: { fallback: '3', help: 'duration of a measurement; some rows take up to 7 times as long' },
+    warmup: { fallback: '4', help: 'seconds of load before it; some rows take up to 4 times as long' },
     keys: { fallback: '100000', help: `stored keys, a multiple of ${SCAN_RECORDS}` },
-    large: { fallback: '5000000', help: 'stored keys in the rows large' },
-    data: { fallback: '', help: 'directory that keeps the data sets of the rows large for later runs' },
+    large: { fallback: '5000000', help: 'keys of the large data sets: rows uncached to records' },
+    records: { fallback: '', help: 'JSON Lines file with "key" and "value"; the rows records need it' },
+    memory: { fallback: '', help: 'memory budget of each store with a large data set' },
+    data: { fallback: '', help: 'directory that keeps the releases and the large data sets for later runs' },
+    prepare: { fallback: false, help: 'only install the releases and load the data sets into --data' },
+    'references-only': { fallback: false, help: 'with --prepare: omit the data sets of the working tree' },
   },
 );
-const ids = options.rows.split(',');
+
+function readRecords(file: string): Records {
+  try {
+    return repeatedRecords(readFileSync(file, 'utf8'));
+  } catch (cause) {
+    return refuse(`--records: ${(cause as Error).message}`);
+  }
+}
+
+if (options.prepare && options.data === '') refuse('--prepare needs --data');
+if (options['references-only'] && !options.prepare) refuse('--references-only needs --prepare');
+const records = options.records === '' ? undefined : readRecords(options.records);
+const isAvailable = (id: string): boolean => id !== 'records' || records !== undefined;
+const ids = options.rows === '' ? rowIds.filter(isAvailable) : options.rows.split(',');
+if (!ids.every(isAvailable)) refuse('--rows records needs --records');
 const unknown = ids.find((id) => !rowIds.includes(id));
 if (unknown !== undefined) refuse(`--rows: there is no row "${unknown}": choose from ${rowIds.join(', ')}`);
 const keys = positiveOption(options, 'keys');
 if (keys % SCAN_RECORDS !== 0) refuse(`--keys: ${keys} is not a multiple of ${SCAN_RECORDS}`);
-const { cases, rows } = select(planOf(keys, countsOption(options, 'large')), ids);
+const large = countsOption(options, 'large');
+if (large.some((count) => count % SCAN_RECORDS !== 0)) refuse(`--large: use multiples of ${SCAN_RECORDS}`);
+const { cases, rows } = select(planOf(keys, large, { records, memory: options.memory || undefined }), ids);
 const timing = {
   seconds: positiveOption(options, 'seconds'),
   warmupSeconds: positiveOption(options, 'warmup'),
@@ -39,15 +61,16 @@ const roundCount = Math.ceil(positiveOption(options, 'rounds'));
 
 await withCleanUp(async () => {
   const runner = new Runner(
-    cases,
+    options['references-only'] ? cases.filter(({ subject }) => subject.system !== 'flotilla') : cases,
     timing,
     options.data === '' ? temporaryDirectory() : resolve(options.data),
   );
   await runner.prepare();
+  if (options.prepare) return;
   const rounds: Round[] = [];
   while (rounds.length < roundCount) {
     progress(`round ${rounds.length + 1} of ${roundCount}`);
-    rounds.push(await runner.round());
+    rounds.push(await runner.round((latest, round) => reportRatios(rows, latest, round)));
+    printRows(rows, rounds);
   }
-  printRows(rows, rounds);
 });

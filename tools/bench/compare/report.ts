@@ -1,44 +1,82 @@
-import { formatCount } from '../../../packages/base/src/index.ts';
+import { formatBytes, formatCount } from '../../../packages/base/src/index.ts';
 import type { Measurement } from '../load.ts';
-import { median, printTable } from '../program.ts';
+import { median, printTable, progress } from '../program.ts';
 import { ratioCells, ratioTitles } from '../ratios.ts';
-import type { StoreMeasurement } from './flotilla.ts';
-import type { Case, Row } from './rows.ts';
+import type { Case, Row } from './cases.ts';
 
-/** etcd's use of CPU and disk is not measured. */
-export type Found = Measurement & Partial<StoreMeasurement>;
+export interface Found extends Omit<Measurement, 'served'> {
+  readonly diskBytesPerOp: number;
+  readonly busiestUs?: number;
+  /** Reads that the mode `slow` delayed. */
+  readonly delayedPerOp?: number;
+  /** Operations of the second client. */
+  readonly besidePerSecond?: number;
+  /** Per store. */
+  readonly tableBytes?: number;
+}
+
 export type Round = ReadonlyMap<Case, Found>;
 
 const rounded = (value: number): string =>
   value < 100 ? value.toPrecision(3) : formatCount(Math.round(value));
 
-const formats: Readonly<Record<Row['field'] | 'maxMs', (value: number) => string>> = {
+const formats: Readonly<Record<keyof Found, (value: number) => string>> = {
   opsPerSecond: (value) => `${rounded(value)}/s`,
   p50Ms: (value) => `${rounded(value)} ms`,
   p99Ms: (value) => `${rounded(value)} ms`,
   maxMs: (value) => `${rounded(value)} ms`,
   busiestUs: (value) => `${rounded(value)} µs`,
+  diskBytesPerOp: (value) => `${formatCount(Math.round(value))} B`,
+  delayedPerOp: rounded,
+  besidePerSecond: (value) => `${rounded(value)}/s`,
+  tableBytes: (value) => formatBytes(Math.round(value)),
 };
 
-export function describe({ subject, load }: Case, found: Found): string {
-  const cpu = found.busiestUs === undefined ? '' : `, busiest store ${formats.busiestUs(found.busiestUs)}/op`;
-  const disk = found.diskReadMib === undefined ? '' : `, ${Math.round(found.diskReadMib)} MiB read from disk`;
-  const latencies = (['p50Ms', 'p99Ms', 'maxMs'] as const).map(
-    (field) => `${field.slice(0, 3)} ${formats[field](found[field])}`,
-  );
-  const rate = formats.opsPerSecond(found.opsPerSecond);
-  return `${subject.name}, ${load.workload} x ${load.callers}: ${rate}, ${latencies.join(', ')}${cpu}${disk}`;
+const labels: readonly (readonly [keyof Found, string])[] = [
+  ['p50Ms', 'p50'],
+  ['p99Ms', 'p99'],
+  ['maxMs', 'max'],
+  ['busiestUs', 'CPU of the busiest store/op'],
+  ['diskBytesPerOp', 'disk reads/op'],
+  ['delayedPerOp', 'delayed reads/op'],
+  ['besidePerSecond', 'second client'],
+  ['tableBytes', 'tables'],
+];
+
+export function describe({ subject, load, disk }: Case, found: Found): string {
+  const details = labels.flatMap(([field, label]) => {
+    const value = found[field];
+    return value === undefined ? [] : [`${label} ${formats[field](value)}`];
+  });
+  const workload = `${disk === undefined ? '' : `${disk} `}${load.workload} x ${load.callers}`;
+  return `${subject.name}, ${workload}: ${formats.opsPerSecond(found.opsPerSecond)}, ${details.join(', ')}`;
 }
 
-/** Divides within each round, because machine speed varies between rounds. */
+const valueIn = (round: Round, each: Case, field: keyof Found): number =>
+  round.get(each)?.[field] ?? Number.NaN;
+
+/** Divides within a round, because machine speed varies between rounds. */
+const ratioIn = (round: Round, { of, to, field }: Row): number =>
+  valueIn(round, of, field) / valueIn(round, to, field);
+
+/** Reports the ratios that the measurement of `latest` has completed. */
+export function reportRatios(rows: readonly Row[], latest: Case, round: Round): void {
+  for (const row of rows) {
+    const sides = [row.of, row.to];
+    if (sides.includes(latest) && sides.every((each) => round.has(each)))
+      progress(`    ${row.name}: ${ratioIn(round, row).toFixed(2)}`);
+  }
+}
+
 export function printRows(rows: readonly Row[], rounds: readonly Round[]): void {
   const lines = rows.map((row) => {
-    const valueIn = (round: Round, each: Case): number => round.get(each)?.[row.field] ?? Number.NaN;
-    const sides = [row.of, row.to].map((each) =>
-      formats[row.field](median(rounds.map((round) => valueIn(round, each)))),
-    );
-    const values = rounds.map((round) => valueIn(round, row.of) / valueIn(round, row.to));
-    return [row.name, ...sides, ...ratioCells({ ...row, values })];
+    const sides = (field: keyof Found): string[] =>
+      [row.of, row.to].map((each) =>
+        formats[field](median(rounds.map((round) => valueIn(round, each, field)))),
+      );
+    const reads = row.field === 'tableBytes' ? '' : sides('diskBytesPerOp').join('; ');
+    const values = rounds.map((round) => ratioIn(round, row));
+    return [row.name, ...sides(row.field), reads, ...ratioCells({ ...row, values })];
   });
-  printTable(['Ratio', 'Measured', 'Reference', ...ratioTitles], lines);
+  printTable(['Ratio', 'Measured', 'Reference', 'Disk reads per operation', ...ratioTitles], lines);
 }

@@ -24,6 +24,18 @@ test('selected rows measure a shared reference once', () => {
   ]);
 });
 
+test('both versions run the same uncached cases, before any cached case', () => {
+  const { cases } = planOf(1_000, [2_000]);
+  const [ours, released] = ['Flotilla', '0.3.0'].map((name) =>
+    cases
+      .filter(({ subject }) => subject.name === `${name} with 2,000 keys`)
+      .slice(0, 4)
+      .map(({ load, disk, stretch }) => ({ load, disk, stretch })),
+  );
+  expect(ours?.map(({ disk }) => disk)).toEqual(['uncached', 'slow', 'uncached', 'slow']);
+  expect(ours).toEqual(released);
+});
+
 test.each([
   [[9, 2.5, 1], { least: 2.5 }, 'Met'],
   [[9, 2.49, 1], { least: 2.5 }, 'Not met'],

@@ -1,25 +1,24 @@
-import { createReadStream, globSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { finished } from 'node:stream/promises';
 import { type Checkout, workingTree } from '../../../test/compat/checkout.ts';
 import { installRelease } from '../../../test/compat/releases.ts';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { type EtcdCluster, startEtcd } from '../etcd/cluster.ts';
 import { EtcdDriver } from '../etcd/driver.ts';
+import { requirePrograms } from '../external.ts';
 import type { Load, Timing } from '../load.ts';
 import { progress } from '../program.ts';
-import { dataSetOf, loadOnce } from './data-set.ts';
-import { fill, measure, withCluster } from './flotilla.ts';
+import { ratesDuring } from '../rates.ts';
+import { diskReadBytes } from '../vitals.ts';
+import { type Case, RELEASE, type Subject, TABLES_RELEASE } from './cases.ts';
+import { dataSetOf, loadOnce, tableBytes } from './data-set.ts';
+import { DiskControl } from './disk-control.ts';
+import { measureFio, writeFioFile } from './fio.ts';
+import { fill, fillAndCompact, type LocalCluster, measure, withCluster } from './flotilla.ts';
 import { describe, type Found, type Round } from './report.ts';
-import { type Case, RELEASE, type Subject } from './rows.ts';
+import { withSecondClient } from './second-client.ts';
 
-type Measure = (load: Load, timing: Timing) => Promise<Found>;
-
-/** The kernel may have evicted a data set from the page cache while other clusters ran. */
-async function cacheStateFiles(directory: string): Promise<void> {
-  for (const file of globSync(['**/*.table', '**/snap/db'], { cwd: directory }))
-    await finished(createReadStream(join(directory, file), { highWaterMark: 1_048_576 }).resume());
-}
+type Measure = (each: Case, timing: Timing) => Promise<Found>;
 
 async function withEtcd(directory: string, use: (cluster: EtcdCluster) => Promise<void>): Promise<void> {
   const cluster = await startEtcd(directory);
@@ -28,77 +27,119 @@ async function withEtcd(directory: string, use: (cluster: EtcdCluster) => Promis
 
 /** Runs rounds of cases, with one cluster at a time. */
 export class Runner {
-  readonly #cases: readonly Case[];
+  readonly #cases: ReadonlyMap<Subject, readonly Case[]>;
   readonly #timing: Timing;
-  /** Holds the data sets that are loaded only once. */
+  /** Holds the releases, and the data sets that are loaded only once. */
   readonly #dataDirectory: string;
+  readonly #checkouts = new Map<Subject['system'], Checkout>([['flotilla', workingTree]]);
   #driver: EtcdDriver | undefined;
-  #release: Checkout | undefined;
+  #disk: DiskControl | undefined;
 
   constructor(cases: readonly Case[], timing: Timing, dataDirectory: string) {
-    this.#cases = cases;
+    this.#cases = Map.groupBy(cases, ({ subject }) => subject);
     this.#timing = timing;
     this.#dataDirectory = dataDirectory;
   }
 
   /** Does the work that all rounds share. */
   async prepare(): Promise<void> {
+    const cases = [...this.#cases.values()].flat();
     const needs = (system: Subject['system']): boolean =>
-      this.#cases.some(({ subject }) => subject.system === system);
+      cases.some(({ subject }) => subject.system === system);
+    if (needs('fio')) requirePrograms(['fio'], 'fio');
     if (needs('etcd')) this.#driver = await EtcdDriver.build();
-    if (needs('release')) {
-      progress(`installing ${RELEASE}`);
-      this.#release = installRelease(RELEASE);
+    if (cases.some(({ disk }) => disk !== undefined)) this.#disk = await DiskControl.build();
+    for (const release of ([RELEASE, TABLES_RELEASE] as const).filter(needs)) {
+      progress(`installing ${release}`);
+      this.#checkouts.set(release, installRelease(release, join(this.#dataDirectory, `release-${release}`)));
     }
-    for (const { subject, load } of this.#cases) {
+    for (const subject of this.#cases.keys()) {
       if (subject.isReused !== true) continue;
-      const directory = dataSetOf(this.#dataDirectory, subject.system, load);
-      await loadOnce(directory, () =>
-        subject.system === 'etcd'
-          ? withEtcd(directory, (cluster) => (this.#driver as EtcdDriver).fill(cluster, load))
-          : withCluster(workingTree, directory, subject.layout, ({ db }) => fill(db, load)),
-      );
+      const directory = this.#directoryOf(subject);
+      await loadOnce(directory, () => this.#load(subject, directory));
     }
   }
 
-  async round(): Promise<Round> {
+  /** Calls `onMeasured` after each case, with the results so far. */
+  async round(onMeasured?: (each: Case, round: Round) => void): Promise<Round> {
     const round = new Map<Case, Found>();
     const { warmupSeconds, seconds } = this.#timing;
-    for (const subject of new Set(this.#cases.map((each) => each.subject))) {
-      const cases = this.#cases.filter((each) => each.subject === subject);
-      await this.#withSubject(subject, (cases[0] as Case).load, async (run) => {
+    for (const [subject, cases] of this.#cases) {
+      const directory = this.#directoryOf(subject);
+      await this.#withSubject(subject, directory, async (run) => {
         for (const each of cases) {
-          const { load, stretch } = each;
-          const found = await run(load, {
+          const { disk, stretch } = each;
+          const timing = {
             warmupSeconds: warmupSeconds * stretch.warmup,
             seconds: seconds * stretch.seconds,
-          });
+          };
+          const found = await (disk === undefined
+            ? run(each, timing)
+            : (this.#disk as DiskControl).during(disk, directory, () => run(each, timing)));
           progress(`  ${describe(each, found)}`);
           round.set(each, found);
+          onMeasured?.(each, round);
         }
       });
+      if (subject.isReused !== true) rmSync(directory, { recursive: true });
     }
     return round;
   }
 
-  /** Starts the subject's cluster with every key of `data` stored. */
-  async #withSubject(subject: Subject, data: Load, use: (run: Measure) => Promise<void>): Promise<void> {
-    const { isReused = false, system, layout } = subject;
-    const directory = isReused ? dataSetOf(this.#dataDirectory, system, data) : temporaryDirectory();
-    if (isReused) await cacheStateFiles(directory);
-    if (system === 'etcd') {
-      const driver = this.#driver as EtcdDriver;
-      await withEtcd(directory, async (cluster) => {
-        if (!isReused) await driver.fill(cluster, data);
-        await use((load, timing) => driver.measure(cluster, load, timing));
+  #directoryOf({ isReused, system, data, records }: Subject): string {
+    return isReused === true ? dataSetOf(this.#dataDirectory, system, data, records) : temporaryDirectory();
+  }
+
+  #load({ system, layout, data, records }: Subject, directory: string): Promise<void> {
+    if (system === 'fio') return writeFioFile(directory, data);
+    if (system === 'etcd')
+      return withEtcd(directory, (cluster) => (this.#driver as EtcdDriver).fill(cluster, data));
+    const checkout = this.#checkouts.get(system) as Checkout;
+    return withCluster(checkout, directory, layout, (cluster) => fillAndCompact(cluster, data, records));
+  }
+
+  /** Starts the subject's cluster with all its data stored. */
+  #withSubject(subject: Subject, directory: string, use: (run: Measure) => Promise<void>): Promise<void> {
+    const { isReused = false, system, layout, data, records, memory } = subject;
+    if (system === 'fio') return use(({ load }, timing) => measureFio(directory, load, timing));
+    if (system === 'etcd')
+      return withEtcd(directory, async (cluster) => {
+        if (!isReused) await (this.#driver as EtcdDriver).fill(cluster, data);
+        await use(({ load }, timing) => this.#measureEtcd(cluster, load, timing));
       });
-    } else {
-      const checkout = system === 'release' ? (this.#release as Checkout) : workingTree;
-      await withCluster(checkout, directory, layout, async (cluster) => {
-        if (!isReused) await fill(cluster.db, data);
-        await use((load, timing) => measure(cluster, load, timing));
-      });
-    }
-    if (!isReused) rmSync(directory, { recursive: true });
+    const env = { ...this.#disk?.environment, ...(memory === undefined ? {} : { FLOTILLA_MEMORY: memory }) };
+    const size = records === undefined ? {} : { tableBytes: tableBytes(directory) / layout.stores };
+    return withCluster(
+      this.#checkouts.get(system) as Checkout,
+      directory,
+      { ...layout, env },
+      async (cluster) => {
+        if (!isReused) await fill(cluster.db, data, records);
+        await use(async (each, timing) => {
+          const run = (): Promise<Found> => this.#measureStores(cluster, each, timing);
+          if (each.beside === undefined) return { ...(await run()), ...size };
+          const [found, second] = await withSecondClient(cluster, each.beside, timing, run);
+          return { ...found, besidePerSecond: second.opsPerSecond };
+        });
+      },
+    );
+  }
+
+  async #measureStores(cluster: LocalCluster, { subject, load, disk }: Case, timing: Timing): Promise<Found> {
+    const [found, [delayed = 0]] = await Promise.all([
+      measure(cluster, load, timing, subject.records),
+      ratesDuring(timing, () => [this.#disk?.delayedReads() ?? 0]),
+    ]);
+    return disk === 'slow' ? { ...found, delayedPerOp: delayed / found.opsPerSecond } : found;
+  }
+
+  async #measureEtcd(cluster: EtcdCluster, load: Load, timing: Timing): Promise<Found> {
+    const driver = this.#driver as EtcdDriver;
+    await driver.untilReady(cluster, load);
+    const [found, [bytes = 0]] = await Promise.all([
+      driver.measure(cluster, load, timing),
+      ratesDuring(timing, () => [diskReadBytes(cluster.pids)]),
+    ]);
+    return { ...found, diskBytesPerOp: bytes / found.opsPerSecond };
   }
 }

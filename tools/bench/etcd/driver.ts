@@ -1,24 +1,12 @@
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { Running } from '../../../test/process/harness/running.ts';
+import { outputOf, requirePrograms } from '../external.ts';
 import type { Load, Measurement, Timing } from '../load.ts';
-import { progress, refuse } from '../program.ts';
+import { progress } from '../program.ts';
 import type { EtcdCluster } from './cluster.ts';
 
 /** Where Debian installs Go libraries. */
 const DEBIAN_GOPATH = '/usr/share/gocode';
-
-function isInstalled(program: string): boolean {
-  return (process.env.PATH ?? '').split(delimiter).some((place) => existsSync(join(place, program)));
-}
-
-async function outputOf(file: string, args: readonly string[], env = {}): Promise<string> {
-  const running = new Running(args, { file, env });
-  const { code } = await running.exit;
-  if (code !== 0) throw new Error(`${file} exited with ${code}:\n${running.err.join('\n')}`);
-  return running.out.join('\n');
-}
 
 export type EtcdLoad = Omit<Load, 'workload'> & { readonly workload: Load['workload'] | 'lock' };
 
@@ -32,8 +20,7 @@ export class EtcdDriver {
 
   /** Compiles the driver into a temporary directory. Ends the program if etcd or Go is missing. */
   static async build(): Promise<EtcdDriver> {
-    if (!isInstalled('etcd') || !isInstalled('go'))
-      refuse("etcd and Go are required: install Debian's etcd-server, golang-go and golang-etcd-server-dev");
+    requirePrograms(['etcd', 'go'], 'etcd-server, golang-go and golang-etcd-server-dev');
     progress('building the etcd driver');
     const program = join(temporaryDirectory(), 'etcd-driver');
     const env = { GO111MODULE: 'off', CGO_ENABLED: '0', GOPATH: DEBIAN_GOPATH };
@@ -44,6 +31,11 @@ export class EtcdDriver {
   /** Writes every key of the load once, as its gets and scans require. */
   async fill(cluster: EtcdCluster, load: Load): Promise<void> {
     await this.#run(cluster, load, { workload: 'fill' });
+  }
+
+  /** Waits until every member serves reads. A restarted member first rebuilds its index. */
+  async untilReady(cluster: EtcdCluster, load: Load): Promise<void> {
+    await this.#run(cluster, load, { workload: 'wait' });
   }
 
   async measure(cluster: EtcdCluster, load: EtcdLoad, timing: Timing): Promise<Measurement> {

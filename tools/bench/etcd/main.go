@@ -23,7 +23,7 @@ import (
 
 var (
 	endpoints = flag.String("endpoints", "", "comma-separated client URLs of all members")
-	workload  = flag.String("workload", "put", "put, get, scan, txn or lock; fill only writes the keys that get and scan read")
+	workload  = flag.String("workload", "put", "put, get, scan, txn or lock; fill only writes the keys that get and scan read; wait only waits for all members")
 	callers   = flag.Int("callers", 128, "concurrent operations")
 	keys      = flag.Int("keys", 100000, "number of 16-byte keys")
 	valueSize = flag.Int("value-size", 128, "bytes per value")
@@ -38,7 +38,7 @@ const (
 	// Omits the last two digits, so a scan covers 100 keys.
 	scanPrefixBytes = 14
 	scanRecords     = 100
-	setupTimeout    = 2 * time.Minute
+	setupTimeout    = 5 * time.Minute
 )
 
 type operation func(ctx context.Context, random *rand.Rand) error
@@ -182,7 +182,7 @@ func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
 			return mutex.Unlock(ctx)
 		}, nil
 	}
-	return nil, fmt.Errorf("-workload: %q is unknown: use fill, put, get, scan, txn or lock", *workload)
+	return nil, fmt.Errorf("-workload: %q is unknown: use fill, wait, put, get, scan, txn or lock", *workload)
 }
 
 // Counts the operations that complete during the measurement. Any error ends the program.
@@ -198,7 +198,7 @@ func measure(run operation) measurement {
 		group.Add(1)
 		go func(caller int) {
 			defer group.Done()
-			random := rand.New(rand.NewSource(int64(caller)))
+			random := rand.New(rand.NewSource(begin.UnixNano() + int64(caller)))
 			for {
 				started := time.Now()
 				err := run(ctx, random)
@@ -248,6 +248,14 @@ func main() {
 	defer cancel()
 	client := connect(findLeader(ctx, strings.Split(*endpoints, ",")))
 	defer client.Close()
+	if *workload == "wait" {
+		for _, url := range strings.Split(*endpoints, ",") {
+			member := connect(url)
+			must(read(ctx, member, 1, plainKey(0)))
+			member.Close()
+		}
+		return
+	}
 	if *workload == "fill" {
 		// Millions of keys take longer than the setup may.
 		preload(context.Background(), client, plainKey, randomValue)

@@ -1,6 +1,7 @@
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
+import type { Case } from '../compare/cases.ts';
 import type { Round } from '../compare/report.ts';
-import { type Case, spreadCases } from '../compare/rows.ts';
+import { spreadCases } from '../compare/rows.ts';
 import { Runner } from '../compare/runner.ts';
 import type { Timing } from '../load.ts';
 import { median, printTable, progress } from '../program.ts';

@@ -7,7 +7,7 @@
 import { resolve } from 'node:path';
 import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { withCleanUp } from '../clean-up.ts';
-import { RELEASE } from '../compare/rows.ts';
+import { RELEASE } from '../compare/cases.ts';
 import { bytesOf, countsOption, positiveOption, readOptions, refuse } from '../program.ts';
 import { printControlCosts } from './control.ts';
 import { printStoreCpu } from './cpu.ts';

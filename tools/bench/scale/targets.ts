@@ -1,7 +1,7 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { type Checkout, workingTree } from '../../../test/compat/checkout.ts';
 import { installRelease } from '../../../test/compat/releases.ts';
-import { RELEASE } from '../compare/rows.ts';
+import { RELEASE } from '../compare/cases.ts';
 import type { Timing } from '../load.ts';
 import { median, printLine, printTable, progress } from '../program.ts';
 import { ratioCells, ratioTitles, type Target } from '../ratios.ts';

@@ -1,0 +1,33 @@
+import { once } from 'node:events';
+import { parentPort, Worker, workerData } from 'node:worker_threads';
+import { connect } from '../../../packages/client/src/index.ts';
+import { closedLoop } from '../closed-loop.ts';
+import type { Load, Measurement, Timing } from '../load.ts';
+import { type LocalCluster, stepOf, TIMEOUT_MS } from './flotilla.ts';
+
+interface Task {
+  readonly endpoints: string[];
+  readonly load: Load;
+  readonly timing: Timing;
+}
+
+/** Runs `load` during `run`. Its client has its own thread, so that it does not delay the replies of the measured client. */
+export async function withSecondClient<T>(
+  { stores }: LocalCluster,
+  load: Load,
+  timing: Timing,
+  run: () => Promise<T>,
+): Promise<[T, Measurement]> {
+  const task: Task = { endpoints: stores.map(({ address }) => address), load, timing };
+  await using worker = new Worker(import.meta.filename, { workerData: task });
+  await once(worker, 'message');
+  const [result, [second]] = await Promise.all([run(), once(worker, 'message')]);
+  return [result, second];
+}
+
+if (import.meta.main) {
+  const { endpoints, load, timing }: Task = workerData;
+  await using db = await connect({ endpoints, timeoutMs: TIMEOUT_MS });
+  parentPort?.postMessage('connected');
+  parentPort?.postMessage(await closedLoop(load.callers, timing, stepOf(db, load)));
+}
