@@ -8,7 +8,7 @@ const HOT_SHARE = 0.1;
 const RECORDS_PER_CALL = 2_048;
 
 /** An incompressible value that depends only on its key. */
-export function valueAt(key: string): Buffer {
+function valueAt(key: string): Buffer {
   return createHash('shake128', { outputLength: VALUE_BYTES }).update(key).digest();
 }
 
