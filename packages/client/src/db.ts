@@ -233,7 +233,7 @@ export class Db implements AsyncDisposable {
   }
 
   /** Starts a transaction that the caller commits. It takes no locks before then. */
-  begin(options: CallOptions = {}): OpenTx {
+  begin(options: CallOptions = {}): OpenTx & ListingTx {
     return new OpenTransaction(this.#scope, options);
   }
 

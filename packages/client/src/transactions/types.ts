@@ -65,7 +65,7 @@ export interface Tx {
   check(check: Check): void;
 }
 
-/** The transaction that `db.transaction` passes, which can also list keys. Other implementations of `Tx` need not. */
+/** A transaction from `Db`, which can also list keys. Other implementations of `Tx` need not. */
 export interface ListingTx extends Tx {
   /** Like `scan`, without reading the values. `after` skips all keys up to and including that one. */
   keys(range: TxRange & { readonly after?: Bytes }): AsyncIterable<KeyInfo>;
