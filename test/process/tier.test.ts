@@ -81,6 +81,10 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       await tier('set', 'mail/', '--after', '0s');
       expect((await tier('set', '', '--after', '30d'))?.message).toContain('offloaded 30 days after');
       expect(await tier('run', '--wait')).toMatchObject({ coldBytes: 2 * PREFIX_BYTES });
+      const stored = await Destination.of(db);
+      const offloadedBytes = await stored.bytes();
+      // Hexadecimal text compresses to a little over half.
+      expect(offloadedBytes).toBeLessThan(0.6 * 2 * PREFIX_BYTES);
       expect(recordsOf((await cluster.run(['dump', ''])).out)).toEqual(all);
       expect((await cluster.run(['verify', '--cold'])).out).toMatch(/^Verified: 40 of 40 cold values/);
       const pages = cluster.endpoints.map(async (each) => (await fetch(`http://${each}/metrics`)).text());
@@ -98,10 +102,9 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       });
 
       // Half of the destination is now unreferenced.
-      const stored = await Destination.of(db);
       await db.close();
       await tier('run', '--wait');
-      expect(await stored.bytes()).toBeLessThanOrEqual(1.15 * PREFIX_BYTES);
+      expect(await stored.bytes()).toBeLessThanOrEqual((1.15 * offloadedBytes) / 2);
       await cluster.stop();
       const fromDisk = () => call(['dump', '--from-disk', join(cluster.directory, 's1')]);
       expect(recordsOf((await fromDisk()).out)).toEqual(all);

@@ -15,6 +15,7 @@ import {
   stampEntry,
   type TierEntry,
   type TimeShare,
+  tierEntryFormat,
   type WatchPolicy,
   writeBackupRequest,
   writeBatchHead,
@@ -84,7 +85,7 @@ export function watchPolicyEntry(policy: WatchPolicy): Uint8Array {
 /** Encodes a log entry of tiered storage. */
 export function tierEntry(step: TierEntry, stamp: number): Uint8Array {
   const out = new Writer(64);
-  beginEntry(out, EntryBody.tier, 0, features.tiering);
+  beginEntry(out, EntryBody.tier, 0, tierEntryFormat(step));
   writeTierEntry(out, step);
   const entry = out.take();
   stampEntry(entry, stamp);

@@ -33,6 +33,7 @@ export type {
 export { localBytesOf } from './shards/shard-status.ts';
 export type { StoredShard } from './shards/stored-shards.ts';
 export { storedShards } from './shards/stored-shards.ts';
+export { compressColdValue, compressionWork, decodeColdValue, storedLength } from './tiering/cold-codec.ts';
 export { type ColdHole, type ColdValue, isColdValue } from './tiering/stub.ts';
 export { advanceSweep, beginSweep, isCollectable, type Sweep } from './tiering/sweep.ts';
 export type { Candidate, Reference, ReferenceSlice } from './tiering/tier-reader.ts';

@@ -220,6 +220,7 @@ async function compose(
       loadHistory,
       links: mesh,
       disk: directory.disk,
+      compressor: new ZstdCompressor(),
       openObjectStore: (destination) => objectStores.open(destination),
       log,
     },

@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
-import type { ControlCodec, OpenObjectStore, Signing, StateCompactor } from '@flotilla/ports';
+import type { Compressor, ControlCodec, OpenObjectStore, Signing, StateCompactor } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
 import type { LoadHistoryStorage } from './history/load-recorder.ts';
@@ -20,6 +20,8 @@ export interface StorePorts extends HostPorts {
   readonly loadHistory?: LoadHistoryStorage;
   /** Without it, the store can neither offload values nor read cold ones. */
   readonly openObjectStore?: OpenObjectStore | undefined;
+  /** For cold values. All stores need the same codec. Without it, the store offloads raw values and cannot read compressed ones. */
+  readonly compressor?: Compressor | undefined;
 }
 
 export interface StoreOptions {

@@ -66,6 +66,8 @@ export const features = {
   tierClaims: 4,
   /** `tierInit` can replace a destination to which nothing refers. */
   destinationChange: 4,
+  /** Offloads, relocations and stubs can refer to compressed values. */
+  coldCompression: 4,
   /** A put in a transaction can align its expiry to a given time, and a read can report that time. */
   exactExpiry: 4,
 } as const;

@@ -3,11 +3,11 @@ import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts'
 
 const applier = changeOf('kv/tiering/applier.ts');
 const batch = changeOf('kv/commands/batch.ts');
+const codec = changeOf('kv/tiering/cold-codec.ts');
 const pass = changeOf('store/tiering/pass.ts');
 const reader = changeOf('kv/tiering/tier-reader.ts');
 const stub = changeOf('kv/tiering/stub.ts');
 const sweep = changeOf('kv/tiering/sweep.ts');
-const values = changeOf('store/tiering/value-reader.ts');
 const wanted = changeOf('kv/tiering/wanted-values.ts');
 
 /** Three stores and two groups. Only the object store has faults. */
@@ -51,7 +51,7 @@ const rows: readonly Row[] = [
     'a store verifies each value that it fetches',
     ['linearizability', 'scans', 'stale reads', 'exactly once'],
     tiered,
-    values('isColdValue(this.#context.hasher, value, bytes)', 'true'),
+    codec('isColdValue(hasher, cold, value)', 'true'),
   ],
   [
     'tier-recall-not-verified',

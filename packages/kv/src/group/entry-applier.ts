@@ -140,7 +140,7 @@ export class EntryApplier {
   }
 
   #applyTier(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
-    const step = tryDecode(() => readTierEntry(new Reader(entry, head.bodyAt)));
+    const step = tryDecode(() => readTierEntry(new Reader(entry, head.bodyAt), head.format));
     if (step !== undefined) this.#options.group.advanceTime(head.stamp);
     const changed = step === undefined ? 0 : this.#options.tiers.apply(step);
     out?.u32(changed);

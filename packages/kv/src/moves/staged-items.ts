@@ -10,7 +10,7 @@ import {
 } from '@flotilla/wire';
 import { itemRevision, matchesHash } from '../items/item-codec.ts';
 import { liveKindOf } from '../items/item-kinds.ts';
-import { isCold, isValidRecord } from '../records/record-format.ts';
+import { isCold, isCompressed, isValidRecord } from '../records/record-format.ts';
 import { isValidRow } from '../sessions/session-row.ts';
 import { isValidSystemItem } from '../system/system-format.ts';
 import { isIntactRecord } from '../tiering/stub.ts';
@@ -51,6 +51,8 @@ export function readItems(
       if (item === undefined || (item.kind >= ItemKind.system && !supports(format, 'systemItems')))
         return undefined;
       if (item.kind === ItemKind.record && isCold(item.stored) && !supports(format, 'tiering'))
+        return undefined;
+      if (item.kind === ItemKind.record && isCompressed(item.stored) && !supports(format, 'coldCompression'))
         return undefined;
       read.push(item);
     }

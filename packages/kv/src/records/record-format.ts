@@ -8,8 +8,8 @@ import { getU32, getU53, isU53, setU53 } from './fields.ts';
 const HAS_EXPIRY = 1;
 /** Since format 3. */
 export const IS_COLD = 2;
-/** What a stub has in place of the value. */
-export const STUB_BYTES = 32;
+/** Since format 4, and only in a stub. */
+export const IS_COMPRESSED = 4;
 const EXPIRES_AT = 17;
 export const RECORD_BYTES_MIN: number = EXPIRES_AT + HASH_BYTES;
 export const RECORD_OVERHEAD_BYTES_MAX: number = RECORD_BYTES_MIN + 8;
@@ -60,6 +60,15 @@ export function isCold(record: Uint8Array): boolean {
   return ((record[0] as number) & IS_COLD) !== 0;
 }
 
+export function isCompressed(record: Uint8Array): boolean {
+  return ((record[0] as number) & IS_COMPRESSED) !== 0;
+}
+
+/** The length of what a stub with these flags has in place of the value. */
+export function stubBytes(flags: number): number {
+  return (flags & IS_COMPRESSED) === 0 ? 32 : 36;
+}
+
 export function recordValue(record: Uint8Array): Uint8Array {
   assert(!isCold(record), 'a stub has no value');
   return record.subarray(valueAt(record), record.length - HASH_BYTES);
@@ -74,8 +83,9 @@ export function recordValueBytes(record: Uint8Array): number {
 /** Returns whether the bytes are a well-formed stored record or stub. */
 export function isValidRecord(stored: Uint8Array): boolean {
   const flags = stored[0];
-  if (flags === undefined || flags > (HAS_EXPIRY | IS_COLD)) return false;
-  if (isCold(stored) && stored.length !== valueAt(stored) + STUB_BYTES + HASH_BYTES) return false;
+  if (flags === undefined || flags > (HAS_EXPIRY | IS_COLD | IS_COMPRESSED)) return false;
+  if (isCompressed(stored) && !isCold(stored)) return false;
+  if (isCold(stored) && stored.length !== valueAt(stored) + stubBytes(flags) + HASH_BYTES) return false;
   const valueBytes = recordValueBytes(stored);
   if (valueBytes < 0 || valueBytes > limits.valueBytes) return false;
   if (!isU53(stored, 1) || !isU53(stored, 9)) return false;

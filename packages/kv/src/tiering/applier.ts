@@ -53,12 +53,12 @@ export class TierApplier {
     // A move finds changes by their revision, so its target would keep the former bytes. Its index also counts their size.
     if (shard.openExport !== undefined) return 0;
     if (group.timeOf(shard) >= objectDeadline(object)) return 0;
-    return this.#convert(shard, values, ({ key, hash, offset }, stored) => {
+    return this.#convert(shard, values, ({ key, hash, offset, compressedLength }, stored) => {
       if (!hasItemHash(stored, hash)) return undefined;
       // A delayed relocation must not undo a recall.
       if (isCold(stored) !== (step === TierStep.relocate)) return undefined;
       if (recordValueBytes(stored) < tierLimits.valueBytesMin) return undefined;
-      return encodeStub(hasher, key, stored, object, offset);
+      return encodeStub(hasher, key, stored, object, offset, compressedLength);
     });
   }
 

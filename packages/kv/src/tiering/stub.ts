@@ -6,33 +6,39 @@ import { getU32, setU32 } from '../records/fields.ts';
 import {
   encodeRecord,
   IS_COLD,
+  IS_COMPRESSED,
   isCold,
+  isCompressed,
   recordCreateVersion,
   recordExpiresAt,
   recordValue,
   recordValueBytes,
   recordVersion,
-  STUB_BYTES,
+  stubBytes,
   valueAt,
 } from '../records/record-format.ts';
 
 /**
  * A stub is a record whose value is in an object. In place of the value it has:
  *
- *   value length u32 · offset u32 · object ID 16 bytes · checksum u64
+ *   value length u32 · offset u32 · object ID 16 bytes · [compressed length u32] · checksum u64
  *
  * It keeps the item hash of the whole record, so digests do not change, and that hash verifies a fetched value. The checksum
  * protects the stub itself: it is the hash of the key and the bytes before it, XOR the item hash.
  */
 const OFFSET_AT = 4;
 const OBJECT_AT = 8;
+const COMPRESSED_LENGTH_AT = OBJECT_AT + OBJECT_ID_BYTES;
 
 /** Where a value is stored. It borrows no bytes. */
 export interface ColdValue {
   readonly key: Uint8Array;
   readonly object: string;
   readonly offset: number;
+  /** The length before any compression. */
   readonly length: number;
+  /** Undefined if the value is stored raw. */
+  readonly compressedLength?: number | undefined;
   /** The item hash of the record. */
   readonly hash: Digest;
   readonly stub: Uint8Array;
@@ -60,17 +66,21 @@ export function encodeStub(
   record: Uint8Array,
   object: string,
   offset: number,
+  compressedLength: number | undefined,
 ): Uint8Array {
   const at = valueAt(record);
-  const item = new Uint8Array(key.length + at + STUB_BYTES + HASH_BYTES);
+  const flags =
+    ((record[0] as number) & ~IS_COMPRESSED) | IS_COLD | (compressedLength === undefined ? 0 : IS_COMPRESSED);
+  const item = new Uint8Array(key.length + at + stubBytes(flags) + HASH_BYTES);
   const stub = item.subarray(key.length);
   item.set(key);
   stub.set(record.subarray(0, at));
-  stub[0] = (record[0] as number) | IS_COLD;
+  stub[0] = flags;
   setU32(stub, at, recordValueBytes(record));
   setU32(stub, at + OFFSET_AT, offset);
   stub.set(must(hexDecode(object), 'an object ID'), at + OBJECT_AT);
-  stub.set(record.subarray(record.length - HASH_BYTES), at + STUB_BYTES);
+  if (compressedLength !== undefined) setU32(stub, at + COMPRESSED_LENGTH_AT, compressedLength);
+  stub.set(record.subarray(record.length - HASH_BYTES), at + stubBytes(flags));
   const checksumAt = item.length - 2 * HASH_BYTES;
   const { hi, lo } = checksumOf(hasher, item);
   setU32(item, checksumAt, lo);
@@ -105,6 +115,7 @@ export function coldValueOf(key: Uint8Array, stub: Uint8Array): ColdValue {
     object: objectIdOf(stub.subarray(at + OBJECT_AT, at + OBJECT_AT + OBJECT_ID_BYTES)),
     offset: getU32(stub, at + OFFSET_AT),
     length: recordValueBytes(stub),
+    compressedLength: isCompressed(stub) ? getU32(stub, at + COMPRESSED_LENGTH_AT) : undefined,
     hash: itemHashOf(stub),
     stub: new Uint8Array(stub),
   };
@@ -130,7 +141,7 @@ export function recalledRecord(
   return hasItemHash(record, itemHashOf(stub)) ? record : undefined;
 }
 
-/** Whether fetched bytes are the value. */
+/** Whether fetched bytes, after any decompression, are the value. */
 export function isColdValue(hasher: Hasher, { key, stub }: ColdValue, value: Uint8Array): boolean {
   return recalledRecord(hasher, key, stub, value) !== undefined;
 }

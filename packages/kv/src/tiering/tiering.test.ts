@@ -20,6 +20,7 @@ import {
   type TierRule,
   TierStep,
   transactionFields,
+  type UploadEntry,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { backupEntry, splitEntry, tierEntry, upgradeEntry } from '../entries.ts';
@@ -70,8 +71,13 @@ function filled(): Rig {
   return rig;
 }
 
-function offloadOf(rig: Rig): TierEntry {
-  const values = candidates(rig).map(({ key, hash }, at) => ({ key, hash, offset: at * SIZE }));
+function offloadOf(rig: Rig, compressedLength?: number): UploadEntry {
+  const values = candidates(rig).map(({ key, hash }, at) => ({
+    key,
+    hash,
+    offset: at * SIZE,
+    compressedLength,
+  }));
   return { step: TierStep.offload, shard: 0, object: OBJECT, values };
 }
 
@@ -230,15 +236,47 @@ test('a stub expires, and its image passes the scrub', () => {
   scrub(rig);
 });
 
-test('the scrub notices a change of any byte of a stub', () => {
-  const rig = cold();
-  const key = keyUnder(new KeySpace(rig.prefix).head(0, 1, Kind.record), bytes('b'));
-  const stub = must(rig.store.get(key), 'the stub').slice();
-  for (const at of stub.keys()) {
-    rig.store.put(key, stub.with(at, (stub[at] as number) ^ 2));
-    expect(() => scrub(rig)).toThrow(ShardMismatchError);
-  }
+test('a compressed length needs format 4, also in the target of a move, and a relocation replaces it', () => {
+  const [rig, target] = [filled(), group([], 8)];
+  const [raw, compressed] = [offloadOf(rig), offloadOf(rig, 20)];
+  const lengthsIn = ({ group }: Rig) =>
+    group.tier
+      .references({ shard: 0, cursor: EMPTY_BYTES, bytesMax: 10_000 })
+      ?.references.map((each) => each.compressedLength);
+  expect([raw, compressed].map((entry) => tierEntry(entry, 0)[0])).toEqual([3, 4]);
+  rig.apply(tierEntry(compressed, rig.now));
+  expect(lengthsIn(rig)).toEqual([]);
+  rig.apply(upgradeEntry(4));
+  apply(rig, compressed);
+  apply(rig, { ...raw, step: TierStep.relocate, values: raw.values.slice(2) });
+  const move = new Move(rig, target);
+  move.begin();
+  move.importPage();
+  expect(move.staging.isComplete).toBe(false);
+  target.apply(upgradeEntry(4));
+  move.copy();
+  expect(move.finish().answer).toBe(MoveAnswer.active);
+  expect(lengthsIn(target)).toEqual([20, 20, undefined, undefined]);
+  expect(move.targetShard.coldBytes).toBe(4 * SIZE);
+  scrub(target);
 });
+
+test.each([undefined, 20])(
+  'the scrub notices a change of any byte of a stub with the compressed length %s',
+  (length) => {
+    const rig = filled();
+    rig.apply(upgradeEntry(4));
+    expect(apply(rig, offloadOf(rig, length))).toBe(4);
+    const key = keyUnder(new KeySpace(rig.prefix).head(0, 1, Kind.record), bytes('b'));
+    const stub = must(rig.store.get(key), 'the stub').slice();
+    for (const at of stub.keys()) {
+      for (const bit of [2, 4]) {
+        rig.store.put(key, stub.with(at, (stub[at] as number) ^ bit));
+        expect(() => scrub(rig)).toThrow(ShardMismatchError);
+      }
+    }
+  },
+);
 
 test('a move carries stubs, allows recalls but no offloads, and waits for the format of its target', () => {
   const source = filled();

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '@flotilla/base';
-import { type ColdValue, isColdValue, type StoredRecord } from '@flotilla/kv';
+import { type ColdValue, decodeColdValue, type StoredRecord, storedLength } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
 import { type OfflineStore, readableConfig } from '@flotilla/store';
+import { ZstdCompressor } from '@flotilla/transport';
 import { objectPrefix } from '@flotilla/wire';
 import { ObjectStores } from '../objects/object-stores.ts';
 
@@ -20,6 +21,7 @@ export async function* withColdValues(
   damage: (message: string) => void,
 ): AsyncGenerator<StoredRecord> {
   const tiering = readableConfig(store).extensions?.tiering;
+  const compressor = new ZstdCompressor();
   const stores = new ObjectStores();
   const objects = tiering && stores.open(tiering.destination);
   /** Counts by cause. */
@@ -32,9 +34,10 @@ export async function* withColdValues(
     if (outage !== undefined) return outage;
     const name = objectPrefix(tiering) + cold.object;
     const result = await new Promise<ObjectResult<Uint8Array>>((resolve) =>
-      objects.read(name, cold.offset, cold.length, resolve),
+      objects.read(name, cold.offset, storedLength(cold), resolve),
     );
-    if (result.ok && isColdValue(store.hasher, cold, result.value)) return result.value;
+    const value = result.ok ? decodeColdValue(store.hasher, compressor, cold, result.value) : undefined;
+    if (value !== undefined) return value;
     if (result.ok || result.kind === 'missing')
       return `${tiering.destination}/${name} is ${result.ok ? 'corrupt' : 'missing or truncated'}`;
     const delayMs = result.kind === 'denied' ? undefined : RETRY_DELAYS_MS[attempt];

@@ -14,6 +14,8 @@ export interface Census {
   readonly sweep: Sweep;
   readonly sizes: Map<string, number>;
   readonly referenced: ReadonlyMap<string, number>;
+  /** By how many bytes compression has shortened the referenced values of each object. */
+  readonly savings: ReadonlyMap<string, number>;
   /** The objects that records refer to, as opposed to events. */
   readonly ofRecords: ReadonlySet<string>;
 }
@@ -61,7 +63,13 @@ export class CensusTaker {
 
   *#censusOf(sizes: Map<string, number>): Task<Census> {
     if (sizes.size === 0 && this.#context.config().groups.length === 0)
-      return { sweep: beginSweep(0, 0), sizes, referenced: new Map(), ofRecords: new Set() };
+      return {
+        sweep: beginSweep(0, 0),
+        sizes,
+        referenced: new Map(),
+        savings: new Map(),
+        ofRecords: new Set(),
+      };
     for (;;) {
       const swept = yield* this.#sweep();
       if (swept !== undefined) return { ...swept, sizes };
@@ -74,6 +82,7 @@ export class CensusTaker {
     let advancedAtMs = now();
     const time = logTime();
     const referenced = new Map<string, number>();
+    const savings = new Map<string, number>();
     const ofRecords = new Set<string>();
     let sweep = beginSweep(config().depth ?? 0, config().shards.length);
     while (sweep.shard < sweep.shardCount) {
@@ -92,6 +101,8 @@ export class CensusTaker {
           referenced.set(object, (referenced.get(object) ?? 0) + bytes);
           if (!ofEvents.has(object)) ofRecords.add(object);
         }
+        for (const [object, bytes] of decodeObjects(slice.value.savings ?? EMPTY_BYTES))
+          savings.set(object, (savings.get(object) ?? 0) + bytes);
         sweep = next;
         advancedAtMs = now();
         this.problem = undefined;
@@ -104,6 +115,6 @@ export class CensusTaker {
       yield* sleep(this.#context, RETRY_MS);
       if (next === 'restart') return undefined;
     }
-    return { sweep, referenced, ofRecords };
+    return { sweep, referenced, savings, ofRecords };
   }
 }

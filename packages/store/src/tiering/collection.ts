@@ -156,8 +156,11 @@ export class Collection {
   /** Returns objects with their referenced bytes, the most wasteful first. */
   #worthRewriting(census: Census): [string, number][] {
     const { config, tuning } = this.#context;
+    // A pass fills an object by its size before compression, so rewriting a full one would not enlarge it.
+    const rawSize = (object: string): number =>
+      (census.sizes.get(object) ?? Number.POSITIVE_INFINITY) + (census.savings.get(object) ?? 0);
     const small = [...census.referenced].filter(
-      ([object]) => (census.sizes.get(object) ?? Number.POSITIVE_INFINITY) < SMALL_SHARE * tuning.objectBytes,
+      ([object]) => rawSize(object) < SMALL_SHARE * tuning.objectBytes,
     );
     const areMany = small.length > SMALL_OBJECTS_MAX * config().groups.length;
     return [...new Map([...sparseObjects(census), ...(areMany ? small : [])])];

@@ -1,5 +1,5 @@
 import { DecodeError, EMPTY_BYTES, utf8Encode } from '@flotilla/base';
-import type { Reference, ReferenceSlice } from '@flotilla/kv';
+import { type Reference, type ReferenceSlice, storedLength } from '@flotilla/kv';
 import type { ControlValue } from '@flotilla/ports';
 import { type AdminParams, type AdminReply, type ColdCheck, TierStep } from '@flotilla/wire';
 import type { Relay } from '../admin/relay.ts';
@@ -99,10 +99,21 @@ export class GroupService {
       yield* commit(this.#context, replica, { step: TierStep.sample });
     const { references, ...slice } = yield* this.#slice(replica, shard, cursor);
     const sizes = new Map<string, number>();
-    for (const { object, length } of references) sizes.set(object, (sizes.get(object) ?? 0) + length);
+    const savings = new Map<string, number>();
+    for (const reference of references) {
+      const { object, length } = reference;
+      const stored = storedLength(reference);
+      sizes.set(object, (sizes.get(object) ?? 0) + stored);
+      if (stored < length) savings.set(object, (savings.get(object) ?? 0) + length - stored);
+    }
     const ofEvents = new Map(sizes);
     for (const { object, isEvent } of references) if (!isEvent) ofEvents.delete(object);
-    return { ...slice, objects: encodeObjects(sizes), ofEvents: encodeObjects(ofEvents) };
+    return {
+      ...slice,
+      objects: encodeObjects(sizes),
+      ofEvents: encodeObjects(ofEvents),
+      savings: encodeObjects(savings),
+    };
   }
 
   *#usage(replica: DataReplica, shard: number, cursor: Uint8Array, config: number): Task<UsageReply> {

@@ -75,6 +75,8 @@ export type SliceReply = Omit<ReferenceSlice, 'references'> & {
   readonly objects: Uint8Array;
   /** Those of `objects` that only events refer to. Stores before 0.4.0 omit it. */
   readonly ofEvents: Uint8Array | undefined;
+  /** The bytes that compression saves in each object. Stores before 0.4.0 omit it. */
+  readonly savings: Uint8Array | undefined;
 };
 
 const sliceFields = {
@@ -89,6 +91,7 @@ export const readSliceReply: (value: ControlValue) => SliceReply = resultOf<Slic
   ...sliceFields,
   objects: bytes,
   ofEvents: optionalOf(bytes),
+  savings: optionalOf(bytes),
 });
 
 /** The numbers of stubs in a slice. */

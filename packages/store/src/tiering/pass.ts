@@ -1,9 +1,10 @@
 import { EMPTY_BYTES, equalBytes, groupBy, Writer } from '@flotilla/base';
-import { type Candidate, type Reference, ShardState } from '@flotilla/kv';
+import { type Candidate, compressColdValue, compressionWork, type Reference, ShardState } from '@flotilla/kv';
 import type { Random } from '@flotilla/ports';
 import {
   makeObjectId,
   objectDeadline,
+  supports,
   type TierRule,
   TierStep,
   tierRuleFinder,
@@ -34,6 +35,8 @@ export interface PassOptions {
 interface PackedValue extends Candidate {
   readonly shard: number;
 }
+
+type PlacedValue = UploadEntry['values'][number] & { readonly shard: number; readonly length: number };
 
 /** Applies the rules to some shards of a group that this store leads. It holds the values of one object at a time. */
 export class Pass {
@@ -162,21 +165,43 @@ export class Pass {
     if (this.#packedBytes >= this.#context.tuning.objectBytes) yield* this.#upload();
   }
 
+  /** Turns the packed values into the bytes of an object. */
+  *#encode(): Task<{ readonly bytes: Uint8Array; readonly placed: readonly PlacedValue[] }> {
+    const { host, ports } = this.#context;
+    const compressor = supports(this.options.replica.machine.format, 'coldCompression')
+      ? ports.compressor
+      : undefined;
+    const out = new Writer(this.#packedBytes);
+    const placed: PlacedValue[] = [];
+    const stepBytes = (): number => host.background.stepBytes('tier');
+    for (const values of inEntries(this.#packed, ({ value }) => compressionWork(value.length), stepBytes)) {
+      yield* inBackground(this.#context, () => {
+        for (const { shard, key, hash, value } of values) {
+          const compressed = compressor && compressColdValue(compressor, value);
+          placed.push({
+            shard,
+            key,
+            hash,
+            offset: out.length,
+            length: value.length,
+            compressedLength: compressed?.length,
+          });
+          out.raw(compressed ?? value);
+        }
+      });
+    }
+    this.#packed = [];
+    this.#packedBytes = 0;
+    return { bytes: out.take(), placed };
+  }
+
   /** No entry may refer to the object before it has been read back. */
   *#upload(): Task {
     if (this.#packed.length === 0) return;
     const { destination, tuning } = this.#context;
     const { reader, claims, random } = this.options;
+    const { bytes, placed } = yield* this.#encode();
     yield* claims.beforeUpload(this.#uploads++ === 0);
-    const out = new Writer(this.#packedBytes);
-    const placed = this.#packed.map(({ shard, key, hash, value }) => {
-      const offset = out.length;
-      out.raw(value);
-      return { shard, key, hash, offset, length: value.length };
-    });
-    this.#packed = [];
-    this.#packedBytes = 0;
-    const bytes = out.take();
     const object = makeObjectId(this.#logTime + tuning.uploadLifeMs, random);
     const name = reader.nameOf(object);
     yield* succeeded<void>(`write ${name}`, (done) => destination.put(name, bytes, done));
@@ -202,11 +227,7 @@ export class Pass {
     }
   }
 
-  *#refer(
-    shard: number,
-    object: string,
-    values: readonly (UploadEntry['values'][number] & { readonly length: number })[],
-  ): Task {
+  *#refer(shard: number, object: string, values: readonly PlacedValue[]): Task {
     const { replica, sparseObjects, claims } = this.options;
     const step = sparseObjects === undefined ? TierStep.offload : TierStep.relocate;
     yield* inBackground(this.#context, () => undefined);

@@ -3,7 +3,7 @@ export interface TierTuning {
   readonly passIntervalMs: number;
   /** Between two age samples of a group that has changed. A rule with a short age makes them more frequent. */
   readonly sampleIntervalMs: number;
-  /** An object is uploaded once it has this size. */
+  /** An object is uploaded once it has this size before compression. */
   readonly objectBytes: number;
   /** The log time within which an upload must be proposed. An object is not deleted before it has passed. */
   readonly uploadLifeMs: number;

@@ -1,5 +1,5 @@
 import { Fifo, groupBy } from '@flotilla/base';
-import { type ColdValue, isColdValue } from '@flotilla/kv';
+import { type ColdValue, compressionWork, decodeColdValue, storedLength } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
 import { objectPrefix } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
@@ -7,7 +7,7 @@ import { resultOf, type Task } from './task.ts';
 
 /** Reading this many unneeded bytes is cheaper than another request. */
 const GAP_BYTES_MAX = 32_768;
-/** Unless a single value is larger. */
+/** Limits both the length of a range and the work of decoding it, unless a single value is larger. */
 const RANGE_BYTES_MAX = 1_048_576;
 /** The part of `readBytes` that the requests of one reader may ask for. A response may be held twice. */
 const IN_FLIGHT_SHARE = 1 / 8;
@@ -29,9 +29,14 @@ interface Range {
   readonly object: string;
   readonly offset: number;
   end: number;
+  work: number;
   readonly fetches: Fetch[];
   readonly queuedAtMs: number;
   readonly isRepeat: boolean;
+}
+
+function workOf({ length, compressedLength }: ColdValue): number {
+  return compressedLength === undefined ? length : compressionWork(length);
 }
 
 /** Fetches and verifies cold values, with one request for those that are near each other. Its callers bound the queue. */
@@ -58,16 +63,19 @@ export class ValueReader {
     for (const sameObject of groupBy(fetches, ({ value }) => value.object).values()) {
       let range: Range | undefined;
       for (const fetch of sameObject.sort((left, right) => left.value.offset - right.value.offset)) {
-        const { offset, length } = fetch.value;
-        const end = offset + length;
+        const { offset } = fetch.value;
+        const end = offset + storedLength(fetch.value);
+        const work = workOf(fetch.value);
         if (
           range === undefined ||
           offset - range.end > GAP_BYTES_MAX ||
-          end - range.offset > RANGE_BYTES_MAX
+          end - range.offset > RANGE_BYTES_MAX ||
+          range.work + work > RANGE_BYTES_MAX
         ) {
           range = this.#enqueue(fetch, false);
         } else {
           range.end = Math.max(range.end, end);
+          range.work += work;
           range.fetches.push(fetch);
         }
       }
@@ -98,9 +106,10 @@ export class ValueReader {
   }
 
   #enqueue(fetch: Fetch, isRepeat: boolean): Range {
-    const { object, offset, length } = fetch.value;
+    const { object, offset } = fetch.value;
+    const end = offset + storedLength(fetch.value);
     const queuedAtMs = this.#context.now();
-    const range = { object, offset, end: offset + length, fetches: [fetch], queuedAtMs, isRepeat };
+    const range = { object, offset, end, work: workOf(fetch.value), fetches: [fetch], queuedAtMs, isRepeat };
     this.#queue.push(range);
     return range;
   }
@@ -110,12 +119,13 @@ export class ValueReader {
     while (this.#inFlight.size < this.#requestsMax && this.#inFlightBytes < bytesMax) {
       const range = this.#queue.shift();
       if (range === undefined) return;
-      const { object, offset, end } = range;
+      const { object, offset, end, work } = range;
+      const weight = Math.max(end - offset, work);
       this.#inFlight.add(range);
-      this.#inFlightBytes += end - offset;
+      this.#inFlightBytes += weight;
       this.#context.destination.read(this.nameOf(object), offset, end - offset, (result) => {
         this.#inFlight.delete(range);
-        this.#inFlightBytes -= end - offset;
+        this.#inFlightBytes -= weight;
         this.#received(range, result);
         this.#send();
       });
@@ -130,15 +140,29 @@ export class ValueReader {
         for (const { done } of fetches) done({ kind: 'unavailable', why });
       return;
     }
-    const usedBytes = range.fetches.reduce((sum, { value }) => sum + value.length, 0);
+    const {
+      hasher,
+      ports: { compressor },
+    } = this.#context;
+    const rawBytes = range.fetches.reduce(
+      (sum, { value }) => sum + (value.compressedLength === undefined ? value.length : 0),
+      0,
+    );
     // A view retains the whole range, but a copy of each value makes a scan's garbage much larger.
-    const isDense = result.ok && usedBytes >= DENSE_SHARE * result.value.buffer.byteLength;
+    const isDense = result.ok && rawBytes >= DENSE_SHARE * result.value.buffer.byteLength;
     for (const fetch of range.fetches) {
       const { value, done } = fetch;
+      const isRaw = value.compressedLength === undefined;
+      if (!isRaw && compressor === undefined) {
+        done({ kind: 'unavailable', why: 'a cold value is compressed: start the store with a compressor' });
+        continue;
+      }
       const at = value.offset - range.offset;
-      const bytes = result.ok ? result.value.subarray(at, at + value.length) : undefined;
-      if (bytes !== undefined && isColdValue(this.#context.hasher, value, bytes)) {
-        done({ kind: 'value', bytes: isDense ? bytes : new Uint8Array(bytes) });
+      const stored = result.ok ? result.value.subarray(at, at + storedLength(value)) : undefined;
+      const bytes = stored && decodeColdValue(hasher, compressor, value, stored);
+      if (bytes !== undefined) {
+        const fillsBuffer = isRaw ? isDense : bytes.length === bytes.buffer.byteLength;
+        done({ kind: 'value', bytes: fillsBuffer ? bytes : new Uint8Array(bytes) });
       } else if (range.isRepeat) {
         const kind = result.ok ? 'corrupt' : 'missing';
         done({

@@ -3,7 +3,7 @@ import type { HostTuning, Replica } from '@flotilla/host';
 import type { LogStore, StateView } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
 import type { IntegrityTuning, MoveTuning, StoreNode, TierTuning } from '@flotilla/store';
-import { type MemoryNetwork, MsgpackControlCodec } from '@flotilla/transport';
+import { type MemoryNetwork, MsgpackControlCodec, RunLengthCompressor } from '@flotilla/transport';
 import { entryFormats, type Lineage } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { DiskSabotage } from '../sabotage.ts';
@@ -249,6 +249,7 @@ export class SimStore {
         log,
         failpoints,
         codec: new MsgpackControlCodec(),
+        compressor: new RunLengthCompressor(),
         openObjectStore: () => gatedObjectStore(world.objects.of(this.id), gate),
       },
       options: {

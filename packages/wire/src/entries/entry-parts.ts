@@ -71,7 +71,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
     case EntryBody.split:
       return [{ name: 'split', shard: readSplitEntry(from).shard, key: undefined }];
     case EntryBody.tier: {
-      const tier = readTierEntry(from);
+      const tier = readTierEntry(from, format);
       if (tier.step === TierStep.sample) return [];
       return tier.values.map(({ key }) => ({ name: nameOf(TierStep, tier.step), shard: tier.shard, key }));
     }

@@ -1,6 +1,7 @@
 import { DecodeError, hexDecode, hexEncode, must, type Reader, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import type { Digest } from '../moves/move-entries.ts';
+import { features, supports } from '../versions.ts';
 import { OBJECT_ID_BYTES, tierLimits } from './tiering.ts';
 
 /**
@@ -10,6 +11,8 @@ import { OBJECT_ID_BYTES, tierLimits } from './tiering.ts';
  *   sample:             step u8
  *   offload, relocate:  step u8 · shard u16 · object 16 bytes · count u32 · (key bytes16 · item hash u64 · offset u32)…
  *   recall:             step u8 · shard u16 · count u32 · (key bytes16 · value bytes32)…
+ *
+ * From format 4, each offset is followed by the compressed length as a u32, which is 0 for a raw value.
  */
 export const TierStep = {
   /** Advances log time, and notes the revision of each shard that has changed since its last sample. */
@@ -27,6 +30,8 @@ interface UploadedValue {
   /** The item hash of the record. It covers the key, the versions, the expiry and the value. */
   readonly hash: Digest;
   readonly offset: number;
+  /** Undefined if the value is stored raw. */
+  readonly compressedLength?: number | undefined;
 }
 
 export interface UploadEntry {
@@ -44,12 +49,20 @@ export interface RecallEntry {
 
 export type TierEntry = { readonly step: typeof TierStep.sample } | UploadEntry | RecallEntry;
 
+/** The oldest format that can express the entry. `writeTierEntry` uses it. */
+export function tierEntryFormat(entry: TierEntry): number {
+  const hasCompressed =
+    'object' in entry && entry.values.some((value) => value.compressedLength !== undefined);
+  return hasCompressed ? features.coldCompression : features.tiering;
+}
+
 export function writeTierEntry(out: Writer, entry: TierEntry): void {
   out.u8(entry.step);
   if (entry.step === TierStep.sample) return;
   out.u16(entry.shard);
   if (entry.step !== TierStep.recall) out.raw(must(hexDecode(entry.object), 'an object ID'));
   out.u32(entry.values.length);
+  const hasLengths = supports(tierEntryFormat(entry), 'coldCompression');
   for (const value of entry.values) {
     out.bytes16(value.key);
     if ('value' in value) {
@@ -58,18 +71,19 @@ export function writeTierEntry(out: Writer, entry: TierEntry): void {
       out.u32(value.hash.hi);
       out.u32(value.hash.lo);
       out.u32(value.offset);
+      if (hasLengths) out.u32(value.compressedLength ?? 0);
     }
   }
 }
 
 /** Byte fields are views into the reader's bytes. Throws `DecodeError` if the body is malformed or exceeds a limit. */
-export function readTierEntry(from: Reader): TierEntry {
-  const entry = readStep(from);
+export function readTierEntry(from: Reader, format: number = features.tiering): TierEntry {
+  const entry = readStep(from, format);
   from.expectEnd();
   return entry;
 }
 
-function readStep(from: Reader): TierEntry {
+function readStep(from: Reader, format: number): TierEntry {
   const step = from.u8();
   const list = <T>(read: (key: Uint8Array) => T): T[] =>
     Array.from({ length: from.count(tierLimits.entryValues, 6) }, () => read(from.bytes16(limits.keyBytes)));
@@ -82,7 +96,12 @@ function readStep(from: Reader): TierEntry {
         step,
         shard: from.u16(),
         object: hexEncode(from.raw(OBJECT_ID_BYTES)),
-        values: list((key) => ({ key, hash: { hi: from.u32(), lo: from.u32() }, offset: from.u32() })),
+        values: list((key) => ({
+          key,
+          hash: { hi: from.u32(), lo: from.u32() },
+          offset: from.u32(),
+          ...(supports(format, 'coldCompression') && { compressedLength: from.u32() || undefined }),
+        })),
       };
     case TierStep.recall:
       return {

@@ -153,7 +153,7 @@ export class MoveChecker {
   }
 
   #tier(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
-    const { step } = readTierEntry(new Reader(entry, head.bodyAt));
+    const { step } = readTierEntry(new Reader(entry, head.bodyAt), head.format);
     for (const [shard, before] of group.shards) {
       const after = state.facts(shard);
       const isSampled =
