@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -6,7 +6,7 @@ import type * as Client from '@flotilla/client';
 import { writeTarballs } from '../../tools/pack/packages.ts';
 import { Application, outputOf } from '../process/harness/application.ts';
 import { freePorts, temporaryDirectory } from '../process/harness/resources.ts';
-import { type Running, root } from '../process/harness/running.ts';
+import { type Environment, type Running, root } from '../process/harness/running.ts';
 
 const FLOTILLA = 'node_modules/.bin/flotilla';
 const HOST = '127.0.0.1';
@@ -15,8 +15,15 @@ const PORTS = { first: 30_000, count: 2_000 };
 
 /** While this file exists, the merges of store s1 cannot read. */
 export const READ_ERRORS_FLAG = 'read-errors';
-const READ_ERRORS = {
-  NODE_OPTIONS: `--import=${import.meta.resolve('../process/harness/failing-merges.ts')}`,
+/** While this file exists, store s1 reads its tables slowly. */
+export const SLOW_READS_FLAG = 'slow-reads';
+export const DELAYED_READS_FILE = 'delayed-reads';
+const DISK_FAULTS = {
+  NODE_OPTIONS: ['../process/harness/failing-merges.ts', '../process/harness/slow-reads.ts']
+    .map((file) => `--import=${import.meta.resolve(file)}`)
+    .join(' '),
+  SLOW_READS: SLOW_READS_FLAG,
+  DELAYED_READS: DELAYED_READS_FILE,
   FAILING_MERGES: READ_ERRORS_FLAG,
   FAILED_READS: 'failed-reads',
 };
@@ -62,7 +69,7 @@ export class Deployment {
   /** `onFailure` is called when a server exits without being asked to. */
   static async install(settings: DeploymentSettings, onFailure: (error: Error) => void): Promise<Deployment> {
     const tarballs = await writeTarballs(temporaryDirectory());
-    const port = await freePorts(SERVERS.length, PORTS);
+    const port = await freePorts(SERVERS.length + 1, PORTS);
     const application = new Application({
       XDG_CACHE_HOME: temporaryDirectory(),
       FLOTILLA_ENDPOINTS: STORES.map((_, at) => `${HOST}:${port + at}`).join(','),
@@ -101,9 +108,31 @@ export class Deployment {
 
   /** Runs the installed command, and rejects unless it exits with 0. */
   flotilla(...args: readonly string[]): Promise<string> {
+    return this.flotillaWith({}, ...args);
+  }
+
+  flotillaWith(environment: Environment, ...args: readonly string[]): Promise<string> {
     if (this.#settings.skipsOlderNode === true)
-      return this.#application.run(process.execPath, FLOTILLA, ...args);
-    return this.#application.run(FLOTILLA, ...args);
+      return outputOf(this.#application.start(process.execPath, [FLOTILLA, ...args], environment));
+    return outputOf(this.#application.start(FLOTILLA, args, environment));
+  }
+
+  /** Runs the work on a new cluster of one store, and then removes its directory. Its log is not checked. */
+  async withSeparateCluster(work: (db: Client.Db, directory: string) => Promise<void>): Promise<void> {
+    const directory = temporaryDirectory();
+    const address = `${HOST}:${this.#firstPort + SERVERS.length}`;
+    const identity = ['--id', 'single', '--bootstrap', 'single', '--shards', '1'];
+    const args = [FLOTILLA, 'store', ...identity, '--listen', address, '--data', join(directory, 'data')];
+    const running = this.#application.start(process.execPath, args);
+    try {
+      await running.line(/ is ready/);
+      await using db = await this.clientModule.connect({ endpoints: [address] });
+      await db.admin.join({ 1: ['single'] });
+      await work(db, directory);
+    } finally {
+      await running.stop('SIGTERM');
+      rmSync(directory, { recursive: true });
+    }
   }
 
   /** Pipes lines into the installed shell, and rejects unless it exits with 0. */
@@ -123,7 +152,7 @@ export class Deployment {
     // On an older Node.js the command would start a second process, and the samples would describe only the first.
     const running = this.#application.start(process.execPath, args, {
       ...environment,
-      ...(name === 's1' && READ_ERRORS),
+      ...(name === 's1' && DISK_FAULTS),
     });
     this.#running.set(name, running);
     this.#started.push({ name, running });

@@ -26,6 +26,7 @@ import { Levels } from './steady/levels.ts';
 import { requestsToGateway, requestsToStore, storeFiller } from './steady/requests.ts';
 import { MEASUREMENTS_MIN } from './steady/rise.ts';
 import { STEADY_POLICY, STEADY_RECORDS, steadySettings } from './steady/settings.ts';
+import { storageActivities } from './storage-activities.ts';
 import { startTiering, tierActivities } from './tier-activities.ts';
 import { typedActivities } from './typed-activities.ts';
 import { watchActivities } from './watch-activities.ts';
@@ -92,6 +93,7 @@ function allActivities(): [string, Activity][] {
     ...watchActivities,
     ...shellActivities,
     ...typedActivities,
+    ...storageActivities,
     ...tierActivities,
     ...operatorActivities,
   });

@@ -8,6 +8,7 @@ import { type Activity, type Context, RECORDS } from './context.ts';
 import { importFormats } from './import-formats.ts';
 import { exportCorruptCopy } from './offline-export.ts';
 import { readErrors } from './read-errors.ts';
+import { throttledBackup } from './throttled-backup.ts';
 
 /** What operators do, through the installed command. */
 
@@ -130,6 +131,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   compact,
   'read errors during a merge': readErrors,
   backup,
+  'backup to a throttling S3 server': throttledBackup,
   'export of a corrupt copy': exportCorruptCopy,
   'pruning with a missing file': pruneWithMissingFile,
   'join and leave': joinAndLeave,

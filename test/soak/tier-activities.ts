@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { RespClient } from '../process/gateway/resp-client.ts';
 import { type Activity, type Context, RECORDS, together } from './context.ts';
+import { missingObject } from './missing-object.ts';
+import { assertValue, makeValue } from './values.ts';
 
 const PREFIX = 'soak/archive/';
 const CALLERS = 100;
@@ -35,12 +37,13 @@ async function archive(context: Context, signal: AbortSignal): Promise<void> {
     string,
     ...string[],
   ];
-  const expectOthers = async (): Promise<void> =>
-    assert.deepEqual(
-      (await db.getMany(others)).map((record) => record?.text()),
-      others.map(textOf),
-    );
-  await db.putMany(keys.map((key) => [key, textOf(key)] as const));
+  // Every second one is random, so objects hold both raw and compressed values.
+  const values = new Map(others.map((key, at) => [key, makeValue(key + tag, VALUE_BYTES, at % 2 === 0)]));
+  const expectOthers = async (): Promise<void> => {
+    const records = await db.getMany(others);
+    for (const [at, key] of others.entries()) assertValue(key, records[at]?.value, values.get(key));
+  };
+  await db.putMany(keys.map((key) => [key, values.get(key) ?? textOf(key)] as const));
   await deployment.flotilla('tier', 'run', '--wait');
   const offloaded = await coldBytes(context);
   assert(offloaded >= keys.length * VALUE_BYTES, `only ${offloaded} bytes are cold`);
@@ -74,4 +77,7 @@ async function archive(context: Context, signal: AbortSignal): Promise<void> {
   assert.equal((await db.admin.tierTakeOver({ plan: true })).changed, false);
 }
 
-export const tierActivities: Readonly<Record<string, Activity>> = { 'cold values': archive };
+export const tierActivities: Readonly<Record<string, Activity>> = {
+  'cold values': archive,
+  'missing cold object': missingObject,
+};

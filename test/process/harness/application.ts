@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { cachedNode } from '../../../tools/pack/node-cache.ts';
 import { temporaryDirectory } from './resources.ts';
-import { Running, root } from './running.ts';
+import { type Environment, Running, root } from './running.ts';
 
 /** Applications outside the checkout that install Flotilla with npm. */
 
@@ -48,7 +48,7 @@ export class Application {
     writeFileSync(join(this.directory, name), text);
   }
 
-  start(file: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): Running {
+  start(file: string, args: readonly string[], env: Environment = {}): Running {
     return new Running(args, { file, cwd: this.directory, env: { ...this.#env, ...env } });
   }
 

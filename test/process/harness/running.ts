@@ -18,8 +18,11 @@ export interface Exit {
   readonly signal: string | undefined;
 }
 
+/** An undefined variable is not inherited. */
+export type Environment = Readonly<Record<string, string | undefined>>;
+
 export interface StartOptions {
-  readonly env?: Readonly<Record<string, string>>;
+  readonly env?: Environment;
   readonly cwd?: string;
   readonly input?: string | Uint8Array;
   /** User to run the process as. Requires the tests to run as root. */
@@ -27,9 +30,9 @@ export interface StartOptions {
 }
 
 /** Drops inherited `FLOTILLA_*` variables so that they cannot affect a test. */
-function environment(extra: Readonly<Record<string, string>> = {}): Record<string, string> {
+function environment(extra: Environment = {}): Environment {
   const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'));
-  return { ...(Object.fromEntries(kept) as Record<string, string>), NO_COLOR: '1', ...extra };
+  return { ...Object.fromEntries(kept), NO_COLOR: '1', ...extra };
 }
 
 const alive = new Set<Running>();

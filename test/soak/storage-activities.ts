@@ -1,0 +1,114 @@
+import assert from 'node:assert/strict';
+import { rmSync, statSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { limits } from '@flotilla/wire';
+import { type Activity, type Context, together } from './context.ts';
+import { DELAYED_READS_FILE, SLOW_READS_FLAG, STORES } from './deployment.ts';
+import { assertValue, checkRecords, makeValue } from './values.ts';
+
+const MIXED = 'soak/mixed/';
+const SLOW = 'soak/slow/';
+const CALLERS = 100;
+/** The callers receive 100 MiB on one connection, and the machine may be running other tests. */
+const LARGE_GETS_MS = 60_000;
+/** Value lengths, each with its number of records. */
+const SIZES = [
+  [limits.valueBytes, 4],
+  [100_000, 10],
+  [4_096, 50],
+  [300, 100],
+  [10, 100],
+] as const;
+const QUEUE_LENGTH = 5;
+const TTL_MS = 200;
+
+/** Runs a queue and writes expiring keys until the work has ended. */
+async function duringChurn({ db }: Context, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+  const [queue, expiring] = [`${MIXED}queue/`, `${MIXED}ttl/`];
+  const jobKey = (job: number): string => queue + `${job}`.padStart(9, '0');
+  let isDone = false;
+  const churn = async (): Promise<void> => {
+    for (let job = 0; !isDone; job++) {
+      await Promise.all([db.put(jobKey(job), `${job}`), db.put(expiring + job, 'x', { ttl: TTL_MS })]);
+      if (job < QUEUE_LENGTH) continue;
+      const [head] = await Array.fromAsync(db.scan({ prefix: queue, limit: 1 }));
+      assert.equal(head?.text(), `${job - QUEUE_LENGTH}`);
+      await db.delete(jobKey(job - QUEUE_LENGTH));
+      await sleep(20);
+    }
+  };
+  await Promise.all([churn(), work().finally(() => (isDone = true))]);
+  assert((await db.count({ prefix: queue })) <= QUEUE_LENGTH, 'deleted jobs have returned');
+  await db.deleteRange({ prefix: queue });
+  while ((await db.count({ prefix: expiring })) > 0) await sleep(TTL_MS, undefined, { signal });
+}
+
+/** Reads records of very different sizes from the tables, and then shrinks and deletes them. */
+async function mixedSizes(context: Context, signal: AbortSignal): Promise<void> {
+  const { db, random, scale } = context;
+  const prefix = `${MIXED}static/`;
+  const tag = random.below(1e9);
+  const records = new Map<string, Buffer>();
+  for (const [length, count] of SIZES) {
+    for (let at = 0; at < count * scale; at++) {
+      const key = `${prefix}${at}/${length}/`.padEnd([0, 100, limits.keyBytes][at % 3] as number, 'k');
+      records.set(key, makeValue(key + tag, length, at % 2 === 1));
+    }
+  }
+  const [large = ''] = records.keys();
+  await duringChurn(context, signal, async () => {
+    await db.putMany(records);
+    for (const id of STORES.slice(0, 3)) await db.admin.compact(id);
+    await together(CALLERS, async () =>
+      assertValue(large, (await db.get(large, { timeout: LARGE_GETS_MS }))?.value, records.get(large)),
+    );
+    await checkRecords(db, prefix, records);
+    // An empty range just before a large value.
+    await checkRecords(db, `${large.slice(0, -1)}-`, new Map());
+    for (const key of records.keys()) records.set(key, makeValue(key, 10, false));
+    await db.putMany(records);
+    await checkRecords(db, prefix, records);
+    await db.deleteMany(records.keys());
+  });
+  await checkRecords(db, MIXED, new Map());
+}
+
+/** Reads and writes compacted records through a leader whose disk is as slow as a network volume. */
+async function slowReads({ deployment, db, random, scale }: Context): Promise<void> {
+  const [flag, delays] = [deployment.pathOf(SLOW_READS_FLAG), deployment.pathOf(DELAYED_READS_FILE)];
+  const tag = random.below(1e9);
+  const keys = Array.from({ length: 400 * scale }, (_, at) => `${SLOW}${at % 4}/${at}`).sort();
+  const records = new Map(keys.map((key, at) => [key, makeValue(key + tag, 2_000, at % 2 === 0)]));
+  const update = async (caller: number): Promise<void> => {
+    const [replaced, from, to] = keys.slice(3 * caller) as [string, string, string];
+    const value = makeValue(replaced, 100, false);
+    await db.put(replaced, value);
+    await db.transaction(async (tx) => {
+      for (const key of [from, to]) assertValue(key, (await tx.get(key))?.value, records.get(key));
+      tx.delete(from);
+      tx.put(to, value);
+    });
+    records.set(replaced, value).set(to, value).delete(from);
+  };
+  await db.putMany(records);
+  await db.admin.compact('s1');
+  await db.admin.transferLeader(1, 's1');
+  for (const file of [delays, flag]) writeFileSync(file, '');
+  try {
+    // The updates do not reach this prefix.
+    const prefix = `${SLOW}3/`;
+    const unchanged = new Map([...records].filter(([key]) => key.startsWith(prefix)));
+    await Promise.all([together(30, update), checkRecords(db, prefix, unchanged)]);
+    await checkRecords(db, SLOW, records);
+    await db.deleteRange({ prefix: SLOW });
+    await checkRecords(db, SLOW, new Map());
+  } finally {
+    rmSync(flag);
+  }
+  assert(statSync(delays).size > 0, 'no read was delayed');
+}
+
+export const storageActivities: Readonly<Record<string, Activity>> = {
+  'mixed sizes': mixedSizes,
+  'slow reads': slowReads,
+};
