@@ -15,7 +15,7 @@ export default {
   // Every file is an entry point, so the result does not depend on how tests and programs are started.
   vitest: false,
   ignoreIssues: {
-    // The root package's only runtime dependency is lmdb, which its generated bundle imports.
+    // The root package's runtime dependencies are native modules, which its generated bundle imports.
     'package.json': ['dependencies'],
     // Tools load these by path.
     '{*.config.ts,test/process/harness/bundle.ts}': ['exports'],

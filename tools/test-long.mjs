@@ -19,6 +19,8 @@ const suites = {
   'steady-soak': [bootstrap('test/soak/main.ts', '--steady', '--minutes', '60'), { FLOTILLA_SEED: seed }],
   // The property tests and simulations that otherwise run with fixed seeds.
   'fresh-seeds': [vitest('--project=*:unit', '--project=*:sim'), { FLOTILLA_SEED: seed }],
+  // Bounds on the bytes that the state engine writes, reads and keeps.
+  'storage-cost': [vitest('test/storage/cost'), { FLOTILLA_ROUNDS: '200', FLOTILLA_SEED: seed }],
   // One minute for each untrusted input format.
   fuzz: [vitest('test/fuzz'), { FLOTILLA_FUZZ_SECONDS: '60', FLOTILLA_SEED: seed }],
   // One gigabyte of malformed input.

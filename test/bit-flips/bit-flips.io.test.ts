@@ -20,6 +20,7 @@ const one = Uint8Array.of(1);
 beforeAll(async () => {
   await withStore(path, async (directory) => {
     await directory.establish('cluster');
+    await directory.raiseFormat(4);
     const { stateStore, logStore } = directory;
     const start = { index: 0, term: 0, confState };
     const replica = { group, raftId: 1, generation: 1, start, removed: false };

@@ -2,7 +2,12 @@ import { openSync } from 'node:fs';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import { type DataDirectory, openDataDirectory, rollBackDirectory } from '@flotilla/storage';
+import {
+  type DataDirectory,
+  openDataDirectory,
+  rollBackDirectory,
+  STORAGE_FORMAT_VERSION,
+} from '@flotilla/storage';
 import { NodeTimers } from '@flotilla/transport';
 import { PART_BYTES } from './guarantees.ts';
 import { MirroredStores } from './mirrored-stores.ts';
@@ -74,6 +79,8 @@ async function runStore(count: number, isConverting = false): Promise<void> {
   const open: Promise<void>[] = [];
   const others: Promise<void>[] = [];
   for (let turn = 0; turn < count; turn++) {
+    // The rollback is over, so the rest of the run can write tables of the newest format beside the older ones.
+    if (isConverting && turn === 5) await directory.raiseFormat(STORAGE_FORMAT_VERSION);
     open.push(commitLog());
     if (random.chance(0.3)) others.push(commitState());
     const replica = replicas[random.below(GROUPS)] as Replica;

@@ -20,6 +20,7 @@ import { hostTuning } from '../../packages/host/src/tuning.ts';
 import { DataGroup, moveEntry, ShardState, splitEntry, upgradeEntry } from '../../packages/kv/src/index.ts';
 import { batchOf, command, sessionOf } from '../../packages/kv/src/testing/rig.ts';
 import type { DiskSpace, PeerLinks } from '../../packages/ports/src/index.ts';
+import { STORAGE_FORMAT_VERSION } from '../../packages/storage/src/datadir/identity.ts';
 import { LmdbEnvironment } from '../../packages/storage/src/lmdb/environment.ts';
 import { DiskStateStore } from '../../packages/storage/src/lsm/disk/disk-state-store.ts';
 import { initializeCatalog } from '../../packages/storage/src/lsm/disk/lmdb-catalog.ts';
@@ -55,7 +56,12 @@ class Store {
 
   constructor(environment: LmdbEnvironment) {
     const sizes = stateSizesOf(bytesOf(options.memory));
-    const store = new DiskStateStore(environment, { timers, log, sizes });
+    const store = new DiskStateStore(environment, {
+      storageFormat: () => STORAGE_FORMAT_VERSION,
+      timers,
+      log,
+      sizes,
+    });
     this.state = store;
     this.group = new DataGroup({
       gid: 1,

@@ -7,6 +7,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import type { StateStore } from '../../packages/ports/src/index.ts';
+import { STORAGE_FORMAT_VERSION } from '../../packages/storage/src/datadir/identity.ts';
 import { LmdbEnvironment } from '../../packages/storage/src/lmdb/environment.ts';
 import { DiskStateStore } from '../../packages/storage/src/lsm/disk/disk-state-store.ts';
 import { initializeCatalog } from '../../packages/storage/src/lsm/disk/lmdb-catalog.ts';
@@ -52,6 +53,7 @@ async function withStore(use: (store: StateStore) => Promise<void>): Promise<voi
   const environment = new LmdbEnvironment(options.data);
   await initializeCatalog(environment);
   const store = new DiskStateStore(environment, {
+    storageFormat: () => STORAGE_FORMAT_VERSION,
     timers,
     log: { log: (_level, event, fields) => refuse(`${event}: ${JSON.stringify(fields)}`) },
     sizes: stateSizesOf(bytesOf(options.memory)),

@@ -19,6 +19,7 @@ const programs = {
   flotilla: 'tools/pack/launcher.ts',
   main: 'packages/cli/src/main.ts',
   'state-worker': 'packages/storage/src/lsm/jobs/state-worker.ts',
+  'read-worker': 'packages/storage/src/lsm/prefetch/read-worker.ts',
   'script-worker': 'packages/gateway/src/scripts/script-worker.ts',
   'sim-main': 'packages/testkit/src/sim-main.ts',
   'sim-worker': 'packages/testkit/src/sim-worker.ts',

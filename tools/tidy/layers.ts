@@ -28,7 +28,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   wire: pure('base', 'ports'),
   kv: pure('base', 'ports', 'wire'),
   controller: pure('base', 'ports', 'wire'),
-  storage: impure(['base', 'ports'], ['lmdb', 'sorted-btree']),
+  storage: impure(['base', 'ports'], ['lmdb', 'lz4-napi', 'sorted-btree']),
   transport: impure(['base', 'ports', 'wire'], ['ws', 'msgpackr', 'xxhash-wasm']),
   host: pure('base', 'ports', 'raft', 'wire'),
   store: pure(...core, 'host'),

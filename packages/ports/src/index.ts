@@ -27,6 +27,7 @@ export type {
 } from './state-compactor.ts';
 export type {
   CommitUrgency,
+  DryRun,
   LostRange,
   ScanOptions,
   SnapshotOptions,
@@ -35,6 +36,7 @@ export type {
   StateStore,
   StateView,
 } from './state-store.ts';
+export { VALUE_HEAD_BYTES } from './state-store.ts';
 export {
   DiskReadError,
   isViewUnavailable,

@@ -19,6 +19,12 @@ export interface MergeStats {
   /** The size of the tables written. */
   readonly flushedBytes: number;
   readonly mergedBytes: number;
+  /** The keys and values that were committed, and those of the current records in the tables. */
+  readonly putBytes?: number;
+  readonly liveBytes?: number;
+  /** What lookups and scans have read from table files, and the keys and values that they have found in tables. */
+  readonly readBytes?: number;
+  readonly returnedBytes?: number;
   /** Failed attempts. The store repeats them. */
   readonly failures: { readonly flush: number; readonly merge: number; readonly remove: number };
   /** Empty before the first failure. */

@@ -1,3 +1,6 @@
+/** The leading bytes of a large value that are stored beside its key. Part of the table format. */
+export const VALUE_HEAD_BYTES = 32;
+
 /**
  * An ordered byte map that holds the applied state of all replicas on a store. Writes join one open
  * transaction and are visible immediately. `commit` ends it; transactions become durable atomically and in
@@ -9,6 +12,8 @@ export interface StateView {
    * store or the log store, and at most until the turn ends. Throws `CorruptionError` on a checksum mismatch.
    */
   get(key: Uint8Array): Uint8Array | undefined;
+  /** Like `get`, but reads no large value. The result then has the right length, but only its first `VALUE_HEAD_BYTES` are valid. */
+  getHead?(key: Uint8Array): Uint8Array | undefined;
   /**
    * Visits [from, to) in byte order (`to` undefined: to the end), or backwards with `reverse`, until `visit`
    * returns false. Keys and values must not be kept without a copy, and `visit` must not call the store.
@@ -16,7 +21,7 @@ export interface StateView {
   scan(
     from: Uint8Array,
     to: Uint8Array | undefined,
-    visit: (key: Uint8Array, value: Uint8Array) => boolean,
+    visit: (key: Uint8Array, value: Uint8Array, readWhole?: () => Uint8Array) => boolean,
     options?: ScanOptions,
   ): void;
 }
@@ -25,7 +30,15 @@ export interface ScanOptions {
   readonly reverse?: boolean;
   /** The scan is part of one pass over much data. It fills no cache and causes no merge. */
   readonly isBulk?: boolean;
+  /** The visitor may get a value as from `getHead`. It then also gets `readWhole`, which it may call before it returns. */
+  readonly isLazy?: boolean;
 }
+
+/**
+ * Makes the reads of some later work, to find the blocks that they need. It may be called several times, on incomplete results,
+ * and must change nothing. Its errors are ignored.
+ */
+export type DryRun = (view: StateView) => void;
 
 /** Records whose keys ascend within [from, to). */
 export interface SortedRecords {
@@ -64,10 +77,13 @@ export interface LostRange {
 }
 
 export interface StateStore extends StateView {
-  /** At most `keyBytesMax` bytes of key. Key and value are copied. */
-  put(key: Uint8Array, value: Uint8Array): void;
+  /**
+   * At most `keyBytesMax` bytes of key. Key and value are copied. `formerLength` is the length of the key's current value, if
+   * the caller knows it. It saves a lookup, and serves only to count obsolete bytes.
+   */
+  put(key: Uint8Array, value: Uint8Array, formerLength?: number): void;
   /** The key is copied. */
-  delete(key: Uint8Array): void;
+  delete(key: Uint8Array, formerLength?: number): void;
   /** Removes [from, to) as one write. For bounded ranges; unbounded ones go through `release`. */
   deleteRange(from: Uint8Array, to: Uint8Array): void;
   /**
@@ -97,10 +113,10 @@ export interface StateStore extends StateView {
   /** True while lookups often wait for the disk, so that `prefetch` is worth its cost. */
   readonly isCold?: boolean;
   /**
-   * Hints that these keys will be looked up, and loads what that needs without blocking. Returns true if it will call
+   * Hints that these keys will be looked up and these reads made, and loads what that needs without blocking. Returns true if it will call
    * `done` later, and false if there is nothing to wait for. No result depends on it. The store retains the keys.
    */
-  prefetch?(keys: readonly Uint8Array[], done: () => void): boolean;
+  prefetch?(keys: readonly Uint8Array[], done: () => void, dryRuns?: readonly DryRun[]): boolean;
   /** Opens a view of all that is durable now. At most two at a time; undefined if that many are open. */
   snapshot(options?: SnapshotOptions): StateSnapshot | undefined;
   /**

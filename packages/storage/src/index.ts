@@ -7,7 +7,7 @@ export { DataDirectoryError } from './datadir/errors.ts';
 export type { StoreIdentity } from './datadir/identity.ts';
 export { requireIdentity, STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
 export { pathExists } from './datadir/path-exists.ts';
-export { openFilesLimit, openTablesMax } from './datadir/process-limits.ts';
+export { openFilesLimit, openTablesMax, readThreadsMax } from './datadir/process-limits.ts';
 export { readDataDirectory } from './datadir/read-directory.ts';
 export { rollBackDirectory, rollbackVersion } from './datadir/rollback.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './datadir/stopped-directory.ts';

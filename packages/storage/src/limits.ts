@@ -114,18 +114,8 @@ export const flushLimits: {
   ingestedBytesMax: 16 * mebibyte,
 };
 
-/**
- * The value that reaches `bytesMax` is still cached. Above `valueBytesMax`, copying costs more than the
- * lookup.
- */
-export const recordCacheLimits: {
-  /** For a store without a memory budget. */
-  readonly bytesMax: number;
-  readonly valueBytesMax: number;
-} = {
-  bytesMax: 32 * mebibyte,
-  valueBytesMax: 8_192,
-};
+/** Above `valueBytesMax`, copying costs more than the lookup. */
+export const recordCacheLimits: { readonly valueBytesMax: number } = { valueBytesMax: 8_192 };
 
 /**
  * A scan checks for a range to skip after every `strideKeys` consecutive tombstones; the check costs about

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   ALLOCATION_FACTOR,
   PROCESS_BYTES,
+  READ_THREAD_BYTES,
   type StateSizes,
   stateSizesOf,
   WORKER_BYTES,
@@ -17,7 +18,8 @@ function bufferBytesOf({ memtableBytes, cacheBytes }: StateSizes): number {
 test.each([512, 960, 1_536, 3_072, 65_536])('the parts of %i MiB stay within it', (mebibytes) => {
   const sizes = stateSizesOf(mebibytes * MIB);
   const { memtableBytes, cacheBytes, leafCacheBytes, indexCacheBytes = 0 } = sizes;
-  const stateBytes = bufferBytesOf(sizes) + leafCacheBytes + indexCacheBytes;
+  const stateBytes =
+    bufferBytesOf(sizes) + leafCacheBytes + indexCacheBytes + (sizes.readThreadsMax ?? 0) * READ_THREAD_BYTES;
   expect(PROCESS_BYTES + WORKER_BYTES + stateBytes).toBeLessThanOrEqual(mebibytes * MIB);
   expect(Math.min(memtableBytes, cacheBytes, leafCacheBytes, indexCacheBytes)).toBeGreaterThan(8 * MIB);
 });
@@ -48,6 +50,7 @@ const FILL = `
   for (let round = 0, number = 0; round < 3; round++) {
     while (!store.isCongested) {
       putU32Big(key, 0, number++);
+      store.get(key);
       store.put(key, store.get(key) ?? value);
       if (number % 16 === 0) store.commit(() => {});
     }

@@ -6,10 +6,12 @@ export interface StateSizes {
   readonly memtableBytes: number;
   /** For the record cache. */
   readonly cacheBytes: number;
-  /** For the data blocks that scans keep. */
+  /** For the blocks that scans and prefetches keep. */
   readonly leafCacheBytes: number;
   /** For the indexes and filters of tables. Default: `leafCacheBytes`. */
   readonly indexCacheBytes?: number;
+  /** The threads that read blocks while the disk is slow. Default: 1. */
+  readonly readThreadsMax?: number;
   /** @deprecated Has no effect. */
   readonly checkpointPages: number;
 }
@@ -18,6 +20,8 @@ export interface StateSizes {
 export const PROCESS_BYTES: number = 320 * MIB;
 /** The worker thread, and the entries of one table on their way to it. */
 export const WORKER_BYTES: number = 80 * MIB;
+export const READ_THREAD_BYTES: number = 8 * MIB;
+const READ_THREADS_MAX = 32;
 /** Memory per byte that a memtable or the cache counts: indexes, and arrays that double when they are full. */
 export const ALLOCATION_FACTOR = 2;
 /** A memtable or the cache holds at most one key per this many bytes of its limit, which bounds its indexes. */
@@ -33,10 +37,12 @@ export function stateSizesOf(memoryBytes: number): StateSizes {
   const stateBytes = memoryBytes - PROCESS_BYTES - WORKER_BYTES;
   const memtableBytes = Math.floor(Math.min(stateBytes / 5 / ALLOCATION_FACTOR, MEMTABLE_BYTES_MAX));
   const restBytes = stateBytes - 2 * ALLOCATION_FACTOR * memtableBytes;
+  const readThreadsMax = Math.min(Math.ceil(restBytes / 7 / READ_THREAD_BYTES), READ_THREADS_MAX);
   return {
+    readThreadsMax,
     memtableBytes,
     // A lookup needs an index block of every run, so these come first. They take about 3 bytes per record.
-    indexCacheBytes: Math.floor(restBytes / 2),
+    indexCacheBytes: Math.floor(restBytes / 2) - readThreadsMax * READ_THREAD_BYTES,
     leafCacheBytes: Math.floor(restBytes / 8),
     cacheBytes: Math.floor(Math.min((3 * restBytes) / 8 / ALLOCATION_FACTOR, CACHE_BYTES_MAX)),
     checkpointPages: 0,

@@ -64,6 +64,8 @@ export const features = {
   recordedColdWaits: 3,
   /** The claim on the tiering destination, and its commands. A takeover ends a conflict. */
   tierClaims: 4,
+  /** Every store serves the read kind `exists`. Apply does not depend on it. */
+  existsReads: 4,
   /** `tierInit` can replace a destination to which nothing refers. */
   destinationChange: 4,
   /** Offloads, relocations and stubs can refer to compressed values. */

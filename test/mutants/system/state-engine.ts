@@ -3,7 +3,7 @@ import { type Row, sabotagesOf } from './sabotage.ts';
 import { moving, still } from './worlds.ts';
 
 const tree = changeOf('storage/lsm/tree/tree.ts');
-const writer = changeOf('storage/lsm/table/table-writer.ts');
+const writer = changeOf('storage/lsm/table/block-file.ts');
 
 const powerCuts = { ...still, checkpointMs: 300, faults: ['power-cut'] } as const;
 const releases = { ...moving, checkpointMs: 300, faults: [] } as const;

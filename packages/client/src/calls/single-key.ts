@@ -1,4 +1,4 @@
-import { Op, ReadKind } from '@flotilla/wire';
+import { Op, ReadKind, supports } from '@flotilla/wire';
 import { peekKind } from '../core/index.ts';
 import { ConflictError, type Expectation } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
@@ -48,6 +48,12 @@ export function peek(
   options: ReadOptions | undefined,
 ): Promise<KeyRecord | ColdRecord | undefined> {
   return readKey(scope, key, options, peekKind(scope.core));
+}
+
+export async function exists(scope: Scope, key: Bytes, options: ReadOptions | undefined): Promise<boolean> {
+  const { core } = scope;
+  const kind = supports(core.routes.config?.format ?? 0, 'existsReads') ? ReadKind.exists : peekKind(core);
+  return (await readKey(scope, key, options, kind)) !== undefined;
 }
 
 function readKey(

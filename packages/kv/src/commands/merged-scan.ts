@@ -1,5 +1,5 @@
-import { compareBytes, keyAfter, Scratch, Writer } from '@flotilla/base';
-import type { StateStore } from '@flotilla/ports';
+import { compareBytes, keyAfter, must, Scratch, Writer } from '@flotilla/base';
+import { type ScanOptions, type StateView, VALUE_HEAD_BYTES } from '@flotilla/ports';
 import { beginPage, endPage, limits, type Read, ReadKind } from '@flotilla/wire';
 import { getU32 } from '../records/fields.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
@@ -12,6 +12,7 @@ import {
   PAGE_RECORD_BYTES,
   pageLimits,
   type ReadContext,
+  returnsValues,
   scannedSpan,
   writeScanned,
 } from './shard-reads.ts';
@@ -19,11 +20,11 @@ import {
 /** Stored bytes, expired records included, after which a merge reads no further record. */
 const READ_BYTES_MAX = 3 * limits.scanPageBytes;
 const BUFFER_BYTES = 524_288;
-const ITEM_HEAD_BYTES = 8;
+const ITEM_HEAD_BYTES = 12;
 
 /**
- * The records that the current merge has read: key length u32 · record length u32 · stored key · stored record.
- * Merges do not overlap, so all groups share it.
+ * The records that the current merge has read: key length u32 · record length u32 · unread u32 · stored key · stored
+ * record. Of a large record there is only the head, and `unread` is the length of its value. Merges do not overlap, so all groups share it.
  */
 let buffer = new Writer(BUFFER_BYTES);
 
@@ -46,11 +47,11 @@ interface Source {
  * and more from a shard whenever those have been merged.
  */
 export class MergedScan {
-  readonly #store: StateStore;
+  readonly #store: StateView;
   readonly #read: Read;
   readonly #timeOf: (shard: Shard) => number;
   readonly #context: ReadContext | undefined;
-  readonly #direction: { readonly reverse: boolean };
+  readonly #options: ScanOptions;
   /** Sources with unmerged records, as a binary heap in scan order. */
   readonly #heap: Source[] = [];
   /** Bytes of a stored key before the record's own key. */
@@ -66,9 +67,10 @@ export class MergedScan {
   #source: Source | undefined;
   #now = 0;
   #wanted = 0;
+  #wantedBytes = 0;
 
   constructor(
-    store: StateStore,
+    store: StateView,
     read: Read,
     timeOf: (shard: Shard) => number,
     context: ReadContext | undefined,
@@ -77,7 +79,7 @@ export class MergedScan {
     this.#read = read;
     this.#timeOf = timeOf;
     this.#context = context;
-    this.#direction = { reverse: read.reverse };
+    this.#options = { reverse: read.reverse, isLazy: true };
     this.#sharedBytes = read.hasEnd ? commonPrefixBytes(read.key, read.to) : 0;
   }
 
@@ -128,9 +130,12 @@ export class MergedScan {
       const recordAt = keyAt + getU32(buffer.bytes, source.at);
       const end = recordAt + getU32(buffer.bytes, source.at + 4);
       const name = buffer.bytes.subarray(keyAt + this.#nameAt, recordAt);
-      const record = buffer.bytes.subarray(recordAt, end);
-      const size = PAGE_RECORD_BYTES + name.length + recordValueBytes(record);
+      const buffered = buffer.bytes.subarray(recordAt, end);
+      const unread = getU32(buffer.bytes, source.at + 8);
+      const wanted = returnsValues(read) ? unread : 0;
+      const size = PAGE_RECORD_BYTES + name.length + (unread > 0 ? wanted : recordValueBytes(buffered));
       if (count === countMax || (count > 0 && bytes + size > bytesMax)) break;
+      const record = wanted > 0 ? must(this.#store.get(keyOf(source.at)), 'a scanned record') : buffered;
       const before = out.length;
       writeScanned(
         out,
@@ -140,7 +145,7 @@ export class MergedScan {
         Math.max(this.#timeOf(source.shard), clockMs),
         this.#context?.holes,
       );
-      source.shard.trafficBytes += out.length - before;
+      if (this.#context?.isDryRun !== true) source.shard.trafficBytes += out.length - before;
       count++;
       bytes += size;
       lastName = name;
@@ -173,14 +178,17 @@ export class MergedScan {
     this.#source = source;
     this.#now = this.#timeOf(source.shard);
     this.#wanted = Math.min(source.batch, countMax);
+    this.#wantedBytes = this.#batchBytes;
     source.batch *= 2;
     source.last = -1;
     source.at = buffer.length;
-    this.#store.scan(from, to, this.#visit, this.#direction);
+    this.#store.scan(from, to, this.#visit, this.#options);
     source.end = buffer.length;
   }
 
-  readonly #visit = (key: Uint8Array, record: Uint8Array): boolean => {
+  readonly #visit = (key: Uint8Array, stored: Uint8Array, readWhole?: () => Uint8Array): boolean => {
+    const record = readWhole === undefined ? stored : stored.subarray(0, VALUE_HEAD_BYTES);
+    const unread = readWhole === undefined ? 0 : recordValueBytes(stored);
     const source = this.#source as Source;
     this.#readBytes += key.length + record.length;
     this.#isStopped = this.#readBytes > READ_BYTES_MAX;
@@ -196,9 +204,11 @@ export class MergedScan {
     const at = buffer.length;
     buffer.u32(key.length);
     buffer.u32(record.length);
+    buffer.u32(unread);
     buffer.raw(key);
     buffer.raw(record);
-    if (--this.#wanted > 0 && buffer.length - source.at < this.#batchBytes) return true;
+    this.#wantedBytes -= buffer.length - at + (returnsValues(this.#read) ? unread : 0);
+    if (--this.#wanted > 0 && this.#wantedBytes > 0) return true;
     source.last = at;
     return false;
   };

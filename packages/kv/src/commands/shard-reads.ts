@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, Writer } from '@flotilla/base';
-import type { StateStore } from '@flotilla/ports';
+import type { StateStore, StateView } from '@flotilla/ports';
 import {
   beginPage,
   endPage,
@@ -46,6 +46,8 @@ export interface ReadContext {
   readonly clock: () => number;
   /** A stale read ignores the locks of transactions. */
   readonly isStale: boolean;
+  /** The results serve only to prefetch, and do not count as traffic. */
+  readonly isDryRun?: boolean;
   /** Without it, records expire by log time alone. */
   readonly expiry?: ReadExpiry;
   /** Receives the places in the output that await cold values. Required if the group may have any. */
@@ -107,17 +109,18 @@ function executeGet(
     writeRefused(out, `a key of ${read.key.length} bytes (1 to ${limits.keyBytes} are allowed)`);
     return;
   }
-  records.find(shard, read.key, now);
+  const omitsValue = read.kind === ReadKind.exists;
+  records.find(shard, read.key, now, omitsValue);
   // Computing the cutoff allocates, so only a record with a TTL pays for it.
   if (records.expiresAt !== 0 && isExpired(records.expiresAt, cutoffOf(context, now)))
-    records.find(shard, read.key, cutoffOf(context, now));
+    records.find(shard, read.key, cutoffOf(context, now), omitsValue);
   const isHeld = records.isExpired && locks?.holdsExpiry(read.key, records.storedExpiresAt) === true;
   if (isHeld || locks?.blocks(keySpan(read.key), false, now) === true) {
     writeLocked(out);
   } else if (records.version === 0) {
     noteExpired(context, records.storedExpiresAt, now);
     writeStatus(out, Status.absent);
-  } else if (read.kind === ReadKind.peek && isCold(records.stored)) {
+  } else if (omitsValue || (read.kind === ReadKind.peek && isCold(records.stored))) {
     writeColdRecord(out, records.version, records.createVersion, recordValueBytes(records.stored));
   } else {
     writeRecord(out, records.version, records.createVersion, valueOrPlaceholder(records.stored));
@@ -130,8 +133,8 @@ function executeGet(
  * that finds only a long run of expired records returns the position reached, to avoid blocking the event
  * loop.
  */
-function executeScan(
-  store: StateStore,
+export function executeScan(
+  store: StateView,
   shard: Shard,
   read: Read,
   now: number,
@@ -160,7 +163,7 @@ function executeScan(
     store.scan(
       from,
       to,
-      (key, record) => {
+      (key, record, readWhole) => {
         const expiresAt = recordExpiresAt(record);
         if (locks !== undefined) reached = key.slice(head.length);
         if (isExpired(expiresAt, cutoff)) {
@@ -175,18 +178,20 @@ function executeScan(
           else gapEnd = key.slice(head.length);
           return false;
         }
-        // Omitted values count too: the limit also bounds the bytes read.
-        const size = PAGE_RECORD_BYTES + key.length - head.length + recordValueBytes(record);
+        // Omitted values count too if they were read: the limit also bounds that work.
+        const isUnread = readWhole !== undefined && !returnsValues(read);
+        const size = PAGE_RECORD_BYTES + key.length - head.length + (isUnread ? 0 : recordValueBytes(record));
         if (count === countMax || (count > 0 && bytes + size > bytesMax)) {
           more = true;
           return false;
         }
-        writeScanned(out, read, key.subarray(head.length), record, Math.max(now, clockMs), context?.holes);
+        const scanned = isUnread || readWhole === undefined ? record : readWhole();
+        writeScanned(out, read, key.subarray(head.length), scanned, Math.max(now, clockMs), context?.holes);
         count++;
         bytes += size;
         return true;
       },
-      { reverse: read.reverse },
+      { reverse: read.reverse, isLazy: true },
     );
   }
   const stoppedAt = more || gapEnd !== undefined ? reached : undefined;
@@ -221,6 +226,10 @@ export function pageLimits({ limit, bytesMax }: Read): { countMax: number; bytes
   };
 }
 
+export function returnsValues({ kind }: Read): boolean {
+  return kind === ReadKind.scan || kind === ReadKind.scanWithTtl;
+}
+
 function scannedValue(kind: ReadKind, record: Uint8Array): Uint8Array {
   if (kind === ReadKind.scanKeys) return EMPTY_BYTES;
   if (kind !== ReadKind.scanExpiries) return valueOrPlaceholder(record);
@@ -232,15 +241,16 @@ function scannedValue(kind: ReadKind, record: Uint8Array): Uint8Array {
 /** Adds a stored record to a page. Its remaining TTL is counted from `nowMs`. */
 export function writeScanned(
   out: Writer,
-  { kind }: Read,
+  read: Read,
   name: Uint8Array,
   record: Uint8Array,
   nowMs: number,
   holes: ColdHole[] | undefined,
 ): void {
+  const { kind } = read;
   const value = scannedValue(kind, record);
   writePageRecord(out, name, recordVersion(record), recordCreateVersion(record), value);
-  if (kind === ReadKind.scan || kind === ReadKind.scanWithTtl) noteHole(holes, out, name, record);
+  if (returnsValues(read)) noteHole(holes, out, name, record);
   if (kind === ReadKind.scan) return;
   const expiresAt = recordExpiresAt(record);
   out.u53(expiresAt === 0 ? 0 : Math.max(1, expiresAt - nowMs));

@@ -194,17 +194,18 @@ export class ItemWriter {
 
   #replaceIn(copy: ShardCopy, item: ItemHandle, stored: Uint8Array | undefined): void {
     const formerExpiry = item.expiresAt;
+    const formerLength = item.exists ? item.storedBytes : undefined;
     if (item.exists) count(copy, item, -1);
     item.describe(stored);
     if (stored === undefined) {
-      this.#store.delete(item.key);
+      this.#store.delete(item.key, formerLength);
     } else {
       count(copy, item, 1);
-      this.#store.put(item.key, stored);
+      this.#store.put(item.key, stored, formerLength);
     }
     const { name, expiresAt } = item;
     if (expiresAt === formerExpiry) return;
-    if (formerExpiry !== 0) this.#store.delete(expiryKey(copy.expiryHead, formerExpiry, name));
+    if (formerExpiry !== 0) this.#store.delete(expiryKey(copy.expiryHead, formerExpiry, name), 0);
     if (expiresAt !== 0) this.#indexExpiry(copy, name, expiresAt);
   }
 

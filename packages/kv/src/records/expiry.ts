@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '@flotilla/base';
-import type { StateStore } from '@flotilla/ports';
+import type { StateStore, StateView } from '@flotilla/ports';
 import { ItemKind, SESSION_BYTES, sessionLimits } from '@flotilla/wire';
 import { ItemHandle } from '../items/item-handle.ts';
 import { rowDueAt } from '../sessions/session-row.ts';
@@ -29,7 +29,7 @@ function rowsFrom(shard: Shard, dueAt: number): Uint8Array {
 
 /** Visits up to `itemsMax` expired items, records before session rows, and returns their count. */
 function collectExpired(
-  store: StateStore,
+  store: StateView,
   shard: Shard,
   now: number,
   format: number,
@@ -58,6 +58,20 @@ function collectExpired(
     return true;
   });
   return count;
+}
+
+/** The keys of the records that `removeExpired` would remove. */
+export function expiredNames(
+  view: StateView,
+  shard: Shard,
+  now: number,
+  format: number,
+  itemsMax: number,
+): Uint8Array[] {
+  const names: Uint8Array[] = [];
+  if (shard.nextDue <= now)
+    collectExpired(view, shard, now, format, itemsMax, (name) => names.push(name), undefined);
+  return names;
 }
 
 export function countExpired(

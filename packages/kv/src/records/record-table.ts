@@ -33,7 +33,8 @@ export class RecordTable {
     this.#writer = writer;
   }
 
-  find(shard: Shard, key: Uint8Array, now: number): void {
+  /** With `omitsValue`, only the versions, the expiry and the size are valid, and the record must not be written. */
+  find(shard: Shard, key: Uint8Array, now: number, omitsValue = false): void {
     const item = this.#item.select(shard, ItemKind.record, key);
     this.#shard = shard;
     this.#now = now;
@@ -41,7 +42,8 @@ export class RecordTable {
     this.version = 0;
     this.createVersion = 0;
     this.expiresAt = 0;
-    const stored = this.#store.get(item.key);
+    const store = this.#store;
+    const stored = omitsValue && store.getHead !== undefined ? store.getHead(item.key) : store.get(item.key);
     if (stored === undefined) return;
     assertLength(stored);
     item.describe(stored);

@@ -119,7 +119,7 @@ export class Validator {
     let isNewer = false;
     let isLocked = false;
     if (compareBytes(from, to) >= 0) return check.count === 0;
-    this.#store.scan(from, to, (key, record) => {
+    const visit = (key: Uint8Array, record: Uint8Array): boolean => {
       this.#count++;
       this.bytes += record.length;
       const expiresAt = recordExpiresAt(record);
@@ -132,7 +132,8 @@ export class Validator {
         isNewer = recordVersion(record) > check.version;
       }
       return !isLocked && !isNewer && !this.#isOverLimit;
-    });
+    };
+    this.#store.scan(from, to, visit, { isLazy: true });
     return isLocked ? 'locked' : !isNewer && count === check.count;
   }
 }

@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { Clock, LogSink } from '@flotilla/ports';
-import { openTablesMax } from '@flotilla/storage';
+import { openTablesMax, readThreadsMax } from '@flotilla/storage';
 import { defaultWsTuning, type Refusal, type WsTuning } from '@flotilla/transport';
 import type { StatusProblem } from '@flotilla/wire';
 
@@ -14,6 +14,8 @@ const HTTP_SHARE = 1 / 8;
 const CLIENTS_MIN = 4;
 /** How long status reports a refusal, and the minimum interval between log lines. */
 const REPORT_MS = 30_000;
+/** The event loop of a read thread, and a table that it opens. */
+const DESCRIPTORS_PER_THREAD = 5;
 
 export interface DescriptorBudgetOptions {
   readonly storeId: StoreId;
@@ -40,7 +42,11 @@ export class DescriptorBudget {
   refusal(openClients: number, storeCount: number): Refusal | undefined {
     const { limit, clock, log } = this.#options;
     const reserved =
-      OWN_DESCRIPTORS + openTablesMax(limit) + this.tuning.strangersMax + DESCRIPTORS_PER_STORE * storeCount;
+      OWN_DESCRIPTORS +
+      openTablesMax(limit) +
+      DESCRIPTORS_PER_THREAD * readThreadsMax(limit) +
+      this.tuning.strangersMax +
+      DESCRIPTORS_PER_STORE * storeCount;
     const clientsMax = Math.max(CLIENTS_MIN, limit - reserved);
     if (openClients < clientsMax) return undefined;
     const reason = `the store's file descriptor limit (ulimit -n) of ${limit} allows ${clientsMax} client connections`;

@@ -1,45 +1,13 @@
 import type { LinkTimingStats } from '@flotilla/host';
-import type { DiskSpace, MergeStats, PeerStatus } from '@flotilla/ports';
+import type { PeerStatus } from '@flotilla/ports';
 import type { StoreStats } from '@flotilla/store';
-import type { Traffic } from '@flotilla/transport';
 import { moveStates } from '@flotilla/wire';
 import type { Metric, Reading } from './metric.ts';
-
-/** A snapshot of everything that the store metrics read. */
-export interface StoreReadings {
-  readonly ready: boolean;
-  readonly stats: StoreStats;
-  readonly disk: DiskSpace;
-  readonly peers: readonly PeerStatus[];
-  readonly traffic: Traffic;
-  /** Time until the store or CA certificate expires; undefined without TLS. */
-  readonly certificateLeftMs: number | undefined;
-}
+import { area, histogramArea, type MetricArea, type Read, type StoreReadings } from './metric-area.ts';
+import { stateMetrics } from './state-metrics.ts';
 
 /** Finished moves have their own counter. */
 const openStates = moveStates.filter((state) => state !== 'done' && state !== 'cancelled');
-
-export interface MetricArea {
-  readonly title: string;
-  readonly metrics: readonly Metric<StoreReadings>[];
-}
-
-type Read = (readings: StoreReadings) => Reading;
-type Row = readonly [name: string, help: string, read: Read, label?: string];
-
-/** Names ending in `_total` are counters. All others are gauges. */
-function area(title: string, rows: readonly Row[]): MetricArea {
-  const metrics = rows.map(([name, help, read, label]): Metric<StoreReadings> => {
-    const kind = name.endsWith('_total') ? 'counter' : 'gauge';
-    return { name: `flotilla_${name}`, kind, help, read, ...(label === undefined ? {} : { label }) };
-  });
-  return { title, metrics };
-}
-
-function histogramArea(title: string, rows: readonly Row[]): MetricArea {
-  const { metrics } = area(title, rows);
-  return { title, metrics: metrics.map((metric) => ({ ...metric, kind: 'histogram' })) };
-}
 
 /** One series per connected peer. */
 function byLink(numberOf: (timing: LinkTimingStats) => number): Read {
@@ -57,11 +25,6 @@ function byPeer(numberOf: (peer: PeerStatus) => number | undefined): Read {
       const number = numberOf(peer);
       return number === undefined ? [] : [[peer.storeId, number] as const];
     });
-}
-
-/** No series if the state is not on a disk. */
-function ofMerges(read: (merges: MergeStats) => Reading): Read {
-  return ({ stats }) => (stats.compaction?.merges === undefined ? [] : read(stats.compaction.merges));
 }
 
 /** No series until tiering is initialized. */
@@ -544,42 +507,7 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.moves.pauseMs,
     ],
   ]),
-  area('State', [
-    ['state_file_bytes', 'Size of the tables of the state.', ({ stats }) => stats.compaction?.fileBytes ?? 0],
-    [
-      'state_file_free_bytes',
-      'Estimate of what a compaction would free; includes new records that are not yet merged.',
-      ({ stats }) => stats.compaction?.freeBytes ?? 0,
-    ],
-    ['state_tables', 'Table files of the state.', ofMerges(({ tables }) => tables)],
-    ['state_runs', 'Sorted runs of the state; a lookup may consult each.', ofMerges(({ runs }) => runs)],
-    [
-      'state_merge_debt_bytes',
-      'Bytes that the merges in progress have yet to read.',
-      ofMerges(({ debtBytes }) => debtBytes),
-    ],
-    [
-      'state_flushed_bytes_total',
-      'Bytes of tables written by flushes.',
-      ofMerges(({ flushedBytes }) => flushedBytes),
-    ],
-    [
-      'state_merged_bytes_total',
-      'Bytes of tables written by merges.',
-      ofMerges(({ mergedBytes }) => mergedBytes),
-    ],
-    [
-      'state_job_failures_total',
-      'Failed attempts to flush, to merge or to remove tables. The store repeats them.',
-      ofMerges(({ failures }) => Object.entries(failures)),
-      'kind',
-    ],
-    [
-      'state_corrupt_ranges',
-      'Key ranges that merges have found lost, until their replicas are rebuilt.',
-      ofMerges(({ corruptRanges }) => corruptRanges),
-    ],
-  ]),
+  stateMetrics,
   area('Background work', [
     [
       'background_seconds_total',

@@ -160,11 +160,17 @@ class OpenDirectory implements DataDirectory {
     const vacantBytes = (): number => space.freeBytes();
     const paceMs = statePaceMsOf(expectations.storeId, hasher);
     const stateOptions = { ...common, log: options.log, vacantBytes, paceMs, sizes: options.stateSizes };
+    const storageFormat = (): number => this.identity?.formatVersion ?? INITIAL_STORAGE_FORMAT;
     try {
       this.stateStore = openOrExplain(
         path,
         TABLES,
-        () => new DiskStateStore(state.environment, { ...stateOptions, tuning: options.stateTuning }),
+        () =>
+          new DiskStateStore(state.environment, {
+            ...stateOptions,
+            storageFormat,
+            tuning: options.stateTuning,
+          }),
       );
       const logOptions = { ...common, ...logSpaceOptions(space), segmentBytes };
       this.logStore = new SegmentedLogStore(segmentedLogPath(path), log, logOptions);

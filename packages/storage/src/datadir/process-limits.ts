@@ -5,6 +5,7 @@ import { defaultLsmTuning } from '../lsm/tuning.ts';
 
 const TABLES_SHARE = 1 / 16;
 const OPEN_TABLES_MIN = 16;
+const TABLES_PER_READ_THREAD = 8;
 
 export interface AddressSpace {
   readonly limitBytes: number;
@@ -29,6 +30,11 @@ export function openTablesMax(filesLimit: number): number {
     Math.max(Math.floor(filesLimit * TABLES_SHARE), OPEN_TABLES_MIN),
     defaultLsmTuning.openFilesMax,
   );
+}
+
+/** How many read threads a store may start under this `ulimit -n`. */
+export function readThreadsMax(filesLimit: number): number {
+  return Math.floor(openTablesMax(filesLimit) / TABLES_PER_READ_THREAD);
 }
 
 function procNumber(file: string, pattern: RegExp): number | undefined {

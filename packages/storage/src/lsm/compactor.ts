@@ -26,6 +26,7 @@ export interface CompactorOptions {
   /** Calls back once all commits are durable and the tree has their releases, or once the store has failed. */
   readonly whenDurable: (done: () => void) => void;
   readonly vacantBytes: () => number;
+  readonly traffic: () => Pick<MergeStats, 'putBytes' | 'readBytes' | 'returnedBytes'>;
 }
 
 interface Compaction {
@@ -61,11 +62,13 @@ export class TreeCompactor implements StateCompactor {
   }
 
   stats(): MergeStats {
-    const { tree, jobs, tuning } = this.#options;
-    const { runs, tables } = statsOf(tree.version);
+    const { tree, jobs, tuning, traffic } = this.#options;
+    const { runs, tables, liveBytes } = statsOf(tree.version);
     return {
       runs,
       tables,
+      liveBytes,
+      ...traffic(),
       corruptRanges: tree.unreadable.lost.length,
       debtBytes: tree.debtBytes,
       isBehind: isCrowded(tree.mergeable, tuning),

@@ -210,3 +210,30 @@ test.each(['before', 'after'])(
     expect([rig.get('config'), rig.store.stats().corruptRanges]).toEqual(['new', 0]);
   },
 );
+
+test('a bad value block fails only reads of that value, and no merge copies or drops it', () => {
+  const rig = new Rig();
+  rig.write([
+    ['a1', 'x'.repeat(500)],
+    ['a2', 'y'.repeat(500)],
+  ]);
+  const tables = rig.disk.list();
+  rig.disk.flipBit(must(tables[0], 'a table'), 10, 0);
+  expect([orCorrupt(() => rig.get('a1')), rig.get('a2')]).toEqual(['corrupt', 'y'.repeat(500)]);
+  expect(rig.store.getHead(bytes('a1'))).toHaveLength(500);
+  rig.write([['a15', '']]);
+  rig.mergeAll();
+  rig.time.advance(200);
+  expect(rig.store.lostRanges().map(({ from, to }) => [textOf(from), textOf(to)])).toEqual([['a1', 'a1\0']]);
+  expect(rig.disk.list()).toContain(tables[0]);
+});
+
+test('a key that is deleted while its table cannot be read stays deleted', () => {
+  const { rig } = specimen();
+  rig.reopen();
+  rig.disk.failsRead = () => true;
+  rig.write([['a101', undefined]]);
+  rig.disk.failsRead = () => false;
+  rig.mergeAll();
+  expect([rig.get('a101'), rig.disk.pausedMs]).toEqual([undefined, 0]);
+});

@@ -1,11 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { bytes, Rig, recordsOf } from './test-harness.ts';
+import { bytes, noise, Rig, recordsOf } from './test-harness.ts';
 
-const VALUE = 'v'.repeat(100);
 const PAGE = 50;
 const keyOf = (shard: number, at: number) => `k${100 + shard}/${10_000 + at}`;
 const recordsIn = (shard: number, from: number, to: number) =>
-  Array.from({ length: to - from }, (_, at) => [keyOf(shard, from + at), VALUE] as const);
+  Array.from({ length: to - from }, (_, at) => [keyOf(shard, from + at), noise(from + at, 100)] as const);
 
 /** A store whose only slice spans the shards that the tests add. */
 function opened(seed = 1): Rig {
@@ -45,7 +44,7 @@ test('concurrent copies are written once, however many flushes they take', () =>
   expectPages(rig, [1, 2, 3], 40);
   const { flushedBytes = 0, mergedBytes, runs } = rig.store.compactor.stats?.() ?? {};
   expect(mergedBytes).toBeLessThan(flushedBytes / 50);
-  expect(runs).toBe(2);
+  expect(runs).toBe(1);
 });
 
 test('small shards share one table, and the smallest share that of the memtable', () => {

@@ -111,8 +111,8 @@ test('empty and oversized keys fail an assertion', () => {
   expect(() => store.put(new Uint8Array(), new Uint8Array())).toThrow(/1 to 1900 bytes/);
   expect(() => store.put(new Uint8Array(1_901), new Uint8Array())).toThrow(/1 to 1900 bytes/);
   store.put(new Uint8Array(1_900).fill(1), new Uint8Array([1]));
-  // The key, four words beside it, and the smallest cell.
-  expect(store.pendingBytes).toBe(1_900 + 16 + 16);
+  // The key, five words beside it, and the smallest cell.
+  expect(store.pendingBytes).toBe(1_900 + 20 + 16);
   commitMs(rig);
   expect(store.pendingBytes).toBe(0);
 });

@@ -1,15 +1,20 @@
 import { assert } from '@flotilla/base';
-import type { LostRange, SnapshotOptions, StateCompactor, StateSnapshot } from '@flotilla/ports';
+import type { DryRun, LostRange, SnapshotOptions, StateCompactor, StateSnapshot } from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 import { storageTuning } from '../limits.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import { type Flush, type StateFile, TableStateStore } from '../memtable/table-state-store.ts';
 import { TreeCompactor } from './compactor.ts';
 import { JobMeter } from './jobs/job-meter.ts';
-import type { PageCache, TableFiles } from './ports.ts';
+import type { BlockLoader, TableFiles } from './ports.ts';
+import { DryView } from './prefetch/dry-view.ts';
+import { Prefetcher } from './prefetch/prefetcher.ts';
+import { NO_FORMER } from './table/entries.ts';
+import { TableFormat } from './table/format.ts';
 import { retryOrPostpone, retryWithPauses } from './table/read-retries.ts';
 import { TableReaders } from './table/table-reader.ts';
-import { Prefetcher } from './tree/prefetcher.ts';
+import { ScanCosts } from './tree/scan-costs.ts';
+import { StoredTree } from './tree/stored-tree.ts';
 import { Tree, type TreeOptions } from './tree/tree.ts';
 import { TreeReader } from './tree/tree-reader.ts';
 import { TreeSnapshot } from './tree/tree-snapshot.ts';
@@ -21,10 +26,13 @@ const SNAPSHOT_INDEX_BYTES = 1024 * 1024;
 /** An ingested range adds slices to the catalog, which is not worthwhile for fewer blocks. */
 const BATCH_BLOCKS_MIN = 4;
 
+/** The length of a generation of the record cache, in units of `idleMs`. */
+const CACHE_IDLE_TIMES = 2;
+
 export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly files: TableFiles;
   /** Without it, nothing is prefetched. */
-  readonly pageCache?: PageCache | undefined;
+  readonly loader?: BlockLoader | undefined;
   readonly sizes: StateSizes;
   /** The default interval between the starts of two flushes. */
   readonly paceMs: number;
@@ -38,17 +46,28 @@ export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
 export class LsmStateStore extends TableStateStore {
   readonly #file: TreeFile;
   readonly #compactor: TreeCompactor;
-  readonly #pageCache: PageCache | undefined;
+  readonly #loader: BlockLoader | undefined;
+  readonly #prefetcher: Prefetcher | undefined;
 
   constructor(options: LsmOptions) {
     const jobs = new JobMeter(options.runner);
     const file = new TreeFile({ ...options, runner: jobs });
     super(file, options.timers, options.paceMs, options.sizes);
     this.#file = file;
-    this.#pageCache = options.pageCache;
-    const { timers, tuning, vacantBytes = () => Number.POSITIVE_INFINITY } = options;
+    const { loader, sizes, timers, tuning, vacantBytes = () => Number.POSITIVE_INFINITY } = options;
+    const { tree, readers, stored } = file;
+    const view = new DryView(this.tables, new StoredTree(tree, readers));
+    this.cache.ageWith({ timers, intervalMs: CACHE_IDLE_TIMES * tuning.idleMs });
+    this.#loader = loader;
+    this.#prefetcher =
+      loader && new Prefetcher({ view, readers, loader, timers, cacheBytes: sizes.leafCacheBytes });
+    const traffic = () => ({
+      putBytes: this.putBytes,
+      readBytes: readers.readBytes,
+      returnedBytes: stored.returnedBytes,
+    });
     const whenDurable = (done: () => void): void => this.whenDurable(done);
-    this.#compactor = new TreeCompactor({ tree: file.tree, jobs, timers, tuning, vacantBytes, whenDurable });
+    this.#compactor = new TreeCompactor({ tree, traffic, jobs, timers, tuning, vacantBytes, whenDurable });
   }
 
   get compactor(): StateCompactor {
@@ -56,12 +75,11 @@ export class LsmStateStore extends TableStateStore {
   }
 
   get isCold(): boolean {
-    return this.#file.tree.version.length > 0 && this.#pageCache?.isCold(this.#file.lookups) === true;
+    return this.#file.tree.version.length > 0 && this.#loader?.isCold() === true;
   }
 
-  prefetch(keys: readonly Uint8Array[], done: () => void): boolean {
-    const stored = keys.filter((key) => !this.tables.has(key));
-    return this.#file.prefetcher?.add(stored, done) ?? false;
+  prefetch(keys: readonly Uint8Array[], done: () => void, dryRuns: readonly DryRun[] = []): boolean {
+    return this.#prefetcher?.add([...keys, ...dryRuns], done) ?? false;
   }
 
   lostRanges(): readonly LostRange[] {
@@ -95,6 +113,8 @@ export class LsmStateStore extends TableStateStore {
   /** Writes what was committed; what is not committed is dropped. */
   stop(done: () => void): void {
     this.flush();
+    this.cache.ageWith(undefined);
+    this.#prefetcher?.close();
     this.#file.close(done);
     this.#compactor.check();
   }
@@ -102,13 +122,13 @@ export class LsmStateStore extends TableStateStore {
 
 class TreeFile implements StateFile {
   readonly tree: Tree;
-  readonly prefetcher: Prefetcher | undefined;
-  lookups = 0;
+  readonly stored: StoredTree;
+  readonly heads: StoredTree['heads'];
   readonly batchBytesMin: number;
   readonly #options: LsmOptions;
   readonly readers: TableReaders;
-  readonly #reader: TreeReader;
-  readonly #bulkReader: TreeReader;
+  /** Has its own buffers, because the value of a write may be borrowed from the last read. */
+  readonly #lengthReader: TreeReader;
   readonly #snapshots = new Set<TreeSnapshot>();
 
   constructor(options: LsmOptions) {
@@ -118,10 +138,10 @@ class TreeFile implements StateFile {
     const limits = { blockCacheBytes, indexCacheBytes, openFilesMax: tuning.openFilesMax };
     this.readers = new TableReaders(files, limits, retryWithPauses(files));
     this.tree = new Tree({ ...options, files: files.list(), readers: this.readers });
-    this.prefetcher =
-      options.pageCache && new Prefetcher(this.tree, this.readers, options.pageCache, options.timers);
-    this.#reader = new TreeReader(this.readers, (range) => this.tree.mergeRange(range));
-    this.#bulkReader = new TreeReader(this.readers);
+    const costs = new ScanCosts((runs, range) => this.tree.mergeForScans(runs, range));
+    this.stored = new StoredTree(this.tree, this.readers, costs);
+    this.heads = this.stored.heads;
+    this.#lengthReader = new TreeReader(this.readers);
     this.batchBytesMin = BATCH_BLOCKS_MIN * tuning.blockBytes;
   }
 
@@ -130,13 +150,18 @@ class TreeFile implements StateFile {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    this.lookups++;
-    return this.#reader.get(this.tree.version, key);
+    return this.stored.get(key);
+  }
+
+  lengthOf(key: Uint8Array): number | undefined {
+    if (this.tree.format === TableFormat.plain) return undefined;
+    return this.readers.unlessUnreadable(
+      () => this.#lengthReader.get(this.tree.version, key, true)?.length ?? NO_FORMER,
+    );
   }
 
   walk(...[from, to, reverse, visit, isBulk]: Parameters<StateFile['walk']>): void {
-    const reader = isBulk === true ? this.#bulkReader : this.#reader;
-    reader.scan(this.tree.version, from, to, reverse, (key, value) => visit(key, () => value));
+    this.stored.walk(from, to, reverse, visit, isBulk);
   }
 
   write(flush: Flush): void {
@@ -175,7 +200,6 @@ class TreeFile implements StateFile {
 
   close(done: () => void): void {
     for (const snapshot of this.#snapshots) snapshot.close();
-    this.prefetcher?.close();
     this.tree.close(() => {
       this.readers.close();
       done();

@@ -1,8 +1,16 @@
 import { binaryText, concatBytes, EMPTY_BYTES } from '@flotilla/base';
 import type { Random, Timers } from '@flotilla/ports';
 import type { MemoryWorld } from '../memory/commits.ts';
+import { failureOf } from '../read-errors/wait-for-read.ts';
 import { type Job, type JobResult, type JobRunner, runJob } from './jobs/jobs.ts';
-import type { CatalogEntry, CommitCatalog, ReadableFile, TableFiles, WritableFile } from './ports.ts';
+import type {
+  BlockRead,
+  CatalogEntry,
+  CommitCatalog,
+  ReadableFile,
+  TableFiles,
+  WritableFile,
+} from './ports.ts';
 import { Catalog, emptyCatalog } from './tree/catalog.ts';
 
 const DELAY_MS_MAX = 3;
@@ -151,6 +159,16 @@ export class MemoryDisk implements TableFiles, JobRunner {
       },
       close: () => void this.openFiles--,
     };
+  }
+
+  /** Performs the reads of a `BlockLoader` at once. */
+  load(reads: readonly BlockRead[]): void {
+    for (const { table, into, offset } of reads) {
+      if (!this.#files.has(table)) continue;
+      const file = this.open(table);
+      failureOf(() => void file.read(into, offset));
+      file.close();
+    }
   }
 
   create(number: number): WritableFile {

@@ -17,8 +17,21 @@ const sorted = (model: Model) => [...model].sort(([left], [right]) => (left < ri
 test.each(seeds)('the store agrees with a map (seed %i)', (seed) => {
   const random = new Prng(seed);
   const rig = new Rig(seed, { ownerPrefixBytes: random.below(3), tableBytes: 256 << random.below(4) });
+  // Half of the seeds start with the tables of version 0.3.0.
+  const upgradeStep = seed % 2 === 0 ? random.below(1_000) : 0;
   const owners = 1 + random.below(6);
   const spread = [10, 100, 1_000][random.below(3)] as number;
+  rig.loader = {
+    isCold: () => true,
+    load: (reads, done) => {
+      const { store } = rig;
+      rig.time.set(random.below(10), () => {
+        rig.disk.load(reads);
+        if (store === rig.store) done();
+      });
+    },
+  };
+  rig.reopen();
   let model = new Map<string, string>();
   /** The state after each transaction that may still be the durable one. */
   let commits: Model[] = [new Map()];
@@ -144,6 +157,13 @@ test.each(seeds)('the store agrees with a map (seed %i)', (seed) => {
       },
     ],
     [3, () => snapshots.shift()?.view.close()],
+    [
+      10,
+      () => {
+        const [from, to] = anyRange();
+        rig.store.prefetch([bytes(anyKey())], () => {}, [(view) => recordsOf(view, { from, to })]);
+      },
+    ],
     [1, () => rig.store.mergeAll(() => {})],
     [
       2,
@@ -177,6 +197,7 @@ test.each(seeds)('the store agrees with a map (seed %i)', (seed) => {
   ];
   const weighted = operations.flatMap(([weight, run]) => Array.from({ length: weight }, () => run));
   for (let step = 0; step < 1_000; step++) {
+    rig.storageFormat = step < upgradeStep ? 3 : 4;
     weighted[random.below(weighted.length)]?.();
     expect(rig.store.stats().runs).toBeLessThanOrEqual(tinyTuning.runsMax);
     expect(rig.disk.openFiles).toBeLessThanOrEqual(tinyTuning.openFilesMax);

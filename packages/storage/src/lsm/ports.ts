@@ -1,6 +1,8 @@
 /** What the state engine needs from the world. Production uses a directory, a worker thread and LMDB. */
 
 export interface ReadableFile {
+  /** For reads by other threads. Undefined once the file is closed. */
+  readonly descriptor?: number | undefined;
   /** Returns the number of bytes read, which is short only at the end of the file. */
   read(into: Uint8Array, offset: number): number;
   close(): void;
@@ -28,20 +30,20 @@ export interface TableFiles {
   pause(ms: number): number;
 }
 
-export interface BlockPlace {
-  /** Of the table. */
-  readonly number: number;
+export interface BlockRead {
+  readonly table: number;
+  /** Set if the table is open. It may be closed during the read. */
+  readonly file: ReadableFile | undefined;
   readonly offset: number;
-  readonly bytes: number;
+  readonly into: Uint8Array;
 }
 
-/** The cache through which table files are read. */
-export interface PageCache {
-  /** True while lookups often miss it. `lookups` counts those since the start. */
-  isCold(lookups: number): boolean;
-  readonly parallelLoadsMax: number;
-  /** Calls `done` later, once the block is cached or cannot be. */
-  load(block: BlockPlace, done: () => void): void;
+/** Reads blocks without blocking the caller. */
+export interface BlockLoader {
+  /** True while reads often wait for the disk. */
+  isCold(): boolean;
+  /** `reads` is not empty. Calls `done` later, when all have ended. One that has failed leaves any bytes. */
+  load(reads: readonly BlockRead[], done: () => void): void;
 }
 
 /** The free space of the disk that holds the tables. */

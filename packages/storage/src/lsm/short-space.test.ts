@@ -1,11 +1,15 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { storageTuning } from '../limits.ts';
-import { bytes, Rig, recordsOf, tinyTuning } from './test-harness.ts';
+import { bytes, noise, Rig, recordsOf, tinyTuning } from './test-harness.ts';
 
 const keyOf = (at: number) => `k${100_000 + at}`;
-const VALUE = 'v'.repeat(100);
+const VALUE = noise(0, 100);
+/** Each record gets its own bytes, so that blocks cannot be compressed. */
 const range = (from: number, to: number, value: string | undefined) =>
-  Array.from({ length: to - from }, (_, at) => [keyOf(from + at), value] as const);
+  Array.from(
+    { length: to - from },
+    (_, at) => [keyOf(from + at), value && noise(from + at, value.length)] as const,
+  );
 const TABLE_BYTES = 16_384;
 
 /** A store with `count` records, whose disk can be filled except for a reserve. */
@@ -53,7 +57,7 @@ test('on a full disk, a reserve of three tables lets deletes free space in a far
 test('a little excess is kept until space becomes short', () => {
   const { rig, space } = loaded(10_000);
   const before = rig.disk.usedBytes;
-  rig.write(range(0, 200, undefined));
+  rig.write(range(0, 10_000, undefined).filter((_, at) => at % 50 === 0));
   rig.time.advance(1_000);
   expect(rig.disk.usedBytes).toBeGreaterThan(before);
   space.isShort = true;
@@ -68,7 +72,7 @@ test('a flush that does not fit is rarely tried, leaves no file, and runs as soo
   const before = rig.disk.usedBytes;
   const create = vi.spyOn(rig.disk, 'create');
   const results: unknown[] = [];
-  for (const [key] of range(500, 600, VALUE)) rig.store.put(bytes(key), bytes(VALUE));
+  for (const [key, value = ''] of range(500, 600, VALUE)) rig.store.put(bytes(key), bytes(value));
   rig.store.commit((failure) => results.push(failure), 'soon');
   for (let retry = 0; retry < 100; retry++) {
     rig.time.advance(tinyTuning.retryMs);
@@ -109,7 +113,7 @@ test('a snapshot gives way once a flush needs the space of its replaced tables',
   fill(0);
   rig.store.freeSpace();
   rig.time.advance(100);
-  expect(snapshot?.get(bytes(keyOf(1)))).toEqual(bytes(VALUE));
+  expect(snapshot?.get(bytes(keyOf(0)))).toEqual(bytes(VALUE));
   rig.write(range(0, 100, VALUE));
   expect(() => snapshot?.get(bytes(keyOf(1)))).toThrow('was closed to free disk space');
 });
@@ -121,7 +125,7 @@ test('while space is short, a snapshot keeps only its allowance of replaced tabl
   const snapshot = rig.store.snapshot();
   rig.write(range(0, 500, undefined));
   rig.mergeAll();
-  expect(snapshot?.get(bytes(keyOf(1)))).toEqual(bytes(VALUE));
+  expect(snapshot?.get(bytes(keyOf(0)))).toEqual(bytes(VALUE));
   space.isShort = true;
   rig.store.freeSpace();
   rig.time.advance(100);
@@ -132,6 +136,7 @@ test('while space is short, a snapshot keeps only its allowance of replaced tabl
 test('deletes free space although a merge without them has used up the reserve', () => {
   const { rig, fill } = loaded(0, { excessMax: 100, mergeWidth: 9, runsMax: 99, runsSlowdown: 50 });
   for (let run = 0; run < 6; run++) rig.write(range(0, 3_000, VALUE).filter((_, at) => at % 6 === run));
+  rig.write(range(0, 3_000, VALUE).filter((_, at) => at % 50 === 0));
   const before = rig.disk.usedBytes;
   fill(3 * TABLE_BYTES);
   rig.store.freeSpace();
@@ -143,13 +148,18 @@ test('deletes free space although a merge without them has used up the reserve',
   expect(recordsOf(rig.store)).toEqual(range(1_500, 3_000, VALUE));
 });
 
-test('while space is short, deleting a few large values among many small ones frees their space', () => {
-  const { rig, space } = loaded(10_000);
-  rig.write([['large', VALUE.repeat(2_000)]]);
-  rig.mergeAll();
-  const before = rig.disk.usedBytes;
-  space.isShort = true;
-  rig.write([['large', undefined]]);
-  rig.time.advance(2_000);
-  expect(rig.disk.usedBytes).toBeLessThan(before - 1_900 * VALUE.length);
-});
+test.each([3, 4])(
+  'while space is short, deleting a large value among small ones frees its space (format %i)',
+  (format) => {
+    const { rig, space } = loaded(0);
+    rig.storageFormat = format;
+    rig.write(range(0, 10_000, VALUE));
+    rig.write([['large', noise(1, 2_000 * VALUE.length)]]);
+    rig.mergeAll();
+    const before = rig.disk.usedBytes;
+    space.isShort = true;
+    rig.write([['large', undefined]]);
+    rig.time.advance(2_000);
+    expect(rig.disk.usedBytes).toBeLessThan(before - 1_900 * VALUE.length);
+  },
+);

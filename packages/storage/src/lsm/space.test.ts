@@ -1,11 +1,15 @@
 import { Prng } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { bytes, Rig, recordsOf, tinyTuning } from './test-harness.ts';
+import { bytes, noise, Rig, recordsOf, tinyTuning } from './test-harness.ts';
 
 const keyOf = (at: number) => `k${100_000 + at}`;
-const VALUE = 'v'.repeat(100);
+const VALUE = noise(0, 100);
+/** Each record gets its own bytes, so that blocks cannot be compressed. */
 const range = (from: number, to: number, value: string | undefined) =>
-  Array.from({ length: to - from }, (_, at) => [keyOf(from + at), value] as const);
+  Array.from(
+    { length: to - from },
+    (_, at) => [keyOf(from + at), value && noise(from + at, value.length)] as const,
+  );
 const shape = { blockBytes: 1_024, blockEntriesMax: 64, sectionBlocks: 8, tableBytes: 16_384 };
 
 function loaded(count: number, tuning = {}) {
@@ -19,7 +23,7 @@ test('under overwrites, space stays bounded and no job writes more than about on
   const liveBytes = rig.disk.usedBytes;
   const random = new Prng(1);
   for (let round = 0; round < 200; round++) {
-    rig.write(Array.from({ length: 100 }, () => [keyOf(random.below(3_000)), VALUE]));
+    rig.write(Array.from({ length: 100 }, () => [keyOf(random.below(3_000)), noise(random.u32(), 100)]));
     rig.time.advance(60);
     expect(rig.disk.usedBytes).toBeLessThan(1.7 * liveBytes);
     for (const number of rig.disk.list())
@@ -72,7 +76,7 @@ test('a snapshot keeps its tables until it is closed', () => {
 });
 
 test('scans that keep skipping tombstones cause a merge of their range only', () => {
-  const rig = loaded(20_000, { idleMs: 1e9 });
+  const rig = loaded(20_000, { idleMs: 1e9, excessMax: 1e9 });
   const last = Math.max(...rig.disk.list());
   rig.write(range(0, 1_000, undefined));
   rig.time.advance(500);
@@ -92,7 +96,7 @@ test('on a full disk, reads continue and the pending commit completes once there
   rig.store.commit((failure) => results.push(failure), 'soon');
   rig.time.advance(5_000);
   expect(results).toEqual([]);
-  expect([rig.get('new'), rig.get(keyOf(7))]).toEqual([VALUE, VALUE]);
+  expect([rig.get('new'), rig.get(keyOf(7))]).toEqual([VALUE, noise(7, 100)]);
   expect(rig.events).toContain('state-job-failed');
   rig.disk.capacityBytes = Number.POSITIVE_INFINITY;
   rig.time.advance(100);
@@ -111,4 +115,60 @@ test('closing on a full disk fails the pending commit instead of waiting', () =>
   rig.reopen();
   expect(results).toEqual([expect.stringContaining('ENOSPC')]);
   expect(recordsOf(rig.store)).toEqual(range(0, 10, VALUE));
+});
+
+const mergedBytes = (rig: Rig) => rig.store.compactor.stats?.().mergedBytes ?? 0;
+
+test('values that shrink count as free at once, and are freed after a restart', () => {
+  const rig = loaded(1_000, { excessMax: 1e9 });
+  const before = rig.disk.usedBytes;
+  rig.write(range(0, 1_000, 'done'));
+  rig.reopen();
+  expect(rig.store.stats().liveBytes).toBe(1_000 * (keyOf(0).length + 4));
+  expect(rig.store.stats().excessBytes).toBeGreaterThan(0.9 * before);
+  rig.time.advance(2 * tinyTuning.idleMs);
+  expect(rig.disk.usedBytes).toBeLessThan(before / 5);
+});
+
+test('short-lived keys between static ones rewrite none of their tables', () => {
+  const rig = loaded(3_000);
+  const tables = rig.disk.list();
+  for (let round = 0; round < 200; round++) {
+    const keys = [0, 1_000, 2_000, 2_990].map((at) => `${keyOf(at)}/${round}`);
+    for (const value of ['x', undefined]) rig.write(keys.map((key) => [key, value]));
+  }
+  rig.time.advance(2 * tinyTuning.idleMs);
+  expect(rig.disk.list()).toEqual(expect.arrayContaining([...tables]));
+  expect(rig.store.stats().excessBytes).toBeLessThan(500);
+});
+
+test('deletes in one range are freed without a merge of the others', () => {
+  const rig = loaded(10_000, { idleMs: 1e9 });
+  const before = rig.disk.usedBytes;
+  rig.write(range(5_000, 5_600, undefined));
+  rig.time.advance(500);
+  expect(rig.disk.usedBytes).toBeLessThan(before - 500 * VALUE.length);
+  expect(mergedBytes(rig)).toBeLessThan(2 * shape.tableBytes);
+});
+
+test('tables keep their format until the storage format rises, and a compaction then compresses them', () => {
+  const rig = new Rig(1, shape, { memtableBytes: 1 << 24 });
+  const formats = () => [
+    ...new Set(
+      rig.disk.openCatalog().version.flatMap(({ slices }) => slices.map(({ table }) => table?.format)),
+    ),
+  ];
+  const records = range(0, 500, '').map(
+    ([key], at) => [key, 'v'.repeat(at % 50 === 0 ? 5_000 : 100)] as const,
+  );
+  rig.storageFormat = 3;
+  rig.write(records);
+  rig.mergeAll();
+  const before = rig.disk.usedBytes;
+  expect(formats()).toEqual([1]);
+  rig.storageFormat = 4;
+  rig.mergeAll();
+  expect(formats()).toEqual([2]);
+  expect(rig.disk.usedBytes).toBeLessThan(before / 4);
+  expect(recordsOf(rig.store)).toEqual(records);
 });

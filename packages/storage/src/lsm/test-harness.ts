@@ -3,7 +3,7 @@ import { type LogSink, type StateView, type Timers, writeRecord } from '@flotill
 import type { StateSizes } from '../memory-budget.ts';
 import { LsmStateStore } from './lsm-state-store.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import type { PageCache, TableSpace } from './ports.ts';
+import type { BlockLoader, TableSpace } from './ports.ts';
 import { defaultLsmTuning, type LsmTuning } from './tuning.ts';
 
 /** Helpers of the engine's tests. Not exported by the package. */
@@ -20,6 +20,7 @@ export const tinyTuning: LsmTuning = {
   smallRunBytes: 128,
   runsSlowdown: 4,
   runsMax: 7,
+  idleExcessMax: 1 / 32,
   idleMs: 1_000,
   retryMs: 10,
   flushKeysPerTurn: 16,
@@ -40,6 +41,12 @@ export function bytes(text: string): Uint8Array {
 
 export function textOf(value: Uint8Array): string {
   return Buffer.from(value).toString('latin1');
+}
+
+/** Text that depends on the seed and cannot be compressed. */
+export function noise(seed: number, length: number): string {
+  const random = new Prng(seed + 1);
+  return textOf(new Uint8Array(length).map(() => random.u32()));
 }
 
 export function recordsOf(
@@ -65,7 +72,8 @@ export class Rig {
   readonly events: string[] = [];
   store: LsmStateStore;
   /** Read at each start. */
-  pageCache: PageCache | undefined;
+  loader: BlockLoader | undefined;
+  storageFormat = 4;
   readonly #random: Prng;
   readonly #tuning: LsmTuning;
   readonly #sizes: StateSizes;
@@ -153,7 +161,8 @@ export class Rig {
       files: disk,
       catalog: disk.openCatalog(),
       runner: disk,
-      pageCache: this.pageCache,
+      loader: this.loader,
+      storageFormat: () => this.storageFormat,
       timers,
       random: this.#random,
       log,

@@ -3,7 +3,7 @@ const MIB = 1024 * KIB;
 
 /** The shape of new tables. Readers accept any. */
 export interface TableShape {
-  /** A block exceeds this only if it holds a single entry. */
+  /** A block exceeds this only if it holds a single entry. A longer value gets a block of its own. */
   readonly blockBytes: number;
   /** Bounds the linear search in a block of small entries. */
   readonly blockEntriesMax: number;
@@ -19,13 +19,13 @@ export interface TableShape {
 export interface LsmTuning extends TableShape {
   /** This many runs of similar size are merged into one. */
   readonly mergeWidth: number;
-  /** Smaller runs count as having this size, and less excess than this does not start a full merge under load. */
+  /** Smaller runs count as having this size. */
   readonly smallRunBytes: number;
   /** From this many runs on, each flush waits for merge work, which doubles with every further run. */
   readonly runsSlowdown: number;
   /** No flush adds a run beyond this, so it bounds the tables that a lookup consults. */
   readonly runsMax: number;
-  /** All runs are merged when the bytes that this may free exceed these fractions of the oldest run. */
+  /** A key range is merged when the bytes that this frees exceed these fractions of those that remain. */
   readonly excessMax: number;
   readonly idleExcessMax: number;
   /** The store is idle after this long without a flush. */
@@ -45,11 +45,11 @@ export const defaultLsmTuning: LsmTuning = {
   // A group and the generation of its replica.
   ownerPrefixBytes: 16,
   mergeWidth: 4,
-  smallRunBytes: MIB,
+  smallRunBytes: 16 * KIB,
   runsSlowdown: 8,
   runsMax: 20,
   excessMax: 1 / 3,
-  idleExcessMax: 1 / 32,
+  idleExcessMax: 1 / 8,
   idleMs: 30_000,
   retryMs: 1_000,
   flushKeysPerTurn: 2_048,

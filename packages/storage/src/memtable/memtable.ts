@@ -6,9 +6,9 @@ import { KeyOrder } from './key-order.ts';
 import { PackedKey } from './packed-key.ts';
 import { ValueCells } from './value-cells.ts';
 
-/** Fields of each key: the location and length of its value, and the transaction that wrote it. */
-const Field = { cell: 0, length: 1, transaction: 2 } as const;
-const FIELD_COUNT = 3;
+/** Fields of each key: the location and length of its value, the transaction that wrote it, and its former length. */
+const Field = { cell: 0, length: 1, transaction: 2, former: 3 } as const;
+const FIELD_COUNT = 4;
 
 /** Special length: a tombstone. */
 const DELETED = -1;
@@ -65,11 +65,21 @@ export class Memtable {
     return length < 0 ? undefined : this.#values.view(this.#keys.field(item, Field.cell), length);
   }
 
-  /** Copies the value into the open transaction; undefined deletes the key. */
-  write(key: PackedKey, value: Uint8Array | undefined): void {
+  /** The length of the key's value before its first write to this table; -1 only if it certainly had none. */
+  formerLength(item: number): number {
+    return this.#keys.field(item, Field.former);
+  }
+
+  /**
+   * Copies the value into the open transaction; undefined deletes the key. `formerLength` is called for a key's first write,
+   * before the write takes effect.
+   */
+  write(key: PackedKey, value: Uint8Array | undefined, formerLength: (newLength: number) => number): void {
     const keys = this.#keys;
     const cell = value === undefined ? 0 : this.#values.add(value);
     let item = keys.find(key);
+    const former =
+      item !== NO_ITEM && this.#isWritten(item) ? this.formerLength(item) : formerLength(value?.length ?? 0);
     if (item === NO_ITEM) {
       item = keys.add(key);
       this.#order.add(item);
@@ -82,6 +92,7 @@ export class Memtable {
     keys.setField(item, Field.cell, cell);
     keys.setField(item, Field.length, value === undefined ? DELETED : value.length);
     keys.setField(item, Field.transaction, this.#transaction);
+    keys.setField(item, Field.former, former);
   }
 
   /** Ends the open transaction. */
@@ -112,8 +123,10 @@ export class Memtable {
     const replaced = this.#replaced;
     for (let at = 0; at < this.#replacedEnd; at += 3) {
       const item = replaced[at] as number;
-      next.write(packed.set(this.key(item)), this.value(item));
-      this.#restore(item, replaced[at + 1] as number, replaced[at + 2] as number);
+      const length = replaced[at + 2] as number;
+      const former = length === UNWRITTEN ? this.formerLength(item) : length;
+      next.write(packed.set(this.key(item)), this.value(item), () => former);
+      this.#restore(item, replaced[at + 1] as number, length);
     }
     this.#replacedEnd = 0;
     this.batches.seal(next.batches);

@@ -1,91 +1,116 @@
+import type { TimerId, Timers } from '@flotilla/ports';
 import { recordCacheLimits } from '../limits.ts';
+import { addToFilter, emptyFilter, filterHash, mayContain } from '../lsm/table/bloom-filter.ts';
 import { BYTES_PER_KEY } from '../memory-budget.ts';
-import { KeyIndex, NO_ITEM } from './key-index.ts';
+import { CacheGeneration } from './cache-generation.ts';
 import type { PackedKey } from './packed-key.ts';
-import { ValueCells } from './value-cells.ts';
 
-const Field = { cell: 0, length: 1 } as const;
-const FIELD_COUNT = 2;
-/** Special length: the key has no value. Its cell field holds the epoch in which that was so. */
-const ABSENT = -1;
-/** Special length: the value is not cached. */
-const UNKNOWN = -2;
-/** A full cache is cleared after this many misses per cached key. */
-const MISSES_PER_KEY = 4;
+interface Aging {
+  readonly timers: Timers;
+  readonly intervalMs: number;
+}
 
 /**
- * Caches the latest values of keys that were read (decision 44). It sees every write, so a hit needs no other
- * lookup.
+ * Caches the latest values of keys that are read repeatedly (decision 44). It sees every write, so a hit needs no other lookup.
  *
- * There is no per-key eviction. A full cache admits nothing and is cleared after enough misses. It thus
- * follows a changing working set, and if that is much larger than the cache, only one read in five pays for a
- * copy.
+ * A key enters the current generation at its second recent miss. When that generation is full or has lasted for an interval, it
+ * replaces the previous one. A hit in the previous generation copies the key, so only keys that were not read again are lost.
  */
 export class RecordCache {
-  readonly #keys = new KeyIndex(FIELD_COUNT);
-  readonly #values = new ValueCells();
-  readonly #bytesMax: number;
-  #missesWhileFull = 0;
-  #epoch = 0;
+  readonly #generationBytes: number;
+  #current: CacheGeneration | undefined;
+  #previous: CacheGeneration | undefined;
+  /** A Bloom filter of recent misses, for as many keys as a generation holds. */
+  readonly #missed: Uint8Array;
+  readonly #missesMax: number;
+  #misses = 0;
+  #aging: Aging | undefined;
+  #timer: TimerId | undefined;
 
-  constructor(bytesMax: number = recordCacheLimits.bytesMax) {
-    this.#bytesMax = bytesMax;
+  constructor(bytesMax: number) {
+    this.#generationBytes = bytesMax / 2;
+    this.#missesMax = Math.max(1, Math.ceil(this.#generationBytes / BYTES_PER_KEY));
+    this.#missed = emptyFilter(this.#missesMax);
   }
 
   get bytes(): number {
-    return this.#keys.bytes + this.#values.bytes;
+    return (this.#current?.bytes ?? 0) + (this.#previous?.bytes ?? 0);
   }
 
-  /** The value, valid until the cache changes, or undefined if the key has none. A miss says nothing about the key. */
+  /** Without aging, only a full generation ends. No timer runs while the cache is empty. */
+  ageWith(aging: Aging | undefined): void {
+    this.clear();
+    this.#aging = aging;
+  }
+
+  /** The value, valid until the next write, or undefined if the key has none. A miss says nothing about the key. */
   get(key: PackedKey): Uint8Array | undefined | 'miss' {
-    const keys = this.#keys;
-    const item = keys.find(key);
-    const length = item === NO_ITEM ? UNKNOWN : keys.field(item, Field.length);
-    if (length === UNKNOWN) return 'miss';
-    const cell = keys.field(item, Field.cell);
-    if (length === ABSENT) return cell === this.#epoch ? undefined : 'miss';
-    return this.#values.view(cell, length);
+    const current = lookUp(this.#current, key);
+    if (current !== 'miss') return current;
+    const previous = lookUp(this.#previous, key);
+    if (previous !== 'miss') this.#add(key, previous);
+    return previous;
+  }
+
+  /** Like `get`, but does not count as a use. */
+  peek(key: PackedKey): Uint8Array | undefined | 'miss' {
+    const current = lookUp(this.#current, key);
+    return current === 'miss' ? lookUp(this.#previous, key) : current;
   }
 
   /** Offers the latest value (undefined if absent) of a key that `get` has just missed. */
-  offer(key: PackedKey, value: Uint8Array | undefined): void {
-    const keys = this.#keys;
-    if (Math.max(keys.size * BYTES_PER_KEY, this.bytes) >= this.#bytesMax) {
-      if (++this.#missesWhileFull >= MISSES_PER_KEY * keys.size) this.clear();
+  offer(key: Uint8Array, packed: PackedKey, value: Uint8Array | undefined): void {
+    if (value !== undefined && value.length > recordCacheLimits.valueBytesMax) return;
+    // The hash of a packed key is random, and would make simulations differ between runs.
+    const hash = filterHash(key, key.length);
+    if (mayContain(this.#missed, hash)) {
+      this.#add(packed, value);
       return;
     }
-    const item = keys.find(key);
-    this.#fill(item === NO_ITEM ? keys.add(key) : item, value);
+    if (++this.#misses > this.#missesMax) {
+      this.#missed.fill(0);
+      this.#misses = 1;
+    }
+    addToFilter(this.#missed, hash);
   }
 
   /** Records a put, or a delete if `value` is undefined. */
   written(key: PackedKey, value: Uint8Array | undefined): void {
-    const keys = this.#keys;
-    const item = keys.find(key);
-    if (item === NO_ITEM) return;
-    const length = keys.field(item, Field.length);
-    if (length >= 0) this.#values.free(keys.field(item, Field.cell), length);
-    // A value of the same length reuses the cell that was just freed.
-    const hasCapacity = value === undefined || value.length === length || this.bytes < this.#bytesMax;
-    if (hasCapacity) this.#fill(item, value);
-    else keys.setField(item, Field.length, UNKNOWN);
+    this.#current?.written(key, value);
+    this.#previous?.forget(key);
   }
 
   /** Records that absent keys may have got values, without naming them. */
   forgetAbsent(): void {
-    this.#epoch = (this.#epoch + 1) | 0;
+    this.#current?.forgetAbsent();
+    this.#previous?.forgetAbsent();
   }
 
   clear(): void {
-    this.#keys.clear();
-    this.#values.clear();
-    this.#missesWhileFull = 0;
+    this.#current = undefined;
+    this.#endGeneration();
   }
 
-  #fill(item: number, value: Uint8Array | undefined): void {
-    const isKept = value !== undefined && value.length <= recordCacheLimits.valueBytesMax;
-    this.#keys.setField(item, Field.cell, isKept ? this.#values.add(value) : this.#epoch);
-    const otherwise = value === undefined ? ABSENT : UNKNOWN;
-    this.#keys.setField(item, Field.length, isKept ? value.length : otherwise);
+  #add(key: PackedKey, value: Uint8Array | undefined): void {
+    if (this.#current?.isFull === true) this.#endGeneration();
+    this.#current ??= new CacheGeneration(this.#generationBytes);
+    this.#current.add(key, value);
+    if (this.#timer === undefined) this.#startTimer();
   }
+
+  #endGeneration(): void {
+    this.#previous = this.#current;
+    this.#current = undefined;
+    if (this.#timer !== undefined) this.#aging?.timers.clear(this.#timer);
+    this.#timer = undefined;
+    if (this.#previous !== undefined) this.#startTimer();
+  }
+
+  #startTimer(): void {
+    this.#timer = this.#aging?.timers.set(this.#aging.intervalMs, () => this.#endGeneration());
+  }
+}
+
+function lookUp(generation: CacheGeneration | undefined, key: PackedKey): Uint8Array | undefined | 'miss' {
+  return generation === undefined ? 'miss' : generation.get(key);
 }

@@ -1,6 +1,8 @@
 import { compareBytes, hexEncode, Prng } from '@flotilla/base';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { keyBytesMax, tombstoneRangeLimits } from '../limits.ts';
+import { PackedKey } from './packed-key.ts';
+import { RecordCache } from './record-cache.ts';
 import { TableCursor } from './table-cursor.ts';
 import { type Stored, TableStack } from './table-stack.ts';
 
@@ -52,10 +54,17 @@ function numbered(number: number): Uint8Array {
 
 /** A stack and a reference model made of plain maps. */
 class ModelledStack {
-  readonly #stack = new TableStack();
+  readonly #stack = new TableStack(
+    new RecordCache(1 << 14),
+    (key) => this.#disk.get(hexEncode(key))?.length ?? -1,
+  );
   readonly #random: Prng;
   readonly #disk = new Map<string, Uint8Array | undefined>();
-  readonly #sealed: { readonly writes: Writes; readonly walk: () => TableCursor }[] = [];
+  readonly #sealed: {
+    readonly writes: Writes;
+    readonly walk: () => TableCursor;
+    readonly formerLength: (key: Uint8Array) => number;
+  }[] = [];
   readonly #all: Writes = new Map();
   #committed: Writes = new Map();
   #open: Writes = new Map();
@@ -98,7 +107,8 @@ class ModelledStack {
   seal(): void {
     const table = this.#stack.seal();
     const walk = (): TableCursor => new TableCursor([table], new Uint8Array(), undefined, false);
-    this.#sealed.push({ writes: this.#committed, walk });
+    const formerLength = (key: Uint8Array) => table.formerLength(table.find(new PackedKey().set(key)));
+    this.#sealed.push({ writes: this.#committed, walk, formerLength });
     this.#committed = new Map();
   }
 
@@ -107,6 +117,7 @@ class ModelledStack {
     if (oldest === undefined) return;
     expect(walked(oldest.walk())).toEqual(sorted(oldest.writes));
     for (const cursor = oldest.walk(); cursor.key !== undefined; cursor.advance()) {
+      expect(oldest.formerLength(cursor.key)).toBe(this.#disk.get(hexEncode(cursor.key))?.length ?? -1);
       this.#disk.set(hexEncode(cursor.key), cursor.value?.slice());
     }
     this.#stack.retire();
@@ -184,7 +195,7 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
   }
 
   beforeEach(() => {
-    stack = new TableStack();
+    stack = new TableStack(new RecordCache(1 << 20));
   });
 
   test('consuming a queue does not revisit earlier tombstones', () => {
@@ -233,7 +244,7 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
 });
 
 test('reused memtables of varying size find all their keys in order', () => {
-  const stack = new TableStack();
+  const stack = new TableStack(new RecordCache(1 << 20));
   for (const count of [20_000, 10, 10, 10, 5_000, 10, 20_000]) {
     const numbers = Array.from({ length: count }, (_, at) => at);
     for (const at of numbers) stack.write(numbered((at * 7_919) % count), numbered(count));
@@ -249,7 +260,7 @@ test('reused memtables of varying size find all their keys in order', () => {
 });
 
 test('interleaved ascending key sequences are sorted correctly', () => {
-  const stack = new TableStack();
+  const stack = new TableStack(new RecordCache(1 << 20));
   const written: string[] = [];
   for (const first of [2, 0, 9_001, 1]) {
     for (let number = first; number < first + 9_000; number += 3) {
@@ -263,7 +274,7 @@ test('interleaved ascending key sequences are sorted correctly', () => {
 });
 
 test.each([100, 100_000])('overwriting a value of %i bytes uses no additional memory', (bytes) => {
-  const stack = new TableStack();
+  const stack = new TableStack(new RecordCache(1 << 20));
   for (let round = 0; round < 300; round++) {
     stack.write(numbered(1), new Uint8Array(bytes));
     if (round % 10 === 0) stack.active.commit();
@@ -271,23 +282,23 @@ test.each([100, 100_000])('overwriting a value of %i bytes uses no additional me
   expect(stack.pendingBytes).toBeLessThan(4 * bytes);
 });
 
-test('a value is read from disk only once until the cache is dropped', () => {
-  const stack = new TableStack();
+test('a value is read from disk only twice until the cache is dropped', () => {
+  const stack = new TableStack(new RecordCache(1 << 20));
   stack.peek(numbered(1), { get: () => numbered(3) });
-  stack.get(numbered(1), { get: () => numbered(2) });
+  for (let read = 0; read < 2; read++) stack.get(numbered(1), { get: () => numbered(2) });
   expect(stack.get(numbered(1), nothingStored)).toEqual(numbered(2));
   stack.dropCache();
   expect(stack.get(numbered(1), nothingStored)).toBeUndefined();
 });
 
-test('an absent key is looked up on disk only once', () => {
-  const stack = new TableStack();
-  stack.get(numbered(1), nothingStored);
+test('an absent key is looked up on disk only twice', () => {
+  const stack = new TableStack(new RecordCache(1 << 20));
+  for (let read = 0; read < 2; read++) stack.get(numbered(1), nothingStored);
   expect(stack.get(numbered(1), { get: () => expect.unreachable('the disk was read') })).toBeUndefined();
 });
 
 test('a bound longer than any key sorts after its prefix', () => {
-  const stack = new TableStack();
+  const stack = new TableStack(new RecordCache(1 << 20));
   stack.write(new Uint8Array(keyBytesMax), numbered(1));
   const bound = new Uint8Array(keyBytesMax + 50);
   expect(stack.get(bound, nothingStored)).toBeUndefined();

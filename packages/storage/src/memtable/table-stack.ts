@@ -1,15 +1,21 @@
-import { assert, compareBytes, must } from '@flotilla/base';
-import type { SortedRecords, StateView } from '@flotilla/ports';
+import { assert, compareBytes, EMPTY_BYTES, must } from '@flotilla/base';
+import type { ScanOptions, SortedRecords, StateView } from '@flotilla/ports';
 import type { KeyRange } from '../key-range.ts';
 import { NO_ITEM } from './key-index.ts';
 import { Memtable } from './memtable.ts';
-import { PackedKey } from './packed-key.ts';
-import { RecordCache } from './record-cache.ts';
+import { comparePacked, PackedKey } from './packed-key.ts';
+import type { RecordCache } from './record-cache.ts';
 import { SortedBatch } from './sorted-batch.ts';
 import { TableCursor } from './table-cursor.ts';
 import { TombstoneRanges } from './tombstone-ranges.ts';
 
 type Visit = Parameters<StateView['scan']>[2];
+
+/** `head` is set if `read` would need the disk again. It is as `StateView.getHead` describes. */
+export type VisitStored = (key: Uint8Array, read: () => Uint8Array, head?: Uint8Array) => boolean;
+
+/** The length of a stored value, -1 if there is none, or undefined if that is not known. */
+type StoredLength = (key: Uint8Array) => number | undefined;
 
 /** The storage below the memtables. */
 export interface Stored extends Pick<StateView, 'get'> {
@@ -18,7 +24,7 @@ export interface Stored extends Pick<StateView, 'get'> {
     from: Uint8Array,
     to: Uint8Array | undefined,
     reverse: boolean,
-    visit: (key: Uint8Array, read: () => Uint8Array) => boolean,
+    visit: VisitStored,
     isBulk?: boolean,
   ): void;
 }
@@ -35,9 +41,17 @@ export class TableStack {
   #spare: Memtable | undefined;
   readonly #key = new PackedKey();
   readonly #tombstones = new TombstoneRanges();
+  readonly #storedLength: StoredLength | undefined;
+  /** The key of the last `get` and the length that it found. A write usually follows the lookup of its key. */
+  readonly #readKey = new PackedKey();
+  #readLength: number | undefined;
+  /** The arguments of the current write. */
+  #writtenKey: Uint8Array = EMPTY_BYTES;
+  #knownLength: number | undefined;
 
-  constructor(cacheBytes?: number) {
-    this.#cache = new RecordCache(cacheBytes);
+  constructor(cache: RecordCache, storedLength?: StoredLength) {
+    this.#cache = cache;
+    this.#storedLength = storedLength;
   }
 
   get active(): Omit<Memtable, 'write' | 'seal' | 'clear'> {
@@ -57,21 +71,22 @@ export class TableStack {
 
   /** Returns the latest value, valid until the next call. Falls back to `stored`. */
   get(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
-    const packed = this.#key.set(key);
-    const cached = this.#cache.get(packed);
-    if (cached !== 'miss') return cached;
-    const value = this.#find(key, packed, stored);
-    this.#cache.offer(packed, value);
+    this.#readLength = undefined;
+    const packed = this.#readKey.set(key);
+    let value = this.#cache.get(packed);
+    if (value === 'miss') {
+      value = this.#find(key, packed, stored);
+      this.#cache.offer(key, packed, value);
+    }
+    this.#readLength = value?.length ?? -1;
     return value;
   }
 
-  /** Whether `get` would answer without the disk. */
-  has(key: Uint8Array): boolean {
+  /** Like `get`, but adds nothing to the cache, so `stored` may return an incomplete value. */
+  getUncounted(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
     const packed = this.#key.set(key);
-    if (this.#cache.get(packed) !== 'miss') return true;
-    return this.#pending.some(
-      (table) => table.find(packed) !== NO_ITEM || table.batches.get(key) !== undefined,
-    );
+    const cached = this.#cache.peek(packed);
+    return cached === 'miss' ? this.#find(key, packed, stored) : cached;
   }
 
   /** Like `get`, but bypasses the cache. */
@@ -85,7 +100,7 @@ export class TableStack {
     let [low, high] = [from, to];
     try {
       do {
-        const skipped = this.#walk(stored, low, high, reverse, visit, options?.isBulk === true);
+        const skipped = this.#walk(stored, low, high, reverse, visit, options);
         if (skipped === undefined) return;
         if (reverse) high = skipped.from;
         else low = skipped.to;
@@ -95,13 +110,28 @@ export class TableStack {
     }
   }
 
-  /** Undefined deletes the key. */
-  write(key: Uint8Array, value: Uint8Array | undefined): void {
+  /** Undefined deletes the key. `knownLength` is that of its current value, if the caller knows that it has one. */
+  write(key: Uint8Array, value: Uint8Array | undefined, knownLength?: number): void {
     const packed = this.#key.set(key);
-    this.#active.write(packed, value);
+    this.#writtenKey = key;
+    this.#knownLength = knownLength;
+    this.#active.write(packed, value, this.#formerLength);
     this.#cache.written(packed, value);
     if (value !== undefined) this.#tombstones.exclude(key);
   }
+
+  /** If the disk cannot tell, the key counts as having had a value like its new one. */
+  readonly #formerLength = (newLength: number): number => {
+    const packed = this.#key;
+    const read = this.#readKey;
+    const isRead = packed.hash === read.hash && comparePacked(packed.words, 0, read.words, 0) === 0;
+    const known = (isRead ? this.#readLength : undefined) ?? this.#knownLength;
+    if (known !== undefined) return known;
+    const cached = this.#cache.peek(packed);
+    const pending = cached === 'miss' ? this.#findPending(this.#writtenKey, packed) : cached;
+    if (pending !== 'miss') return pending?.length ?? -1;
+    return this.#storedLength?.(this.#writtenKey) ?? newLength;
+  };
 
   /**
    * Adds records to an empty range. Returns false, without effect, if the active memtable has earlier deletions or batches
@@ -110,6 +140,7 @@ export class TableStack {
   ingest(sorted: SortedRecords): boolean {
     if (this.#active.touches(sorted)) return false;
     this.#active.batches.add(new SortedBatch(sorted));
+    this.#readLength = undefined;
     this.#cache.forgetAbsent();
     this.#tombstones.excludeRange(sorted);
     return true;
@@ -117,12 +148,13 @@ export class TableStack {
 
   rollBack(range: KeyRange): void {
     this.#active.rollBack(range);
-    this.#cache.clear();
+    this.dropCache();
     this.#tombstones.clear();
   }
 
   /** Returns a table with all that was committed since the last one. */
   seal(): Memtable {
+    this.#readLength = undefined;
     const sealed = this.#active;
     this.#active = this.#spare ?? new Memtable();
     this.#spare = undefined;
@@ -144,6 +176,7 @@ export class TableStack {
 
   /** Must be called when the disk changes other than through the memtables. */
   dropCache(): void {
+    this.#readLength = undefined;
     this.#cache.clear();
   }
 
@@ -154,14 +187,14 @@ export class TableStack {
     to: Uint8Array | undefined,
     reverse: boolean,
     visit: Visit,
-    isBulk: boolean,
+    options: ScanOptions | undefined,
   ): KeyRange | undefined {
     const pending = new TableCursor(this.#pending, from, to, reverse);
     let skipped: KeyRange | undefined;
     let shouldContinue = true;
-    const visitRecord = (key: Uint8Array, value: Uint8Array): void => {
+    const visitRecord = (key: Uint8Array, value: Uint8Array, readWhole?: () => Uint8Array): void => {
       this.#tombstones.endRange();
-      shouldContinue = visit(key, value);
+      shouldContinue = visit(key, value, readWhole);
     };
     const visitPending = (): void => {
       const key = must(pending.key, 'a key of the tables');
@@ -175,27 +208,33 @@ export class TableStack {
       from,
       to,
       reverse,
-      (key, read) => {
+      (key, read, head) => {
         for (let order = -1; shouldContinue && order < 0; ) {
           order = pending.compareTo(key);
           if (order <= 0) visitPending();
+          else if (head !== undefined && options?.isLazy === true) visitRecord(key, head, read);
           else visitRecord(key, read());
         }
         return shouldContinue;
       },
-      isBulk,
+      options?.isBulk,
     );
     while (shouldContinue && pending.key !== undefined) visitPending();
     return skipped;
   }
 
   #find(key: Uint8Array, packed: PackedKey, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
+    const pending = this.#findPending(key, packed);
+    return pending === 'miss' ? stored.get(key) : pending;
+  }
+
+  #findPending(key: Uint8Array, packed: PackedKey): Uint8Array | undefined | 'miss' {
     for (const table of this.#pending) {
       const item = table.find(packed);
       if (item !== NO_ITEM) return table.value(item);
       const ingested = table.batches.get(key);
       if (ingested !== undefined) return ingested;
     }
-    return stored.get(key);
+    return 'miss';
   }
 }

@@ -15,11 +15,12 @@ import { flushLimits, keyBytesMax } from '../limits.ts';
 import { BYTES_PER_KEY, fixedStateSizes, type StateSizes } from '../memory-budget.ts';
 import { FlushPace } from './flush-pace.ts';
 import type { Memtable } from './memtable.ts';
+import { RecordCache } from './record-cache.ts';
 import { type Stored, TableStack } from './table-stack.ts';
 
 /** A sealed memtable on its way to the disk. */
 export interface Flush {
-  readonly table: Pick<Memtable, 'batches' | 'bytes' | 'key' | 'value' | 'walk'>;
+  readonly table: Pick<Memtable, 'batches' | 'bytes' | 'formerLength' | 'key' | 'value' | 'walk'>;
   readonly done: (failure: Error | undefined) => void;
 }
 
@@ -27,6 +28,10 @@ export interface Flush {
 export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'release'> {
   /** Flushes become durable atomically and in order, and none does after a failure. */
   write(flush: Flush): void;
+  /** Lookups as `StateView.getHead` describes. */
+  readonly heads?: Pick<Stored, 'get'>;
+  /** The length of a value, -1 if there is none, or undefined if that is not known. It does not throw. */
+  lengthOf?(key: Uint8Array): number | undefined;
   /** Asserts that the caller may commit. */
   assertOpen(): void;
   readonly hasFailed: boolean;
@@ -45,7 +50,10 @@ interface Release extends KeyRange {
  * runs in the simulator.
  */
 export class TableStateStore implements StateStore {
+  /** Size of the keys and values in all commits. */
+  protected putBytes = 0;
   readonly #file: StateFile;
+  readonly #cache: RecordCache;
   readonly #pace: FlushPace;
   readonly #memtableBytes: number;
   readonly #memtables: TableStack;
@@ -64,7 +72,8 @@ export class TableStateStore implements StateStore {
   /** `paceMs` is the default interval between the starts of two flushes. */
   constructor(file: StateFile, timers: Timers, paceMs: number, sizes: StateSizes = fixedStateSizes) {
     this.#file = file;
-    this.#memtables = new TableStack(sizes.cacheBytes);
+    this.#cache = new RecordCache(sizes.cacheBytes);
+    this.#memtables = new TableStack(this.#cache, (key) => file.lengthOf?.(key));
     this.#memtableBytes = sizes.memtableBytes;
     this.#pace = new FlushPace(timers, paceMs, () => this.#flushIfDue());
   }
@@ -72,6 +81,11 @@ export class TableStateStore implements StateStore {
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertNotVisiting();
     return this.#memtables.get(key, this.#file);
+  }
+
+  getHead(key: Uint8Array): Uint8Array | undefined {
+    this.#assertNotVisiting();
+    return this.#memtables.getUncounted(key, this.#file.heads ?? this.#file);
   }
 
   scan(...[from, to, visit, options]: Parameters<StateView['scan']>): void {
@@ -87,21 +101,18 @@ export class TableStateStore implements StateStore {
     }
   }
 
-  put(key: Uint8Array, value: Uint8Array): void {
-    this.#add(key, value);
+  put(key: Uint8Array, value: Uint8Array, formerLength?: number): void {
+    this.#add(key, value, formerLength);
   }
 
-  delete(key: Uint8Array): void {
-    this.#add(key, undefined);
+  delete(key: Uint8Array, formerLength?: number): void {
+    this.#add(key, undefined, formerLength);
   }
 
   deleteRange(from: Uint8Array, to: Uint8Array): void {
-    const keys: Uint8Array[] = [];
-    this.scan(from, to, (key) => {
-      keys.push(key.slice());
-      return true;
-    });
-    for (const key of keys) this.#add(key, undefined);
+    const found: [key: Uint8Array, length: number][] = [];
+    this.scan(from, to, (key, value) => found.push([key.slice(), value.length]) > 0, { isLazy: true });
+    for (const [key, length] of found) this.#add(key, undefined, length);
   }
 
   ingest(sorted: SortedRecords): void {
@@ -137,6 +148,7 @@ export class TableStateStore implements StateStore {
     this.#transaction++;
     this.#pendingCommits.push(done);
     this.#pace.committed(this.#openBytes, this.#effectiveUrgency(urgency));
+    this.putBytes += this.#openBytes;
     this.#openBytes = 0;
     this.#flushIfDue();
   }
@@ -166,8 +178,12 @@ export class TableStateStore implements StateStore {
     return this.#memtables.sealedCount === 0;
   }
 
-  protected get tables(): Pick<TableStack, 'has' | 'peek' | 'scan'> {
+  protected get tables(): Pick<TableStack, 'getUncounted' | 'peek' | 'scan'> {
     return this.#memtables;
+  }
+
+  protected get cache(): Pick<RecordCache, 'ageWith'> {
+    return this.#cache;
   }
 
   /** Flushes the commits so far without delay, and leaves the open transaction open. */
@@ -188,13 +204,13 @@ export class TableStateStore implements StateStore {
     assert(!this.#visiting, 'the visitor of a scan must not use the store');
   }
 
-  #add(key: Uint8Array, value: Uint8Array | undefined): void {
+  #add(key: Uint8Array, value: Uint8Array | undefined, formerLength: number | undefined): void {
     assert(
       key.length > 0 && key.length <= keyBytesMax,
       () => `a key has 1 to ${keyBytesMax} bytes, not ${key.length}`,
     );
     this.#assertNotVisiting();
-    this.#memtables.write(key, value);
+    this.#memtables.write(key, value, formerLength);
     if (value === undefined) this.#deletions++;
     this.#openBytes += key.length + (value?.length ?? 0);
   }

@@ -131,4 +131,5 @@ export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
   [ReadKind.scanWithTtl]: scans,
   [ReadKind.scanExpiries]: scans,
   [ReadKind.peek]: readsKey,
+  [ReadKind.exists]: readsKey,
 };

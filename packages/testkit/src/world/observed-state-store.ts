@@ -1,6 +1,7 @@
 import { CorruptionError } from '@flotilla/base';
 import {
   type CommitUrgency,
+  type DryRun,
   ingest,
   type LostRange,
   putRecords,
@@ -68,9 +69,9 @@ export class ObservedStateStore implements StateStore {
     if (this.#failsNextRead) throw new ReadFailure('injected: a value cannot be read');
   }
 
-  put(key: Uint8Array, value: Uint8Array): void {
+  put(key: Uint8Array, value: Uint8Array, formerLength?: number): void {
     this.#observe(key, value);
-    this.#inner.put(key, value);
+    this.#inner.put(key, value, formerLength);
   }
 
   ingest(sorted: SortedRecords): void {
@@ -81,9 +82,9 @@ export class ObservedStateStore implements StateStore {
     ingest(this.#inner, sorted);
   }
 
-  delete(key: Uint8Array): void {
+  delete(key: Uint8Array, formerLength?: number): void {
     this.#observe(key, undefined);
-    this.#inner.delete(key);
+    this.#inner.delete(key, formerLength);
   }
 
   #observe(key: Uint8Array, value: Uint8Array | undefined): void {
@@ -133,8 +134,8 @@ export class ObservedStateStore implements StateStore {
     return this.#inner.isCold === true;
   }
 
-  prefetch(keys: readonly Uint8Array[], done: () => void): boolean {
-    return this.#inner.prefetch?.(keys, done) === true;
+  prefetch(keys: readonly Uint8Array[], done: () => void, dryRuns?: readonly DryRun[]): boolean {
+    return this.#inner.prefetch?.(keys, done, dryRuns) === true;
   }
 
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void {
@@ -163,6 +164,11 @@ export class ObservedStateStore implements StateStore {
   get(key: Uint8Array): Uint8Array | undefined {
     this.#checkReadable();
     return this.#inner.get(key);
+  }
+
+  getHead(key: Uint8Array): Uint8Array | undefined {
+    this.#checkReadable();
+    return this.#inner.getHead === undefined ? this.#inner.get(key) : this.#inner.getHead(key);
   }
 
   scan(

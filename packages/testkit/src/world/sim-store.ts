@@ -201,7 +201,7 @@ export class SimStore {
       gate,
       sabotage === 'disk-lies' ? timers : undefined,
     );
-    const state = this.#state.open({ timers, gate, log });
+    const state = this.#state.open({ timers, gate, log, storageFormat: () => this.storageFormat });
     const changes = world.recordListeners.length === 0 ? undefined : new RecordChanges();
     const stubs = new StubChanges(world.objects.uploads);
     const stateStore = new ObservedStateStore(state, watch, gate, stubs, changes);

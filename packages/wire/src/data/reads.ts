@@ -7,7 +7,7 @@ import { shardField } from './placement.ts';
  *
  *   request u32 · gid u32 · level u8 · maxAge ms u32 · time left ms u32 · count u16 · reads
  *
- * and one read: kind u8 · shard u16 · epoch u32, then for a get or a peek: key bytes16; for a scan of one shard: from
+ * and one read: kind u8 · shard u16 · epoch u32, then for a read of one key: key bytes16; for a scan of one shard: from
  * bytes16 · hasEnd u8 · to bytes16 · reverse u8 · limit u16 · bytes u32. A scan continues after the last key
  * of its page: forward from that key + 0x00, reverse up to that key exclusive.
  *
@@ -29,11 +29,13 @@ export const ReadKind = {
   peek: 5,
   /** Like `scanKeys`, but each value is the record's expiry time as a u53, or 0. Since format 4. */
   scanExpiries: 6,
+  /** A peek that answers for every record as for a cold one. Since format 4. */
+  exists: 7,
 } as const;
 export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
 
 export function isKeyRead(kind: number): boolean {
-  return kind === ReadKind.get || kind === ReadKind.peek;
+  return kind === ReadKind.get || kind === ReadKind.peek || kind === ReadKind.exists;
 }
 
 export function isScanRead(kind: number): boolean {

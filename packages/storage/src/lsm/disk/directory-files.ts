@@ -8,17 +8,20 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
 import { pauseThread, probeFile } from '../../read-errors/system-disk.ts';
 import type { ReadableFile, TableFiles, WritableFile } from '../ports.ts';
+import type { ReadLatency } from '../prefetch/read-latency.ts';
+import { tablePath } from './table-path.ts';
 
 const NAME = /^(\d{10,})\.table$/;
 
 /** The table files in one directory. */
 export class DirectoryFiles implements TableFiles {
   readonly #directory: string;
+  readonly #latency: Pick<ReadLatency, 'record'> | undefined;
 
-  constructor(directory: string) {
+  constructor(directory: string, latency?: Pick<ReadLatency, 'record'>) {
+    this.#latency = latency;
     this.#directory = directory;
   }
 
@@ -28,16 +31,23 @@ export class DirectoryFiles implements TableFiles {
 
   open(number: number): ReadableFile {
     const fd = openSync(tablePath(this.#directory, number), 'r');
-    return {
+    const file: ReadableFile & { descriptor: number | undefined } = {
+      descriptor: fd,
       read: (into, offset) => {
+        const startMs = performance.now();
         // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
         let total = 0;
         for (let bytes = -1; bytes !== 0 && total < into.length; total += bytes)
           bytes = readSync(fd, into, total, into.length - total, offset + total);
+        this.#latency?.record(performance.now() - startMs, total);
         return total;
       },
-      close: () => closeSync(fd),
+      close: () => {
+        file.descriptor = undefined;
+        closeSync(fd);
+      },
     };
+    return file;
   }
 
   create(number: number): WritableFile {
@@ -69,8 +79,4 @@ export class DirectoryFiles implements TableFiles {
   pause(ms: number): number {
     return pauseThread(ms);
   }
-}
-
-export function tablePath(directory: string, number: number): string {
-  return join(directory, `${String(number).padStart(10, '0')}.table`);
 }

@@ -1,18 +1,19 @@
 import { randomInt } from 'node:crypto';
 import type { Hasher, LogSink, Timers } from '@flotilla/ports';
 import type { SpaceRetry } from '../../datadir/disk-reserve.ts';
-import { openFilesLimit, openTablesMax } from '../../datadir/process-limits.ts';
+import { openFilesLimit, openTablesMax, readThreadsMax } from '../../datadir/process-limits.ts';
 import { flushLimits } from '../../limits.ts';
 import type { LmdbEnvironment } from '../../lmdb/environment.ts';
 import { fixedStateSizes, type StateSizes } from '../../memory-budget.ts';
 import { WorkerRunner } from '../jobs/worker-runner.ts';
 import { LsmStateStore } from '../lsm-state-store.ts';
 import type { TableSpace } from '../ports.ts';
+import { ReadLatency } from '../prefetch/read-latency.ts';
+import { ThreadLoader } from '../prefetch/thread-loader.ts';
 import { Catalog } from '../tree/catalog.ts';
 import { defaultLsmTuning, type LsmTuning } from '../tuning.ts';
 import { DirectoryFiles } from './directory-files.ts';
 import { LmdbCatalog, readCatalog } from './lmdb-catalog.ts';
-import { SystemPageCache } from './system-page-cache.ts';
 import { TableGuard } from './table-guard.ts';
 
 export interface DiskStateOptions {
@@ -27,6 +28,8 @@ export interface DiskStateOptions {
   readonly vacantBytes?: () => number;
   /** Without it, a commit of the catalog fails on a full disk. */
   readonly space?: (TableSpace & SpaceRetry) | undefined;
+  /** Returns the durable storage format. By default, tables are written as in version 0.3.0. */
+  readonly storageFormat?: () => number;
   readonly paceMs?: number;
   readonly sizes?: StateSizes | undefined;
   readonly tuning?: Partial<LsmTuning> | undefined;
@@ -38,12 +41,16 @@ export class DiskStateStore extends LsmStateStore {
   readonly tableGuard: TableGuard;
   readonly #catalog: LmdbCatalog;
   readonly #runner: WorkerRunner;
+  readonly #loader: ThreadLoader;
 
   /** Takes over the environment, unless it throws `CorruptionError` for a corrupt catalog. */
   constructor(environment: LmdbEnvironment, options: DiskStateOptions) {
-    const { timers } = options;
+    const { timers, sizes = fixedStateSizes, log = { log: () => {} } } = options;
     const entries = readCatalog(environment.pages());
-    const files = new DirectoryFiles(environment.path);
+    const latency = new ReadLatency(() => performance.now());
+    const files = new DirectoryFiles(environment.path, latency);
+    const threadsMax = Math.min(sizes.readThreadsMax ?? 1, readThreadsMax(openFilesLimit()));
+    const loader = new ThreadLoader({ directory: environment.path, threadsMax, log }, latency);
     const catalog = new Catalog(entries, (changes, done) => store.commit(changes, done));
     const store = new LmdbCatalog(environment, options.space);
     const runner = new WorkerRunner(environment.path);
@@ -51,7 +58,8 @@ export class DiskStateStore extends LsmStateStore {
       files,
       catalog,
       runner,
-      pageCache: new SystemPageCache(environment.path),
+      loader,
+      storageFormat: options.storageFormat,
       // The last flush must also proceed during a shutdown, when the store's timers have stopped.
       timers: {
         set: (ms, callback) => timers.set(ms, callback),
@@ -59,9 +67,9 @@ export class DiskStateStore extends LsmStateStore {
         soon: setImmediate,
       },
       random: { u32: () => randomInt(2 ** 32) },
-      log: options.log ?? { log: () => {} },
+      log,
       tuning: { ...defaultLsmTuning, openFilesMax: openTablesMax(openFilesLimit()), ...options.tuning },
-      sizes: options.sizes ?? fixedStateSizes,
+      sizes,
       paceMs: options.paceMs ?? flushLimits.paceMs,
       ready: options.ready,
       vacantBytes: options.vacantBytes,
@@ -71,6 +79,7 @@ export class DiskStateStore extends LsmStateStore {
     this.tableGuard = new TableGuard(environment.path, catalog);
     this.#catalog = store;
     this.#runner = runner;
+    this.#loader = loader;
   }
 
   /** @deprecated Returns 0, because merges return unused space to the file system. */
@@ -82,7 +91,7 @@ export class DiskStateStore extends LsmStateStore {
   async close(): Promise<void> {
     await new Promise<void>((resolve) => this.stop(resolve));
     this.tableGuard.close();
-    await this.#runner.close();
+    await Promise.all([this.#runner.close(), this.#loader.close()]);
     await this.#catalog.close();
   }
 }

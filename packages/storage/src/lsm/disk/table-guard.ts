@@ -4,7 +4,8 @@ import { changedWhileOpen, type DataDirectoryError } from '../../datadir/errors.
 import { FileVerdict } from '../../datadir/file-verdict.ts';
 import { isIntactBlock, type TableInfo } from '../table/format.ts';
 import { tablesOf, type Version } from '../tree/version.ts';
-import { DirectoryFiles, tablePath } from './directory-files.ts';
+import { DirectoryFiles } from './directory-files.ts';
+import { tablePath } from './table-path.ts';
 
 /** Besides those that are new since the previous check. */
 export const TABLES_PER_CHECK = 128;

@@ -1,12 +1,12 @@
 /** The background work on table files. Jobs and their results are plain data, so they can pass between threads. */
 
-import { CorruptionError, must } from '@flotilla/base';
+import { CorruptionError, must, Scratch } from '@flotilla/base';
 import { RecordCursor } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 import { isOutOfSpace } from '../../out-of-space.ts';
 import type { TableFiles } from '../ports.ts';
-import { EntryCursor, TOMBSTONE } from '../table/entries.ts';
-import type { TableIdentity } from '../table/format.ts';
+import { EntryCursor, isRedundant, NO_FORMER } from '../table/entries.ts';
+import { TableFormat, type TableIdentity } from '../table/format.ts';
 import { isIsolated } from '../table/read-retries.ts';
 import { TableReaders } from '../table/table-reader.ts';
 import { TableWriter, type WrittenTable } from '../table/table-writer.ts';
@@ -33,7 +33,7 @@ export interface IngestedPart {
   readonly isAdjacent: boolean;
 }
 
-/** Writes a table from entries in ascending order, encoded as one block without a checksum. */
+/** Writes a table from entries in ascending order, encoded as the contents of one block of format 2. */
 interface WriteJob extends Output {
   readonly kind: 'write';
   readonly entries: Uint8Array<ArrayBuffer>;
@@ -137,15 +137,23 @@ function readEntries(files: TableFiles, { inputs, range }: CheckJob): void {
   const readers = new TableReaders(files, mergeReaderLimits);
   try {
     const cursor = new MergeCursor(readers, false);
-    for (let entry = cursor.open(inputs, range, false); entry !== undefined; ) entry = cursor.next();
+    const scratch = new Scratch();
+    for (let entry = cursor.open(inputs, range, false); entry !== undefined; entry = cursor.next())
+      valueBlockAt(cursor, scratch);
   } finally {
     readers.close();
   }
 }
 
+function valueBlockAt({ current }: MergeCursor, scratch: Scratch): Uint8Array | undefined {
+  return current.entry.isSeparate
+    ? current.separate((reader, entry) => reader.valueBlock(entry, scratch))
+    : undefined;
+}
+
 function copyEntries({ entries, parts }: WriteJob, writer: TableWriter): void {
   const entry = new EntryCursor();
-  entry.reset(entries, entries.length);
+  entry.reset(entries, TableFormat.compressed);
   if (parts === undefined) {
     while (entry.next()) writer.add(entry);
     return;
@@ -172,13 +180,15 @@ function mergeEntries(files: TableFiles, job: MergeJob, writer: TableWriter): Ui
   const readers = new TableReaders(withReadAhead(files, READ_AHEAD_BLOCKS * blockBytes), mergeReaderLimits);
   try {
     const cursor = new MergeCursor(readers, false);
+    const scratch = new Scratch();
     let readBytes = 0;
     for (let entry = cursor.open(job.inputs, job.range, false); entry !== undefined; entry = cursor.next()) {
       const isLongEnough =
         writer.bytes >= tableBytes || readBytes + cursor.hiddenBytes >= INPUT_TABLES_MAX * tableBytes;
       if (isLongEnough && readBytes > 0) return entry.key.slice(0, entry.keyLength);
       readBytes += entry.keyLength + Math.max(0, entry.valueLength);
-      if (entry.valueLength !== TOMBSTONE || !job.dropsTombstones) writer.add(entry);
+      if (job.dropsTombstones) entry.formerLength = NO_FORMER;
+      if (!isRedundant(entry)) writer.add(entry, valueBlockAt(cursor, scratch));
     }
     return undefined;
   } finally {

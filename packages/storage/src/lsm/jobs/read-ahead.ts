@@ -10,6 +10,7 @@ class ReadAheadFile implements ReadableFile {
   readonly #window: Uint8Array;
   #start = 0;
   #end = 0;
+  #next = 0;
 
   constructor(file: ReadableFile, windowBytes: number) {
     this.#file = file;
@@ -18,7 +19,10 @@ class ReadAheadFile implements ReadableFile {
 
   read(into: Uint8Array, offset: number): number {
     const isInWindow = (): boolean => offset >= this.#start && offset + into.length <= this.#end;
-    if (!isInWindow() && into.length < this.#window.length) this.#fill(offset);
+    // A data block is read before the values that precede it, and must not move the window past them.
+    const isSequential = offset === this.#next || (offset >= this.#start && offset <= this.#end);
+    this.#next = offset + into.length;
+    if (!isInWindow() && isSequential && into.length < this.#window.length / 4) this.#fill(offset);
     if (!isInWindow()) return this.#file.read(into, offset);
     into.set(this.#window.subarray(offset - this.#start, offset - this.#start + into.length));
     return into.length;

@@ -2,10 +2,11 @@
 import { CorruptionError, concatBytes, keyAfter } from '@flotilla/base';
 import { ALL_KEYS } from '../keys.ts';
 import type { ReadableFile, TableFiles } from '../ports.ts';
+import { BLOCK_OVERHEAD_BYTES_MAX, BlockKind, contentsOf, headerOf, putBlock } from '../table/block.ts';
 import { type BlockIndex, encodeIndex, type IndexedBlock } from '../table/block-index.ts';
-import { buildFilter, FILTER_LINE_BYTES } from '../table/bloom-filter.ts';
+import { emptyFilter, FILTER_LINE_BYTES } from '../table/bloom-filter.ts';
 import { EntryCursor } from '../table/entries.ts';
-import { CHECKSUM_BYTES, isIntactBlock, sealBlock, type TableInfo } from '../table/format.ts';
+import { CHECKSUM_BYTES, isIntactBlock, sealBlock, TableFormat, type TableInfo } from '../table/format.ts';
 import { type TableReader, TableReaders } from '../table/table-reader.ts';
 import { tablesOf, type Version } from '../tree/version.ts';
 
@@ -22,11 +23,13 @@ export function withRebuiltIndexes(files: Files, version: Version): { files: Fil
     const blocks = locateBlocks(files, table, readers.of(table));
     readers.forget(table.number);
     if (blocks === undefined) continue;
-    const index = encodeIndex(blocks, ANY_KEY_FILTER);
-    const footer = encodeIndex([{ limit: ALL_KEYS.to, offset: table.bytes, bytes: index.length }]);
+    const index = indexBlock(encodeIndex(blocks, ANY_KEY_FILTER), table, table.bytes);
     const footerAt = table.bytes + index.length;
-    sealBlock(index, table, table.bytes);
-    sealBlock(footer, table, footerAt);
+    const footer = indexBlock(
+      encodeIndex([{ limit: ALL_KEYS.to, offset: table.bytes, bytes: index.length }]),
+      table,
+      footerAt,
+    );
     const info = { ...table, footerAt, bytes: footerAt + footer.length };
     rebuilt.set(table.number, { info, indexAt: table.bytes, appended: concatBytes(index, footer) });
   }
@@ -50,6 +53,13 @@ export function withRebuiltIndexes(files: Files, version: Version): { files: Fil
   };
 }
 
+function indexBlock(contents: Uint8Array, table: TableInfo, offset: number): Uint8Array {
+  const room = new Uint8Array(contents.length + BLOCK_OVERHEAD_BYTES_MAX);
+  const block = room.subarray(0, putBlock(room, 0, contents, BlockKind.index, table.format));
+  sealBlock(block, table, offset);
+  return block;
+}
+
 export function unlessCorrupt<T>(read: () => T): T | undefined {
   try {
     return read();
@@ -68,7 +78,7 @@ function locateBlocks(files: Files, table: TableInfo, reader: TableReader): Inde
   if (!sections.includes(undefined)) return undefined;
   return places.flatMap(({ offset, limit }, at) => {
     const section = sections[at];
-    const start = at === 0 ? 0 : footer.offsetOf(at - 1) + footer.bytesOf(at - 1);
+    const start = at === 0 ? 0 : footer.endOf(at - 1);
     return section === undefined ? searchBlocks(files, table, start, offset, limit) : blocksOf(section);
   });
 }
@@ -101,34 +111,53 @@ function searchBlocks(
       offset += block.bytes;
       continue;
     }
-    // The size of an index follows from the blocks of its section.
-    const filter = buildFilter(new Int32Array(sectionEntries));
-    const indexBytes = sectionEntries === 0 ? 0 : encodeIndex(blocks.slice(sectionAt), filter).length;
-    if (!isIntactBlock(rest.subarray(0, indexBytes), table, offset))
+    const otherBytes =
+      table.format === TableFormat.plain
+        ? plainIndexBytes(blocks.slice(sectionAt), sectionEntries)
+        : otherBlockBytes(rest);
+    if (!isIntactBlock(rest.subarray(0, otherBytes), table, offset))
       return [...blocks, { limit, offset, bytes: CHECKSUM_BYTES + 1 }];
     [sectionAt, sectionEntries] = [blocks.length, 0];
-    offset += indexBytes;
+    offset += otherBytes;
   }
   return blocks;
 }
 
+/** In format 1, the size of an index follows from the blocks of its section. */
+function plainIndexBytes(blocks: readonly IndexedBlock[], entries: number): number {
+  return entries === 0 ? 0 : encodeIndex(blocks, emptyFilter(entries)).length + CHECKSUM_BYTES;
+}
+
+function otherBlockBytes(rest: Uint8Array): number {
+  const { kind, bytes } = headerOf(rest);
+  return kind === BlockKind.data ? 0 : bytes;
+}
+
 function firstDataBlock(
-  contents: Uint8Array,
+  rest: Uint8Array,
   table: TableInfo,
   offset: number,
 ): (IndexedBlock & { entries: number }) | undefined {
   const entry = new EntryCursor();
-  entry.reset(contents, contents.length - CHECKSUM_BYTES);
+  const isBlock = (bytes: number): boolean => isIntactBlock(rest.subarray(0, bytes), table, offset);
+  const blockOf = (bytes: number) => ({
+    limit: keyAfter(entry.key.subarray(0, entry.keyLength)),
+    offset,
+    bytes,
+    entries: entry.index + 1,
+  });
+  if (table.format !== TableFormat.plain) {
+    const { kind, bytes } = headerOf(rest);
+    if (kind !== BlockKind.data || !isBlock(bytes)) return undefined;
+    entry.reset(contentsOf(rest.subarray(0, bytes), table.format), table.format);
+    while (entry.next());
+    return blockOf(bytes);
+  }
+  entry.reset(contentsOf(rest, table.format), table.format);
   // Zeroed bytes decode as entries with empty keys.
   while (entry.next() && entry.keyLength > 0) {
     const bytes = entry.valueAt + Math.max(0, entry.valueLength) + CHECKSUM_BYTES;
-    if (isIntactBlock(contents.subarray(0, bytes), table, offset))
-      return {
-        limit: keyAfter(entry.key.subarray(0, entry.keyLength)),
-        offset,
-        bytes,
-        entries: entry.index + 1,
-      };
+    if (isBlock(bytes)) return blockOf(bytes);
   }
   return undefined;
 }

@@ -2,7 +2,6 @@ import { must, Prng, Scratch } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { filterHash, mayContain } from '../table/bloom-filter.ts';
 import { EntryCursor } from '../table/entries.ts';
-import { CHECKSUM_BYTES } from '../table/format.ts';
 import { TableReaders } from '../table/table-reader.ts';
 import { bytes, Rig, recordsOf, textOf } from '../test-harness.ts';
 import { corruptSlice, tablesOf, type Version } from '../tree/version.ts';
@@ -13,16 +12,20 @@ const KEYS = Array.from({ length: 120 }, (_, at) => `a${100 + at}`);
 const SEEDS = Array.from({ length: 60 }, (_, at) => at + Number(process.env.FLOTILLA_SEED ?? 1));
 
 /** Three runs of puts and deletes. `runs` has their entries, newest first. */
-function specimen(seed: number) {
+function specimen(seed: number, valueBytesMax = 40) {
   const random = new Prng(seed);
   const rig = new Rig(
     seed,
-    { excessMax: 100, mergeWidth: 9, runsMax: 99, idleMs: 1e9 },
+    { excessMax: 1e9, mergeWidth: 9, runsMax: 99, idleMs: 1e9 },
     { memtableBytes: 1 << 20 },
   );
+  rig.storageFormat = 3 + (seed % 2);
   const runs = [0, 1, 2].map((age) => {
     const entryOf = (key: string) =>
-      [key, age < 2 && random.below(4) === 0 ? undefined : `${age}`.padEnd(random.below(40))] as const;
+      [
+        key,
+        age < 2 && random.below(4) === 0 ? undefined : `${age}`.padEnd(random.below(valueBytesMax)),
+      ] as const;
     return new Map(KEYS.filter(() => random.below(3) <= age).map(entryOf));
   });
   for (const run of runs.toReversed()) rig.write(run);
@@ -47,13 +50,16 @@ function layoutOf(rig: Rig, version: Version) {
         for (let at = 0; at < section.count; at++) {
           const block = reader.block(section, at, new Scratch(), false);
           const entry = new EntryCursor();
-          entry.reset(block, block.length - CHECKSUM_BYTES);
+          entry.reset(block, table.format);
           entry.next();
           const from = previous ?? textOf(entry.key.subarray(0, entry.keyLength));
           const to = textOf(section.limitOf(at));
           const mayHave = (key: string) =>
-            from <= key && key < to && mayContain(section.filter, filterHash(bytes(key), key.length));
-          blocks.push({ number, offset: section.offsetOf(at), length: block.length, age, mayHave });
+            from <= key &&
+            key < to &&
+            run.slices.some((slice) => textOf(slice.from) <= key && key < textOf(slice.to)) &&
+            mayContain(section.filter, filterHash(bytes(key), key.length));
+          blocks.push({ number, offset: section.offsetOf(at), length: section.bytesOf(at), age, mayHave });
           previous = to;
         }
       }
@@ -101,8 +107,8 @@ test('flipped bits in data blocks withhold exactly the keys whose newest entry m
   }
 });
 
-test('a flipped bit in any index or footer loses nothing', () => {
-  const { random, rig, runs, version, indexes } = specimen(1);
+test.each([1, 2])('a flipped bit in any index or footer loses nothing (seed %i)', (seed) => {
+  const { random, rig, runs, version, indexes } = specimen(seed, 150);
   for (const { number, offset, length } of indexes) {
     const contents = rig.disk.contentsOf(number);
     const at = offset + random.below(length);
@@ -115,7 +121,7 @@ test('a flipped bit in any index or footer loses nothing', () => {
 
 test('no mix of faults makes an outdated value count as current, or hides a newer run', () => {
   for (const seed of SEEDS) {
-    const { random, rig, runs, version } = specimen(seed);
+    const { random, rig, runs, version } = specimen(seed, 150);
     for (const [number, table] of tablesOf([version.slice(1)])) {
       const offset = () => random.below(table.bytes);
       if (random.below(2) === 0) rig.disk.flipBit(number, offset(), random.below(8));
@@ -130,7 +136,7 @@ test('no mix of faults makes an outdated value count as current, or hides a newe
 });
 
 test('a range that is recorded as corrupt withholds only the entries of older runs', () => {
-  const { rig, runs, version } = specimen(1);
+  const { rig, runs, version } = specimen(2);
   const lost = corruptSlice({ from: bytes('a130'), to: bytes('a190') });
   const recorded = version.map((run, age) => (age === 1 ? { ...run, slices: [lost] } : run));
   expect(currentRecords(rig, recorded)).toEqual(

@@ -3,24 +3,22 @@
  *
  *     count u32 | prefix bytes u32 | (offset u32 | bytes u32 | suffix end u32)... | prefix | suffix... | filter
  *
- * The *limit* of a block is the successor of its last key, stored as the common prefix and a suffix. A block therefore
- * covers the keys from the previous limit up to its own. The footer's filter is empty.
+ * The *limit* of a block is above its last key and at most the first key of the next block. It is stored as the common prefix
+ * and a suffix. A block covers the keys from the previous limit up to its own. The footer's filter is empty.
  */
 import { concatBytes, EMPTY_BYTES, Writer } from '@flotilla/base';
 import { BOUND_BYTES_MAX, sharedBytes } from '../keys.ts';
-import { CHECKSUM_BYTES, malformed } from './format.ts';
+import { type BlockPlace, CHECKSUM_BYTES, malformed } from './format.ts';
 
 const HEADER_WORDS = 2;
 const Field = { offset: 0, bytes: 1, suffixEnd: 2 } as const;
 const FIELD_COUNT = 3;
 
-export interface IndexedBlock {
+export interface IndexedBlock extends BlockPlace {
   readonly limit: Uint8Array;
-  readonly offset: number;
-  readonly bytes: number;
 }
 
-/** `blocks` must not be empty. Leaves room for the checksum. */
+/** `blocks` must not be empty. */
 export function encodeIndex(blocks: readonly IndexedBlock[], filter: Uint8Array = EMPTY_BYTES): Uint8Array {
   const first = (blocks[0] as IndexedBlock).limit;
   const last = (blocks.at(-1) as IndexedBlock).limit;
@@ -38,7 +36,6 @@ export function encodeIndex(blocks: readonly IndexedBlock[], filter: Uint8Array 
   out.raw(first.subarray(0, prefixBytes));
   for (const { limit } of blocks) out.raw(limit.subarray(prefixBytes));
   out.raw(filter);
-  out.reserve(CHECKSUM_BYTES);
   return out.finish();
 }
 
@@ -51,13 +48,13 @@ export class BlockIndex {
   readonly #prefixBytes: number;
 
   /**
-   * `block` is verified and starts its own buffer. All indexed blocks must lie before `offset`, which is its own. Throws
+   * `block` holds the verified contents, at a multiple of four in its buffer. All indexed blocks must lie before `offset`, which is its own. Throws
    * `CorruptionError`.
    */
   constructor(block: Uint8Array, offset: number) {
-    const end = block.length - CHECKSUM_BYTES;
+    const end = block.length;
     this.#bytes = block;
-    this.#words = new Int32Array(block.buffer, 0, end >> 2);
+    this.#words = new Int32Array(block.buffer, block.byteOffset, end >> 2);
     this.count = this.#words[0] ?? 0;
     this.#prefixBytes = this.#words[1] ?? 0;
     this.#prefixAt = 4 * (HEADER_WORDS + FIELD_COUNT * this.count);
@@ -70,7 +67,7 @@ export class BlockIndex {
         this.#field(at, Field.suffixEnd) <= end &&
         this.offsetOf(at) >= blocksEnd &&
         this.bytesOf(at) > CHECKSUM_BYTES;
-      blocksEnd = this.offsetOf(at) + this.bytesOf(at);
+      blocksEnd = this.endOf(at);
       if (!isValid || blocksEnd > offset) throw malformed('an index');
     }
     this.filter = block.subarray(this.#suffixAt(this.count), end);
@@ -82,6 +79,10 @@ export class BlockIndex {
 
   bytesOf(at: number): number {
     return this.#field(at, Field.bytes);
+  }
+
+  endOf(at: number): number {
+    return this.offsetOf(at) + this.bytesOf(at);
   }
 
   limitOf(at: number): Uint8Array {

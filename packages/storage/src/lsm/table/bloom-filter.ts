@@ -31,18 +31,23 @@ function scramble(word: number): number {
   return Math.imul((mixed << 15) | (mixed >>> 17), 0x1b873593);
 }
 
+export function emptyFilter(keyCount: number): Uint8Array {
+  return new Uint8Array(Math.ceil((keyCount * BITS_PER_KEY) / (8 * FILTER_LINE_BYTES)) * FILTER_LINE_BYTES);
+}
+
 export function buildFilter(hashes: Int32Array): Uint8Array {
-  const lines = Math.ceil((hashes.length * BITS_PER_KEY) / (8 * FILTER_LINE_BYTES));
-  const filter = new Uint8Array(lines * FILTER_LINE_BYTES);
-  for (const hash of hashes) {
-    const line = lineOf(filter, hash);
-    for (let probe = 0, bits = hash; probe < PROBES; probe++) {
-      bits = Math.imul(bits, GOLDEN_RATIO);
-      const at = line + (bits >>> 26);
-      filter[at] = (filter[at] as number) | (1 << ((bits >>> 23) & 7));
-    }
-  }
+  const filter = emptyFilter(hashes.length);
+  for (const hash of hashes) addToFilter(filter, hash);
   return filter;
+}
+
+export function addToFilter(filter: Uint8Array, hash: number): void {
+  const line = lineOf(filter, hash);
+  for (let probe = 0, bits = hash; probe < PROBES; probe++) {
+    bits = Math.imul(bits, GOLDEN_RATIO);
+    const at = line + (bits >>> 26);
+    filter[at] = (filter[at] as number) | (1 << ((bits >>> 23) & 7));
+  }
 }
 
 export function mayContain(filter: Uint8Array, hash: number): boolean {

@@ -25,6 +25,10 @@ export class ClockCache {
     return this.#cost;
   }
 
+  get isFull(): boolean {
+    return this.#cost >= this.#costMax;
+  }
+
   /** The entry stays at least until the next call, even if it exceeds the limit by itself. */
   add(entry: CacheEntry): void {
     this.#shrinkTo(this.#costMax - entry.cost);

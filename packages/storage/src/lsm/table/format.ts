@@ -2,7 +2,7 @@
  * A table is an immutable file of sorted entries:
  *
  *     table   = section... footer
- *     section = data block... index block
+ *     section = (value block... data block)... index block
  *
  * An index block locates the data blocks of its section and holds a Bloom filter of their keys. The footer locates the
  * index blocks, and the catalog locates the footer. Every block ends with a CRC-32 whose seed depends on the table and
@@ -15,8 +15,22 @@ export const CHECKSUM_BYTES = 4;
 /** The CRC-32 of any bytes followed by their own CRC-32. */
 const CRC_RESIDUE = 0x2144df1c;
 
+/** Format 2 adds compression, value blocks, and the size of the record that each entry replaces. It needs storage format 4. */
+export const TableFormat = { plain: 1, compressed: 2 } as const;
+export type TableFormat = (typeof TableFormat)[keyof typeof TableFormat];
+
+export function tableFormatOf(storageFormat: number): TableFormat {
+  return storageFormat >= 4 ? TableFormat.compressed : TableFormat.plain;
+}
+
+export interface BlockPlace {
+  readonly offset: number;
+  readonly bytes: number;
+}
+
 export interface TableIdentity {
   readonly number: number;
+  readonly format: TableFormat;
   /** Random, so that a file from another store or an earlier start does not pass for this table. */
   readonly salt: number;
 }
@@ -37,6 +51,12 @@ export function sealBlock(block: Uint8Array, { salt }: TableIdentity, offset: nu
 
 export function isIntactBlock(block: Uint8Array, { salt }: TableIdentity, offset: number): boolean {
   return block.length > CHECKSUM_BYTES && crc32(block, (salt ^ offset) >>> 0) === CRC_RESIDUE;
+}
+
+/** A little-endian u32. Bytes beyond the end count as 0. */
+export function wordAt(bytes: Uint8Array, at: number): number {
+  const low = (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
+  return (low | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24)) >>> 0;
 }
 
 export function malformed(what: string): CorruptionError {

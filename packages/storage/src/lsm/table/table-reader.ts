@@ -1,15 +1,31 @@
 import { CorruptionError, type Scratch } from '@flotilla/base';
-import type { BlockPlace, ReadableFile, TableFiles } from '../ports.ts';
+import { failureOf } from '../../read-errors/wait-for-read.ts';
+import type { BlockRead, ReadableFile, TableFiles } from '../ports.ts';
+import { contentsOf } from './block.ts';
 import { BlockIndex } from './block-index.ts';
-import { FILTER_LINE_BYTES, filterHash, mayContain } from './bloom-filter.ts';
+import { FILTER_LINE_BYTES } from './bloom-filter.ts';
 import { type CacheEntry, ClockCache } from './clock-cache.ts';
-import { isIntactBlock, malformed, type TableInfo } from './format.ts';
+import { type TableEntry, valueBlockOf } from './entries.ts';
+import { type BlockPlace, isIntactBlock, malformed, type TableFormat, type TableInfo } from './format.ts';
 import { type RetryRead, retryAtOnce } from './read-retries.ts';
 
 /** The objects and table slots of a cached block. */
 const CACHED_OVERHEAD_BYTES = 512;
 /** A larger block holds one large value, and would evict many others. */
 const CACHED_BLOCK_BYTES_MAX = 32 * 1024;
+
+/** About what a compressed data block holds. */
+const DATA_BLOCK_BYTES = 4_096;
+
+/** Thrown in place of a read during `withoutReading`. */
+export const NOT_CACHED: Error = new Error('the block is not cached');
+
+export interface MissingBlock extends BlockPlace {
+  readonly reader: TableReader;
+  readonly isIndex: boolean;
+  /** About what it will take in the block cache. An index counts for half, because its own cache is at least twice as large. */
+  readonly cachedBytes: number;
+}
 
 export interface ReaderLimits {
   /** For footers, indexes and filters. Separate, so that scans do not evict them. */
@@ -20,7 +36,9 @@ export interface ReaderLimits {
 
 interface Shared {
   readonly files: Pick<TableFiles, 'open'>;
-  readonly retry: RetryRead;
+  retry: RetryRead;
+  onMiss: ((block: MissingBlock) => void) | undefined;
+  readBytes: number;
   readonly indexes: ClockCache;
   readonly blocks: ClockCache;
   readonly openFiles: ClockCache;
@@ -40,6 +58,8 @@ export class TableReaders {
     this.#shared = {
       files,
       retry,
+      onMiss: undefined,
+      readBytes: 0,
       indexes: new ClockCache(limits.indexCacheBytes),
       blocks: new ClockCache(limits.blockCacheBytes),
       openFiles: new ClockCache(limits.openFilesMax),
@@ -53,6 +73,35 @@ export class TableReaders {
       this.#readers.set(info.number, reader);
     }
     return reader;
+  }
+
+  get readBytes(): number {
+    return this.#shared.readBytes;
+  }
+
+  /** Runs `work` on the cached blocks alone. */
+  withoutReading<T>(onMiss: (block: MissingBlock) => void, work: () => T): T {
+    this.#shared.onMiss = onMiss;
+    try {
+      return work();
+    } finally {
+      this.#shared.onMiss = undefined;
+    }
+  }
+
+  /** For reads whose result is only an estimate. Returns undefined at once if one fails. */
+  unlessUnreadable<T>(work: () => T): T | undefined {
+    const { retry } = this.#shared;
+    this.#shared.retry = retryAtOnce;
+    try {
+      return work();
+    } catch (error) {
+      if (error instanceof CorruptionError || (error as NodeJS.ErrnoException).syscall !== undefined)
+        return undefined;
+      throw error;
+    } finally {
+      this.#shared.retry = retry;
+    }
   }
 
   limitIndexCache(bytes: number): void {
@@ -86,6 +135,7 @@ export class TableReader {
   readonly #blocks = new Map<number, Cached<Uint8Array>>();
   readonly #fileOwner: TableReader;
   #file: Cached<ReadableFile> | undefined;
+  #isClosed = false;
 
   constructor(info: TableInfo, shared: Shared, fileOwner?: TableReader) {
     this.#fileOwner = fileOwner ?? this;
@@ -93,60 +143,96 @@ export class TableReader {
     this.#shared = shared;
   }
 
-  footer(retry: RetryRead = this.#shared.retry): BlockIndex {
-    const { footerAt, bytes } = this.#info;
-    return this.#index(footerAt, bytes - footerAt, retry);
+  get format(): TableFormat {
+    return this.#info.format;
   }
 
-  section(footer: BlockIndex, at: number, retry: RetryRead = this.#shared.retry): BlockIndex {
+  footer(): BlockIndex {
+    const { footerAt, bytes } = this.#info;
+    return this.#index(footerAt, bytes - footerAt);
+  }
+
+  section(footer: BlockIndex, at: number): BlockIndex {
     if (at >= footer.count) throw malformed('the footer');
-    const section = this.#index(footer.offsetOf(at), footer.bytesOf(at), retry);
+    const section = this.#index(footer.offsetOf(at), footer.bytesOf(at));
     const filterBytes = section.filter.length;
     if (filterBytes === 0 || filterBytes % FILTER_LINE_BYTES !== 0) throw malformed('a filter');
     return section;
   }
 
-  /** A data block with its checksum. It may be in `scratch`; with `fillsCache`, a small one is cached instead. */
+  /** The entries of a data block. They may be in `scratch`; with `fillsCache`, a small block is cached instead. */
   block(section: BlockIndex, at: number, scratch: Scratch, fillsCache: boolean): Uint8Array {
     if (at >= section.count) throw malformed('an index');
     const offset = section.offsetOf(at);
     const cached = hit(this.#blocks, offset);
     if (cached !== undefined) return cached;
+    if (this.reportsMiss(section, at)) throw NOT_CACHED;
     const bytes = section.bytesOf(at);
-    if (!fillsCache || bytes > CACHED_BLOCK_BYTES_MAX) return this.#read(scratch.take(bytes), offset);
-    return keep(this.#shared.blocks, this.#blocks, offset, bytes, this.#read(new Uint8Array(bytes), offset));
+    if (fillsCache && bytes <= CACHED_BLOCK_BYTES_MAX)
+      return this.#keepBlock(this.#read(new Uint8Array(bytes), offset), offset);
+    return contentsOf(this.#read(scratch.take(bytes), offset), this.format);
   }
 
-  /**
-   * Yields each block that a lookup would read from the file, before reading it itself. Returns whether the table may
-   * have the key.
-   */
-  *uncachedBlocksOf(key: Uint8Array): Generator<BlockPlace, boolean> {
-    const { number, footerAt, bytes } = this.#info;
-    if (!this.#indexes.has(footerAt)) yield { number, offset: footerAt, bytes: bytes - footerAt };
-    const footer = this.footer(retryAtOnce);
-    const sectionAt = footer.find(key, false);
-    if (sectionAt === footer.count) return false;
-    if (!this.#indexes.has(footer.offsetOf(sectionAt)))
-      yield { number, offset: footer.offsetOf(sectionAt), bytes: footer.bytesOf(sectionAt) };
-    const section = this.section(footer, sectionAt, retryAtOnce);
-    const at = section.find(key, false);
-    if (at === section.count || !mayContain(section.filter, filterHash(key, key.length))) return false;
-    if (!this.#blocks.has(section.offsetOf(at)))
-      yield { number, offset: section.offsetOf(at), bytes: section.bytesOf(at) };
-    return true;
+  /** The separate value of an entry, which may be in `scratch`. Undefined only during `withoutReading`. */
+  value(entry: TableEntry, scratch: Scratch): Uint8Array | undefined {
+    const { offset, bytes } = this.#placeOf(entry);
+    const cached = hit(this.#blocks, offset);
+    if (cached === undefined && this.#reportsMiss(offset, bytes, false, entry.valueLength)) return undefined;
+    const value = cached ?? contentsOf(this.valueBlock(entry, scratch), this.format);
+    if (value.length !== entry.valueLength) throw malformed('a value');
+    return value;
   }
 
-  /** Where the block that covers `key` begins, or the end of the blocks. */
+  /** The block of a separate value as it is stored. */
+  valueBlock(entry: TableEntry, scratch: Scratch): Uint8Array {
+    const { offset, bytes } = this.#placeOf(entry);
+    return this.#read(scratch.take(bytes), offset);
+  }
+
+  /** During `withoutReading`, reports a data block that is not cached and returns true. */
+  reportsMiss(section: BlockIndex, at: number): boolean {
+    if (this.#shared.onMiss === undefined || at >= section.count) return false;
+    const offset = section.offsetOf(at);
+    const bytes = section.bytesOf(at);
+    return (
+      !this.#blocks.has(offset) && this.#reportsMiss(offset, bytes, false, Math.max(bytes, DATA_BLOCK_BYTES))
+    );
+  }
+
+  /** It closes no other file to open this one, because loads may be using them all. */
+  readOf({ offset, bytes }: MissingBlock): BlockRead {
+    try {
+      if (!this.#shared.openFiles.isFull) this.#open();
+    } catch {
+      // The lookup reports it.
+    }
+    this.#shared.readBytes += bytes;
+    return { table: this.#info.number, file: this.#file?.value, offset, into: new Uint8Array(bytes) };
+  }
+
+  /** Caches a loaded block if it is still needed. Returns false if it is not intact. */
+  accept({ offset, isIndex }: MissingBlock, block: Uint8Array): boolean {
+    if (this.#isClosed || (isIndex ? this.#indexes : this.#blocks).has(offset)) return true;
+    if (!isIntactBlock(block, this.#info, offset)) return false;
+    return (
+      failureOf(() => void (isIndex ? this.#keepIndex(block, offset) : this.#keepBlock(block, offset))) ===
+      undefined
+    );
+  }
+
+  /** Where the block that covers `key` and its values begin, or the end of the blocks. */
   offsetOf(key: Uint8Array): number {
-    const footer = this.footer(retryAtOnce);
-    const at = footer.find(key, false);
-    if (at === footer.count) return this.#info.footerAt;
-    const section = this.section(footer, at, retryAtOnce);
-    return section.offsetOf(Math.min(section.find(key, false), section.count - 1));
+    const footer = this.footer();
+    const sectionAt = footer.find(key, false);
+    if (sectionAt === footer.count) return this.#info.footerAt;
+    const section = this.section(footer, sectionAt);
+    const at = section.find(key, false);
+    if (at > 0) return section.endOf(at - 1);
+    return sectionAt === 0 ? 0 : footer.endOf(sectionAt - 1);
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const entry of this.#indexes.values()) this.#shared.indexes.remove(entry);
     for (const entry of this.#blocks.values()) this.#shared.blocks.remove(entry);
     this.#closeFile();
@@ -156,29 +242,57 @@ export class TableReader {
     if (this.#file !== undefined) this.#shared.openFiles.remove(this.#file);
   }
 
-  #index(offset: number, bytes: number, retry: RetryRead): BlockIndex {
-    const cached = hit(this.#indexes, offset);
-    if (cached !== undefined) return cached;
-    const index = new BlockIndex(this.#read(new Uint8Array(bytes), offset, retry), offset);
-    return keep(this.#shared.indexes, this.#indexes, offset, bytes, index);
+  #placeOf(entry: TableEntry): BlockPlace {
+    const place = valueBlockOf(entry);
+    if (place.offset + place.bytes > this.#info.footerAt) throw malformed('the handle of a value');
+    return place;
   }
 
-  #read(into: Uint8Array, offset: number, retry: RetryRead = this.#shared.retry): Uint8Array {
+  #reportsMiss(offset: number, bytes: number, isIndex: boolean, cachedBytes: number): boolean {
+    this.#shared.onMiss?.({ reader: this, offset, bytes, isIndex, cachedBytes });
+    return this.#shared.onMiss !== undefined;
+  }
+
+  #index(offset: number, bytes: number): BlockIndex {
+    const cached = hit(this.#indexes, offset);
+    if (cached !== undefined) return cached;
+    if (this.#reportsMiss(offset, bytes, true, bytes / 2)) throw NOT_CACHED;
+    return this.#keepIndex(this.#read(new Uint8Array(bytes), offset), offset);
+  }
+
+  #keepIndex(block: Uint8Array, offset: number): BlockIndex {
+    const contents = contentsOf(block, this.format);
+    return keep(
+      this.#shared.indexes,
+      this.#indexes,
+      offset,
+      contents.length,
+      new BlockIndex(contents, offset),
+    );
+  }
+
+  #keepBlock(block: Uint8Array, offset: number): Uint8Array {
+    const contents = contentsOf(block, this.format);
+    return keep(this.#shared.blocks, this.#blocks, offset, contents.length, contents);
+  }
+
+  #read(into: Uint8Array, offset: number): Uint8Array {
+    this.#shared.readBytes += into.length;
     try {
       this.#readOnce(into, offset);
     } catch {
-      this.#readAgain(into, offset, retry);
+      this.#readAgain(into, offset);
     }
     return into;
   }
 
   /** Each attempt opens the file again, because the descriptor may be stale and what was read ahead may be wrong. */
-  #readAgain(into: Uint8Array, offset: number, retry: RetryRead): void {
+  #readAgain(into: Uint8Array, offset: number): void {
     const read = (): void => {
       this.#fileOwner.#closeFile();
       this.#readOnce(into, offset);
     };
-    retry(read, this.#info, offset);
+    this.#shared.retry(read, this.#info, offset);
   }
 
   #readOnce(into: Uint8Array, offset: number): void {

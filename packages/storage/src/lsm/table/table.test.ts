@@ -6,9 +6,10 @@ import { MemoryDisk } from '../memory-disk.ts';
 import { bytes, textOf, tinyTuning } from '../test-harness.ts';
 import { TreeReader } from '../tree/tree-reader.ts';
 import { slicesOf } from '../tree/version.ts';
+import { BlockKind, contentsOf, headerOf } from './block.ts';
 import { BlockIndex } from './block-index.ts';
 import { buildFilter, filterHash, mayContain } from './bloom-filter.ts';
-import { sealBlock } from './format.ts';
+import { sealBlock, type TableFormat } from './format.ts';
 import { TableReaders } from './table-reader.ts';
 import { TableWriter } from './table-writer.ts';
 
@@ -18,19 +19,27 @@ const limits = { indexCacheBytes: 0, blockCacheBytes: 0, openFilesMax: 1 };
 
 function entryOf(key: string, value: string | undefined) {
   const valueLength = value?.length ?? -1;
-  return { key: bytes(key), keyLength: key.length, bytes: bytes(value ?? ''), valueAt: 0, valueLength };
+  return {
+    key: bytes(key),
+    keyLength: key.length,
+    bytes: bytes(value ?? ''),
+    valueAt: 0,
+    valueLength,
+    formerLength: 5,
+    isSeparate: false,
+  };
 }
 
-function written(records: readonly (readonly [string, string | undefined])[]) {
+function written(records: readonly (readonly [string, string | undefined])[], format: TableFormat = 1) {
   const disk = new MemoryDisk(new VirtualTime(), new Prng(1));
-  const writer = new TableWriter(disk, identity, tinyTuning);
+  const writer = new TableWriter(disk, { ...identity, format }, tinyTuning);
   for (const [key, value] of records) writer.add(entryOf(key, value));
   const table = writer.finish();
   if (table === undefined) throw new Error('no table');
   return { disk, table, contents: disk.contentsOf(identity.number) };
 }
 
-test('the format is stable', () => {
+test('format 1 is stable', () => {
   const { contents, table } = written([
     ['ab', 'x'],
     ['ac', undefined],
@@ -42,6 +51,24 @@ test('the format is stable', () => {
   expect(table.extents.map(({ from, to }) => [textOf(from), textOf(to)])).toEqual([
     ['ab', 'ac\0'],
     ['b', 'b\0'],
+  ]);
+});
+
+test('format 2 is stable', () => {
+  const { contents, table } = written(
+    [
+      ['ab', 'x'.repeat(200)],
+      ['ac', undefined],
+      ['bcd', ''],
+    ],
+    2,
+  );
+  expect(Buffer.from(contents).toString('hex')).toMatchInlineSnapshot(
+    `"c3000000c80000001f780100ae6078787878787834ca2ad731010000340000008f0002c9010d61627801000cd000000000180000000101000c63d8ffa2cd780000000003010c626364ab470f336403000002000000010000001800000026000000210000003e0000000f000000240000006263640080005000000200800000000000000000800020010000001020100000000008000000128800000000000000000000000000800000000000000000000000002000ae3e91a00401000001000000040000004d0000006c00000018000000626364000cff0e64"`,
+  );
+  expect(table.extents.map(({ usage }) => usage)).toEqual([
+    { dataBytes: 204, obsoleteBytes: 16 },
+    { dataBytes: 3, obsoleteBytes: 8 },
   ]);
 });
 
@@ -69,62 +96,77 @@ test('a filter passes every stored key, and under 1 % of the others', () => {
   expect(absent.filter((hash) => mayContain(filter, hash)).length).toBeLessThan(300);
 });
 
-test('malformed blocks with valid checksums give a result or are refused', () => {
-  const { disk, table, contents } = written(
-    keys.map((key, at) => [key, at % 7 === 0 ? undefined : key.repeat(at % 4)]),
-  );
-  const original = contents.slice();
-  const blocksOf = ([offset, length]: readonly [number, number]) => {
-    const index = new BlockIndex(original.slice(offset, offset + length), offset);
-    return Array.from({ length: index.count }, (_, at) => [index.offsetOf(at), index.bytesOf(at)] as const);
-  };
-  const footer = [table.info.footerAt, table.info.bytes - table.info.footerAt] as const;
-  const blocks = [footer, ...blocksOf(footer), ...blocksOf(footer).flatMap(blocksOf)];
-  expect(
-    blocks.reduce((sum, [, length]) => sum + length, 0),
-    'every byte is in a block',
-  ).toBe(original.length);
+test.each([1, 2] as const)(
+  'malformed blocks of format %i with valid checksums give a result or are refused',
+  (format) => {
+    const { disk, table, contents } = written(
+      keys.map((key, at) => [key, at % 7 === 0 ? undefined : key.repeat(at % 9 === 0 ? 50 : at % 4)]),
+      format,
+    );
+    const original = contents.slice();
+    const blocksOf = ([offset, length]: readonly [number, number]) => {
+      const index = new BlockIndex(contentsOf(original.slice(offset, offset + length), format), offset);
+      return Array.from({ length: index.count }, (_, at) => [index.offsetOf(at), index.bytesOf(at)] as const);
+    };
+    const footer = [table.info.footerAt, table.info.bytes - table.info.footerAt] as const;
+    const blocks = [footer, ...blocksOf(footer), ...blocksOf(footer).flatMap(blocksOf)];
+    for (let at = 0; format === 2 && at < original.length; ) {
+      const { kind, bytes: length } = headerOf(original.subarray(at));
+      if (kind === BlockKind.value) blocks.push([at, length]);
+      at += length;
+    }
+    expect(
+      blocks.reduce((sum, [, length]) => sum + length, 0),
+      'every byte is in a block',
+    ).toBe(original.length);
 
-  const version = [{ id: 1, slices: slicesOf(table) }];
-  const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
-  let refused = 0;
-  for (let round = 0; round < Number(process.env.FLOTILLA_ROUNDS ?? 1_500); round++) {
-    contents.set(original);
-    const [offset, length] = blocks[random.below(blocks.length)] as [number, number];
-    for (let left = 1 + random.below(3); left > 0; left--)
-      contents[offset + random.below(length)] = [0, 1, 0x7f, 0x80, 0xff, random.below(256)][
-        random.below(6)
-      ] as number;
-    sealBlock(contents.subarray(offset, offset + length), identity, offset);
-    const reader = new TreeReader(new TableReaders(disk, limits));
-    const key = bytes(keys[random.below(keys.length)] as string);
-    const reads = [
-      () => reader.get(version, key),
-      ...[false, true].map((isReverse) => () => {
-        let visits = 0;
-        reader.scan(
-          version,
-          isReverse ? ALL_KEYS.from : key,
-          undefined,
-          isReverse,
-          () => ++visits < original.length,
-        );
-        expect(visits).toBeLessThan(original.length);
-      }),
-      () => {
-        const output = { identity: { number: 2, salt: 2 }, shape: tinyTuning };
-        runJob(disk, { kind: 'merge', inputs: version, range: ALL_KEYS, dropsTombstones: false, ...output });
-      },
-    ];
-    for (const read of reads) {
-      try {
-        read();
-      } catch (error) {
-        // Intact blocks in the wrong order mean a bug. A merge then stops the store instead of discarding data.
-        if (!(error instanceof CorruptionError) && !`${error}`.includes('must ascend')) throw error;
-        refused++;
+    const version = [{ id: 1, slices: slicesOf(table) }];
+    const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+    let refused = 0;
+    for (let round = 0; round < Number(process.env.FLOTILLA_ROUNDS ?? 1_500); round++) {
+      contents.set(original);
+      const [offset, length] = blocks[random.below(blocks.length)] as [number, number];
+      for (let left = 1 + random.below(3); left > 0; left--)
+        contents[offset + random.below(length)] = [0, 1, 0x7f, 0x80, 0xff, random.below(256)][
+          random.below(6)
+        ] as number;
+      sealBlock(contents.subarray(offset, offset + length), table.info, offset);
+      const reader = new TreeReader(new TableReaders(disk, limits));
+      const key = bytes(keys[random.below(keys.length)] as string);
+      const reads = [
+        () => reader.get(version, key),
+        ...[false, true].map((isReverse) => () => {
+          let visits = 0;
+          reader.scan(
+            version,
+            isReverse ? ALL_KEYS.from : key,
+            undefined,
+            isReverse,
+            () => ++visits < original.length,
+          );
+          expect(visits).toBeLessThan(original.length);
+        }),
+        () => {
+          const output = { identity: { number: 2, salt: 2, format }, shape: tinyTuning };
+          runJob(disk, {
+            kind: 'merge',
+            inputs: version,
+            range: ALL_KEYS,
+            dropsTombstones: false,
+            ...output,
+          });
+        },
+      ];
+      for (const read of reads) {
+        try {
+          read();
+        } catch (error) {
+          // Intact blocks in the wrong order mean a bug. A merge then stops the store instead of discarding data.
+          if (!(error instanceof CorruptionError) && !`${error}`.includes('must ascend')) throw error;
+          refused++;
+        }
       }
     }
-  }
-  expect(refused).toBeGreaterThan(100);
-});
+    expect(refused).toBeGreaterThan(100);
+  },
+);

@@ -16,10 +16,9 @@ import {
 } from '@flotilla/base';
 import { BOUND_BYTES_MAX } from '../keys.ts';
 import type { CatalogEntry, CommitCatalog } from '../ports.ts';
-import type { TableInfo } from '../table/format.ts';
+import { TableFormat, type TableInfo } from '../table/format.ts';
 import type { Run, Slice, Version } from './version.ts';
 
-/** Of the catalog and of the tables that it names. */
 const FORMAT = 1;
 const ROOT_KEY = Uint8Array.of(0);
 const HASH_BYTES = 8;
@@ -139,18 +138,22 @@ function missingFrom(other: Version, version: Version): Uint8Array[] {
   });
 }
 
-function encodeSlice({ id }: Run, { from, to, start, end, table }: Slice): Uint8Array {
+function encodeSlice({ id }: Run, { from, to, start, end, table, usage }: Slice): Uint8Array {
   const out = new Writer();
   out.u53(id);
   out.bytes16(from);
   out.bytes16(to);
   out.u32(start);
   out.u32(end);
-  out.bool(table !== undefined);
+  out.u8(table?.format ?? 0);
   if (table !== undefined) {
     out.u53(table.number);
     for (const field of [table.salt, table.bytes, table.footerAt, table.entries, table.tombstones])
       out.u32(field);
+  }
+  if (usage !== undefined) {
+    out.u53(usage.dataBytes);
+    out.u53(usage.obsoleteBytes);
   }
   return out.finish();
 }
@@ -167,7 +170,7 @@ function decodeVersion(values: readonly Uint8Array[]): Version {
       to: from.bytes16(BOUND_BYTES_MAX),
       start: from.u32(),
       end: from.u32(),
-      table: from.bool() ? decodeTable(from) : undefined,
+      ...decodeSource(from),
     });
   }
   return [...runs]
@@ -178,9 +181,22 @@ function decodeVersion(values: readonly Uint8Array[]): Version {
     .sort((left, right) => right.id - left.id);
 }
 
-function decodeTable(from: Reader): TableInfo {
+function decodeSource(from: Reader): Pick<Slice, 'usage' | 'table'> {
+  const format = from.u8();
+  if (format > TableFormat.compressed)
+    throw new NewerFormatError(`the state has a table of format ${format}: a newer version wrote it`, {
+      format,
+    });
+  const table = format === 0 ? undefined : decodeTable(from, format as TableFormat);
+  const usage =
+    format === TableFormat.compressed ? { dataBytes: from.u53(), obsoleteBytes: from.u53() } : undefined;
+  return { usage, table };
+}
+
+function decodeTable(from: Reader, format: TableFormat): TableInfo {
   return {
     number: from.u53(),
+    format,
     salt: from.u32(),
     bytes: from.u32(),
     footerAt: from.u32(),

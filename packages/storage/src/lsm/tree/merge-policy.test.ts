@@ -18,7 +18,15 @@ test.each([
   const version = Array.from({ length: count }, (_, at) => {
     // Four small runs, and many large ones.
     const size = tuning.smallRunBytes * (at < 4 ? 1 : 100 + at);
-    const table = { number: at, salt: 0, bytes: size, footerAt: size, entries: 1, tombstones: 0 };
+    const table = {
+      number: at,
+      format: 1 as const,
+      salt: 0,
+      bytes: size,
+      footerAt: size,
+      entries: 1,
+      tombstones: 0,
+    };
     return { id: count - at, slices: [{ from: bytes('a'), to: bytes('z'), start: 0, end: size, table }] };
   });
   const step = new MergeQueue(tuning, () => false).next({ version, mergeable: version, excluded: [] }, false);

@@ -1,52 +1,31 @@
 /**
  * Decides which runs to merge. The policy is size-tiered, because writes dominate the cost: an entry is rewritten once
- * for each factor of `mergeWidth` by which its run grows. A full merge bounds the space that old entries take.
+ * for each factor of `mergeWidth` by which its run grows. `space-policy.ts` bounds the space that old entries take.
  */
 import type { LsmTuning } from '../tuning.ts';
-import { bytesOf, type Run, type RunSpan, tablesOf, type Version } from './version.ts';
+import { bytesOf, type Run, type RunSpan, type Version } from './version.ts';
 
 /** An older run joins a merge if it is at most this many times larger than the largest so far. */
 const SIMILAR_SIZE = 2;
+/** Otherwise a run is rewritten only if it is at most this many times as large as all others in the merge. */
+const SIZE_RATIO_MAX = 3;
 /** Some seconds of work. The host takes a flush that waits far longer for a stuck disk. */
 const STEPS_BEFORE_FLUSH_MAX = 16;
 
-export function spanOf(runs: readonly Run[]): RunSpan {
+export function spanOf(runs: readonly Pick<Run, 'id'>[]): RunSpan {
   return { newest: (runs[0] as Run).id, oldest: (runs.at(-1) as Run).id };
 }
 
-/**
- * Estimates the bytes that a full merge frees: newer runs, trimmed parts of tables, and deleted records. It takes those
- * to be of average size.
- */
-export function excessBytes(version: Version): number {
-  const oldest = version.at(-1);
-  if (oldest === undefined) return 0;
-  let fileBytes = 0;
-  let tombstones = 0;
-  let records = 0;
-  for (const table of tablesOf([version]).values()) {
-    fileBytes += table.footerAt;
-    tombstones += table.tombstones;
-    records += table.entries - table.tombstones;
+/** As many of the first runs as possible, of which the largest is at most `ratioMax` times as large as the others together. */
+export function runsWorthMerging(runs: readonly Run[], ratioMax: number): RunSpan | undefined {
+  let [total, largest, count] = [0, 0, 0];
+  for (const [at, { slices }] of runs.entries()) {
+    const bytes = bytesOf(slices);
+    total += bytes;
+    largest = Math.max(largest, bytes);
+    if (largest <= ratioMax * (total - largest)) count = at + 1;
   }
-  return fileBytes - bytesOf(oldest.slices) + (tombstones * fileBytes) / Math.max(1, records);
-}
-
-/**
- * While disk space is short, even a small fraction of a large state is worth a full merge. So is any
- * tombstone, because it may hide a value far above the average size.
- */
-export function freesSpace(version: Version, { idleExcessMax, tableBytes }: LsmTuning): boolean {
-  if ([...tablesOf([version]).values()].some(({ tombstones }) => tombstones > 0)) return true;
-  return excessBytes(version) > Math.min(idleExcessMax * bytesOf(version.at(-1)?.slices ?? []), tableBytes);
-}
-
-export function needsFullMerge(version: Version, isIdle: boolean, tuning: LsmTuning): boolean {
-  const bytes = bytesOf(version.at(-1)?.slices ?? []);
-  const allowed = isIdle
-    ? tuning.idleExcessMax * bytes
-    : Math.max(tuning.excessMax * bytes, tuning.smallRunBytes);
-  return excessBytes(version) > allowed;
+  return count > 1 ? spanOf(runs.slice(0, count)) : undefined;
 }
 
 /** Chooses among `runs`, the newest ones of the version that no merge is using. */
@@ -57,10 +36,9 @@ export function runsToMerge(
   tuning: LsmTuning,
 ): RunSpan | undefined {
   const { mergeWidth, smallRunBytes } = tuning;
-  if (isIdle) {
-    const newer = runs.filter((run) => run !== version.at(-1));
-    return newer.length > 1 ? spanOf(newer) : undefined;
-  }
+  const worthwhile =
+    isIdle || version.length >= tuning.runsSlowdown ? runsWorthMerging(runs, SIZE_RATIO_MAX) : undefined;
+  if (isIdle && worthwhile !== undefined) return worthwhile;
   const sizes = runs.map(({ slices }) => Math.max(smallRunBytes, bytesOf(slices)));
   for (let first = 0; first + mergeWidth <= runs.length; first++) {
     let end = first + 1;
@@ -69,7 +47,7 @@ export function runsToMerge(
     if (end - first >= mergeWidth) return spanOf(runs.slice(first, end));
   }
   // Near the limit, the run count must fall even if no sizes are similar.
-  return isCrowded(version, tuning) && runs.length > 1 ? spanOf(runs.slice(0, mergeWidth)) : undefined;
+  return isCrowded(version, tuning) && runs.length > 1 ? spanOf(runs.slice(0, mergeWidth)) : worthwhile;
 }
 
 /** Merges may yield to other work until this many further flushes would make flushes wait for them. */

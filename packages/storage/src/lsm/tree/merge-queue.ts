@@ -1,20 +1,25 @@
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.ts';
 import type { LsmTuning } from '../tuning.ts';
-import { freesSpace, isCrowded, needsFullMerge, runsToMerge, spanOf } from './merge-policy.ts';
+import { isCrowded, runsToMerge, spanOf } from './merge-policy.ts';
 import { type MergeStep, nextStep } from './merge-step.ts';
+import { obsoleteRange, trimmedRange } from './space-policy.ts';
 import type { MergeScope } from './unreadable-ranges.ts';
 import { bytesOf, overlapping, type Run, type RunSpan, runsIn, type Version } from './version.ts';
 
-/** Scans ask again for a range that did not fit. */
 const RANGE_MERGES_MAX = 8;
 
 /** Exists only in memory. After a restart, the policy finds what is left of it. */
 interface Merge {
   readonly runs: RunSpan;
-  /** `tier` and `full` merges cover all keys, and a `range` merge is for the sake of scans. */
-  readonly kind: 'tier' | 'full' | 'range';
+  /**
+   * A `tier` merge covers all keys of some runs, and a `full` one most of the data. No further tier merge uses their runs. A
+   * `space` merge frees a smaller part, and a `range` merge removes what scans skip.
+   */
+  readonly kind: 'tier' | 'full' | 'space' | 'range';
   remaining: KeyRange;
+  hasAdvanced?: boolean;
+  readonly formatMin?: number;
   readonly done?: () => void;
 }
 
@@ -44,10 +49,10 @@ export class MergeQueue {
   }
 
   /** Merges all runs of the version, and then calls `done`. */
-  addFull(version: Version, done: () => void): FullMerge {
+  addFull(version: Version, formatMin: number, done: () => void): FullMerge {
     this.dropAutomatic();
     const runs = version.length === 0 ? { newest: 0, oldest: 0 } : spanOf(version);
-    const merge: Merge = { runs, kind: 'full', remaining: ALL_KEYS, done };
+    const merge: Merge = { runs, kind: 'full', remaining: ALL_KEYS, formatMin, done };
     this.#merges.push(merge);
     return {
       remainingBytes: (current) => remainingBytes(merge, current),
@@ -66,12 +71,17 @@ export class MergeQueue {
     return this.#merges.reduce((sum, merge) => sum + remainingBytes(merge, version), 0);
   }
 
-  addRange(version: Version, { from, to }: KeyRange): void {
+  /** Scans ask again if this has no effect. */
+  addForScans(runs: RunSpan, range: KeyRange): void {
+    if (range === ALL_KEYS) {
+      if (runs.oldest > this.#newestBusyRun) this.#merges.push({ runs, kind: 'tier', remaining: range });
+      return;
+    }
+    const { from, to } = range;
     const remaining = { from: from.subarray(0, BOUND_BYTES_MAX), to: to.subarray(0, BOUND_BYTES_MAX) };
     const others = this.#merges.filter(({ kind }) => kind === 'range');
     const isNew = others.every((other) => isEmptyRange(intersection(other.remaining, remaining)));
-    if (isNew && others.length < RANGE_MERGES_MAX)
-      this.#merges.push({ runs: spanOf(version), kind: 'range', remaining });
+    if (isNew && others.length < RANGE_MERGES_MAX) this.#merges.push({ runs, kind: 'range', remaining });
   }
 
   /** Undefined if there is nothing to merge. */
@@ -85,7 +95,7 @@ export class MergeQueue {
       }
       merge.done?.();
       // A merge without any step must not be added again and again.
-      if (merge.remaining !== ALL_KEYS) this.#addDue(scope, isIdle);
+      if (merge.hasAdvanced === true) this.#addDue(scope, isIdle);
     }
     return undefined;
   }
@@ -96,28 +106,45 @@ export class MergeQueue {
     const step = nextStep(inputs, merge.remaining, {
       dropsTombstones,
       tableBytes: this.#tuning.tableBytes,
+      formatMin: merge.formatMin ?? 0,
       excluded,
     });
     const advance = (end: Uint8Array): void => {
+      merge.hasAdvanced = true;
       merge.remaining = { from: end, to: merge.remaining.to };
     };
     return step && { ...step, runs: merge.runs, inputs, dropsTombstones, advance };
   }
 
-  #addDue({ version: whole, mergeable: version }: MergeScope, isIdle: boolean): void {
-    const isDue = (): boolean =>
-      needsFullMerge(version, isIdle, this.#tuning) ||
-      (this.#isSpaceShort() && freesSpace(version, this.#tuning));
+  get #newestBusyRun(): number {
+    return Math.max(
+      0,
+      ...this.#merges.map(({ kind, runs }) => (kind === 'tier' || kind === 'full' ? runs.newest : 0)),
+    );
+  }
+
+  #addDue(scope: MergeScope, isIdle: boolean): void {
+    const version = scope.mergeable;
     // A full merge keeps its runs until it ends, so it must leave room for the flushes of that time.
-    const mayStart = !isCrowded(version, this.#tuning) && !this.#merges.some(({ kind }) => kind === 'full');
-    if (mayStart && isDue()) {
-      this.#merges = [{ runs: spanOf(whole), kind: 'full', remaining: ALL_KEYS }];
-      return;
-    }
-    const busy = Math.max(0, ...this.#merges.map(({ kind, runs }) => (kind === 'range' ? 0 : runs.newest)));
+    const isFreeing = this.#merges.some(({ kind }) => kind === 'full' || kind === 'space');
+    if (!isFreeing && !isCrowded(version, this.#tuning)) this.#addSpaceMerge(scope, isIdle);
+    const busy = this.#newestBusyRun;
     const free = version.filter(({ id }) => id > busy);
     const runs = runsToMerge(free, version, isIdle, this.#tuning);
     if (runs !== undefined) this.#merges.push({ runs, kind: 'tier', remaining: ALL_KEYS });
+  }
+
+  #addSpaceMerge(scope: MergeScope, isIdle: boolean): void {
+    const need = this.#isSpaceShort() ? 'short' : isIdle ? 'idle' : 'busy';
+    // A merge in progress trims its inputs, and frees them by itself.
+    const unused = scope.mergeable.filter((run) =>
+      this.#merges.every(({ runs }) => runsIn([run], runs).length === 0),
+    );
+    const due =
+      obsoleteRange(scope, need, this.#tuning) ?? trimmedRange(unused, scope.version, need, this.#tuning);
+    if (due === undefined) return;
+    if (due.isMajor) this.dropAutomatic();
+    this.#merges.push({ runs: due.runs, kind: due.isMajor ? 'full' : 'space', remaining: due.range });
   }
 }
 

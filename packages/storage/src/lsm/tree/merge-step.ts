@@ -1,7 +1,7 @@
 import { compareBytes, must } from '@flotilla/base';
 import type { KeyRange } from '../../key-range.ts';
 import { higherKey, isEmptyRange, lowerKey, overlaps } from '../keys.ts';
-import { bytesOf, firstEndingAbove, overlapping, type Run, type Slice } from './version.ts';
+import { bytesOf, dataBytesOf, firstEndingAbove, overlapping, type Run, type Slice } from './version.ts';
 
 /** A table below this fraction of the full size is rewritten together with its neighbours. */
 const SMALL_TABLE = 1 / 4;
@@ -15,6 +15,8 @@ export interface MergeStep {
 interface StepRules {
   readonly dropsTombstones: boolean;
   readonly tableBytes: number;
+  /** A table of an older format is rewritten in any case. */
+  readonly formatMin: number;
   readonly excluded: readonly KeyRange[];
 }
 
@@ -39,17 +41,20 @@ export function nextStep(
 function firstStep(
   runs: readonly Run[],
   { from: start, to }: KeyRange,
-  { dropsTombstones, tableBytes, excluded }: StepRules,
+  { dropsTombstones, tableBytes, formatMin, excluded }: StepRules,
 ): MergeStep | undefined {
   /** A large table that overlaps no other need not be rewritten. */
   const movable = (run: Run, at: number): MergeStep | undefined => {
     const first = run.slices[at] as Slice;
     const table = must(first.table, 'corrupt ranges are excluded');
-    if (first.start > 0 || table.bytes < SMALL_TABLE * tableBytes) return undefined;
+    if (first.start > 0 || table.format < formatMin) return undefined;
     if (dropsTombstones && table.tombstones > 0) return undefined;
     let end = at + 1;
     while (run.slices[end]?.table?.number === table.number) end++;
     const moved = run.slices.slice(at, end);
+    if (Math.max(table.bytes, dataBytesOf(moved)) < SMALL_TABLE * tableBytes) return undefined;
+    // What the entries replaced was released. Only a rewrite corrects their count.
+    if (dropsTombstones && moved.some(({ usage }) => (usage?.obsoleteBytes ?? 0) > 0)) return undefined;
     const range = { from: first.from, to: (moved.at(-1) as Slice).to };
     if (excluded.some((skipped) => overlaps(skipped, range))) return undefined;
     return bytesOf(moved) === table.footerAt && isAlone(runs, run, range) ? { range, moved } : undefined;

@@ -1,12 +1,13 @@
-import { CorruptionError, compareBytes, Scratch } from '@flotilla/base';
+import { CorruptionError, compareBytes, keyAfter, Scratch } from '@flotilla/base';
 import { UnreadableStateError } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, compareKeys, intersection, isEmptyRange } from '../keys.ts';
 import type { BlockIndex } from '../table/block-index.ts';
 import { EntryCursor } from '../table/entries.ts';
-import { CHECKSUM_BYTES } from '../table/format.ts';
 import type { TableReader, TableReaders } from '../table/table-reader.ts';
 import { firstEndingAbove, firstStartingFrom, type Slice } from './version.ts';
+
+const READ_AHEAD_BLOCKS_MAX = 32;
 
 export const RECORDED_LOSS = 'this part of the state was lost in a corrupt table';
 
@@ -53,6 +54,7 @@ export class RunCursor {
   #blockAt = 0;
   /** The range ends in the current block, so each key must be compared with its end. */
   #isLastBlock = false;
+  #passedBlocks = 0;
 
   constructor(readers: TableReaders, fillsCache: boolean) {
     this.#readers = readers;
@@ -68,6 +70,7 @@ export class RunCursor {
   open(slices: readonly Slice[], range: KeyRange, isReverse: boolean): boolean {
     this.#slices = slices;
     this.#wanted = range;
+    this.#passedBlocks = 0;
     this.#isReverse = isReverse;
     return this.#enterSlice(
       isReverse ? firstStartingFrom(slices, range.to) - 1 : firstEndingAbove(slices, range.from),
@@ -81,6 +84,17 @@ export class RunCursor {
       throw this.#explained(cause);
     }
     return this.#enterSlice(this.#sliceAt + this.#step);
+  }
+
+  /** Reads the block of the current entry's separate value with `read`. A failure concerns only its key. */
+  separate<T>(read: (reader: TableReader, entry: EntryCursor) => T): T {
+    try {
+      return read(this.#reader as TableReader, this.entry);
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+      const from = this.entry.key.slice(0, this.entry.keyLength);
+      throw new CorruptRangeError(this.slice, { from, to: keyAfter(from) }, cause);
+    }
   }
 
   get #step(): number {
@@ -135,11 +149,21 @@ export class RunCursor {
   #loadNextBlock(): void {
     const at = this.#blockAt + this.#step;
     if (at >= 0 && at < (this.#section as BlockIndex).count) {
+      if (this.#reader?.reportsMiss(this.#section as BlockIndex, at)) this.#reportBlocksAfter(at);
+      this.#passedBlocks++;
       this.#loadBlock(at);
       return;
     }
     const { count } = this.#loadSection(this.#sectionAt + this.#step);
     this.#loadBlock(this.#isReverse ? count - 1 : 0);
+  }
+
+  /** A dry run asks for as many further blocks as it has passed, so that a long scan needs few rounds. */
+  #reportBlocksAfter(at: number): void {
+    const section = this.#section as BlockIndex;
+    const last = section.find(this.#isReverse ? this.#range.from : this.#range.to, !this.#isReverse);
+    const count = Math.min(this.#passedBlocks, READ_AHEAD_BLOCKS_MAX, (last - at) * this.#step);
+    for (let ahead = 1; ahead <= count; ahead++) this.#reader?.reportsMiss(section, at + ahead * this.#step);
   }
 
   #loadSection(at: number): BlockIndex {
@@ -152,8 +176,8 @@ export class RunCursor {
   #loadBlock(at: number): void {
     const section = this.#section as BlockIndex;
     this.#blockAt = at;
-    const block = (this.#reader as TableReader).block(section, at, this.#scratch, this.#fillsCache);
-    this.entry.reset(block, block.length - CHECKSUM_BYTES);
+    const reader = this.#reader as TableReader;
+    this.entry.reset(reader.block(section, at, this.#scratch, this.#fillsCache), reader.format);
     const { from, to } = this.#range;
     if (!this.#isReverse) this.#isLastBlock = section.compareLimit(at, to) >= 0;
     else if (at > 0) this.#isLastBlock = section.compareLimit(at - 1, from) <= 0;

@@ -6,7 +6,7 @@ import type { Flush } from '../../memtable/table-state-store.ts';
 import type { Job, JobResult, JobRunner } from '../jobs/jobs.ts';
 import { BOUND_BYTES_MAX, isEmptyRange } from '../keys.ts';
 import type { TableSpace } from '../ports.ts';
-import type { TableIdentity } from '../table/format.ts';
+import { type TableFormat, type TableIdentity, tableFormatOf } from '../table/format.ts';
 import type { TableReaders } from '../table/table-reader.ts';
 import type { LsmTuning } from '../tuning.ts';
 import type { Catalog } from './catalog.ts';
@@ -24,6 +24,7 @@ import {
   edited,
   type Locate,
   overlapping,
+  type RunSpan,
   type Slice,
   slicesOf,
   tablesOf,
@@ -43,6 +44,8 @@ export interface TreeOptions {
   readonly random: Pick<Random, 'u32'>;
   readonly log: LogSink;
   readonly tuning: LsmTuning;
+  /** Returns the durable storage format, which never decreases. By default, tables are written as in version 0.3.0. */
+  readonly storageFormat?: (() => number) | undefined;
   /** Without it, space is never short, and jobs are always tried. */
   readonly space?: TableSpace | undefined;
 }
@@ -100,6 +103,11 @@ export class Tree {
     return this.unreadable.scope.mergeable;
   }
 
+  /** Of new tables. */
+  get format(): TableFormat {
+    return tableFormatOf(this.#options.storageFormat?.() ?? 0);
+  }
+
   get hasFailed(): boolean {
     return this.#failure !== undefined;
   }
@@ -130,15 +138,15 @@ export class Tree {
     this.#wake();
   }
 
-  mergeRange(range: KeyRange): void {
-    this.#merges.addRange(this.version, range);
+  mergeForScans(runs: RunSpan, range: KeyRange): void {
+    this.#merges.addForScans(runs, range);
     this.#wake();
   }
 
   /** Merges the current runs into one. `done` is not called if the tree fails or closes first. */
   mergeAll(done: () => void): FullMerge {
     this.#wake();
-    return this.#merges.addFull(this.version, () => this.#options.timers.soon(done));
+    return this.#merges.addFull(this.version, this.format, () => this.#options.timers.soon(done));
   }
 
   /** Affects only merges that have not begun. */
@@ -378,9 +386,9 @@ export class Tree {
       return;
     }
     const parts = inputs.map(({ slices }) => ({ slices: overlapping(slices, range) }));
-    const inputBytes = bytesOf(parts.flatMap(({ slices }) => slices));
-    if (!this.#mayStart('merge', Math.min(inputBytes, tuning.tableBytes))) return;
-    const output = { identity: this.#newTable(), shape: tuning };
+    const sources = parts.flatMap(({ slices }) => slices);
+    if (!this.#mayStart('merge', Math.min(bytesOf(sources), tuning.tableBytes))) return;
+    const output = { identity: this.#newTable(sources), shape: tuning };
     const ended = scheduler?.measure();
     this.#run({ kind: 'merge', inputs: parts, range, dropsTombstones, ...output }, (result) => {
       ended?.();
@@ -396,10 +404,15 @@ export class Tree {
     });
   }
 
-  #newTable(): TableIdentity {
+  #newTable(sources: readonly Slice[] = []): TableIdentity {
     const number = this.#options.catalog.nextNumber();
     this.#files.add(number);
-    return { number, salt: this.#options.random.u32() };
+    // An older format could not hold the value blocks of a source.
+    const format = sources.reduce(
+      (newest, { table }) => (table && table.format > newest ? table.format : newest),
+      this.format,
+    );
+    return { number, format, salt: this.#options.random.u32() };
   }
 
   /** After a failure, the operation is abandoned and chosen again later. */
@@ -445,14 +458,8 @@ export class Tree {
   }
 
   #edited(start: Version, edits: readonly Edit[]): Version {
-    const locate: Locate = (table, key) => {
-      try {
-        return this.#options.readers.of(table).offsetOf(key);
-      } catch {
-        // The offset is only an estimate. Reads and merges report a table that cannot be read.
-        return undefined;
-      }
-    };
+    const { readers } = this.#options;
+    const locate: Locate = (table, key) => readers.unlessUnreadable(() => readers.of(table).offsetOf(key));
     return edits.reduce((version, edit) => edited(version, edit, locate), start);
   }
 

@@ -49,7 +49,7 @@ export function slicesOf(written: WrittenTable | undefined): Slice[] {
 }
 
 export function corruptSlice({ from, to }: KeyRange): Slice {
-  return { from, to, start: 0, end: 0, table: undefined };
+  return { from, to, start: 0, end: 0, usage: undefined, table: undefined };
 }
 
 export function runsIn(version: Version, { newest, oldest }: RunSpan): Run[] {
@@ -58,6 +58,11 @@ export function runsIn(version: Version, { newest, oldest }: RunSpan): Run[] {
 
 export function bytesOf(slices: readonly Slice[]): number {
   return slices.reduce((sum, { start, end }) => sum + end - start, 0);
+}
+
+/** Before compression. */
+export function dataBytesOf(slices: readonly Slice[]): number {
+  return slices.reduce((sum, { usage, start, end }) => sum + (usage?.dataBytes ?? end - start), 0);
 }
 
 export function tablesOf(versions: Iterable<Version>): Map<number, TableInfo> {
@@ -70,20 +75,20 @@ export function tablesOf(versions: Iterable<Version>): Map<number, TableInfo> {
 }
 
 /** The first slice that ends above `key`, or the number of slices. */
-export function firstEndingAbove(slices: readonly Slice[], key: Uint8Array): number {
+export function firstEndingAbove(slices: readonly KeyRange[], key: Uint8Array): number {
   let low = 0;
   for (let high = slices.length; low < high; ) {
     const middle = (low + high) >>> 1;
-    if (compareBytes((slices[middle] as Slice).to, key) > 0) high = middle;
+    if (compareBytes((slices[middle] as KeyRange).to, key) > 0) high = middle;
     else low = middle + 1;
   }
   return low;
 }
 
 /** The first slice that starts at or above `key`, or the number of slices. */
-export function firstStartingFrom(slices: readonly Slice[], key: Uint8Array): number {
+export function firstStartingFrom(slices: readonly KeyRange[], key: Uint8Array): number {
   const at = firstEndingAbove(slices, key);
-  return at < slices.length && compareBytes((slices[at] as Slice).from, key) < 0 ? at + 1 : at;
+  return at < slices.length && compareBytes((slices[at] as KeyRange).from, key) < 0 ? at + 1 : at;
 }
 
 /** The range must not be empty. */
@@ -112,13 +117,25 @@ export function edited(version: Version, { runs, range, slices }: Edit, locate: 
 }
 
 function partBelow(slice: Slice, key: Uint8Array, locate: Locate): Slice[] {
-  return compareBytes(slice.from, key) < 0 ? [{ ...slice, to: key, end: offsetIn(slice, key, locate) }] : [];
+  return compareBytes(slice.from, key) < 0
+    ? [{ ...partOf(slice, slice.start, offsetIn(slice, key, locate)), to: key }]
+    : [];
 }
 
 function partFrom(slice: Slice, key: Uint8Array, locate: Locate): Slice[] {
   return compareBytes(key, slice.to) < 0
-    ? [{ ...slice, from: key, start: offsetIn(slice, key, locate) }]
+    ? [{ ...partOf(slice, offsetIn(slice, key, locate), slice.end), from: key }]
     : [];
+}
+
+/** The usage is divided in proportion. The next merge of the slice counts it again. */
+function partOf(slice: Slice, start: number, end: number): Slice {
+  const share = (end - start) / Math.max(1, slice.end - slice.start);
+  const usage = slice.usage && {
+    dataBytes: Math.ceil(share * slice.usage.dataBytes),
+    obsoleteBytes: Math.ceil(share * slice.usage.obsoleteBytes),
+  };
+  return { ...slice, start, end, usage };
 }
 
 function offsetIn({ table, start, end }: Slice, key: Uint8Array, locate: Locate): number {

@@ -16,6 +16,7 @@ export interface StateProcess {
   readonly timers: Timers;
   readonly gate: ProcessGate;
   readonly log: LogSink;
+  readonly storageFormat: () => number;
 }
 
 export interface OpenState extends StateStore {

@@ -12,7 +12,7 @@ import type { IoErrors, OpenState, StateDisk, StateProcess } from './state-disk.
 export interface TableSettings extends Pick<MemoryLsmOptions, 'paceMs' | 'tuning' | 'sizes'> {
   /** The probability that a write, a sync or a removal of a table fails with `EIO`. */
   readonly failureRate?: number;
-  /** If set, the page cache counts as cold, and prefetching a block takes up to this long. */
+  /** If set, the page cache counts as cold, and loading a batch of blocks takes up to this long. */
   readonly loadMsMax?: number | undefined;
 }
 
@@ -70,19 +70,32 @@ export class TableDisk implements StateDisk {
     return new MemoryTableView(this.#disk);
   }
 
-  open({ timers, gate, log }: StateProcess): OpenState {
+  open({ timers, gate, log, storageFormat }: StateProcess): OpenState {
     const deliver = (callback: () => void): void => gate.enter(callback);
     const random = this.#random;
     const { paceMs, tuning, sizes, loadMsMax } = this.#settings;
-    const pageCache: MemoryLsmOptions['pageCache'] =
+    const loader: MemoryLsmOptions['loader'] =
       loadMsMax === undefined
         ? undefined
         : {
             isCold: () => true,
-            parallelLoadsMax: 4,
-            load: (_, done) => timers.set(random.unit() * loadMsMax, done),
+            load: (reads, done) =>
+              timers.set(random.unit() * loadMsMax, () => {
+                this.#disk.load(reads);
+                done();
+              }),
           };
-    return new MemoryLsmStore(this.#disk, { paceMs, tuning, sizes, pageCache, timers, log, deliver, random });
+    return new MemoryLsmStore(this.#disk, {
+      paceMs,
+      tuning,
+      sizes,
+      loader,
+      storageFormat,
+      timers,
+      log,
+      deliver,
+      random,
+    });
   }
 
   crash(): void {

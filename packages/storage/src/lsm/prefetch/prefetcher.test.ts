@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { BlockPlace } from '../ports.ts';
+import type { BlockRead } from '../ports.ts';
 import { bytes, Rig } from '../test-harness.ts';
 
 const keyOf = (at: number) => `k${1_000 + at}`;
@@ -10,55 +10,45 @@ function coldStore() {
   const rig = new Rig(
     1,
     { idleMs: 1e9, excessMax: 100 },
-    { memtableBytes: 1 << 20, indexCacheBytes: 1 << 20 },
+    { memtableBytes: 1 << 20, indexCacheBytes: 1 << 20, leafCacheBytes: 1 << 20 },
   );
   const loads: (() => void)[] = [];
-  const loaded = new Set<string>();
-  const load = ({ number, offset }: BlockPlace, done: () => void) =>
+  const load = (reads: readonly BlockRead[], done: () => void) =>
     void loads.push(() => {
-      loaded.add(`${number}/${offset}`);
+      for (const { table, into, offset } of reads)
+        into.set(rig.disk.contentsOf(table).subarray(offset, offset + into.length));
       done();
     });
-  rig.pageCache = { isCold: () => true, parallelLoadsMax: 3, load };
+  rig.loader = { isCold: () => true, load };
   rig.write(Array.from({ length: 300 }, (_, at) => [keyOf(at), 'old']));
   rig.write(Array.from({ length: 30 }, (_, at) => [keyOf(14 * at), 'new']));
   rig.reopen();
-  const misses: string[] = [];
-  const open = rig.disk.open.bind(rig.disk);
-  vi.spyOn(rig.disk, 'open').mockImplementation((number) => {
-    const file = open(number);
-    const read: typeof file.read = (into, offset) => {
-      if (!loaded.has(`${number}/${offset}`)) misses.push(`${number}/${offset}`);
-      return file.read(into, offset);
-    };
-    return { ...file, read };
-  });
+  const misses: number[] = [];
+  rig.disk.failsRead = (number) => misses.push(number) < 0;
   const finishLoads = () => {
-    while (loads.length > 0) {
-      expect(loads.length).toBeLessThanOrEqual(3);
-      loads.shift()?.();
-    }
+    while (loads.length > 0) loads.shift()?.();
     rig.time.advance(0);
   };
   return { rig, loads, misses, finishLoads };
 }
 
-test('after a prefetch, lookups read only blocks that were loaded', () => {
+test('after a prefetch, lookups read no file', () => {
   const { rig, loads, misses, finishLoads } = coldStore();
   const done = vi.fn();
   expect(rig.store.prefetch(keys.map(bytes), done)).toBe(true);
   rig.time.advance(100);
-  expect([loads.length, done.mock.calls.length]).toEqual([3, 0]);
+  expect([loads.length, done.mock.calls.length]).toEqual([1, 0]);
   finishLoads();
   expect(done).toHaveBeenCalledOnce();
   expect(keys.map((key) => rig.get(key))).toEqual(keys.map((_, at) => (at % 2 === 0 ? 'new' : 'old')));
   expect(misses).toEqual([]);
 });
 
-test('a key in a memtable or the record cache needs no prefetch', () => {
+test('a key in a memtable or the record cache does not wait for other batches', () => {
   const { rig } = coldStore();
   rig.store.put(bytes(keyOf(1)), bytes('x'));
-  rig.get(keyOf(2));
+  for (let read = 0; read < 2; read++) rig.get(keyOf(2));
+  expect(rig.store.prefetch(keys.map(bytes), () => {})).toBe(true);
   expect(rig.store.prefetch([keyOf(1), keyOf(2)].map(bytes), () => {})).toBe(false);
 });
 
