@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import {
   ALLOCATION_FACTOR,
+  FIRST_READ_THREADS,
   PROCESS_BYTES,
   READ_THREAD_BYTES,
   type StateSizes,
@@ -19,7 +20,10 @@ test.each([512, 960, 1_536, 3_072, 65_536])('the parts of %i MiB stay within it'
   const sizes = stateSizesOf(mebibytes * MIB);
   const { memtableBytes, cacheBytes, leafCacheBytes, indexCacheBytes = 0 } = sizes;
   const stateBytes =
-    bufferBytesOf(sizes) + leafCacheBytes + indexCacheBytes + (sizes.readThreadsMax ?? 0) * READ_THREAD_BYTES;
+    bufferBytesOf(sizes) +
+    leafCacheBytes +
+    indexCacheBytes +
+    ((sizes.readThreadsMax ?? 0) - FIRST_READ_THREADS) * READ_THREAD_BYTES;
   expect(PROCESS_BYTES + WORKER_BYTES + stateBytes).toBeLessThanOrEqual(mebibytes * MIB);
   expect(Math.min(memtableBytes, cacheBytes, leafCacheBytes, indexCacheBytes)).toBeGreaterThan(8 * MIB);
 });

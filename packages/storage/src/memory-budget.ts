@@ -18,10 +18,11 @@ export interface StateSizes {
 
 /** The JavaScript heap, network buffers and cached log entries of a store under steady load. */
 export const PROCESS_BYTES: number = 320 * MIB;
-/** The worker thread, and the entries of one table on their way to it. */
+/** The worker thread, the entries of one table on their way to it, and the first read threads. */
 export const WORKER_BYTES: number = 80 * MIB;
 export const READ_THREAD_BYTES: number = 8 * MIB;
-const READ_THREADS_MAX = 32;
+export const FIRST_READ_THREADS = 2;
+const FURTHER_READ_THREADS_MAX = 30;
 /** Memory per byte that a memtable or the cache counts: indexes, and arrays that double when they are full. */
 export const ALLOCATION_FACTOR = 2;
 /** A memtable or the cache holds at most one key per this many bytes of its limit, which bounds its indexes. */
@@ -37,12 +38,12 @@ export function stateSizesOf(memoryBytes: number): StateSizes {
   const stateBytes = memoryBytes - PROCESS_BYTES - WORKER_BYTES;
   const memtableBytes = Math.floor(Math.min(stateBytes / 5 / ALLOCATION_FACTOR, MEMTABLE_BYTES_MAX));
   const restBytes = stateBytes - 2 * ALLOCATION_FACTOR * memtableBytes;
-  const readThreadsMax = Math.min(Math.ceil(restBytes / 7 / READ_THREAD_BYTES), READ_THREADS_MAX);
+  const furtherThreads = Math.min(Math.floor(restBytes / 8 / READ_THREAD_BYTES), FURTHER_READ_THREADS_MAX);
   return {
-    readThreadsMax,
+    readThreadsMax: FIRST_READ_THREADS + furtherThreads,
     memtableBytes,
     // A lookup needs an index block of every run, so these come first. They take about 3 bytes per record.
-    indexCacheBytes: Math.floor(restBytes / 2) - readThreadsMax * READ_THREAD_BYTES,
+    indexCacheBytes: Math.floor(restBytes / 2) - furtherThreads * READ_THREAD_BYTES,
     leafCacheBytes: Math.floor(restBytes / 8),
     cacheBytes: Math.floor(Math.min((3 * restBytes) / 8 / ALLOCATION_FACTOR, CACHE_BYTES_MAX)),
     checkpointPages: 0,
