@@ -12,7 +12,7 @@ import {
   type Version,
 } from './version.ts';
 
-export interface RunUsage extends Usage {
+interface RunUsage extends Usage {
   readonly id: number;
 }
 
