@@ -1,6 +1,5 @@
 import { must, Prng, utf8Decode } from '@flotilla/base';
 import { type Db, openBackup, type TierStatus, type WatchEvent } from '@flotilla/client';
-import type { StateCompactor } from '@flotilla/ports';
 import { MemoryObjectStore } from '@flotilla/ports/testing';
 import type { StoreStats, TierTuning } from '@flotilla/store';
 import { PlainControlCodec, ZstdCompressor } from '@flotilla/transport';
@@ -531,30 +530,6 @@ describe('passes', () => {
       expect(plan?.bytes).toBeLessThan(2 * SIZE);
       await expectValues(db);
     }));
-
-  test('a store compacts its state once after an offload', () => {
-    const cluster = start();
-    const store = cluster.store('s3');
-    let compactions = 0;
-    const compactor: StateCompactor = {
-      usage: () => ({ fileBytes: 3 * 2 ** 20, freeBytes: 0, roomBytes: 1e12 }),
-      compact(_onProgress, done) {
-        compactions++;
-        done(undefined);
-      },
-    };
-    store.crash();
-    store.compactor = compactor;
-    store.start();
-    return withColdValues(async (db) => {
-      cluster.run(5_000);
-      expect(compactions).toBe(0);
-      for (const key of ['old/a', 'old/b']) await db.put(key, new Uint8Array(600_000));
-      await run(cluster, db);
-      cluster.run(10_000);
-      expect(compactions).toBe(1);
-    }, cluster);
-  });
 });
 
 describe('collection', () => {

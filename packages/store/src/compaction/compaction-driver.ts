@@ -43,7 +43,6 @@ export class CompactionDriver {
   readonly #results = new Map<number, AdminReply>();
   readonly #counts = { done: 0, failed: 0 };
   #running: { readonly id: number; status: CompactionStatus } | undefined;
-  #isReclaiming = false;
   #endedId = 0;
   #reclaimedBytes = 0;
 
@@ -59,27 +58,9 @@ export class CompactionDriver {
     this.#compactor.setAutomatic?.(allowsAutoCompaction(policy));
     const latest = extensions?.compaction;
     if (latest?.storeId !== storeId || latest.id <= this.#endedId || this.#running !== undefined) return;
-    if (this.#isReclaiming) return;
     if (latest.addressVersion === options.addressVersion) this.#start(latest.id);
     // It was meant for an earlier process, and may be what ended that process.
     else this.#endedId = latest.id;
-  }
-
-  /** Starts a compaction that no operator waits for. Returns false if another is running, or the policy forbids it. */
-  reclaim(): boolean {
-    const { config, log } = this.#context;
-    if (this.#isReclaiming || this.#running !== undefined || !allowsAutoCompaction(config().policy))
-      return false;
-    this.#isReclaiming = true;
-    this.#compactor.compact(
-      () => {},
-      (problem) => {
-        this.#isReclaiming = false;
-        if (problem !== undefined && !this.#context.isStopped())
-          log.log('warn', 'compaction-failed', { ...problem });
-      },
-    );
-    return true;
   }
 
   report(): CompactionReport {

@@ -193,7 +193,6 @@ export class StoreComponents {
         durableConfig: () => holder.durableNumber,
         logTime: () => this.logClock.nowMs(),
         forwarding,
-        compaction,
         reports: (done) => this.admin.reports(done),
       }),
     );

@@ -3,7 +3,6 @@ import type { StatusProblem, TieringConfig } from '@flotilla/wire';
 import type { Forwarding } from '../admin/forwarding.ts';
 import { Relay } from '../admin/relay.ts';
 import { Survey } from '../admin/survey.ts';
-import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { StoreContext } from '../node/context.ts';
 import { ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
@@ -17,7 +16,6 @@ import { GroupService } from './group-service.ts';
 import type { TierReport } from './messages.ts';
 import { PassDriver } from './pass-driver.ts';
 import { Recalls } from './recall.ts';
-import { SpaceReclaimer } from './space-reclaimer.ts';
 import { TierCounters, type TierStats } from './stats.ts';
 import { TierAdmin, type TierAdminOptions } from './tier-admin.ts';
 import { tierTuning } from './tuning.ts';
@@ -38,7 +36,6 @@ export interface TieringOptions extends Pick<TierAdminOptions, 'reports'> {
   /** The number of the last config that this store has persisted. */
   readonly durableConfig: () => number;
   readonly forwarding: Forwarding;
-  readonly compaction: CompactionDriver;
 }
 
 /** Tiered storage in one store. It does nothing until the config names a destination. */
@@ -51,16 +48,12 @@ export class Tiering {
   readonly #claims: Claims;
   readonly #passes: PassDriver;
   readonly #collector: Collector;
-  readonly #reclaimer: SpaceReclaimer;
   readonly #advance: PeriodicTask;
   readonly #upkeep: PeriodicTask;
   #isOn = false;
   #loss: { readonly why: string; readonly atMs: number } | undefined;
 
-  constructor(
-    store: StoreContext,
-    { logTime, durableConfig, forwarding, compaction, reports }: TieringOptions,
-  ) {
+  constructor(store: StoreContext, { logTime, durableConfig, forwarding, reports }: TieringOptions) {
     const tiering = (): TieringConfig | undefined => store.config().extensions?.tiering;
     const context: TierContext = {
       ...store,
@@ -92,7 +85,6 @@ export class Tiering {
       reports,
     });
     this.#collector = new Collector(context, groups, this.#claims, (done) => this.admin.status(done));
-    this.#reclaimer = new SpaceReclaimer(store, compaction);
     this.#advance = new PeriodicTask(store.now, ADVANCE_MS);
     this.#upkeep = new PeriodicTask(store.now, UPKEEP_MS);
   }
@@ -113,7 +105,6 @@ export class Tiering {
     }
     if (this.#upkeep.takeIfDue()) {
       this.#cache.expire();
-      this.#reclaimer.check();
     }
   }
 
