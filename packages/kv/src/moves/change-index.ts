@@ -81,7 +81,7 @@ export class ChangeIndex {
     if (former > open.r0) {
       const key = this.#scratch.take(length);
       this.#writeKey(key, open, former, kind, name);
-      this.#store.delete(key);
+      this.#store.delete(key, VALUE_BYTES);
       addWeight(open, former, -CHANGE_BYTES - name.length - item.storedBytes);
     }
     const entry = this.#scratch.take(length + VALUE_BYTES);

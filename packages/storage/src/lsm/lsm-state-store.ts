@@ -138,7 +138,7 @@ class TreeFile implements StateFile {
     const limits = { blockCacheBytes, indexCacheBytes, openFilesMax: tuning.openFilesMax };
     this.readers = new TableReaders(files, limits, retryWithPauses(files));
     this.tree = new Tree({ ...options, files: files.list(), readers: this.readers });
-    const costs = new ScanCosts((runs, range) => this.tree.mergeForScans(runs, range));
+    const costs = new ScanCosts(this.tree);
     this.stored = new StoredTree(this.tree, this.readers, costs);
     this.heads = this.stored.heads;
     this.#lengthReader = new TreeReader(this.readers);

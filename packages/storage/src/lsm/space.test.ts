@@ -172,3 +172,38 @@ test('tables keep their format until the storage format rises, and a compaction 
   expect(rig.disk.usedBytes).toBeLessThan(before / 4);
   expect(recordsOf(rig.store)).toEqual(records);
 });
+
+test('a large value that was deleted just before the storage format rose is freed', () => {
+  const rig = new Rig(1, { ...shape, excessMax: 1e9, idleMs: 1e9 }, { memtableBytes: 1 << 24 });
+  rig.storageFormat = 3;
+  rig.write([...range(0, 500, VALUE), ['large', noise(1, 500_000)]]);
+  rig.write([['large', undefined]]);
+  rig.storageFormat = 4;
+  for (let flush = 0; flush < 4; flush++) rig.write(range(0, 1, VALUE));
+  rig.time.advance(500);
+  expect(rig.disk.usedBytes).toBeLessThan(100_000);
+});
+
+test.each([3, 4])('polls of an empty queue stop causing merges (format %i)', (format) => {
+  const rig = new Rig(1, { ...shape, excessMax: 1e9, idleMs: 1e9 }, { memtableBytes: 1 << 24 });
+  rig.storageFormat = format;
+  rig.write(range(0, 5_000, VALUE));
+  for (const value of ['x', undefined]) rig.write(range(5_000, 7_000, value));
+  for (let poll = 0; poll < 40; poll++) {
+    recordsOf(rig.store, { from: keyOf(5_000) });
+    rig.time.advance(50);
+  }
+  expect(rig.store.stats().runs).toBe(1);
+});
+
+test('the small tables that scans leave within a large one are joined again', () => {
+  const rig = loaded(3_000, { tableBytes: 1 << 20, excessMax: 1e9, idleExcessMax: 1 / 4 });
+  for (let at = 0; at < 3_000; at += 500) {
+    rig.write(range(at + 10, at + 210, undefined));
+    for (let scan = 0; scan < 45; scan++) recordsOf(rig.store, { from: keyOf(at + 5), limit: 10 });
+    rig.time.advance(50);
+  }
+  expect(rig.store.stats().tables).toBeGreaterThan(5);
+  rig.time.advance(2 * tinyTuning.idleMs);
+  expect(rig.store.stats().tables).toBe(1);
+});

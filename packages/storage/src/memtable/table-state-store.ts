@@ -210,6 +210,7 @@ export class TableStateStore implements StateStore {
       () => `a key has 1 to ${keyBytesMax} bytes, not ${key.length}`,
     );
     this.#assertNotVisiting();
+    assert(formerLength === undefined || formerLength >= 0, 'a former length must not be negative');
     this.#memtables.write(key, value, formerLength);
     if (value === undefined) this.#deletions++;
     this.#openBytes += key.length + (value?.length ?? 0);

@@ -2,9 +2,8 @@ import { compareBytes } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import type { TableStack } from '../../memtable/table-stack.ts';
 import { NOT_CACHED } from '../table/table-reader.ts';
+import { SEEK_COST_BYTES, SKIP_COST_BYTES } from '../tree/scan-costs.ts';
 import type { StoredTree } from '../tree/stored-tree.ts';
-
-const SEEK_COST_BYTES = 2_048;
 
 /**
  * The state as a dry run sees it. A block that is not cached ends a scan and makes a key appear absent. Nothing that it
@@ -36,7 +35,9 @@ export class DryView implements StateView {
       this.scanCost += key.length + (readWhole === undefined ? value.length : SEEK_COST_BYTES);
       return visit(key, value, readWhole);
     };
+    const { skippedEntries } = this.#stored;
     unlessMissing(() => this.#tables.scan(this.#stored, from, to, counted, options));
+    this.scanCost += SKIP_COST_BYTES * (this.#stored.skippedEntries - skippedEntries);
   }
 }
 

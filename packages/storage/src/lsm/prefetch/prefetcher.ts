@@ -14,6 +14,9 @@ const SMALL_ROUND_BYTES = 64 * 1024;
 /** The scans of a round end after some milliseconds of work, as those of a client's batch do. */
 const SCAN_COST_MAX = 2 * 1024 * 1024;
 
+/** Each round repeats the work of the previous one, so a costly round counts as several. */
+const ROUND_COST = SCAN_COST_MAX / 4;
+
 /** A key to look up, or other reads. */
 export type Task = Uint8Array | DryRun;
 
@@ -91,7 +94,7 @@ export class Prefetcher {
     const { view, readers } = this.#options;
     const round: Round = { blocks: [], bytes: 0 };
     const offsets = new Map<TableReader, Set<number>>();
-    const costMax = view.scanCost + SCAN_COST_MAX;
+    const formerCost = view.scanCost;
     let misses = 0;
     const onMiss = (block: MissingBlock): void => {
       misses++;
@@ -106,13 +109,14 @@ export class Prefetcher {
       const before = misses;
       try {
         if (typeof task !== 'function') view.get(task);
-        else if (view.scanCost < costMax) task(view);
+        else if (view.scanCost - formerCost < SCAN_COST_MAX) task(view);
       } catch {
         // The results of a dry run are incomplete, so a task may fail on them.
       }
       return misses > before;
     };
     batch.tasks = readers.withoutReading(onMiss, () => batch.tasks.filter(hasMissed));
+    batch.roundsLeft -= 1 + Math.floor((view.scanCost - formerCost) / ROUND_COST);
     return round;
   }
 
@@ -131,7 +135,7 @@ export class Prefetcher {
     this.#options.loader.load(reads, () => {
       this.#loadingBytes -= bytes;
       const accepted = reads.filter(({ into }, at) => blocks[at]?.reader.accept(blocks[at], into));
-      if (accepted.length === 0 || --batch.roundsLeft === 0) this.#end(batch);
+      if (accepted.length === 0 || batch.roundsLeft <= 0) this.#end(batch);
       if (this.#open.has(batch)) this.#load(batch, this.#dryRun(batch));
       for (const next of this.#waiting) {
         if (!this.#hasRoom) break;

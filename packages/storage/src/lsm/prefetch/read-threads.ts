@@ -55,7 +55,9 @@ export class ReadThreads {
         }
       });
       worker.on('error', (error) => {
-        if (!this.#ready.delete(worker)) this.#starting = undefined;
+        // The read that it had taken never ends, so the store goes on without prefetching.
+        if (this.#ready.has(worker)) void this.close();
+        this.#starting = undefined;
         this.#failed(error);
       });
       worker.unref();

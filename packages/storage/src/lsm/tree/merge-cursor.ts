@@ -23,6 +23,8 @@ export class MergeCursor implements ScanWork {
   openedRuns = 0;
   skippedEntries = 0;
   oldestSkippedRun = 0;
+  /** Not reset by `open`. */
+  skippedInAll = 0;
   /** The size of the older entries that were passed over. */
   hiddenBytes = 0;
   readonly #readers: TableReaders;
@@ -73,7 +75,9 @@ export class MergeCursor implements ScanWork {
   next(): TableEntry | undefined {
     const queue = this.#queue;
     const source = queue.pop() as Source;
-    if (source.cursor.entry.valueLength === TOMBSTONE) this.#skip(source);
+    // A tombstone that hides nothing in these runs is dropped only by a merge of them all.
+    if (source.cursor.entry.valueLength === TOMBSTONE)
+      this.#skip(source.oldestAge > source.age ? source.age : this.#sources.length);
     if (source.cursor.next()) this.#enqueue(source);
     return queue.length === 0 ? undefined : (queue[queue.length - 1] as Source).cursor.entry;
   }
@@ -111,10 +115,11 @@ export class MergeCursor implements ScanWork {
     }
     older.oldestAge = older.age;
     this.hiddenBytes += hidden.keyLength + hidden.valueLength;
-    this.#skip(older);
+    this.#skip(older.age);
   }
 
-  #skip({ age }: Source): void {
+  #skip(age: number): void {
+    this.skippedInAll++;
     this.skippedEntries++;
     if (age > this.oldestSkippedRun) this.oldestSkippedRun = age;
   }

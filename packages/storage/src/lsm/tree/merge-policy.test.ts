@@ -29,6 +29,10 @@ test.each([
     };
     return { id: count - at, slices: [{ from: bytes('a'), to: bytes('z'), start: 0, end: size, table }] };
   });
-  const step = new MergeQueue(tuning, () => false).next({ version, mergeable: version, excluded: [] }, false);
+  const step = new MergeQueue(
+    tuning,
+    () => false,
+    () => 1,
+  ).next({ version, mergeable: version, excluded: [] }, false);
   expect(step?.dropsTombstones).toBe(isFull);
 });

@@ -1,9 +1,10 @@
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS, BOUND_BYTES_MAX, intersection, isEmptyRange } from '../keys.ts';
+import type { TableFormat } from '../table/format.ts';
 import type { LsmTuning } from '../tuning.ts';
 import { isCrowded, runsToMerge, spanOf } from './merge-policy.ts';
 import { type MergeStep, nextStep } from './merge-step.ts';
-import { obsoleteRange, trimmedRange } from './space-policy.ts';
+import { mostProfitable, uncountedDeletes } from './space-policy.ts';
 import type { MergeScope } from './unreadable-ranges.ts';
 import { bytesOf, overlapping, type Run, type RunSpan, runsIn, type Version } from './version.ts';
 
@@ -41,18 +42,20 @@ export interface PlannedStep extends MergeStep {
 export class MergeQueue {
   readonly #tuning: LsmTuning;
   readonly #isSpaceShort: () => boolean;
+  readonly #format: () => TableFormat;
   #merges: Merge[] = [];
 
-  constructor(tuning: LsmTuning, isSpaceShort: () => boolean) {
+  constructor(tuning: LsmTuning, isSpaceShort: () => boolean, format: () => TableFormat) {
+    this.#format = format;
     this.#isSpaceShort = isSpaceShort;
     this.#tuning = tuning;
   }
 
   /** Merges all runs of the version, and then calls `done`. */
-  addFull(version: Version, formatMin: number, done: () => void): FullMerge {
+  addFull(version: Version, done: () => void): FullMerge {
     this.dropAutomatic();
     const runs = version.length === 0 ? { newest: 0, oldest: 0 } : spanOf(version);
-    const merge: Merge = { runs, kind: 'full', remaining: ALL_KEYS, formatMin, done };
+    const merge: Merge = { runs, kind: 'full', remaining: ALL_KEYS, formatMin: this.#format(), done };
     this.#merges.push(merge);
     return {
       remainingBytes: (current) => remainingBytes(merge, current),
@@ -71,13 +74,11 @@ export class MergeQueue {
     return this.#merges.reduce((sum, merge) => sum + remainingBytes(merge, version), 0);
   }
 
-  /** Scans ask again if this has no effect. */
-  addForScans(runs: RunSpan, range: KeyRange): void {
-    if (range === ALL_KEYS) {
-      if (runs.oldest > this.#newestBusyRun) this.#merges.push({ runs, kind: 'tier', remaining: range });
-      return;
-    }
-    const { from, to } = range;
+  addRuns(runs: RunSpan): void {
+    if (runs.oldest > this.#newestBusyRun) this.#merges.push({ runs, kind: 'tier', remaining: ALL_KEYS });
+  }
+
+  addRange(runs: RunSpan, { from, to }: KeyRange): void {
     const remaining = { from: from.subarray(0, BOUND_BYTES_MAX), to: to.subarray(0, BOUND_BYTES_MAX) };
     const others = this.#merges.filter(({ kind }) => kind === 'range');
     const isNew = others.every((other) => isEmptyRange(intersection(other.remaining, remaining)));
@@ -140,8 +141,7 @@ export class MergeQueue {
     const unused = scope.mergeable.filter((run) =>
       this.#merges.every(({ runs }) => runsIn([run], runs).length === 0),
     );
-    const due =
-      obsoleteRange(scope, need, this.#tuning) ?? trimmedRange(unused, scope.version, need, this.#tuning);
+    const due = uncountedDeletes(scope, this.#format()) ?? mostProfitable(scope, unused, need, this.#tuning);
     if (due === undefined) return;
     if (due.isMajor) this.dropAutomatic();
     this.#merges.push({ runs: due.runs, kind: due.isMajor ? 'full' : 'space', remaining: due.range });

@@ -4,7 +4,7 @@ import { higherKey, isEmptyRange, lowerKey, overlaps } from '../keys.ts';
 import { bytesOf, dataBytesOf, firstEndingAbove, overlapping, type Run, type Slice } from './version.ts';
 
 /** A table below this fraction of the full size is rewritten together with its neighbours. */
-const SMALL_TABLE = 1 / 4;
+export const SMALL_TABLE: number = 1 / 4;
 
 /** One bounded part of a merge. With `moved`, these slices only change their run; otherwise the range is rewritten. */
 export interface MergeStep {

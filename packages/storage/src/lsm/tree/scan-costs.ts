@@ -1,17 +1,16 @@
 import type { KeyRange } from '../../key-range.ts';
-import { ALL_KEYS } from '../keys.ts';
 import { runsWorthMerging, spanOf } from './merge-policy.ts';
 import { dataBytesOf, type RunSpan, type Version } from './version.ts';
 
 /** A seek and a skipped entry take about as long as merging this many bytes. */
-const SEEK_COST_BYTES = 2_048;
-const SKIP_COST_BYTES = 64;
+export const SEEK_COST_BYTES = 2_048;
+export const SKIP_COST_BYTES = 64;
 /** The fixed cost of a merge, which syncs a table and the catalog. */
 const MERGE_COST_BYTES = 1024 * 1024;
 /** Fewer skipped entries cost no more than a few seeks. */
 const SKIPPED_MIN = 128;
 /** For the sake of scans, a run is rewritten only if it is at most this many times as large as the others in the merge. */
-const SIZE_RATIO_MAX = 8;
+const SCAN_SIZE_RATIO_MAX = 8;
 
 export interface ScanWork {
   readonly openedRuns: number;
@@ -20,15 +19,21 @@ export interface ScanWork {
   readonly oldestSkippedRun: number;
 }
 
+/** A request may have no effect, and is then repeated later. */
+interface Merges {
+  mergeRuns(runs: RunSpan): void;
+  mergeRange(runs: RunSpan, range: KeyRange): void;
+}
+
 /** Adds up the work that merges would have saved scans. It asks for a merge once that work exceeds all that the merge rewrites. */
 export class ScanCosts {
-  readonly #merge: (runs: RunSpan, range: KeyRange) => void;
+  readonly #merges: Merges;
   #skipCost = 0;
   #seekCost = 0;
   #checkedSeekCost = 0;
 
-  constructor(merge: (runs: RunSpan, range: KeyRange) => void) {
-    this.#merge = merge;
+  constructor(merges: Merges) {
+    this.#merges = merges;
   }
 
   /** The scan has passed over `range`, in which it found `liveBytes` of records. */
@@ -41,7 +46,7 @@ export class ScanCosts {
     this.#skipCost = 0;
     // The caller may reuse the arrays of its bounds.
     const copy = { from: Uint8Array.from(range.from), to: Uint8Array.from(range.to) };
-    this.#merge(spanOf(version.slice(0, work.oldestSkippedRun + 1)), copy);
+    this.#merges.mergeRange(spanOf(version.slice(0, work.oldestSkippedRun + 1)), copy);
   }
 
   #addSeeks(version: Version, seeks: number): void {
@@ -52,9 +57,9 @@ export class ScanCosts {
       price += dataBytesOf(slices);
       return price <= this.#seekCost;
     });
-    const runs = runsWorthMerging(affordable, SIZE_RATIO_MAX);
+    const runs = runsWorthMerging(affordable, SCAN_SIZE_RATIO_MAX);
     if (runs !== undefined || affordable.length === version.length) this.#seekCost = 0;
     this.#checkedSeekCost = this.#seekCost;
-    if (runs !== undefined) this.#merge(runs, ALL_KEYS);
+    if (runs !== undefined) this.#merges.mergeRuns(runs);
   }
 }

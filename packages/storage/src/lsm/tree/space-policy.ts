@@ -3,9 +3,12 @@
  * in proportion to the writes that made it necessary.
  */
 import type { KeyRange } from '../../key-range.ts';
+import { ALL_KEYS } from '../keys.ts';
+import type { TableFormat } from '../table/format.ts';
 import type { Usage } from '../table/table-writer.ts';
 import type { LsmTuning } from '../tuning.ts';
 import { spanOf } from './merge-policy.ts';
+import { SMALL_TABLE } from './merge-step.ts';
 import { type RangeUsage, totalUsage, trimmedBytes, usageByRange } from './space-usage.ts';
 import type { MergeScope } from './unreadable-ranges.ts';
 import type { Run, RunSpan, Slice, Version } from './version.ts';
@@ -24,6 +27,34 @@ export interface SpaceMerge {
   readonly isMajor: boolean;
 }
 
+interface Candidate extends SpaceMerge {
+  /** The bytes that it frees for each byte that it rewrites. */
+  readonly excess: number;
+}
+
+/** A tombstone of an older table format has no size for its record. A partial merge would count that record as empty. */
+export function uncountedDeletes(
+  { version, mergeable }: MergeScope,
+  format: TableFormat,
+): SpaceMerge | undefined {
+  const isUncounted = ({ table }: Slice): boolean =>
+    table !== undefined && table.format < format && table.tombstones > 0;
+  if (!mergeable.some(({ slices }) => slices.some(isUncounted))) return undefined;
+  return { runs: spanOf(version), range: ALL_KEYS, isMajor: true };
+}
+
+/** No merge in progress reads the `unused` runs. */
+export function mostProfitable(
+  scope: MergeScope,
+  unused: readonly Run[],
+  need: SpaceNeed,
+  tuning: LsmTuning,
+): SpaceMerge | undefined {
+  const obsolete = obsoleteRange(scope, need, tuning);
+  const trimmed = trimmedRange(unused, scope.version, need, tuning);
+  return (trimmed?.excess ?? 0) > (obsolete?.excess ?? 0) ? trimmed : obsolete;
+}
+
 function limitsOf(need: SpaceNeed, tuning: LsmTuning): { excessMax: number; gainMin: number } {
   if (need === 'busy') return { excessMax: tuning.excessMax, gainMin: GAIN_TABLES_MIN * tuning.tableBytes };
   return { excessMax: need === 'idle' ? tuning.idleExcessMax : SHORT_EXCESS_MAX, gainMin: 0 };
@@ -38,11 +69,11 @@ function excessOf(usage: Usage | undefined): number {
 }
 
 /** The range that frees the most for its cost, together with those of its neighbours that will soon be due. */
-export function obsoleteRange(
+function obsoleteRange(
   { version, mergeable }: MergeScope,
   need: SpaceNeed,
   tuning: LsmTuning,
-): SpaceMerge | undefined {
+): Candidate | undefined {
   const { excessMax, gainMin } = limitsOf(need, tuning);
   // A tombstone of table format 1 may hide a value far above the average size.
   const ranges = usageByRange(
@@ -61,6 +92,7 @@ export function obsoleteRange(
   const newer = newerRunsFirst(best, excessMax / 2);
   const { dataBytes } = totalUsage(ranges.slice(first, last + 1));
   return {
+    excess: excessOf(best),
     runs: newer ?? spanOf(version),
     range: { from: (ranges[first] as RangeUsage).from, to: (ranges[last] as RangeUsage).to },
     isMajor: newer === undefined && dataBytes > totalUsage(ranges).dataBytes / 2,
@@ -82,28 +114,40 @@ function newerRunsFirst(range: RangeUsage, excessMax: number): RunSpan | undefin
   return belowMin > excessMax * liveBytes(range) ? undefined : spanOf(newer);
 }
 
-/** Consecutive slices of one of `runs` whose files are to a large part unused. A copy of the slices frees those files. */
-export function trimmedRange(
+/** Slices of one of `runs` whose files are to a large part unused. A copy of the slices frees those files. */
+function trimmedRange(
   runs: readonly Run[],
   version: Version,
   need: SpaceNeed,
   tuning: LsmTuning,
-): SpaceMerge | undefined {
+): Candidate | undefined {
   const { excessMax, gainMin } = limitsOf(need, tuning);
   const trimmed = trimmedBytes(version);
-  const isSparse = (slice: Slice | undefined): boolean => {
-    if (slice?.table === undefined) return false;
-    const bytes = trimmed.get(slice.table.number) ?? 0;
-    return bytes > gainMin && bytes > excessMax * (slice.table.footerAt - bytes);
+  const excessIn = ({ table }: Slice): number => {
+    const bytes = table === undefined ? 0 : (trimmed.get(table.number) ?? 0);
+    return table !== undefined && bytes > gainMin ? bytes / Math.max(1, table.footerAt - bytes) : 0;
   };
+  let best: { readonly run: Run; readonly slice: Slice } | undefined;
+  let excess = excessMax;
   for (const run of runs) {
-    const { slices } = run;
-    const first = slices.findIndex(isSparse);
-    if (first < 0) continue;
-    let last = first;
-    while (isSparse(slices[last + 1])) last++;
-    const range = { from: (slices[first] as Slice).from, to: (slices[last] as Slice).to };
-    return { runs: spanOf([run]), range, isMajor: false };
+    for (const slice of run.slices) {
+      if (excessIn(slice) <= excess) continue;
+      best = { run, slice };
+      excess = excessIn(slice);
+    }
   }
-  return undefined;
+  if (best === undefined) return undefined;
+  // Small tables between the slices are included. Otherwise each slice would become a table of its own.
+  const lastOf = (following: readonly Slice[]): Slice => {
+    let last = following[0] as Slice;
+    for (const slice of following) {
+      if (excessIn(slice) > excessMax) last = slice;
+      else if ((slice.table?.bytes ?? 0) >= SMALL_TABLE * tuning.tableBytes) break;
+    }
+    return last;
+  };
+  const { slices } = best.run;
+  const at = slices.indexOf(best.slice);
+  const range = { from: lastOf(slices.slice(0, at + 1).reverse()).from, to: lastOf(slices.slice(at)).to };
+  return { runs: spanOf([best.run]), range, isMajor: false, excess };
 }

@@ -1,16 +1,9 @@
 /** Where the tables of a version hold bytes that a merge would free. It uses only the catalog. */
+import { compareBytes } from '@flotilla/base';
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS } from '../keys.ts';
 import type { Usage } from '../table/table-writer.ts';
-import {
-  dataBytesOf,
-  firstEndingAbove,
-  firstStartingFrom,
-  type Run,
-  type Slice,
-  tablesOf,
-  type Version,
-} from './version.ts';
+import { dataBytesOf, type Run, type Slice, tablesOf, type Version } from './version.ts';
 
 interface RunUsage extends Usage {
   readonly id: number;
@@ -23,10 +16,7 @@ export interface RangeUsage extends KeyRange, Usage {
 
 export function totalUsage(parts: readonly Usage[]): Usage {
   const total = { dataBytes: 0, obsoleteBytes: 0 };
-  for (const { dataBytes, obsoleteBytes } of parts) {
-    total.dataBytes += dataBytes;
-    total.obsoleteBytes += obsoleteBytes;
-  }
+  for (const part of parts) add(total, part, 1);
   return total;
 }
 
@@ -42,22 +32,35 @@ export function usageByRange(
   rangeBytes: number,
   deletedBytes: number = averageRecordBytes(version),
 ): RangeUsage[] {
-  const ranges = divide(version, rangeBytes).map((range) => ({ ...range, runs: [] as RunUsage[] }));
-  for (const run of version) {
-    for (const slice of run.slices) {
-      const usage = slice.usage ?? estimate(slice, run === version.at(-1), deletedBytes);
-      const spanned = ranges.slice(firstEndingAbove(ranges, slice.from), firstStartingFrom(ranges, slice.to));
-      for (const { runs } of spanned) {
-        const sum = runs.at(-1)?.id === run.id ? runs.pop() : undefined;
-        runs.push({
-          id: run.id,
-          dataBytes: (sum?.dataBytes ?? 0) + usage.dataBytes / spanned.length,
-          obsoleteBytes: (sum?.obsoleteBytes ?? 0) + usage.obsoleteBytes / spanned.length,
-        });
+  const ranges = divide(version, rangeBytes).map(({ from, to }) => ({
+    from,
+    to,
+    runs: [] as RunUsage[],
+    dataBytes: 0,
+    obsoleteBytes: 0,
+  }));
+  for (const { id, slices } of version) {
+    let first = 0;
+    for (const slice of slices) {
+      const usage = slice.usage ?? estimate(slice, id === version.at(-1)?.id, deletedBytes);
+      while (compareBytes((ranges[first] as KeyRange).to, slice.from) <= 0) first++;
+      let last = first;
+      while (compareBytes((ranges[last] as KeyRange).to, slice.to) < 0) last++;
+      const share = 1 / (last - first + 1);
+      for (const range of ranges.slice(first, last + 1)) {
+        if (range.runs.at(-1)?.id !== id) range.runs.push({ id, dataBytes: 0, obsoleteBytes: 0 });
+        add(range.runs.at(-1) as RunUsage, usage, share);
+        add(range, usage, share);
       }
+      first = last;
     }
   }
-  return ranges.map((range) => ({ ...range, ...totalUsage(range.runs) }));
+  return ranges;
+}
+
+function add(sum: { dataBytes: number; obsoleteBytes: number }, usage: Usage, share: number): void {
+  sum.dataBytes += share * usage.dataBytes;
+  sum.obsoleteBytes += share * usage.obsoleteBytes;
 }
 
 /** By table number: the bytes of its file that no slice covers any more. */

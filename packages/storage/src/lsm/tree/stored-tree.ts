@@ -23,6 +23,10 @@ export class StoredTree implements Stored {
     return this.#reader.returnedBytes + this.#bulkReader.returnedBytes;
   }
 
+  get skippedEntries(): number {
+    return this.#reader.skippedEntries;
+  }
+
   get(key: Uint8Array): Uint8Array | undefined {
     return this.#reader.get(this.#tree.version, key);
   }

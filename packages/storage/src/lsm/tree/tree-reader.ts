@@ -31,6 +31,10 @@ export class TreeReader {
     this.#cursor = new MergeCursor(readers, costs !== undefined);
   }
 
+  get skippedEntries(): number {
+    return this.#cursor.skippedInAll;
+  }
+
   get(version: Version, key: Uint8Array, isHeadEnough = false): Uint8Array | undefined {
     const hash = filterHash(key, key.length);
     const entry = this.#entry;

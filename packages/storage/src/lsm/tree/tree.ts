@@ -88,7 +88,11 @@ export class Tree {
   constructor(options: TreeOptions) {
     this.#options = options;
     this.unreadable = new UnreadableRanges(options, () => this.#wake());
-    this.#merges = new MergeQueue(options.tuning, () => options.space?.isShort === true);
+    this.#merges = new MergeQueue(
+      options.tuning,
+      () => options.space?.isShort === true,
+      () => this.format,
+    );
     this.#files = new Set(options.files);
     this.#restartIdleTimer();
     this.#wake();
@@ -138,15 +142,20 @@ export class Tree {
     this.#wake();
   }
 
-  mergeForScans(runs: RunSpan, range: KeyRange): void {
-    this.#merges.addForScans(runs, range);
+  mergeRuns(runs: RunSpan): void {
+    this.#merges.addRuns(runs);
+    this.#wake();
+  }
+
+  mergeRange(runs: RunSpan, range: KeyRange): void {
+    this.#merges.addRange(runs, range);
     this.#wake();
   }
 
   /** Merges the current runs into one. `done` is not called if the tree fails or closes first. */
   mergeAll(done: () => void): FullMerge {
     this.#wake();
-    return this.#merges.addFull(this.version, this.format, () => this.#options.timers.soon(done));
+    return this.#merges.addFull(this.version, () => this.#options.timers.soon(done));
   }
 
   /** Affects only merges that have not begun. */
