@@ -93,3 +93,25 @@ test.each<[string, (group: StoredGroup) => Uint8Array]>([
   expect(JSON.stringify(rig.group.shard(0))).not.toBe(digest);
   expect(counts.blocking).toBe(0);
 });
+
+test('after its prefetch, the search for expired records reads no file', () => {
+  const { group, counts } = coldGroup();
+  const stamp = group.rig.now + 200_000;
+  group.engine.mergeAll();
+  counts.blocking = 0;
+  group.engine.wait((done) => expect(group.rig.group.prefetcher.dueItems(stamp, done)).toBe(true));
+  expect(group.rig.group.timeEntry(stamp)).toBeDefined();
+  expect(counts.blocking).toBe(0);
+});
+
+test('a write without a lookup does not wait for a slow disk, and a delete still hides the record', () => {
+  const { group, counts } = coldGroup();
+  const { store } = group.engine;
+  const keys: Uint8Array[] = [];
+  store.scan(EMPTY_BYTES, undefined, (key) => keys.push(key.slice()) < 200, { isBulk: true });
+  counts.blocking = 0;
+  for (const key of keys) store.delete(key);
+  expect(counts.blocking).toBe(0);
+  group.engine.write([]);
+  expect(keys.filter((key) => store.get(key) !== undefined)).toEqual([]);
+});

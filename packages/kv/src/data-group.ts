@@ -174,7 +174,7 @@ export class DataGroup {
     this.polls = new PollReader(lookup, shards, watches);
     this.locks = locks;
     this.backups = backups;
-    this.prefetcher = new Prefetcher(store, lookup, group);
+    this.prefetcher = new Prefetcher(store, shards, group);
     this.tier = new TierReader(store, group, shards, items, wanted);
     this.wanted = wanted;
     this.#store = store;

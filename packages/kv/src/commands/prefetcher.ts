@@ -29,8 +29,8 @@ import {
 import type { GroupRecord } from '../group/group-record.ts';
 import { expiredNames } from '../records/expiry.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import type { Shard } from '../shards/shard.ts';
-import type { ShardLookup } from '../shards/shard-lookup.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
 import { rangeDeleteKeys } from './executor.ts';
 import { MergedScan } from './merged-scan.ts';
 import { executeScan } from './shard-reads.ts';
@@ -46,12 +46,12 @@ interface Wanted {
  */
 export class Prefetcher {
   readonly #store: StateStore;
-  readonly #lookup: ShardLookup;
+  readonly #shards: ShardTable;
   readonly #group: GroupRecord;
 
-  constructor(store: StateStore, lookup: ShardLookup, group: GroupRecord) {
+  constructor(store: StateStore, shards: ShardTable, group: GroupRecord) {
     this.#store = store;
-    this.#lookup = lookup;
+    this.#shards = shards;
     this.#group = group;
   }
 
@@ -94,6 +94,18 @@ export class Prefetcher {
     });
   }
 
+  /** For the leader's search for what expires by `stamp`. */
+  dueItems(stamp: number, done: () => void): boolean {
+    return this.#prefetch(done, ({ dryRuns }) => {
+      const due = this.#shards.known.filter(
+        ({ state, nextDue }) => state === ShardState.serving && nextDue <= stamp,
+      );
+      const itemsMax = Math.ceil(limits.timeEntryItems / due.length);
+      for (const shard of due)
+        dryRuns.push((view) => expiredNames(view, shard, stamp, this.#group.format, itemsMax));
+    });
+  }
+
   #prefetch(done: () => void, collect: (wanted: Wanted) => void): boolean {
     if (!this.isActive) return false;
     const wanted: Wanted = { keys: [], dryRuns: [] };
@@ -103,11 +115,13 @@ export class Prefetcher {
       // The batch is refused when it is evaluated.
       if (!(error instanceof DecodeError)) throw error;
     }
+    if (wanted.keys.length + wanted.dryRuns.length === 0) return false;
     return this.#store.prefetch?.(wanted.keys, done, wanted.dryRuns) ?? false;
   }
 
   #serving(field: number): Shard | undefined {
-    return this.#lookup.findServing(shardOfField(field), undefined);
+    const shard = this.#shards.get(shardOfField(field));
+    return shard?.state === ShardState.serving ? shard : undefined;
   }
 
   #scan(first: Shard, read: Read): DryRun {

@@ -155,9 +155,13 @@ class TreeFile implements StateFile {
 
   lengthOf(key: Uint8Array): number | undefined {
     if (this.tree.format === TableFormat.plain) return undefined;
-    return this.readers.unlessUnreadable(
-      () => this.#lengthReader.get(this.tree.version, key, true)?.length ?? NO_FORMER,
-    );
+    const { readers } = this;
+    const lookUp = (): number | undefined =>
+      readers.unlessUnreadable(
+        () => this.#lengthReader.get(this.tree.version, key, true)?.length ?? NO_FORMER,
+      );
+    // An exact count is not worth a wait on the event loop.
+    return this.#options.loader?.isCold() === true ? readers.unlessUncached(lookUp) : lookUp();
   }
 
   walk(...[from, to, reverse, visit, isBulk]: Parameters<StateFile['walk']>): void {

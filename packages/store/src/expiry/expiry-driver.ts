@@ -5,6 +5,7 @@ import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
 
 export interface ExpiryDriverOptions {
   readonly host: Host;
+  readonly isStopped: () => boolean;
   /** The current log time, which is not behind that of any local group. */
   readonly nowStamp: () => number;
   readonly stampFor: (replica: Replica) => number;
@@ -44,12 +45,16 @@ export class ExpiryDriver {
 
   /** Proposes an entry if this store leads the group, something is due and no such entry is in flight. */
   expire(gid: number): void {
+    this.#expire(gid, false);
+  }
+
+  #expire(gid: number, isPrefetched: boolean): void {
     const replica = this.#options.host.replica(gid);
     if (!isLedGroup(replica)) {
       this.#dueAt.delete(gid);
       return;
     }
-    if (this.#inFlight.has(gid)) return;
+    if (this.#inFlight.has(gid) || (!isPrefetched && this.#prefetches(replica))) return;
     const entry = this.#entryOf(replica);
     // If the due item was deleted or renewed, the state machine has found the next expiry without waking the
     // group.
@@ -57,6 +62,16 @@ export class ExpiryDriver {
     if (entry === undefined) return;
     this.#inFlight.add(gid);
     propose(this.#options, replica, entry, () => this.#inFlight.delete(gid));
+  }
+
+  /** Returns true if the search for due items continues once its blocks are loaded. It counts as in flight until then. */
+  #prefetches({ machine, group: { gid } }: DataReplica): boolean {
+    const isLoading = machine.prefetcher.dueItems(this.#stampOf(machine), () => {
+      this.#inFlight.delete(gid);
+      if (!this.#options.isStopped()) this.#expire(gid, true);
+    });
+    if (isLoading) this.#inFlight.add(gid);
+    return isLoading;
   }
 
   /** Reads stored state. If that is corrupt, only this replica stops. */

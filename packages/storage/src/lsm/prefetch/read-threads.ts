@@ -8,6 +8,9 @@ import type { ReadSlots } from './read-slots.ts';
 const FREE_ADDRESS_BYTES_MIN = 2 ** 31;
 const RETRY_MS = 60_000;
 
+/** A thread first says that it is ready, and then names each slot whose last read it has ended. */
+type ThreadMessage = 'ready' | number;
+
 export interface ThreadOptions {
   /** Holds the table files. */
   readonly directory: string;
@@ -19,15 +22,15 @@ export interface ThreadOptions {
 export class ReadThreads {
   readonly #options: ThreadOptions;
   readonly #slots: ReadSlots;
-  readonly #onSlotDone: (slot: number) => void;
+  readonly #onMessage: (message: ThreadMessage) => void;
   readonly #ready = new Set<Worker>();
   #starting: Worker | undefined;
   #mayStartAtMs = 0;
 
-  constructor(options: ThreadOptions, slots: ReadSlots, onSlotDone: (slot: number) => void) {
+  constructor(options: ThreadOptions, slots: ReadSlots, onMessage: (message: ThreadMessage) => void) {
     this.#options = options;
     this.#slots = slots;
-    this.#onSlotDone = onSlotDone;
+    this.#onMessage = onMessage;
   }
 
   get count(): number {
@@ -47,9 +50,9 @@ export class ReadThreads {
         resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 16 },
       });
       this.#starting = worker;
-      worker.on('message', (message: number | 'ready') => {
-        if (message !== 'ready') this.#onSlotDone(message);
-        else if (this.#starting === worker) {
+      worker.on('message', (message: ThreadMessage) => {
+        this.#onMessage(message);
+        if (this.#starting === worker) {
           this.#starting = undefined;
           this.#ready.add(worker);
         }

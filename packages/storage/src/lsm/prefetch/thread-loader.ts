@@ -11,6 +11,8 @@ const THREAD_START_MS = 100;
 /** All threads but one end after such an interval in which the reads took a tenth of it. */
 const SHRINK_MS = 10_000;
 const LOAD_SLOTS_MAX = 2;
+/** If no slot ends for this long, all threads may hang. Further batches then do not wait for them. */
+const STALL_MS = 1_000;
 
 interface Load {
   /** None exceeds a slot. */
@@ -33,16 +35,24 @@ export class ThreadLoader implements BlockLoader {
   #isShrinking = false;
   /** The duration of all reads in the current interval. */
   #readMs = 0;
+  /** When the first slot was filled after the last message of a thread. */
+  #waitingSinceMs: number | undefined;
 
   constructor(options: ThreadOptions, latency: ReadLatency) {
     this.#latency = latency;
-    this.#threads = new ReadThreads(options, this.#slots, (slot) => this.#finish(slot));
+    this.#threads = new ReadThreads(options, this.#slots, (message) => {
+      this.#waitingSinceMs = undefined;
+      if (message !== 'ready') this.#finish(message);
+    });
   }
 
   isCold(): boolean {
     if (!this.#latency.isCold()) return false;
-    if (this.#threads.count === 0) this.#threads.grow();
-    return this.#threads.count > 0;
+    const isStalled =
+      this.#waitingSinceMs !== undefined && performance.now() - this.#waitingSinceMs > STALL_MS;
+    if (this.#threads.count > 0 && !isStalled) return true;
+    this.#threads.grow();
+    return false;
   }
 
   load(reads: readonly BlockRead[], done: () => void): void {
@@ -84,6 +94,7 @@ export class ThreadLoader implements BlockLoader {
       // Shared memory is copied a word at a time only if it is aligned.
       bytes += (read.into.length + 7) & ~7;
     }
+    this.#waitingSinceMs ??= performance.now();
     this.#busy.set(slot, { load, reads });
     Atomics.store(unfinished, slot, reads.length);
     Atomics.store(untaken, slot, reads.length);

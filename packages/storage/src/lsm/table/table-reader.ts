@@ -89,6 +89,18 @@ export class TableReaders {
     }
   }
 
+  /** Returns undefined if `work` needs a block that is not cached. */
+  unlessUncached<T>(work: () => T): T | undefined {
+    let misses = 0;
+    try {
+      const result = this.withoutReading(() => misses++, work);
+      return misses === 0 ? result : undefined;
+    } catch (error) {
+      if (error !== NOT_CACHED) throw error;
+      return undefined;
+    }
+  }
+
   /** For reads whose result is only an estimate. Returns undefined at once if one fails. */
   unlessUnreadable<T>(work: () => T): T | undefined {
     const { retry } = this.#shared;
