@@ -57,6 +57,14 @@ test.each(['data block', 'index block', 'footer', 'checksum'])(
   async (part) => expect(await outcomesIn('table', part)).toEqual(['read failed', 'read failed']),
 );
 
+test('a flipped bit in a value block fails reads, unless the value was replaced', async () => {
+  const outcomes = new Set<Outcome>();
+  for (const { file, at } of specimen.image.find('table', 'value block').slice(0, 4))
+    outcomes.add(await specimen.trial({ file, bit: 8 * at, isOpen: false }));
+  outcomes.delete('harmless');
+  expect([...outcomes]).toEqual(['read failed']);
+});
+
 test.each([
   ['catalog', 'key'],
   ['catalog', 'value'],

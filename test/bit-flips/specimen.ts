@@ -29,7 +29,7 @@ const RUN_ROWS = 40;
 const MERGE_POLL_MS = 10;
 
 /** The store merges only on request, so a start changes no file. */
-const tuning = { blockBytes: 512, sectionBlocks: 4, smallRunBytes: 2 ** 30, mergeWidth: 9 };
+const tuning = { blockBytes: 512, sectionBlocks: 4, excessMax: Number.POSITIVE_INFINITY, mergeWidth: 9 };
 
 export async function withStore(
   path: string,

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CompactProgress, connect, type Db } from '@flotilla/client';
@@ -35,7 +36,7 @@ beforeAll(async () => {
   db = await connect({ endpoints: fleet.endpoints });
   await db.admin.join({ 1: ['s1', 's2', 's3'] });
   await db.admin.policy({ autoCompact: false });
-  const value = new Uint8Array(VALUE_BYTES).fill(7);
+  const value = randomBytes(VALUE_BYTES);
   for (let at = 0; at < KEPT; at += 32) {
     const keys = Array.from({ length: 40 }, (_, more) => `${more < 32 ? 'kept' : 'mistake'}/${at}/${more}`);
     await Promise.all(keys.map((key) => db.put(key, value)));

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { appendFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
@@ -10,7 +11,7 @@ import { until } from './harness/waits.ts';
 // A store must outlast a volume that another program has filled.
 
 const MIB = 1024 * 1024;
-const VALUE = 'x'.repeat(10_000);
+const VALUE = randomBytes(7_500).toString('base64');
 
 afterEach(async () => {
   await endAll();

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Appenders } from './harness/appenders.ts';
@@ -21,8 +22,9 @@ const keys = Array.from({ length: 64 }, (_, at) => `append/${at}`);
 const filler = { records: 2_048, bytes: 4_096 };
 
 async function fill(db: Db): Promise<void> {
-  const value = new Uint8Array(filler.bytes).fill(7);
-  await Promise.all(Array.from({ length: filler.records }, (_, at) => db.put(`ballast/${at}`, value)));
+  await Promise.all(
+    Array.from({ length: filler.records }, (_, at) => db.put(`ballast/${at}`, randomBytes(filler.bytes))),
+  );
 }
 
 /** Waits for `count` more moves to complete. */

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import { contentsOf } from './harness/directory-contents.ts';
 import { runStep, stepsOf } from './harness/guide-steps.ts';
 import { call } from './harness/in-process.ts';
-import { flipBitIn, tableFiles } from './harness/on-disk.ts';
+import { blockEndsWith, flipBitIn, tableFiles } from './harness/on-disk.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, Running } from './harness/running.ts';
 import { makeShellContext, type ShellContext } from './harness/shell.ts';
@@ -41,7 +41,8 @@ async function expectRefusal(args: readonly string[], message: string): Promise<
 
 /** A stop can leave the latest writes only in the log. */
 async function untilFlushed(text: string): Promise<void> {
-  const isInTable = () => tableFiles(data(1)).some((file) => readFileSync(file).includes(text));
+  const isInTable = () =>
+    tableFiles(data(1)).some((file) => blockEndsWith(readFileSync(file), text).length > 0);
   await expect.poll(isInTable, { timeout: 120_000, interval: 200 }).toBe(true);
 }
 
@@ -117,7 +118,7 @@ test('the runbook moves the intact records of a corrupt single replica to a new 
   const before = contentsOf(data(1));
 
   const { err } = await call(['dump', '--from-disk', data(1)]);
-  expect(err).toContain('shard 0 may lack keys from "k109" to "k110"');
+  expect(err).toContain('shard 0 may lack keys from "k110" to "k110"');
   expect(err).toContain('shard 0: omitted 1 record that may have been replaced or deleted');
   for (const step of runbook().export) await runStep(step, shell);
   expect(await ask(['dump', ''])).toBe(lines.filter((_, at) => ![10, 50, 90].includes(at)).join('\n'));

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { readdirSync, renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { verifyDataset } from '../compat/upgrade/dataset.ts';
@@ -66,9 +67,10 @@ async function pruneWithMissingFile({ deployment }: Context): Promise<void> {
 /** Writes enough for several flushes and merges. The records are deleted again, so their space must return. */
 async function bulkChurn({ db, random, scale }: Context): Promise<void> {
   const keys = Array.from({ length: 500 * scale }, (_, at) => `soak/bulk/${at}`);
+  const filler = randomBytes(8_192).toString('base64');
   for (let pass = 0; pass < 2; pass++) {
     const tag = random.below(1e9);
-    const textOf = (key: string): string => `${key} ${tag} `.padEnd(8_192, 'x');
+    const textOf = (key: string): string => `${key} ${tag} `.padEnd(8_192, filler);
     await db.putMany(keys.map((key) => [key, textOf(key)] as const));
     await sleep(5_000);
     assert.deepEqual(

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
@@ -70,7 +71,7 @@ test.each([
 });
 
 test('a recovery gives up no replica because of a read error, a missing mount or a clone', async () => {
-  const value = new Uint8Array(8 * BLOCK_BYTES).fill(0xab);
+  const value = randomBytes(8 * BLOCK_BYTES);
   const store = await start();
   await expect.poll(() => store.node.readiness().reasons, { timeout: 30_000 }).toEqual([]);
   const db = await connect({ endpoints: [store.address], timeoutMs: 30_000 });

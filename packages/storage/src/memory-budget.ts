@@ -22,7 +22,7 @@ export const PROCESS_BYTES: number = 320 * MIB;
 export const WORKER_BYTES: number = 80 * MIB;
 export const READ_THREAD_BYTES: number = 8 * MIB;
 export const FIRST_READ_THREADS = 2;
-const FURTHER_READ_THREADS_MAX = 30;
+export const READ_THREADS_MAX = 32;
 /** Memory per byte that a memtable or the cache counts: indexes, and arrays that double when they are full. */
 export const ALLOCATION_FACTOR = 2;
 /** A memtable or the cache holds at most one key per this many bytes of its limit, which bounds its indexes. */
@@ -38,7 +38,10 @@ export function stateSizesOf(memoryBytes: number): StateSizes {
   const stateBytes = memoryBytes - PROCESS_BYTES - WORKER_BYTES;
   const memtableBytes = Math.floor(Math.min(stateBytes / 5 / ALLOCATION_FACTOR, MEMTABLE_BYTES_MAX));
   const restBytes = stateBytes - 2 * ALLOCATION_FACTOR * memtableBytes;
-  const furtherThreads = Math.min(Math.floor(restBytes / 8 / READ_THREAD_BYTES), FURTHER_READ_THREADS_MAX);
+  const furtherThreads = Math.min(
+    Math.floor(restBytes / 8 / READ_THREAD_BYTES),
+    READ_THREADS_MAX - FIRST_READ_THREADS,
+  );
   return {
     readThreadsMax: FIRST_READ_THREADS + furtherThreads,
     memtableBytes,

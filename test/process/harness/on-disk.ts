@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CorruptionError } from '@flotilla/base';
 import { openStoppedState, readStoredLogs, type StoredLog } from '@flotilla/storage';
+import { unlessCorrupt } from '../../../packages/storage/src/lsm/salvage/rebuilt-indexes.ts';
+import { BlockKind, contentsOf, headerOf } from '../../../packages/storage/src/lsm/table/block.ts';
 
 /** Direct access to the files of a running or stopped store. */
 
@@ -21,14 +23,30 @@ export function tableBytes(data: string): number {
   );
 }
 
-/** Flips one bit in each occurrence of the text in the tables, and returns the changed files. */
+/** Where the blocks with this text end in a table. A large value counts only in its own block, and not beside its key. */
+export function blockEndsWith(table: Uint8Array, text: string): number[] {
+  const found: { readonly kind: number; readonly end: number }[] = [];
+  for (let at = 0; at < table.length; ) {
+    const { kind, bytes } = headerOf(table.subarray(at));
+    const end = at + bytes;
+    // The table is still being written, or was written before the store had learned the cluster's format.
+    if (bytes === 0 || end > table.length) break;
+    const contents = unlessCorrupt(() => contentsOf(table.subarray(at, end), 2));
+    if (kind !== BlockKind.index && Buffer.from(contents ?? []).includes(text)) found.push({ kind, end });
+    at = end;
+  }
+  const values = found.filter(({ kind }) => kind === BlockKind.value);
+  return (values.length > 0 ? values : found).map(({ end }) => end);
+}
+
+/** Flips one bit in each block of the tables that has the text, and returns the changed files. */
 export function flipBitIn(data: string, text: string): string[] {
-  const files = tableFiles(data).filter((file) => readFileSync(file).includes(text));
+  const files = tableFiles(data).filter((file) => blockEndsWith(readFileSync(file), text).length > 0);
   if (files.length === 0) throw new Error(`no table in ${data} contains ${text}`);
   for (const file of files) {
     const bytes = readFileSync(file);
-    for (let at = bytes.indexOf(text); at !== -1; at = bytes.indexOf(text, at))
-      bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+    // The last byte before the checksum.
+    for (const end of blockEndsWith(bytes, text)) bytes.writeUInt8(bytes.readUInt8(end - 5) ^ 1, end - 5);
     writeFileSync(file, bytes, { flag: 'r+' });
   }
   return files;

@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { defaultLsmTuning } from '../lsm/tuning.ts';
+import { READ_THREADS_MAX } from '../memory-budget.ts';
 
 /** Soft resource limits of this process. Each is infinite if it is not set, or if there is no Linux `/proc`. */
 
 const TABLES_SHARE = 1 / 16;
 const OPEN_TABLES_MIN = 16;
-const TABLES_PER_READ_THREAD = 8;
+const FILES_PER_READ_THREAD = 128;
 
 export interface AddressSpace {
   readonly limitBytes: number;
@@ -34,7 +35,7 @@ export function openTablesMax(filesLimit: number): number {
 
 /** How many read threads a store may start under this `ulimit -n`. */
 export function readThreadsMax(filesLimit: number): number {
-  return Math.floor(openTablesMax(filesLimit) / TABLES_PER_READ_THREAD);
+  return Math.min(Math.floor(filesLimit / FILES_PER_READ_THREAD), READ_THREADS_MAX);
 }
 
 function procNumber(file: string, pattern: RegExp): number | undefined {
