@@ -85,7 +85,7 @@ function* readableRecords(
 
 function rangeText({ from, to }: UnreadableRange, keyAt: number): string {
   const boundText = (bound: Uint8Array): string => {
-    // The limit of a block is its last key followed by a zero byte.
+    // The end of a range is often its last key followed by a zero byte.
     const key = bound.subarray(keyAt, bound.at(-1) === 0 ? -1 : undefined);
     return /^[ -~]*$/.test(binaryText(key)) ? JSON.stringify(binaryText(key)) : `0x${hexEncode(key)}`;
   };

@@ -57,7 +57,7 @@ describe('reads', () => {
   });
 
   test('are rejected if their kind is unknown', () => {
-    expect(() => readBack({ ...scan, kind: 7 as ReadKind })).toThrow(/read kind 7/);
+    expect(() => readBack({ ...scan, kind: 8 as ReadKind })).toThrow(/read kind 8/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
   });
 
