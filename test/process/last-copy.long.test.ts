@@ -1,4 +1,4 @@
-import { cpSync, existsSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, globSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
@@ -93,6 +93,8 @@ test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIME
   await cluster.run('tier', 'set', '', '--after', '0s');
   expect(JSON.parse(await cluster.run('tier', 'run', '--wait', '--json')).coldBytes).toBe(cold.bytes);
   console.log(`${cold.count} of ${packages.records.size} records are cold`);
+  const objectBytes = globSync(pathOf('cold/*/values/*')).reduce((sum, file) => sum + statSync(file).size, 0);
+  expect(objectBytes, 'the compressed values').toBeGreaterThan(cold.bytes / 10);
   const clone = await start(application, 'clone', port + 2 * STORES.length);
 
   {
@@ -119,7 +121,7 @@ test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIME
   };
   await until('the collections of the clone', hasCollected, PHASE_TIMEOUT_MS);
   expect(await clone.metric('tier_deleted_objects_total')).toBe(0);
-  expect(await clone.metric('tier_retained_bytes')).toBeGreaterThanOrEqual(cold.bytes);
+  expect(await clone.metric('tier_retained_bytes')).toBeGreaterThanOrEqual(objectBytes);
   for (const each of [cluster, clone]) {
     const doctor = each.begin('doctor');
     await doctor.exit;

@@ -29,8 +29,7 @@ const { values } = parseArgs({
 const keys = values.keys === undefined ? undefined : Number(values.keys);
 assert(keys === undefined || (Number.isSafeInteger(keys) && keys > 0), '--keys takes a positive integer');
 
-/** Includes a minute for each of the six tiering passes. */
-const SCENARIO_TIMEOUT_MS = 1_260_000 + 3 * (keys ?? 0);
+const SCENARIO_TIMEOUT_MS = 900_000 + 3 * (keys ?? 0);
 
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 
