@@ -60,7 +60,7 @@ export class LsmStateStore extends TableStateStore {
     this.cache.ageWith({ timers, intervalMs: CACHE_IDLE_TIMES * tuning.idleMs });
     this.#loader = loader;
     this.#prefetcher =
-      loader && new Prefetcher({ view, readers, loader, timers, cacheBytes: sizes.leafCacheBytes });
+      loader && new Prefetcher({ tree, view, readers, loader, timers, cacheBytes: sizes.leafCacheBytes });
     const traffic = () => ({
       putBytes: this.putBytes,
       readBytes: readers.readBytes,

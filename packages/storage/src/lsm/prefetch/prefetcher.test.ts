@@ -74,3 +74,15 @@ test.each<[string, (rig: Rig) => void]>([
   expect(done).toHaveBeenCalledOnce();
   rig.reopen(() => expect(rig.disk.openFiles).toBe(0));
 });
+
+test('keys that were cached are loaded again if a merge replaces their table during the prefetch', () => {
+  const { rig, misses, finishLoads } = coldStore();
+  rig.store.prefetch(keys.slice(0, 20).map(bytes), () => {});
+  finishLoads();
+  rig.store.prefetch(keys.map(bytes), () => {});
+  rig.mergeAll();
+  misses.length = 0;
+  finishLoads();
+  for (const key of keys) rig.get(key);
+  expect(misses).toEqual([]);
+});

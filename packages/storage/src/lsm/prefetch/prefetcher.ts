@@ -1,6 +1,7 @@
 import type { DryRun, Timers } from '@flotilla/ports';
 import type { BlockLoader } from '../ports.ts';
 import type { MissingBlock, TableReader, TableReaders } from '../table/table-reader.ts';
+import type { Version } from '../tree/version.ts';
 import type { DryView } from './dry-view.ts';
 
 /** Further batches get no prefetch. */
@@ -21,6 +22,9 @@ const ROUND_COST = SCAN_COST_MAX / 4;
 export type Task = Uint8Array | DryRun;
 
 interface Batch {
+  readonly all: readonly Task[];
+  /** Of the last dry run. */
+  version?: Version;
   /** Those that missed a block in their last dry run. */
   tasks: readonly Task[];
   roundsLeft: number;
@@ -34,6 +38,7 @@ interface Round {
 }
 
 export interface PrefetcherOptions {
+  readonly tree: { readonly version: Version };
   readonly view: DryView;
   readonly readers: TableReaders;
   readonly loader: BlockLoader;
@@ -64,6 +69,7 @@ export class Prefetcher {
     if (this.#taskCount + tasks.length > TASKS_MAX || this.#isClosed) return false;
     const { timers, cacheBytes } = this.#options;
     const batch = {
+      all: tasks,
       tasks,
       roundsLeft: ROUNDS_MAX,
       bytesLeft: Math.min(cacheBytes / 2, BATCH_BYTES_MAX),
@@ -91,7 +97,10 @@ export class Prefetcher {
   }
 
   #dryRun(batch: Batch): Round {
-    const { view, readers } = this.#options;
+    const { tree, view, readers } = this.#options;
+    // A flush or merge may have replaced the blocks that the other tasks found.
+    if (batch.version !== tree.version) batch.tasks = batch.all;
+    batch.version = tree.version;
     const round: Round = { blocks: [], bytes: 0 };
     const offsets = new Map<TableReader, Set<number>>();
     const formerCost = view.scanCost;
