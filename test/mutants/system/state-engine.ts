@@ -53,8 +53,8 @@ const rows: readonly Row[] = [
   [
     'table-io-error-keeps-partial-entry',
     'a replica that cannot read a block returns to its last commit',
-    ['durability'],
-    ioErrors,
+    ['a rollback undoes the open puts'],
+    { test: 'packages/storage/src/lsm/read-errors.test.ts' },
     changeOf('storage/memtable/table-state-store.ts')('this.#memtables.rollBack(range);', ''),
   ],
   [
