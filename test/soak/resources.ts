@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { allocatedBytes, memoryMiB, metricsOf, processorMs } from '../../tools/bench/vitals.ts';
 import { type Deployment, SERVERS, type ServerName } from './deployment.ts';
+import { descriptorsOf } from './descriptors.ts';
 import { growsSteadily, periodMinima } from './growth.ts';
 
 const MIB = 1024 * 1024;
@@ -73,7 +73,7 @@ export class ResourceSamples {
       const values = {
         'live MiB': heap.liveMiB,
         'resident MiB': memoryMiB({ pid }) - youngMiBMax,
-        descriptors: readdirSync(`/proc/${pid}/fd`).length,
+        descriptors: descriptorsOf(pid),
         'state MiB': diskMiB('state'),
       };
       this.#samples.push({ server, values });

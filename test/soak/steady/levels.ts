@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
 import { printLine, printTable } from '../../../tools/bench/program.ts';
 import { allocatedBytes } from '../../../tools/bench/vitals.ts';
 import { type Deployment, SERVERS, type ServerName } from '../deployment.ts';
+import { descriptorsOf } from '../descriptors.ts';
 import { afterWarmUp, riseOf } from './rise.ts';
 
 const MIB = 1024 * 1024;
@@ -69,7 +69,7 @@ export class Levels {
     const inProcess = {
       'objects MiB': Number(objectBytes) / MIB,
       'buffers MiB': Number(bufferBytes) / MIB,
-      descriptors: readdirSync(`/proc/${running.pid}/fd`).length,
+      descriptors: descriptorsOf(running.pid),
     };
     if (server === 'gateway') return inProcess;
     return {

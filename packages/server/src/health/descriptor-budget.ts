@@ -15,7 +15,7 @@ const CLIENTS_MIN = 4;
 /** How long status reports a refusal, and the minimum interval between log lines. */
 const REPORT_MS = 30_000;
 /** The event loop of a read thread, and a table that it opens. */
-const DESCRIPTORS_PER_THREAD = 5;
+const DESCRIPTORS_PER_THREAD = 6;
 
 export interface DescriptorBudgetOptions {
   readonly storeId: StoreId;

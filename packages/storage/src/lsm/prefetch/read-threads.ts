@@ -46,6 +46,7 @@ export class ReadThreads {
       if (addressSpace().freeBytes < FREE_ADDRESS_BYTES_MIN) throw new Error('ulimit -v is too low');
       const worker = new Worker(new URL(`read-worker${extname(import.meta.url)}`, import.meta.url), {
         workerData: { ...this.#slots, directory },
+        name: 'table-reader',
         execArgv: [],
         resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 16 },
       });
