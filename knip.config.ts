@@ -18,7 +18,7 @@ export default {
     // The root package's runtime dependencies are native modules, which its generated bundle imports.
     'package.json': ['dependencies'],
     // Tools load these by path.
-    '{*.config.ts,test/process/harness/bundle.ts}': ['exports'],
+    '{*.config.ts,test/support/process/bundle.ts}': ['exports'],
     // Applications import the published libraries.
     'packages/{client,testkit}/src/index.ts': ['exports', 'types'],
     'packages/client/src/otel.ts': ['types'],

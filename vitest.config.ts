@@ -30,14 +30,14 @@ const native = {
 const pure = { ...native, isolate: false };
 // Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
 const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
-const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
+const timed = 'test/process/{commands/start,faults/kill,faults/trouble,security/attacks}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
 const long = 'test/**/*.long.test.ts';
 
 /** Makes a project start the bundled command. It is built below node_modules, so that it finds lmdb. */
 function bundled(name: string): TestProjectInlineConfiguration['test'] {
   const directory = join(import.meta.dirname, `node_modules/.cache/flotilla/package-${name}-${process.pid}`);
-  return { globalSetup: 'test/process/harness/bundle.ts', env: { FLOTILLA_TEST_PACKAGE: directory } };
+  return { globalSetup: 'test/support/process/bundle.ts', env: { FLOTILLA_TEST_PACKAGE: directory } };
 }
 
 function project(

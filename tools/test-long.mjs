@@ -9,7 +9,7 @@ const bootstrap = (...args) => ['tools/bootstrap.mjs', ...args];
 /** @param {string[]} args */
 const vitest = (...args) => bootstrap('node_modules/vitest/vitest.mjs', 'run', ...args);
 const sim = 'packages/testkit/src/sim-main.ts';
-const model = 'packages/testkit/src/model/model-main.ts';
+const model = 'test/models/main.ts';
 
 /** @type {Record<string, [args: string[], environment?: Record<string, string>]>} */
 const suites = {
@@ -24,30 +24,33 @@ const suites = {
   // One minute for each untrusted input format.
   fuzz: [vitest('test/fuzz'), { FLOTILLA_FUZZ_SECONDS: '60', FLOTILLA_SEED: seed }],
   // One gigabyte of malformed input.
-  attacks: [vitest('test/process/attacks'), { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed }],
+  attacks: [
+    vitest('test/process/security/attacks'),
+    { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed },
+  ],
   // The gateway's replies against those of Redis.
   gateway: [vitest('test/process/gateway/differential'), { FLOTILLA_SEED: seed }],
   // Sharding scenarios on twelve processes. The integration suite runs them in the simulator.
-  scenarios: [vitest('test/process/scenarios')],
+  scenarios: [vitest('test/process/sharding/scenarios.long')],
   // Twenty replica replacements, with a store killed during each.
-  members: [vitest('test/process/members'), { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed }],
+  members: [vitest('test/process/membership/members'), { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed }],
   // Stores are paused, partitioned and killed under load while shards move.
   chaos: [
-    vitest('test/process/chaos'),
+    vitest('test/process/faults/chaos'),
     { FLOTILLA_ROUNDS: process.env.FLOTILLA_ROUNDS ?? '60', FLOTILLA_SEED: seed },
   ],
   // Twenty backups during transfers, moves and kill -9, each restored into a new cluster.
-  backup: [vitest('test/process/backup.long'), { FLOTILLA_SEED: seed }],
+  backup: [vitest('test/process/backup/backup.long'), { FLOTILLA_SEED: seed }],
   // Five million records on three stores, then six, then three again, with a doubling, transfers and kill -9.
-  'scale-out': [vitest('test/process/scale-out.long'), { FLOTILLA_SEED: seed }],
+  'scale-out': [vitest('test/process/sharding/scale-out.long'), { FLOTILLA_SEED: seed }],
   // One gigabyte in S3 through a join, a doubling, kill -9, a collection and a restore.
-  tiering: [vitest('test/process/tiering.long'), { FLOTILLA_SEED: seed }],
+  tiering: [vitest('test/process/storage/tiering.long'), { FLOTILLA_SEED: seed }],
   // An installed cluster with cold values, through read errors on all stores and the collections of a clone.
-  'last-copy': [vitest('test/process/last-copy.long')],
+  'last-copy': [vitest('test/process/storage/last-copy.long')],
   // Pods are restarted, added and removed under heavy writes.
-  pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
+  pods: [vitest('test/process/deployment/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.
-  'control-plane': [vitest('test/process/control-plane')],
+  'control-plane': [vitest('test/process/deployment/control-plane.long')],
   // A rolling upgrade from each release, which is installed from git history.
   upgrade: [bootstrap('test/compat/upgrade/main.ts'), { FLOTILLA_SEED: seed }],
   // Power cuts on real data files.

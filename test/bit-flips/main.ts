@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { must, Prng } from '@flotilla/base';
 import { connect } from '@flotilla/client';
-import { Cluster } from '../process/harness/cluster.ts';
-import { removeDirectories } from '../process/harness/resources.ts';
-import { endAll } from '../process/harness/running.ts';
+import { Cluster } from '../support/process/cluster.ts';
+import { removeDirectories } from '../support/process/resources.ts';
+import { endAll } from '../support/process/running.ts';
 import { DirectoryImage, type FileKind } from './directory-image.ts';
 import { type Flip, type Outcome, spreadOverTables } from './specimen.ts';
 

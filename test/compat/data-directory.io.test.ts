@@ -1,10 +1,10 @@
 import { connect, type Db } from '@flotilla/client';
 import { beginRecovery, finishRecovery, prepareRecovery } from '@flotilla/server/recovery';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { contentsOf } from '../process/harness/directory-contents.ts';
-import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
-import { settled } from '../process/harness/shards.ts';
-import { workingTree } from './checkout.ts';
+import { workingTree } from '../support/process/checkout.ts';
+import { contentsOf } from '../support/process/directory-contents.ts';
+import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
+import { settled } from '../support/process/shards.ts';
 import { describeRecords, type Expected } from './fixture/fixture.ts';
 import { sendIncrement } from './fixture/increment.ts';
 import { Stores, setClock } from './fixture/stores.ts';

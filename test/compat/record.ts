@@ -1,8 +1,8 @@
 // Records the public surface and the data of a release under test/compat/releases.
 import { mkdirSync } from 'node:fs';
-import { removeDirectories } from '../process/harness/resources.ts';
-import { endAll } from '../process/harness/running.ts';
-import type { Checkout } from './checkout.ts';
+import type { Checkout } from '../support/process/checkout.ts';
+import { removeDirectories } from '../support/process/resources.ts';
+import { endAll } from '../support/process/running.ts';
 import { generateFixture } from './fixture/generate.ts';
 import { generateTiered } from './fixture/generate-tiered.ts';
 import { generateUnfinished } from './fixture/generate-unfinished.ts';

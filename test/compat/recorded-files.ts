@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { hostname } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import type { Checkout } from './checkout.ts';
+import type { Checkout } from '../support/process/checkout.ts';
 import { recordingOf } from './releases.ts';
 
 /** Stores the files of a directory, compressed, as a part of the release's recording. */

@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { temporaryDirectory } from '../process/harness/resources.ts';
-import { Checkout, workingTree } from './checkout.ts';
+import { Checkout, workingTree } from '../support/process/checkout.ts';
+import { temporaryDirectory } from '../support/process/resources.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'releases');
 

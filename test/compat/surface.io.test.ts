@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest';
-import { removeDirectories } from '../process/harness/resources.ts';
-import { endAll } from '../process/harness/running.ts';
-import { workingTree } from './checkout.ts';
+import { workingTree } from '../support/process/checkout.ts';
+import { removeDirectories } from '../support/process/resources.ts';
+import { endAll } from '../support/process/running.ts';
 import { recordedReleases } from './releases.ts';
 import { collectors } from './surface/collectors.ts';
 import { breakingChanges, readSurface } from './surface/surface.ts';

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
-import { metricsOf } from '../../tools/bench/vitals.ts';
-import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
-import { until } from '../process/harness/waits.ts';
-import { workingTree } from './checkout.ts';
+import { metricsOf } from '../../tools/bench/lib/vitals.ts';
+import { workingTree } from '../support/process/checkout.ts';
+import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
+import { until } from '../support/process/waits.ts';
 import { describeRecords } from './fixture/fixture.ts';
 import { Stores, setClock } from './fixture/stores.ts';
 import {

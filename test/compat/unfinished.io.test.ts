@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
 import { reportDirectory } from '@flotilla/server/recovery';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
-import { settled } from '../process/harness/shards.ts';
-import { until } from '../process/harness/waits.ts';
+import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
+import { settled } from '../support/process/shards.ts';
+import { until } from '../support/process/waits.ts';
 import { describeRecords } from './fixture/fixture.ts';
 import { Stores, setClock } from './fixture/stores.ts';
 import {

@@ -2,7 +2,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
-import { contentsOf } from '../process/harness/directory-contents.ts';
+import { contentsOf } from '../support/process/directory-contents.ts';
 import { problemOf } from './check.ts';
 import { Disk, latestVersions, powerCut } from './disk.ts';
 import type { Report, Task } from './examine.ts';

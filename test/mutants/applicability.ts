@@ -1,5 +1,5 @@
-import { models } from '../../packages/testkit/src/model/models.ts';
-import { noAssertions, type Patch } from '../../packages/testkit/src/model/patches.ts';
+import { models } from '../models/models.ts';
+import { noAssertions, type Patch } from '../support/patches.ts';
 import { patchedTexts } from './apply.ts';
 import { mutants } from './named/index.ts';
 import { allSites } from './places.ts';

@@ -1,5 +1,5 @@
 import { parseSync } from 'oxc-parser';
-import { type Patch, patchedFiles } from '../../packages/testkit/src/model/patches.ts';
+import { type Patch, patchedFiles } from '../support/patches.ts';
 
 /**
  * The patched texts by absolute path. Throws on a syntax error: a mutant that does not load would fail every test

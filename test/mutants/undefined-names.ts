@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { patchedFiles } from '../../packages/testkit/src/model/patches.ts';
+import { patchedFiles } from '../support/patches.ts';
 import type { PatchSet } from './applicability.ts';
 
 const oxlint = join(import.meta.dirname, '../../node_modules/oxlint/bin/oxlint');

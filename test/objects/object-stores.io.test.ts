@@ -11,9 +11,9 @@ import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vit
 import { openBackupStore } from '../../packages/cli/src/backup/open-store.ts';
 import { emptyPage, refuse, S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
 import { ObjectStores } from '../../packages/server/src/objects/object-stores.ts';
-import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
+import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 
-// `test/process/tier.test.ts` runs the contract against a real S3 server.
+// `test/process/storage/tiering.test.ts` runs the contract against a real S3 server.
 
 afterAll(removeDirectories);
 

@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest';
-import { Cluster } from './harness/cluster.ts';
-import { removeDirectories } from './harness/resources.ts';
-import { endAll } from './harness/running.ts';
+import { Cluster } from '../support/process/cluster.ts';
+import { removeDirectories } from '../support/process/resources.ts';
+import { endAll } from '../support/process/running.ts';
 
 afterAll(async () => {
   await endAll();

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { resolveLocation } from '../../packages/server/src/kubernetes-location.ts';
-import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
+import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 import { Authority } from './certificates.ts';
 
 afterAll(removeDirectories);

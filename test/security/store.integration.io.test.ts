@@ -9,7 +9,7 @@ import { type RunningStore, startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
 import { until } from '@flotilla/transport/contract';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { call } from '../process/harness/in-process.ts';
+import { call } from '../support/process/in-process.ts';
 import { Authority, type CertificateOptions } from './certificates.ts';
 
 const token = 'the-first-token-of-this-cluster';

@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type * as Client from '@flotilla/client';
 import { writeTarballs } from '../../tools/pack/packages.ts';
-import { Application, outputOf } from '../process/harness/application.ts';
-import { freePorts, temporaryDirectory } from '../process/harness/resources.ts';
-import { type Environment, type Running, root } from '../process/harness/running.ts';
+import { Application, outputOf } from '../support/process/application.ts';
+import { freePorts, temporaryDirectory } from '../support/process/resources.ts';
+import { type Environment, type Running, root } from '../support/process/running.ts';
 
 const FLOTILLA = 'node_modules/.bin/flotilla';
 const HOST = '127.0.0.1';
@@ -19,7 +19,7 @@ export const READ_ERRORS_FLAG = 'read-errors';
 export const SLOW_READS_FLAG = 'slow-reads';
 export const DELAYED_READS_FILE = 'delayed-reads';
 const DISK_FAULTS = {
-  NODE_OPTIONS: ['../process/harness/failing-merges.ts', '../process/harness/slow-reads.ts']
+  NODE_OPTIONS: ['../support/process/failing-merges.ts', '../support/process/slow-reads.ts']
     .map((file) => `--import=${import.meta.resolve(file)}`)
     .join(' '),
   SLOW_READS: SLOW_READS_FLAG,

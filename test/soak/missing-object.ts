@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Destination } from '../process/harness/destination.ts';
+import { Destination } from '../support/process/destination.ts';
 import type { Context } from './context.ts';
 import { assertValue, makeValue } from './values.ts';
 

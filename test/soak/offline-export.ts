@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { cpSync, rmSync, statSync, truncateSync } from 'node:fs';
-import { tableFiles } from '../process/harness/on-disk.ts';
+import { tableFiles } from '../support/process/on-disk.ts';
 import { type Context, RECORDS } from './context.ts';
 
 /** Exports a copy of a stopped store. Without the footers of its tables, the copy must yield the same records. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { allocatedBytes, memoryMiB, metricsOf, processorMs } from '../../tools/bench/vitals.ts';
+import { allocatedBytes, memoryMiB, metricsOf, processorMs } from '../../tools/bench/lib/vitals.ts';
 import { type Deployment, SERVERS, type ServerName } from './deployment.ts';
 import { descriptorsOf } from './descriptors.ts';
 import { growsSteadily, periodMinima } from './growth.ts';

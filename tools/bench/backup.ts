@@ -4,11 +4,11 @@
 //
 //   npm run bench:backup -- [--size 1GB] [--small 100MB] [--rounds 3] [--rate 1000] [--seconds 10]
 import { formatBytes } from '../../packages/base/src/index.ts';
-import { removeDirectories } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
+import { removeDirectories } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
 import { measureRound, type Round } from './backup/round.ts';
-import { bytesOf, positiveOption, printLine, printTable, readOptions } from './program.ts';
-import { printRatios, type RatioRow } from './ratios.ts';
+import { bytesOf, positiveOption, printLine, printTable, readOptions } from './lib/program.ts';
+import { printRatios, type RatioRow } from './lib/ratios.ts';
 
 const options = readOptions('Measures backup and restore, relative to dump and load.', {
   size: { fallback: '1GB', help: 'size of the values' },

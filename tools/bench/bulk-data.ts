@@ -27,7 +27,7 @@ import { initializeCatalog } from '../../packages/storage/src/lsm/disk/lmdb-cata
 import { stateSizesOf } from '../../packages/storage/src/memory-budget.ts';
 import { createWasmHasher, NodeTimers } from '../../packages/transport/src/index.ts';
 import * as wire from '../../packages/wire/src/index.ts';
-import { bytesOf, positiveOption, printTable, readOptions, refuse } from './program.ts';
+import { bytesOf, positiveOption, printTable, readOptions, refuse } from './lib/program.ts';
 
 const SHARDS = 16;
 const CHUNK_BYTES = 262_144;

@@ -7,12 +7,12 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
-import { Fleet } from '../../test/process/harness/fleet.ts';
-import { removeDirectories } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
-import { pause } from '../../test/process/harness/waits.ts';
-import { fill, keyOf, type Observed, OpenLoop, SHARDS, spreadOf } from './move-bench.ts';
-import { bytesOf, printLine, readOptions } from './program.ts';
+import { Fleet } from '../../test/support/process/fleet.ts';
+import { removeDirectories } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
+import { pause } from '../../test/support/process/waits.ts';
+import { fill, keyOf, type Observed, OpenLoop, SHARDS, spreadOf } from './lib/moves.ts';
+import { bytesOf, printLine, readOptions } from './lib/program.ts';
 
 const QUIET_MS = 20_000;
 const NAME = 'catch-up';

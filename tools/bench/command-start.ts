@@ -4,12 +4,12 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cluster } from '../../test/process/harness/cluster.ts';
-import { removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
+import { Cluster } from '../../test/support/process/cluster.ts';
+import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
 import { flotillaManifest } from '../pack/manifests.ts';
 import { bundleFlotilla } from '../pack/packages.ts';
-import { median, positiveOption, printLine, readOptions } from './program.ts';
+import { median, positiveOption, printLine, readOptions } from './lib/program.ts';
 
 const options = readOptions('Prints the CPU time of flotilla get and of an empty Node process.', {
   rounds: { fallback: '5', help: 'measurements of each program' },

@@ -5,19 +5,19 @@
 //   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup 9] [--rounds 3]
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { type Checkout, workingTree } from '../../test/compat/checkout.ts';
 import { installRelease } from '../../test/compat/releases.ts';
-import { removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
+import { type Checkout, workingTree } from '../../test/support/process/checkout.ts';
+import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
 import { withCluster } from './compare/flotilla.ts';
 import { type Found, measureLoad } from './coordination/flotilla.ts';
 import { printMeasurements, type Round, ratioRow } from './coordination/report.ts';
 import { type Case, RELEASE, type Suite, suitesOf } from './coordination/suites.ts';
 import { startEtcd } from './etcd/cluster.ts';
 import { EtcdDriver } from './etcd/driver.ts';
-import { loadOf, type Timing } from './load.ts';
-import { positiveOption, printLine, progress, readOptions, refuse } from './program.ts';
-import { printRatios, type RatioRow } from './ratios.ts';
+import { loadOf, type Timing } from './lib/load.ts';
+import { positiveOption, printLine, progress, readOptions, refuse } from './lib/program.ts';
+import { printRatios, type RatioRow } from './lib/ratios.ts';
 
 const ROWS = [...Object.keys(suitesOf(1)), 'guard'];
 

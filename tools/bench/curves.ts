@@ -10,12 +10,12 @@ import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/
 import { Operations } from '../../packages/cli/src/bench/operations.ts';
 import { workloads } from '../../packages/cli/src/bench/workloads.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
-import { Cluster } from '../../test/process/harness/cluster.ts';
-import { removeDirectories } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
-import { targetOf } from './db-target.ts';
-import { type Plot, plotSvg, type Series } from './plot.ts';
-import { printLine, readOptions } from './program.ts';
+import { Cluster } from '../../test/support/process/cluster.ts';
+import { removeDirectories } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
+import { targetOf } from './lib/db-target.ts';
+import { type Plot, plotSvg, type Series } from './lib/plot.ts';
+import { printLine, readOptions } from './lib/program.ts';
 
 const FOLDER = fileURLToPath(new URL('../../docs/reference/performance/', import.meta.url));
 const KEYS = 100_000;

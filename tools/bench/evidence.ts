@@ -3,15 +3,15 @@
 //   node tools/bootstrap.mjs tools/bench/evidence.ts [--rounds 3] [--seconds 1] [--groups 200]
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
-import { Cluster } from '../../test/process/harness/cluster.ts';
-import { settled } from '../../test/process/harness/shards.ts';
-import { pause, until } from '../../test/process/harness/waits.ts';
-import { withCleanUp } from './clean-up.ts';
-import { closedLoop } from './closed-loop.ts';
-import { loadOf, type Measurement } from './load.ts';
-import { median, positiveOption, progress, readOptions } from './program.ts';
-import { printRatios } from './ratios.ts';
-import { metricsOf } from './vitals.ts';
+import { Cluster } from '../../test/support/process/cluster.ts';
+import { settled } from '../../test/support/process/shards.ts';
+import { pause, until } from '../../test/support/process/waits.ts';
+import { withCleanUp } from './lib/clean-up.ts';
+import { closedLoop } from './lib/closed-loop.ts';
+import { loadOf, type Measurement } from './lib/load.ts';
+import { median, positiveOption, progress, readOptions } from './lib/program.ts';
+import { printRatios } from './lib/ratios.ts';
+import { metricsOf } from './lib/vitals.ts';
 
 const options = readOptions('Compares puts and idle groups with signed evidence on and off.', {
   rounds: { fallback: '3', help: 'repetitions of each comparison' },

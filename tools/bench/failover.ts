@@ -7,11 +7,11 @@
 import { Xxh64 } from '../../packages/base/src/index.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { shardOf } from '../../packages/wire/src/index.ts';
-import { Fleet } from '../../test/process/harness/fleet.ts';
-import { removeDirectories } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
-import { pause } from '../../test/process/harness/waits.ts';
-import { readOptions } from './program.ts';
+import { Fleet } from '../../test/support/process/fleet.ts';
+import { removeDirectories } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
+import { pause } from '../../test/support/process/waits.ts';
+import { readOptions } from './lib/program.ts';
 
 /** Load before the kill, to warm up connections, caches and the JIT compiler. */
 const WARM_MS = 1_000;

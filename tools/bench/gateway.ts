@@ -3,12 +3,12 @@
 //   node tools/bootstrap.mjs tools/bench/gateway.ts [--requests 200000] [--rounds 3]
 import { seededRandom } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
-import { Cluster } from '../../test/process/harness/cluster.ts';
-import { outputOf, redisTool, startGateway } from '../../test/process/harness/redis.ts';
-import { removeDirectories } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
-import { median, positiveOption, printTable, progress, readOptions } from './program.ts';
-import { printRatios } from './ratios.ts';
+import { Cluster } from '../../test/support/process/cluster.ts';
+import { outputOf, redisTool, startGateway } from '../../test/support/process/redis.ts';
+import { removeDirectories } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
+import { median, positiveOption, printTable, progress, readOptions } from './lib/program.ts';
+import { printRatios } from './lib/ratios.ts';
 
 const options = readOptions('Measures SET through the gateway, relative to puts of the native client.', {
   requests: { fallback: '200000', help: 'writes per measurement' },

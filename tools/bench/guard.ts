@@ -18,7 +18,7 @@ import { ReadOperation, WriteOperation } from '../../packages/client/src/core/in
 import { flushLimits } from '../../packages/storage/src/limits.ts';
 import { type SimClient, SimCluster } from '../../packages/testkit/src/internal.ts';
 import { type AuthChange, limits } from '../../packages/wire/src/index.ts';
-import { readOptions } from './program.ts';
+import { readOptions } from './lib/program.ts';
 
 const BASELINE = fileURLToPath(new URL('guard.json', import.meta.url));
 const GROWTH_MAX = 0.03;

@@ -2,13 +2,13 @@
 //
 //   node tools/bootstrap.mjs tools/bench/idle.ts [--groups 2,1000] [--seconds 30]
 import { connect, type Db } from '../../packages/client/src/index.ts';
-import { Cluster, type DevStore } from '../../test/process/harness/cluster.ts';
-import { removeDirectories } from '../../test/process/harness/resources.ts';
-import { endAll } from '../../test/process/harness/running.ts';
-import { settled } from '../../test/process/harness/shards.ts';
-import { pause } from '../../test/process/harness/waits.ts';
-import { printLine, readOptions } from './program.ts';
-import { memoryMiB, metricsOf, processorMs } from './vitals.ts';
+import { Cluster, type DevStore } from '../../test/support/process/cluster.ts';
+import { removeDirectories } from '../../test/support/process/resources.ts';
+import { endAll } from '../../test/support/process/running.ts';
+import { settled } from '../../test/support/process/shards.ts';
+import { pause } from '../../test/support/process/waits.ts';
+import { printLine, readOptions } from './lib/program.ts';
+import { memoryMiB, metricsOf, processorMs } from './lib/vitals.ts';
 
 const options = readOptions('Adds groups to three stores and prints the resource usage of each idle store.', {
   groups: { fallback: '2,1000', help: 'data group counts, ascending' },

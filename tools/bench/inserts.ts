@@ -10,10 +10,10 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
-import { devArgs } from '../../test/process/harness/cluster.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
-import { spreadOf } from './move-bench.ts';
-import { bytesOf, printLine, readOptions } from './program.ts';
+import { devArgs } from '../../test/support/process/cluster.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
+import { spreadOf } from './lib/moves.ts';
+import { bytesOf, printLine, readOptions } from './lib/program.ts';
 
 const STORES = 3;
 const WARM_UP_MS = 2_000;

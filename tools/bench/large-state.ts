@@ -13,8 +13,8 @@ import { DiskStateStore } from '../../packages/storage/src/lsm/disk/disk-state-s
 import { initializeCatalog } from '../../packages/storage/src/lsm/disk/lmdb-catalog.ts';
 import { stateSizesOf } from '../../packages/storage/src/memory-budget.ts';
 import { NodeTimers } from '../../packages/transport/src/index.ts';
-import { bytesOf, positiveOption, printLine, readOptions, refuse } from './program.ts';
-import { allocatedBytes, evictFromPageCache } from './vitals.ts';
+import { bytesOf, positiveOption, printLine, readOptions, refuse } from './lib/program.ts';
+import { allocatedBytes, evictFromPageCache } from './lib/vitals.ts';
 
 const PUTS_PER_TURN = 256;
 const GETS = 200_000;

@@ -8,12 +8,12 @@
 //   … --rate 2000 --keys 10000000 --bytes 400MB --moves 1
 //   … --rate 200 --keys 1000 --append-to 100KB --write-bytes 10 --moves 1
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
-import type { Cluster } from '../../test/process/harness/cluster.ts';
-import { tagOf } from '../../test/process/harness/shards.ts';
-import { pause } from '../../test/process/harness/waits.ts';
-import { fill, moveShard, OpenLoop, percentile, SHARD, SHARDS, spreadOf, withCluster } from './move-bench.ts';
-import { bytesOf, printLine, readOptions } from './program.ts';
-import { metricsOf } from './vitals.ts';
+import type { Cluster } from '../../test/support/process/cluster.ts';
+import { tagOf } from '../../test/support/process/shards.ts';
+import { pause } from '../../test/support/process/waits.ts';
+import { fill, moveShard, OpenLoop, percentile, SHARD, SHARDS, spreadOf, withCluster } from './lib/moves.ts';
+import { bytesOf, printLine, readOptions } from './lib/program.ts';
+import { metricsOf } from './lib/vitals.ts';
 
 const options = readOptions('Moves a shard back and forth under thousands of writes per second.', {
   rate: { fallback: '5000', help: 'writes per second to the moving shard' },

@@ -12,8 +12,8 @@ import { must } from '../../packages/base/src/index.ts';
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../packages/client/src/index.ts';
 import { flushLimits } from '../../packages/storage/src/limits.ts';
-import { shardOfKey, tagOf } from '../../test/process/harness/shards.ts';
-import { pause } from '../../test/process/harness/waits.ts';
+import { shardOfKey, tagOf } from '../../test/support/process/shards.ts';
+import { pause } from '../../test/support/process/waits.ts';
 import {
   empty,
   fill,
@@ -26,8 +26,8 @@ import {
   SHARDS,
   spreadOf,
   withCluster,
-} from './move-bench.ts';
-import { bytesOf, printLine, readOptions } from './program.ts';
+} from './lib/moves.ts';
+import { bytesOf, printLine, readOptions } from './lib/program.ts';
 
 const options = readOptions(
   'Moves a shard back and forth under open-loop writes, for several sizes, and prints gaps, pauses and the latency of other shards.',

@@ -1,8 +1,8 @@
 // Measures the shard copy rate without pacing or concurrent writes.
 //
 //   node tools/bootstrap.mjs tools/bench/move-rate.ts [--values 4KiB,128] [--bytes 200MB] [--moves 5]
-import { empty, fill, moveShard, spreadOf, withCluster } from './move-bench.ts';
-import { bytesOf, printLine, readOptions } from './program.ts';
+import { empty, fill, moveShard, spreadOf, withCluster } from './lib/moves.ts';
+import { bytesOf, printLine, readOptions } from './lib/program.ts';
 
 const options = readOptions(
   'Copies a shard between two groups without pacing and prints bytes and records a second.',

@@ -7,7 +7,7 @@
 // percentile. Fixed shards are placed deterministically and hold equal fractions of the keys.
 import { Xxh64 } from '../../packages/base/src/index.ts';
 import { type PlanShard, plan } from '../../packages/controller/src/index.ts';
-import { readOptions } from './program.ts';
+import { readOptions } from './lib/program.ts';
 
 const SHARDS = [64, 256, 1024];
 const VIRTUAL_NODES = [16, 64, 256, 1024];

@@ -21,7 +21,7 @@ import {
 } from '../../packages/base/src/index.ts';
 import { RaftNode } from '../../packages/raft/src/index.ts';
 import { confOf, MemoryStorage, messageOf, TEST_CONFIG } from '../../packages/raft/src/testing.ts';
-import { readOptions } from './program.ts';
+import { readOptions } from './lib/program.ts';
 
 const ENTRY_BYTES = 128;
 const BATCHES = [1, 16, 256];

@@ -1,5 +1,5 @@
 import { type TestCluster, testCluster } from '../../packages/testkit/src/index.ts';
-import { median, positiveOption, printTable, progress, readOptions } from './program.ts';
+import { median, positiveOption, printTable, progress, readOptions } from './lib/program.ts';
 
 const options = readOptions('Measures three simulated regions with default settings, on virtual time.', {
   minutes: { fallback: '60', help: 'length of the fault-free period' },

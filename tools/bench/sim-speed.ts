@@ -15,7 +15,7 @@
 // on its stack belongs to one. `--functions N` lists the N functions with the highest self time.
 import { type Profiler, Session } from 'node:inspector';
 import { type SimulationResult, simulate } from '../../packages/testkit/src/index.ts';
-import { readOptions } from './program.ts';
+import { readOptions } from './lib/program.ts';
 
 /** Source paths of code that only inspects the stores and the history. */
 const CHECKS = [

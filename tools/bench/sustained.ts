@@ -4,14 +4,14 @@
 //   node tools/bootstrap.mjs tools/bench/sustained.ts [--keys 5000000] [--seconds 40] [--rounds 3] [--data DIR]
 import { join, resolve } from 'node:path';
 import { LOOP_SAMPLE_MS } from '../../packages/server/src/metrics/process-metrics.ts';
-import { workingTree } from '../../test/compat/checkout.ts';
-import { temporaryDirectory } from '../../test/process/harness/resources.ts';
-import { withCleanUp } from './clean-up.ts';
+import { workingTree } from '../../test/support/process/checkout.ts';
+import { temporaryDirectory } from '../../test/support/process/resources.ts';
 import { dataSetOf, loadOnce } from './compare/data-set.ts';
 import { fillAndCompact, type LocalCluster, measure, withCluster } from './compare/flotilla.ts';
-import { loadOf } from './load.ts';
-import { median, positiveOption, printTable, progress, readOptions } from './program.ts';
-import { allocatedBytes, evictFromPageCache, memoryMiB, metricsOf } from './vitals.ts';
+import { withCleanUp } from './lib/clean-up.ts';
+import { loadOf } from './lib/load.ts';
+import { median, positiveOption, printTable, progress, readOptions } from './lib/program.ts';
+import { allocatedBytes, evictFromPageCache, memoryMiB, metricsOf } from './lib/vitals.ts';
 
 const KEY_BYTES = 16;
 const SAMPLE_MS = 500;

@@ -4,10 +4,10 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { freePorts } from '../../test/process/harness/resources.ts';
-import { Running } from '../../test/process/harness/running.ts';
-import { pause, until } from '../../test/process/harness/waits.ts';
 import { Authority } from '../../test/security/certificates.ts';
+import { freePorts } from '../../test/support/process/resources.ts';
+import { Running } from '../../test/support/process/running.ts';
+import { pause, until } from '../../test/support/process/waits.ts';
 
 /** A real Kubernetes control plane on 127.0.0.1, with its own credentials and kubeconfig. It has no nodes. */
 

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { environmentName, loadConfig, settingNames } from '../../packages/server/src/config/index.ts';
-import { removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
+import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { environmentOf } from './environment.ts';
 import { writeWorkspace } from './guide.ts';
 import { hasKubectl, render } from './kustomize.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Running } from '../../test/process/harness/running.ts';
-import { pause } from '../../test/process/harness/waits.ts';
+import type { Running } from '../../test/support/process/running.ts';
+import { pause } from '../../test/support/process/waits.ts';
 import { ApiError, type ControlPlane } from './control-plane.ts';
 import { Pod } from './pod.ts';
 import { NAMESPACE, type PodNetwork, type Volumes } from './pod-network.ts';

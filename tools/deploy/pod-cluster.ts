@@ -1,6 +1,6 @@
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Running } from '../../test/process/harness/running.ts';
+import type { Running } from '../../test/support/process/running.ts';
 import { outputOf, type Pod } from './pod.ts';
 import { NAMESPACE, PodNetwork, type Volumes } from './pod-network.ts';
 import {

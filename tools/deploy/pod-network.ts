@@ -1,6 +1,6 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Running } from '../../test/process/harness/running.ts';
+import type { Running } from '../../test/support/process/running.ts';
 import type { PodIdentity } from './environment.ts';
 import { Pod, type PodLocation, startContainer, TIME_SPEEDUP } from './pod.ts';
 import type { Names } from './pod-names.ts';

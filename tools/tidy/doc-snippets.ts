@@ -15,7 +15,7 @@ export function snippetsOf(text: string, language = 'ts'): readonly Snippet[] {
 
 /**
  * Checks that every snippet appears verbatim in a test, where it is run. Its imports name the installed package,
- * so `test/process/install.test.ts` checks those.
+ * so `test/process/deployment/install.test.ts` checks those.
  */
 export function checkSnippets(
   document: string,

@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import { must } from '@flotilla/base';
 import { type Node, parseSync, Visitor } from 'oxc-parser';
 import type { Diagnostic } from 'typescript/unstable/sync';
-import { workingTree } from '../checkout.ts';
+import { workingTree } from '../../support/process/checkout.ts';
 import { withProject } from '../surface/project.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../process/harness/resources.ts';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
+import { temporaryDirectory } from '../../support/process/resources.ts';
 import { saveFiles } from '../recorded-files.ts';
 
 /** The oldest release that can be installed as a package. */

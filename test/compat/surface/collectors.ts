@@ -1,4 +1,4 @@
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
 import { collectCommands } from './commands.ts';
 import { collectExports } from './exports.ts';
 import { collectHttp } from './http.ts';

@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
 import type { Surface } from './surface.ts';
 
 /** Lists commands with their actions, the flags and environment variables in their help, store settings, and error codes. */

@@ -1,5 +1,5 @@
-import { temporaryDirectory } from '../../process/harness/resources.ts';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
+import { temporaryDirectory } from '../../support/process/resources.ts';
 import { fieldsOf, type Surface } from './surface.ts';
 
 const LINUX_ONLY_METRIC = /^process_(virtual_memory_bytes|heap_bytes|open_fds|max_fds)$/;

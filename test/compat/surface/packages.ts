@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
 import { fieldsOf, type Surface } from './surface.ts';
 
 /** Lists the executables of the installable packages, and their entry points with the conditions that resolve them. */

@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
 import { API, type Project } from 'typescript/unstable/sync';
-import { temporaryDirectory } from '../../process/harness/resources.ts';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
+import { temporaryDirectory } from '../../support/process/resources.ts';
 
 /** Opens the files in the TypeScript compiler, with the settings of the checkout. */
 export function withProject<T>(

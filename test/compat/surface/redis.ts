@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
-import { freePorts, temporaryDirectory } from '../../process/harness/resources.ts';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
+import { freePorts, temporaryDirectory } from '../../support/process/resources.ts';
 import type { Surface } from './surface.ts';
 
 /** Starts a gateway, and lists its commands and subcommands with their arities. */

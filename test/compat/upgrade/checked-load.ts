@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { Prng } from '@flotilla/base';
 import type { Db, ReadName } from '@flotilla/client';
 import { type Call, checkHistory, type Operation, type Outcome } from '@flotilla/testkit';
-import { tagOf } from '../../process/harness/shards.ts';
-import { pause, until } from '../../process/harness/waits.ts';
+import { tagOf } from '../../support/process/shards.ts';
+import { pause, until } from '../../support/process/waits.ts';
 import { SHARDS } from './mixed-cluster.ts';
 
 const WRITES = ['put', 'append', 'increment'] as const;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Prng } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { lockLimits } from '@flotilla/wire';
-import { pause, until } from '../../process/harness/waits.ts';
+import { pause, until } from '../../support/process/waits.ts';
 
 const CALLERS_PER_CLIENT = 2;
 const HOLD_MS_MAX = 20;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { must, Prng } from '@flotilla/base';
 import type { Db, Watch } from '@flotilla/client';
-import { tagOf } from '../../process/harness/shards.ts';
-import { pause, until } from '../../process/harness/waits.ts';
+import { tagOf } from '../../support/process/shards.ts';
+import { pause, until } from '../../support/process/waits.ts';
 import { SHARDS } from './mixed-cluster.ts';
 
 const PREFIX = 'account/';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Db } from '@flotilla/client';
-import { temporaryDirectory } from '../../process/harness/resources.ts';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
+import { temporaryDirectory } from '../../support/process/resources.ts';
 import { coldBytesOf } from '../fixture/tiered.ts';
 import type { MixedCluster } from './mixed-cluster.ts';
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Db } from '@flotilla/client';
-import { temporaryDirectory } from '../../process/harness/resources.ts';
-import { workingTree } from '../checkout.ts';
+import { workingTree } from '../../support/process/checkout.ts';
+import { temporaryDirectory } from '../../support/process/resources.ts';
 
 const GENERATED_RECORDS = 20_000;
 const PREFIX = 'package/';

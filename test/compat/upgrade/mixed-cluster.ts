@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { ClusterStatus, Db } from '@flotilla/client';
-import { freePorts, temporaryDirectory } from '../../process/harness/resources.ts';
-import type { Running } from '../../process/harness/running.ts';
-import { settled } from '../../process/harness/shards.ts';
-import { pause } from '../../process/harness/waits.ts';
-import { type Checkout, workingTree } from '../checkout.ts';
+import { type Checkout, workingTree } from '../../support/process/checkout.ts';
+import { freePorts, temporaryDirectory } from '../../support/process/resources.ts';
+import type { Running } from '../../support/process/running.ts';
+import { settled } from '../../support/process/shards.ts';
+import { pause } from '../../support/process/waits.ts';
 import { compareVersions } from '../releases.ts';
 
 export const STORES: readonly string[] = ['s1', 's2', 's3'];

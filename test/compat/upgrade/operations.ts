@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { must } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
-import { settled, shardsOf } from '../../process/harness/shards.ts';
-import { until } from '../../process/harness/waits.ts';
-import type { Checkout } from '../checkout.ts';
+import type { Checkout } from '../../support/process/checkout.ts';
+import { settled, shardsOf } from '../../support/process/shards.ts';
+import { until } from '../../support/process/waits.ts';
 import { describeRelease } from '../releases.ts';
 import { type MixedCluster, STORES } from './mixed-cluster.ts';
 

@@ -21,7 +21,7 @@ import {
 } from '@flotilla/wire';
 import { HostCluster, type HostStore } from '../../host/cluster.ts';
 import type { Sent } from '../../host/fake-links.ts';
-import { ClusterFixture } from '../../store/fixture/cluster.ts';
+import { ClusterFixture } from '../../support/store/cluster.ts';
 import type { Target } from '../fuzz.ts';
 
 /**

@@ -15,7 +15,7 @@ const backup: World = { workload: 'backup', seconds: 3, thinkMs: 20, faults: [] 
 /** A group that answers late outlasts the write holds of the others. */
 const delayed: World = { ...backup, seconds: 6, faults: ['pause', 'leader-pause', 'leader-crash', 'slow'] };
 
-const cluster: Script = { test: 'test/store/backup-cut.test.ts' };
+const cluster: Script = { test: 'test/store/backup/cut.test.ts' };
 
 const rows: readonly Row[] = [
   [

@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { loadWith } from '../../../packages/testkit/src/model/patches.ts';
+import { loadWith } from '../../support/patches.ts';
 import { sabotages } from './index.ts';
 import type { Task, Verdict } from './verdict.ts';
 

@@ -3,13 +3,13 @@ import { type Row, type Sabotage, type Script, sabotagesOf, type World } from '.
 
 const lease = changeOf('client/leases/lease.ts');
 
-const cluster: Script = { test: 'test/store/leases.test.ts' };
+const cluster: Script = { test: 'test/store/locks/leases.test.ts' };
 
 const waiter = changeOf('client/core/locks/lock-waiter.ts');
 const queues = changeOf('kv/locks/shard-queues.ts');
 const table = changeOf('kv/locks/lock-table.ts');
 
-const scripted: Script = { test: 'test/store/lock-queues.test.ts' };
+const scripted: Script = { test: 'test/store/locks/queues.test.ts' };
 const waiting: World = { workload: 'locks', seconds: 4, thinkMs: 15, faults: [] };
 const moving: World = { ...waiting, stores: 3, groups: 3, movesMs: 80 };
 

@@ -30,7 +30,7 @@ const lossy: World = { ...moving, workload: 'bank', seconds: 6, faults: ['move-f
 
 const stateMachine: Script = { test: 'packages/kv/src/transactions/safety.test.ts' };
 const commands: Script = { test: 'packages/kv/src/transactions/applier.test.ts' };
-const stores: Script = { test: 'test/store/transaction-recovery.test.ts' };
+const stores: Script = { test: 'test/store/transactions/recovery.test.ts' };
 const client: Script = { test: 'packages/client/src/core/transactions/commit.test.ts' };
 
 const LOCKED_WRITE = `if (
@@ -335,7 +335,7 @@ const atomicity: readonly Row[] = [
     'transaction-discarded-on-a-timeout',
     'a leader discards an intent only on the answer of its home',
     ['stays atomic'],
-    { test: 'test/store/transaction-outage.test.ts' },
+    { test: 'test/store/transactions/outage.test.ts' },
     recovery('if (commits || isAborted)', 'if (true)'),
   ],
   [

@@ -17,9 +17,9 @@ const watch: World = { workload: 'watch', seconds: 3, thinkMs: 40, faults: [] };
 const moving: World = { ...watch, stores: 3, groups: 3, movesMs: 100 };
 
 const stateMachine: Script = { test: 'packages/kv/src/watch/watch.test.ts' };
-const cluster: Script = { test: 'test/store/watch-confirmation.test.ts' };
+const cluster: Script = { test: 'test/store/watches/confirmation.test.ts' };
 const policy: Script = { test: 'packages/kv/src/watch/policy.test.ts' };
-const scale: Script = { test: 'test/store/watch-scale.test.ts' };
+const scale: Script = { test: 'test/store/watches/scale.test.ts' };
 const cursors: Script = { test: 'packages/client/src/core/watch/cursor.test.ts' };
 
 const rows: readonly Row[] = [

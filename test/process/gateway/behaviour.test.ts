@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Db, DeadlineError } from '@flotilla/client';
 import { Gateway, type GatewayOptions } from '@flotilla/gateway';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { Cluster } from '../harness/cluster.ts';
-import { HOST } from '../harness/redis.ts';
-import { removeDirectories } from '../harness/resources.ts';
-import { endAll } from '../harness/running.ts';
-import { until } from '../harness/waits.ts';
+import { Cluster } from '../../support/process/cluster.ts';
+import { HOST } from '../../support/process/redis.ts';
+import { removeDirectories } from '../../support/process/resources.ts';
+import { endAll } from '../../support/process/running.ts';
+import { until } from '../../support/process/waits.ts';
 import { encode, RespClient } from './resp-client.ts';
 
 const MIB = 'x'.repeat(2 ** 20);

@@ -3,7 +3,7 @@ import { connect } from '@flotilla/client';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../harness/cluster.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import {
   HOST,
   hasRedis,
@@ -12,10 +12,10 @@ import {
   type RespServer,
   redisTool,
   startGateway,
-} from '../harness/redis.ts';
-import { removeDirectories } from '../harness/resources.ts';
-import { endAll, Running } from '../harness/running.ts';
-import { until } from '../harness/waits.ts';
+} from '../../support/process/redis.ts';
+import { removeDirectories } from '../../support/process/resources.ts';
+import { endAll, Running } from '../../support/process/running.ts';
+import { until } from '../../support/process/waits.ts';
 import { encode } from './resp-client.ts';
 
 let cluster: Cluster;

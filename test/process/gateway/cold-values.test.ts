@@ -1,14 +1,14 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { Cluster } from '../harness/cluster.ts';
-import { startGateway } from '../harness/redis.ts';
-import { removeDirectories, temporaryDirectory } from '../harness/resources.ts';
-import { endAll } from '../harness/running.ts';
-import { until } from '../harness/waits.ts';
+import { Cluster } from '../../support/process/cluster.ts';
+import { startGateway } from '../../support/process/redis.ts';
+import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { endAll } from '../../support/process/running.ts';
+import { until } from '../../support/process/waits.ts';
 import { RespClient } from './resp-client.ts';
 
-// test/store/tiering-outage.test.ts has the commands other than scripts.
+// test/store/tiering/outage.test.ts has the commands other than scripts.
 
 const VALUE = 'v'.repeat(300);
 

@@ -12,11 +12,11 @@ import { RedisStore as RateStore, type RedisReply } from 'rate-limit-redis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../harness/cluster.ts';
-import { HOST, hasRedis, outputOf, PYTHON, startGateway } from '../harness/redis.ts';
-import { removeDirectories } from '../harness/resources.ts';
-import { endAll, Running } from '../harness/running.ts';
-import { until } from '../harness/waits.ts';
+import { Cluster } from '../../support/process/cluster.ts';
+import { HOST, hasRedis, outputOf, PYTHON, startGateway } from '../../support/process/redis.ts';
+import { removeDirectories } from '../../support/process/resources.ts';
+import { endAll, Running } from '../../support/process/running.ts';
+import { until } from '../../support/process/waits.ts';
 
 // These packages have no type declarations.
 const require = createRequire(import.meta.url);

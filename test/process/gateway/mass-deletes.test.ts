@@ -1,10 +1,10 @@
 import { connect, type Db, type Lease } from '@flotilla/client';
 import { Gateway } from '@flotilla/gateway';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cluster } from '../harness/cluster.ts';
-import { HOST, type RespServer, startGateway } from '../harness/redis.ts';
-import { removeDirectories } from '../harness/resources.ts';
-import { endAll } from '../harness/running.ts';
+import { Cluster } from '../../support/process/cluster.ts';
+import { HOST, type RespServer, startGateway } from '../../support/process/redis.ts';
+import { removeDirectories } from '../../support/process/resources.ts';
+import { endAll } from '../../support/process/running.ts';
 import { RespClient } from './resp-client.ts';
 
 const terms = { ttl: 600_000 };

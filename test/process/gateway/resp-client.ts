@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { HOST } from '../harness/redis.ts';
+import { HOST } from '../../support/process/redis.ts';
 
 /** A reply with its type marker: `+OK`, `:1`, `$text`, `_`, or an aggregate such as `['*', ':1']`. */
 export type RawReply = string | RawReply[];

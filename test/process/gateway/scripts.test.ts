@@ -1,10 +1,10 @@
 import { connect, type Db } from '@flotilla/client';
 import { Gateway, type GatewayOptions } from '@flotilla/gateway';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../harness/cluster.ts';
-import { HOST } from '../harness/redis.ts';
-import { removeDirectories } from '../harness/resources.ts';
-import { endAll, Running } from '../harness/running.ts';
+import { Cluster } from '../../support/process/cluster.ts';
+import { HOST } from '../../support/process/redis.ts';
+import { removeDirectories } from '../../support/process/resources.ts';
+import { endAll, Running } from '../../support/process/running.ts';
 import { type RawReply, RespClient } from './resp-client.ts';
 
 // Scripts and numbered databases, where they differ from Redis or depend on the cluster.

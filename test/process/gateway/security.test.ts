@@ -5,11 +5,11 @@ import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commands } from '../../../packages/gateway/src/commands/table.ts';
 import { Authority } from '../../security/certificates.ts';
-import { call } from '../harness/in-process.ts';
-import { HOST, hasRedis, outputOf, redisTool, startGateway } from '../harness/redis.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from '../harness/resources.ts';
-import { endAll, Running } from '../harness/running.ts';
-import { until } from '../harness/waits.ts';
+import { call } from '../../support/process/in-process.ts';
+import { HOST, hasRedis, outputOf, redisTool, startGateway } from '../../support/process/redis.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { endAll, Running } from '../../support/process/running.ts';
+import { until } from '../../support/process/waits.ts';
 import { RespClient } from './resp-client.ts';
 
 const directory = temporaryDirectory();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { printLine, printTable } from '../../../tools/bench/program.ts';
-import { allocatedBytes } from '../../../tools/bench/vitals.ts';
+import { printLine, printTable } from '../../../tools/bench/lib/program.ts';
+import { allocatedBytes } from '../../../tools/bench/lib/vitals.ts';
 import { type Deployment, SERVERS, type ServerName } from '../deployment.ts';
 import { descriptorsOf } from '../descriptors.ts';
 import { afterWarmUp, riseOf } from './rise.ts';

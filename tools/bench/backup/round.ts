@@ -2,12 +2,12 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import { connect } from '../../../packages/client/src/index.ts';
-import { outputOf } from '../../../test/process/harness/application.ts';
-import { Cluster } from '../../../test/process/harness/cluster.ts';
-import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { commandLine, runShell } from '../../../test/process/harness/running.ts';
-import { pause } from '../../../test/process/harness/waits.ts';
-import { memoryMiB } from '../vitals.ts';
+import { outputOf } from '../../../test/support/process/application.ts';
+import { Cluster } from '../../../test/support/process/cluster.ts';
+import { temporaryDirectory } from '../../../test/support/process/resources.ts';
+import { commandLine, runShell } from '../../../test/support/process/running.ts';
+import { pause } from '../../../test/support/process/waits.ts';
+import { memoryMiB } from '../lib/vitals.ts';
 import { DataSet, VALUE_BYTES } from './data-set.ts';
 import { underLoad } from './steady-load.ts';
 

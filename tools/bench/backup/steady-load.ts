@@ -1,6 +1,6 @@
 import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
-import { atRate } from '../open-loop.ts';
+import { atRate } from '../lib/open-loop.ts';
 import { type DataSet, VALUE_BYTES } from './data-set.ts';
 
 /** Runs `work` while gets and puts alternate at a fixed rate. A failed operation fails the measurement. */

@@ -1,5 +1,5 @@
-import type { Load } from '../load.ts';
-import type { Target } from '../ratios.ts';
+import type { Load } from '../lib/load.ts';
+import type { Target } from '../lib/ratios.ts';
 import type { DiskMode } from './disk-control.ts';
 import type { Layout } from './flotilla.ts';
 import type { Records } from './records.ts';

@@ -1,7 +1,7 @@
 import { existsSync, globSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import type { Load } from '../load.ts';
-import { progress } from '../program.ts';
+import type { Load } from '../lib/load.ts';
+import { progress } from '../lib/program.ts';
 import { type Records, randomRecords } from './records.ts';
 
 /** Large data sets are loaded once, and kept for later rounds and runs. */

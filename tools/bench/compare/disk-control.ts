@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { Running } from '../../../test/process/harness/running.ts';
-import { outputOf, requirePrograms } from '../external.ts';
+import { temporaryDirectory } from '../../../test/support/process/resources.ts';
+import { Running } from '../../../test/support/process/running.ts';
+import { outputOf, requirePrograms } from '../lib/external.ts';
 
 /** `cached` locks the state files in the page cache. `uncached` drops their pages every second, and `slow` also delays reads. */
 export type DiskMode = 'cached' | 'uncached' | 'slow';

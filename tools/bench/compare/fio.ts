@@ -1,5 +1,5 @@
-import { outputOf } from '../external.ts';
-import type { Load, Timing } from '../load.ts';
+import { outputOf } from '../lib/external.ts';
+import type { Load, Timing } from '../lib/load.ts';
 import type { Found } from './report.ts';
 
 /** The limit of the disk: direct random reads from a file as large as the values of a load, with one thread per caller. */

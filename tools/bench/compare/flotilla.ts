@@ -2,15 +2,15 @@ import { join } from 'node:path';
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
-import type { Checkout } from '../../../test/compat/checkout.ts';
-import { type DevStore, devArgs } from '../../../test/process/harness/cluster.ts';
-import { freePorts } from '../../../test/process/harness/resources.ts';
-import { settled } from '../../../test/process/harness/shards.ts';
-import { closedLoop, type Step } from '../closed-loop.ts';
-import type { Load, Measurement, Timing } from '../load.ts';
-import { progress } from '../program.ts';
-import { ratesDuring } from '../rates.ts';
-import { diskReadBytes, processorMs } from '../vitals.ts';
+import type { Checkout } from '../../../test/support/process/checkout.ts';
+import { type DevStore, devArgs } from '../../../test/support/process/cluster.ts';
+import { freePorts } from '../../../test/support/process/resources.ts';
+import { settled } from '../../../test/support/process/shards.ts';
+import { closedLoop, type Step } from '../lib/closed-loop.ts';
+import type { Load, Measurement, Timing } from '../lib/load.ts';
+import { progress } from '../lib/program.ts';
+import { ratesDuring } from '../lib/rates.ts';
+import { diskReadBytes, processorMs } from '../lib/vitals.ts';
 import { type Records, randomRecords } from './records.ts';
 
 /** Starts, fills and measures a local cluster of any checkout, through the client of that checkout. */

@@ -1,5 +1,5 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
-import { loadOf } from '../load.ts';
+import { loadOf } from '../lib/load.ts';
 import {
   type Case,
   compiled,

@@ -4,9 +4,9 @@
 //                            [--large 1000000,5000000] [--records FILE] [--memory 512MiB] [--data DIR] [--prepare]
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { withCleanUp } from '../clean-up.ts';
-import { countsOption, positiveOption, progress, readOptions, refuse } from '../program.ts';
+import { temporaryDirectory } from '../../../test/support/process/resources.ts';
+import { withCleanUp } from '../lib/clean-up.ts';
+import { countsOption, positiveOption, progress, readOptions, refuse } from '../lib/program.ts';
 import { SCAN_RECORDS } from './flotilla.ts';
 import { type Records, repeatedRecords } from './records.ts';
 import { printRows, type Round, reportRatios } from './report.ts';

@@ -1,7 +1,7 @@
 import { formatBytes, formatCount } from '../../../packages/base/src/index.ts';
-import type { Measurement } from '../load.ts';
-import { median, printTable, progress } from '../program.ts';
-import { ratioCells, ratioTitles } from '../ratios.ts';
+import type { Measurement } from '../lib/load.ts';
+import { median, printTable, progress } from '../lib/program.ts';
+import { ratioCells, ratioTitles } from '../lib/ratios.ts';
 import type { Case, Row } from './cases.ts';
 
 export interface Found extends Omit<Measurement, 'served'> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ratioCells } from '../ratios.ts';
+import { ratioCells } from '../lib/ratios.ts';
 import { planOf, select } from './rows.ts';
 
 const plan = planOf(1_000, [2_000, 3_000]);

@@ -1,5 +1,5 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
-import { type Load, loadOf } from '../load.ts';
+import { type Load, loadOf } from '../lib/load.ts';
 import {
   type Case,
   compiled,

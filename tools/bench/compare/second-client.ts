@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { connect } from '../../../packages/client/src/index.ts';
-import { closedLoop } from '../closed-loop.ts';
-import type { Load, Measurement, Timing } from '../load.ts';
+import { closedLoop } from '../lib/closed-loop.ts';
+import type { Load, Measurement, Timing } from '../lib/load.ts';
 import { type LocalCluster, stepOf, TIMEOUT_MS } from './flotilla.ts';
 
 interface Task {

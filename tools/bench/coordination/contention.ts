@@ -1,6 +1,6 @@
 import { type Db, FlotillaError, type Tx } from '../../../packages/client/src/index.ts';
-import { closedLoop } from '../closed-loop.ts';
-import type { Timing } from '../load.ts';
+import { closedLoop } from '../lib/closed-loop.ts';
+import type { Timing } from '../lib/load.ts';
 import type { Found } from './flotilla.ts';
 
 /** The default of a client. */

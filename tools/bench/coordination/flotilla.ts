@@ -4,12 +4,12 @@ import { Operations } from '../../../packages/cli/src/bench/operations.ts';
 import type { RandomInt } from '../../../packages/cli/src/bench/random.ts';
 import { needsPreload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
 import type { Db, Watch } from '../../../packages/client/src/index.ts';
-import type { DevStore } from '../../../test/process/harness/cluster.ts';
-import { shardOfKey } from '../../../test/process/harness/shards.ts';
-import { closedLoop } from '../closed-loop.ts';
-import { targetOf } from '../db-target.ts';
-import type { Load, Measurement, Timing } from '../load.ts';
-import { memoryMiB } from '../vitals.ts';
+import type { DevStore } from '../../../test/support/process/cluster.ts';
+import { shardOfKey } from '../../../test/support/process/shards.ts';
+import { closedLoop } from '../lib/closed-loop.ts';
+import { targetOf } from '../lib/db-target.ts';
+import type { Load, Measurement, Timing } from '../lib/load.ts';
+import { memoryMiB } from '../lib/vitals.ts';
 
 const COMMIT_KEYS = 1_000;
 const WATCH_OPENERS = 64;

@@ -1,7 +1,7 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
-import type { Measurement } from '../load.ts';
-import { median, printTable } from '../program.ts';
-import type { RatioRow } from '../ratios.ts';
+import type { Measurement } from '../lib/load.ts';
+import { median, printTable } from '../lib/program.ts';
+import type { RatioRow } from '../lib/ratios.ts';
 import type { Found } from './flotilla.ts';
 import { type Case, type Ratio, RELEASE, type System } from './suites.ts';
 

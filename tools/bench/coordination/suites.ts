@@ -1,7 +1,7 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
 import type { EtcdLoad } from '../etcd/driver.ts';
-import { type Load, loadOf, type Timing } from '../load.ts';
-import type { Target } from '../ratios.ts';
+import { type Load, loadOf, type Timing } from '../lib/load.ts';
+import type { Target } from '../lib/ratios.ts';
 import { measureHandovers, measureHotKey } from './contention.ts';
 import { type Found, measureBesideWatches, measureCommits, measureLoad, type Subject } from './flotilla.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts, temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { Running } from '../../../test/process/harness/running.ts';
+import { freePorts, temporaryDirectory } from '../../../test/support/process/resources.ts';
+import { Running } from '../../../test/support/process/running.ts';
 
 const MEMBERS = [0, 1, 2];
 const QUOTA_BYTES = 8 * 2 ** 30;

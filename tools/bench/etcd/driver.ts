@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { outputOf, requirePrograms } from '../external.ts';
-import type { Load, Measurement, Timing } from '../load.ts';
-import { progress } from '../program.ts';
+import { temporaryDirectory } from '../../../test/support/process/resources.ts';
+import { outputOf, requirePrograms } from '../lib/external.ts';
+import type { Load, Measurement, Timing } from '../lib/load.ts';
+import { progress } from '../lib/program.ts';
 import type { EtcdCluster } from './cluster.ts';
 
 /** Where Debian installs Go libraries. */

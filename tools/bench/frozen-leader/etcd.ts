@@ -1,4 +1,4 @@
-import { pause } from '../../../test/process/harness/waits.ts';
+import { pause } from '../../../test/support/process/waits.ts';
 import { type EtcdCluster, startEtcd } from '../etcd/cluster.ts';
 import type { Leader, Subject } from './subject.ts';
 

@@ -1,6 +1,6 @@
 import { must } from '../../../packages/base/src/index.ts';
 import { connect } from '../../../packages/client/src/index.ts';
-import { Cluster } from '../../../test/process/harness/cluster.ts';
+import { Cluster } from '../../../test/support/process/cluster.ts';
 import type { Subject } from './subject.ts';
 
 /** Enough keys to reach every group. */

@@ -2,10 +2,10 @@
 // default settings, one system after the other.
 //
 //   node tools/bootstrap.mjs tools/bench/frozen-leader/main.ts [--runs 7]
-import { removeDirectories } from '../../../test/process/harness/resources.ts';
-import { endAll } from '../../../test/process/harness/running.ts';
-import { pause } from '../../../test/process/harness/waits.ts';
-import { median, positiveOption, printTable, progress, readOptions } from '../program.ts';
+import { removeDirectories } from '../../../test/support/process/resources.ts';
+import { endAll } from '../../../test/support/process/running.ts';
+import { pause } from '../../../test/support/process/waits.ts';
+import { median, positiveOption, printTable, progress, readOptions } from '../lib/program.ts';
 import { etcdSubject } from './etcd.ts';
 import { flotillaSubject } from './flotilla.ts';
 import type { Subject } from './subject.ts';

@@ -9,7 +9,7 @@ import {
   limits,
   writeConfig,
 } from '../../../packages/wire/src/index.ts';
-import { printTable, progress } from '../program.ts';
+import { printTable, progress } from '../lib/program.ts';
 
 /** Counts the traffic and the controller's work in simulated clusters with one group per store. */
 

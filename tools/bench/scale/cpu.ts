@@ -1,10 +1,10 @@
-import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
+import { temporaryDirectory } from '../../../test/support/process/resources.ts';
 import type { Case } from '../compare/cases.ts';
 import type { Round } from '../compare/report.ts';
 import { spreadCases } from '../compare/rows.ts';
 import { Runner } from '../compare/runner.ts';
-import type { Timing } from '../load.ts';
-import { median, printTable, progress } from '../program.ts';
+import type { Timing } from '../lib/load.ts';
+import { median, printTable, progress } from '../lib/program.ts';
 
 const KEYS = 100_000;
 

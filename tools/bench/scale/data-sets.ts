@@ -6,9 +6,9 @@ import { formatBytes, formatCount } from '../../../packages/base/src/index.ts';
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
-import type { Checkout } from '../../../test/compat/checkout.ts';
-import { outputOf } from '../../../test/process/harness/application.ts';
-import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
+import { outputOf } from '../../../test/support/process/application.ts';
+import type { Checkout } from '../../../test/support/process/checkout.ts';
+import { temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { loadOnce } from '../compare/data-set.ts';
 import { type Layout, type LocalCluster, withCluster } from '../compare/flotilla.ts';
 

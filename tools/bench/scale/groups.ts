@@ -1,11 +1,11 @@
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
 import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
-import type { Checkout } from '../../../test/compat/checkout.ts';
-import { pause } from '../../../test/process/harness/waits.ts';
+import type { Checkout } from '../../../test/support/process/checkout.ts';
+import { pause } from '../../../test/support/process/waits.ts';
 import { fill, measure } from '../compare/flotilla.ts';
-import { loadOf, type Timing } from '../load.ts';
-import { atRate } from '../open-loop.ts';
-import { processorMs } from '../vitals.ts';
+import { loadOf, type Timing } from '../lib/load.ts';
+import { atRate } from '../lib/open-loop.ts';
+import { processorMs } from '../lib/vitals.ts';
 import { layout, withScratchCluster } from './data-sets.ts';
 
 /** What more groups and more stores cost. Both overwrite random keys. */

@@ -5,10 +5,10 @@
 //   npm run bench:scale -- [--only join,double] [--rounds 3] [--records 5000000] [--bytes 1GB] [--window 30] [--data DIR]
 //   npm run bench:scale -- --only cpu,control [--stores 3,6,9] [--simulated 25,50,100]
 import { resolve } from 'node:path';
-import { temporaryDirectory } from '../../../test/process/harness/resources.ts';
-import { withCleanUp } from '../clean-up.ts';
+import { temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { RELEASE } from '../compare/cases.ts';
-import { bytesOf, countsOption, positiveOption, readOptions, refuse } from '../program.ts';
+import { withCleanUp } from '../lib/clean-up.ts';
+import { bytesOf, countsOption, positiveOption, readOptions, refuse } from '../lib/program.ts';
 import { printControlCosts } from './control.ts';
 import { printStoreCpu } from './cpu.ts';
 import { DataStore } from './data-sets.ts';

@@ -5,17 +5,17 @@ import { randomValue, seededRandom } from '../../../packages/cli/src/bench/rando
 import { MoveTracker } from '../../../packages/cli/src/moves/tracker.ts';
 import { combinedProgress } from '../../../packages/cli/src/text/moves.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
-import type { Checkout } from '../../../test/compat/checkout.ts';
-import { outputOf } from '../../../test/process/harness/application.ts';
-import { waitForExit } from '../../../test/process/harness/processes.ts';
-import type { Running } from '../../../test/process/harness/running.ts';
-import { pause } from '../../../test/process/harness/waits.ts';
-import { closedLoop } from '../closed-loop.ts';
+import { outputOf } from '../../../test/support/process/application.ts';
+import type { Checkout } from '../../../test/support/process/checkout.ts';
+import { waitForExit } from '../../../test/support/process/processes.ts';
+import type { Running } from '../../../test/support/process/running.ts';
+import { pause } from '../../../test/support/process/waits.ts';
 import type { LocalCluster } from '../compare/flotilla.ts';
-import type { Timing } from '../load.ts';
-import { atRate } from '../open-loop.ts';
-import { median } from '../program.ts';
-import { metricsOf } from '../vitals.ts';
+import { closedLoop } from '../lib/closed-loop.ts';
+import type { Timing } from '../lib/load.ts';
+import { atRate } from '../lib/open-loop.ts';
+import { median } from '../lib/program.ts';
+import { metricsOf } from '../lib/vitals.ts';
 import {
   type DataSet,
   type DataStore,

@@ -1,10 +1,10 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
-import { type Checkout, workingTree } from '../../../test/compat/checkout.ts';
 import { installRelease } from '../../../test/compat/releases.ts';
+import { type Checkout, workingTree } from '../../../test/support/process/checkout.ts';
 import { RELEASE } from '../compare/cases.ts';
-import type { Timing } from '../load.ts';
-import { median, printLine, printTable, progress } from '../program.ts';
-import { ratioCells, ratioTitles, type Target } from '../ratios.ts';
+import type { Timing } from '../lib/load.ts';
+import { median, printLine, printTable, progress } from '../lib/program.ts';
+import { ratioCells, ratioTitles, type Target } from '../lib/ratios.ts';
 import { type DataSet, type DataStore, describeData } from './data-sets.ts';
 import { CALLERS, PUTS_PER_STORE, putRate, replicaCost } from './groups.ts';
 import { type Outcome, operations } from './operations.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { pause } from '../../../test/process/harness/waits.ts';
-import { memoryMiB } from '../vitals.ts';
+import { pause } from '../../../test/support/process/waits.ts';
+import { memoryMiB } from '../lib/vitals.ts';
 
 const POLL_MS = 100;
 /** The first few steps of an operation say little about its pace. */

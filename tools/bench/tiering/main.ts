@@ -5,12 +5,12 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import { connect } from '../../../packages/client/src/index.ts';
-import { Cluster } from '../../../test/process/harness/cluster.ts';
-import { hasS3Server } from '../../../test/process/harness/s3-server.ts';
-import { TierData } from '../../../test/process/harness/tier-data.ts';
-import { withCleanUp } from '../clean-up.ts';
-import { bytesOf, positiveOption, printLine, progress, readOptions, refuse } from '../program.ts';
-import { printRatios, type RatioRow, type Target } from '../ratios.ts';
+import { Cluster } from '../../../test/support/process/cluster.ts';
+import { hasS3Server } from '../../../test/support/process/s3-server.ts';
+import { TierData } from '../../../test/support/process/tier-data.ts';
+import { withCleanUp } from '../lib/clean-up.ts';
+import { bytesOf, positiveOption, printLine, progress, readOptions, refuse } from '../lib/program.ts';
+import { printRatios, type RatioRow, type Target } from '../lib/ratios.ts';
 import { compactedDisk, type DiskBytes, measureRound, type Round } from './round.ts';
 
 const options = readOptions('Measures tiered storage, relative to the same data on local disks.', {

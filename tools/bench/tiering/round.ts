@@ -2,15 +2,15 @@ import { join } from 'node:path';
 import { must } from '../../../packages/base/src/index.ts';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../../packages/client/src/index.ts';
-import { Cluster, type ClusterOptions } from '../../../test/process/harness/cluster.ts';
-import { Destination } from '../../../test/process/harness/destination.ts';
-import { runS3Server } from '../../../test/process/harness/s3-server.ts';
-import { settled } from '../../../test/process/harness/shards.ts';
-import { COLD_PREFIX, type TierData, VALUE_BYTES } from '../../../test/process/harness/tier-data.ts';
-import { pause, until } from '../../../test/process/harness/waits.ts';
-import { closedLoop, type Step } from '../closed-loop.ts';
-import { median, progress } from '../program.ts';
-import { allocatedBytes, metricsOf } from '../vitals.ts';
+import { Cluster, type ClusterOptions } from '../../../test/support/process/cluster.ts';
+import { Destination } from '../../../test/support/process/destination.ts';
+import { runS3Server } from '../../../test/support/process/s3-server.ts';
+import { settled } from '../../../test/support/process/shards.ts';
+import { COLD_PREFIX, type TierData, VALUE_BYTES } from '../../../test/support/process/tier-data.ts';
+import { pause, until } from '../../../test/support/process/waits.ts';
+import { closedLoop, type Step } from '../lib/closed-loop.ts';
+import { median, progress } from '../lib/program.ts';
+import { allocatedBytes, metricsOf } from '../lib/vitals.ts';
 
 /** Of all stores. */
 export interface DiskBytes {

@@ -1,0 +1,198 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { connect, type Db } from '@flotilla/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ControlPlane } from '../../../tools/deploy/control-plane.ts';
+import { recipe, writeWorkspace } from '../../../tools/deploy/guide.ts';
+import { render } from '../../../tools/deploy/kustomize.ts';
+import { Nodes, PODS } from '../../../tools/deploy/nodes.ts';
+import { outputOf } from '../../../tools/deploy/pod.ts';
+import { resolveFrom } from '../../../tools/deploy/pod-names.ts';
+import { PodNetwork } from '../../../tools/deploy/pod-network.ts';
+import { createStorageClass, listClaims } from '../../../tools/deploy/provisioner.ts';
+import { ofKind } from '../../../tools/deploy/resources.ts';
+import { compile } from '../../../tools/image.ts';
+import { Appenders } from '../../support/process/appenders.ts';
+import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { endAll, root } from '../../support/process/running.ts';
+import { pause, until } from '../../support/process/waits.ts';
+
+// Follows the recipes of docs/operations/kubernetes.md against a real API server, scheduler and controller
+// manager. Stores and jobs are local processes; see `tools/deploy/nodes.ts`.
+
+/** Only a hung step should reach this. A rolling restart takes minutes on a busy machine. */
+const WAIT_MS = 600_000;
+const workspace = temporaryDirectory();
+let plane: ControlPlane;
+let network: PodNetwork;
+let nodes: Nodes;
+
+beforeAll(async () => {
+  process.env.PATH = [join(root, 'node_modules/.cache/control-plane/bin'), process.env.PATH].join(delimiter);
+  const programs = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];
+  const missing = programs.filter((program) => spawnSync(program, ['--help']).error !== undefined);
+  if (missing.length > 0) throw new Error(`${missing.join(', ')} not found: run .ci/install-control-plane`);
+  compile();
+  writeWorkspace(workspace);
+  plane = await ControlPlane.start(temporaryDirectory());
+  await createStorageClass(plane);
+  await run('kubectl label namespace default pod-security.kubernetes.io/enforce=restricted');
+  const directory = temporaryDirectory();
+  network = new PodNetwork(ofKind(render(join(root, 'deploy', 'base')), 'Service'), directory, plane.url);
+  nodes = new Nodes(plane, network, directory);
+}, 600_000);
+
+afterAll(async () => {
+  await nodes?.stop();
+  await plane?.stop();
+  await endAll();
+  removeDirectories();
+});
+
+/** Runs one command of a recipe. There is no kubelet to serve `kubectl exec`, so it is emulated. */
+async function run(command: string): Promise<string> {
+  const [, pod, args = ''] = /^kubectl exec (\S+) -- flotilla (.+)$/.exec(command) ?? [];
+  const running = pod === undefined ? plane.shell(command, workspace) : nodes.exec(pod, args.split(' '));
+  const timer = setTimeout(() => running.signal('SIGKILL'), WAIT_MS);
+  const lines = await outputOf(running, command).finally(() => clearTimeout(timer));
+  return lines.join('\n');
+}
+
+async function follow(heading: string, adapt = (command: string): string => command): Promise<void> {
+  const startedMs = performance.now();
+  try {
+    for (const command of recipe(heading)) await run(adapt(command));
+  } catch (error) {
+    console.log(await run('kubectl get pods,jobs,persistentvolumeclaims,events --output=wide'));
+    throw error;
+  }
+  console.log(`${heading}: ${Math.round((performance.now() - startedMs) / 1_000)} s`);
+}
+
+function eventually(what: string, isTrue: () => boolean | Promise<boolean>): Promise<unknown> {
+  return until(what, async () => (await isTrue()) || pause(300), WAIT_MS);
+}
+
+/** Returns the zones of each group's replicas, as in `abc`, once no replica is missing or being replaced. */
+async function settledZones(db: Db): Promise<string[]> {
+  await eventually('a healthy cluster', async () => {
+    const { health, groups } = await db.admin.status();
+    return health === 'healthy' && groups.every(({ incoming }) => incoming === undefined);
+  });
+  const { stores, groups } = await db.admin.status();
+  const zoneOf = (id: string) => stores.find(({ storeId }) => storeId === id)?.zone;
+  return groups.map(({ replicas }) =>
+    replicas
+      .map(({ storeId }) => zoneOf(storeId))
+      .sort()
+      .join(''),
+  );
+}
+
+async function install(): Promise<Db> {
+  for (const zone of ['a', 'b', 'c']) await nodes.add(`${zone}1`, zone);
+  await follow('Installing');
+  resolveFrom(network.names);
+  const db = await connect({ endpoints: 'flotilla:7401', timeoutMs: 60_000 });
+  const { stores } = await db.admin.status();
+  // This version of Kubernetes does not label pods, so the zones came from the API server.
+  expect(stores.map(({ zone, node }) => `${zone} ${node}`).sort()).toEqual(['a a1', 'b b1', 'c c1']);
+  return db;
+}
+
+/** Evicts the job while shards are moving. It must not count as complete, and its next pod must finish. */
+async function grow(db: Db): Promise<void> {
+  for (let at = 0; at < 200; at++) await db.put(`ballast${at}`, new Uint8Array(65_536));
+  await db.admin.policy({ moveBytesPerSecond: 16_384 });
+  const evict = async (): Promise<void> => {
+    const { name, container } = await until('the job', () => nodes.podsOf('flotilla-join')[0], WAIT_MS);
+    await container.line(/copying/);
+    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } };
+    await plane.call('POST', `${PODS}/${name}/eviction`, eviction);
+    expect((await container.exit).code).toBe(1);
+    await db.admin.policy({ moveBytesPerSecond: 0 });
+  };
+  await Promise.all([follow('Adding stores'), evict()]);
+  expect(nodes.podsOf('flotilla-join')).toHaveLength(2);
+  expect(await db.admin.moves()).toEqual([]);
+  expect(await settledZones(db)).toEqual(['abc', 'abc', 'abc', 'abc']);
+  const { stores } = await db.admin.status();
+  expect(stores.map(({ replicas }) => replicas)).toEqual([3, 3, 3, 1, 1, 1]);
+}
+
+async function loseZone(db: Db, load: Appenders): Promise<void> {
+  const lost = await nodes.lose('c1');
+  expect(lost).toHaveLength(2);
+  await load.more(100);
+  await eventually('the disruption budget to notice', async () => {
+    const allowed = await run('kubectl get pdb flotilla --output=jsonpath={.status.disruptionsAllowed}');
+    return allowed === '0';
+  });
+  for (const pod of lost)
+    await follow('Replacing a lost node', (command) => command.replace('flotilla-2', pod));
+  expect((await settledZones(db)).join()).not.toContain('c');
+  expect(await run('kubectl exec flotilla-0 -- flotilla doctor')).toMatch(/Advice: Losing (zone|node) [ab]/);
+
+  // Every pod is pinned to its volume, while an empty node and a lost zone both increase the skew.
+  await nodes.add('a2', 'a');
+  await follow('Restarting');
+
+  await nodes.add('c2', 'c');
+  await run('kubectl cordon a2');
+  for (const pod of lost) {
+    await follow('Replacing a lost node', (command) =>
+      command.replace('flotilla-2', pod).replace(' --force', ''),
+    );
+  }
+  expect(await settledZones(db)).toEqual(['abc', 'abc', 'abc', 'abc']);
+}
+
+async function shrink(db: Db): Promise<void> {
+  await follow('Removing stores');
+  expect(await settledZones(db)).toEqual(['abc', 'abc', 'abc', 'abc']);
+  await follow('Removing a group');
+  await eventually('group 3 to be removed', async () => (await db.admin.config()).groups.length === 2);
+  const { stores } = await db.admin.status();
+  expect(stores.map(({ storeId }) => storeId)).toEqual(['flotilla-0', 'flotilla-1', 'flotilla-2']);
+}
+
+async function growVolumes(db: Db): Promise<void> {
+  const file = join(workspace, 'deploy', 'base', 'stores.yaml');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('storage: 50Gi', 'storage: 100Gi'));
+  await expect(run('kubectl apply -k deploy/overlays/three-zone')).rejects.toThrow(/Forbidden/);
+  const incarnations = async () => (await db.admin.config()).stores.map(({ incarnation }) => incarnation);
+  const before = await incarnations();
+  await follow('Growing volumes');
+  const sizes = (await listClaims(plane)).map(({ spec }) => spec.resources.requests.storage);
+  expect(sizes).toEqual(['100Gi', '100Gi', '100Gi']);
+  expect(await incarnations()).toEqual(before);
+}
+
+test('the API server accepts every overlay and job', async () => {
+  await run('kubectl create namespace shop');
+  const overlays = ['dev', 'three-zone', 'three-zone-tls'].map((name) => `deploy/overlays/${name}`);
+  const jobs = ['first-groups', 'join', 'leave', 'drain', 'backup', 'restore'].map(
+    (name) => `deploy/jobs/${name}`,
+  );
+  for (const directory of [...overlays, ...jobs, 'shop/stores', 'shop/join']) {
+    expect(await run(`kubectl create --dry-run=server -k ${directory}`)).toContain('created');
+  }
+});
+
+test('a cluster grows to six stores, survives the loss of a zone and shrinks to three', async () => {
+  const scenario = async (): Promise<void> => {
+    await using db = await install();
+    const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
+    const load = new Appenders(db, { writers: 4, keys, restMs: 100 });
+    await grow(db);
+    await loseZone(db, load);
+    await shrink(db);
+    await growVolumes(db);
+    await load.stop();
+    console.log(`${load.acknowledged} appends, slowest ${Math.round(load.slowestMs)} ms`);
+    expect([...load.refusals]).toEqual([]);
+    expect(await load.check()).toEqual([]);
+  };
+  await Promise.race([scenario(), nodes.done]);
+}, 3_600_000);

@@ -1,0 +1,479 @@
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { readManifest } from '../../../tools/pack/manifests.ts';
+import { writeTarballs } from '../../../tools/pack/packages.ts';
+import { checkReferences } from '../../../tools/tidy/doc-references.ts';
+import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
+import {
+  Application,
+  nodeBinary,
+  outputOf,
+  workingTreeAsRepository,
+} from '../../support/process/application.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { endAll, type Running, root } from '../../support/process/running.ts';
+import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
+import { RespClient } from '../gateway/resp-client.ts';
+
+// Installs both tarballs and the git repository into empty directories, with npm on Node 20.
+
+const FLOTILLA = 'node_modules/.bin/flotilla';
+const { version, devDependencies } = readManifest(root);
+const zod = [join(root, 'examples', 'node_modules', 'zod', 'index.d.cts')];
+
+let port: number;
+let env: Readonly<Record<string, string>>;
+let full: Application;
+let clientOnly: Application;
+
+beforeAll(async () => {
+  port = await freePorts(3);
+  env = { XDG_CACHE_HOME: temporaryDirectory(), FLOTILLA_ENDPOINTS: `127.0.0.1:${port}` };
+  const tarballs = await writeTarballs(temporaryDirectory());
+  full = await new Application(env).install(tarballs.flotilla);
+  clientOnly = await new Application(env).install(tarballs.client);
+});
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+async function startCluster(application: Application): Promise<Running> {
+  const dev = application.start(FLOTILLA, ['dev', '--port', String(port)]);
+  await dev.line(/^ready /);
+  return dev;
+}
+
+async function putAndGet(application: Application): Promise<string> {
+  await application.run(FLOTILLA, 'put', 'greeting', 'hello');
+  return application.run(FLOTILLA, 'get', 'greeting');
+}
+
+/** The contents of an installed package's own files, by relative path. */
+function filesOf({ directory }: Application, name: string): ReadonlyMap<string, string> {
+  const top = join(directory, 'node_modules', name);
+  const paths = readdirSync(top, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name).slice(top.length + 1))
+    .filter((path) => !path.startsWith('node_modules'));
+  return new Map(paths.sort().map((path) => [path, readFileSync(join(top, path), 'utf8')]));
+}
+
+/** Compiles `body` as an ES module and as CommonJS, without Node's own type declarations. */
+async function compile(application: Application, body: string): Promise<void> {
+  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: [] };
+  const files = ['program.mts', 'program.cts'];
+  application.write('tsconfig.json', JSON.stringify({ compilerOptions, files }));
+  for (const name of files) application.write(name, body);
+  await application.run(process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc'));
+}
+
+/** Runs both compiled programs on every supported Node, and `require` as it works before Node 20.19. */
+async function expectOutputEverywhere(application: Application, expected: string): Promise<void> {
+  const runs = ([20, 22, 24] as const).flatMap((major) => [
+    [nodeBinary(major), 'program.mjs'],
+    [nodeBinary(major), 'program.cjs'],
+  ]);
+  runs.push([nodeBinary(20), '--no-experimental-require-module', 'program.cjs']);
+  for (const [node = '', ...args] of runs) {
+    const running = application.start(node, args);
+    await running.exit;
+    expect([...running.out, ...running.err], `${node} ${args.join(' ')}`).toEqual([expected]);
+  }
+}
+
+test('the links in the documents of both packages resolve', () => {
+  for (const files of [filesOf(full, 'flotilla'), filesOf(clientOnly, '@flotilla/client')]) {
+    expect([...files.keys()]).toContain('README.md');
+    const broken = [...files]
+      .filter(([path]) => path.endsWith('.md'))
+      // Source paths in code spans are not links, and refer to a checkout.
+      .flatMap(([path, text]) =>
+        checkReferences(path, text.replaceAll('`', ''), [], (link) => files.has(link)),
+      );
+    expect(broken).toEqual([]);
+  }
+});
+
+test('each example of the guides compiles by itself against the installed package', async () => {
+  const files = [...filesOf(full, 'flotilla')]
+    .filter(([path]) => /^(?:README\.md|docs\/(?:guide|operations)\/)/.test(path))
+    .flatMap(([path, text]) =>
+      ['ts', 'js'].flatMap((language) =>
+        snippetsOf(text, language).map(({ line, code }) => {
+          const name = `${path.replaceAll('/', '-')}-${line}.m${language}`;
+          full.write(name, code);
+          return name;
+        }),
+      ),
+    );
+  expect(files.length).toBeGreaterThan(15);
+  const modules = join(root, 'node_modules');
+  const compilerOptions = {
+    ...{
+      module: 'nodenext',
+      target: 'es2022',
+      strict: true,
+      checkJs: true,
+      noEmit: true,
+      skipLibCheck: true,
+    },
+    types: ['node'],
+    typeRoots: [join(modules, '@types')],
+    paths: { vitest: [join(modules, 'vitest', 'dist', 'index.d.ts')], zod },
+  };
+  full.write('guides.json', JSON.stringify({ compilerOptions, files }));
+  await full.run(process.execPath, join(modules, 'typescript', 'bin', 'tsc'), '--project', 'guides.json');
+});
+
+test('the examples compile with --strict against the installed client', async () => {
+  const files = [...filesOf(full, 'flotilla')]
+    .filter(([path]) => /^examples\/[\w-]+\.ts$/.test(path))
+    .map(([path, text]) => {
+      const name = path.replace('/', '-').replace(/ts$/, 'mts');
+      clientOnly.write(name, text);
+      return name;
+    });
+  expect(files).toContain('examples-users.mts');
+  const modules = join(root, 'node_modules');
+  const compilerOptions = {
+    ...{ module: 'nodenext', target: 'es2022', strict: true, noEmit: true, skipLibCheck: true },
+    ...{ types: ['node'], typeRoots: [join(modules, '@types')], paths: { zod } },
+  };
+  clientOnly.write('examples.json', JSON.stringify({ compilerOptions, files }));
+  await clientOnly.run(
+    process.execPath,
+    join(modules, 'typescript', 'bin', 'tsc'),
+    '--project',
+    'examples.json',
+  );
+});
+
+test('a failed download of the pinned Node says what to do', async () => {
+  const offline = { npm_config_offline: 'true', npm_config_cache: temporaryDirectory() };
+  const running = full.start(FLOTILLA, ['--version'], { ...offline, XDG_CACHE_HOME: temporaryDirectory() });
+  expect((await running.exit).code).toBe(1);
+  expect(running.out).toEqual([]);
+  expect(running.err.at(-1)).toBe('Install Node.js 24 or later and run the command again.');
+});
+
+describe('with a cluster from the tarball', () => {
+  let dev: Running;
+  beforeAll(async () => {
+    dev = await startCluster(full);
+  });
+  afterAll(() => dev.stop());
+
+  test('the command runs on the pinned Node, and the application keeps its own', async () => {
+    expect(dev.err[0]).toContain(`Downloading Node.js ${devDependencies?.node}`);
+    expect(await full.run(FLOTILLA, '--version')).toBe(version);
+    expect(await putAndGet(full)).toBe('hello');
+    expect(existsSync(join(full.directory, 'node_modules', '.bin', 'node'))).toBe(false);
+  });
+
+  test('the first programs of the client guide and the client package run on Node 20', async () => {
+    const run = (application: Application, document: string): Promise<string> => {
+      const text = readFileSync(join(application.directory, 'node_modules', document), 'utf8');
+      application.write('hello.mjs', snippetsOf(text, 'js')[0]?.code.replace('7401', String(port)) ?? '');
+      return application.run('node', 'hello.mjs');
+    };
+    expect(await run(full, 'flotilla/docs/guide/client.md')).toBe("{ name: 'Ada' }");
+    expect(await run(clientOnly, '@flotilla/client/README.md')).toBe('hello');
+  });
+
+  test('the store serves the console and metrics', async () => {
+    for (const path of ['console', 'console/main.js', 'metrics']) {
+      expect((await fetch(`http://127.0.0.1:${port}/${path}`)).status, path).toBe(200);
+    }
+  });
+
+  test('the client package works in both module formats on every supported Node', async () => {
+    await compile(
+      clientOnly,
+      `import { ConflictError, connect } from '@flotilla/client';
+      async function main() {
+        await using db = await connect({ endpoints: ['127.0.0.1:${port}'] });
+        await db.putMany([['user:1', 'Ada']]);
+        const error: unknown = await db.put('user:1', 'Alan', { ifAbsent: true }).catch((error) => error);
+        // @ts-expect-error The declarations must not degrade to any.
+        void (() => db.get(1));
+        for await (const record of db.scan({ prefix: 'user:' })) {
+          console.log(record.text(), String(error instanceof ConflictError));
+        }
+      }
+      void main();`,
+    );
+    await expectOutputEverywhere(clientOnly, 'Ada true');
+  });
+
+  test.each([
+    ['bank.ts', [], /^done, done, over the daily limit\ntotal: 100000$/],
+    ['config-service.ts', [], /\nreloaded .*requestsPerSecond: .*150/],
+    ['singleton-worker.ts', ['one', '2'], /^one issues invoice 1\none issues invoice 2$/],
+  ])('the example %s runs on the client package', async (name, args, output) => {
+    const copy = name.replace('.ts', '.mts');
+    clientOnly.write(copy, readFileSync(join(root, 'examples', name), 'utf8'));
+    expect(await clientOnly.run(nodeBinary(24), copy, ...args)).toMatch(output);
+  });
+
+  test('transactions, watches and locks work on Node 20', async () => {
+    const script = `const db = await (await import('@flotilla/client')).connect(process.env.FLOTILLA_ENDPOINTS);
+      const watch = db.watch({ key: 'fenced' });
+      await watch.ready;
+      const lock = await db.lock('job', { ttl: 60000 });
+      await db.transaction(async (tx) => { tx.check(lock.check); tx.put('fenced', 'x'); });
+      for await (const event of watch) { console.log(event.type, event.key); break; }
+      await db.close();`;
+    expect(await clientOnly.run('node', '--input-type=module', '--eval', script)).toBe('put fenced');
+  });
+
+  test.each([
+    ['flotilla/client', 'flotilla/otel'],
+    ['@flotilla/client', '@flotilla/client/otel'],
+  ])('%s reports to the optional OpenTelemetry API of the application', async (client, otel) => {
+    const application = client === 'flotilla/client' ? full : clientOnly;
+    const scope = join(application.directory, 'node_modules', '@opentelemetry');
+    expect(existsSync(join(scope, 'api'))).toBe(false);
+    await expect(application.run('node', '--eval', `require('${otel}')`)).rejects.toThrow(
+      /Cannot find \w+ '@opentelemetry\/api'/,
+    );
+    cpSync(realpathSync(join(root, 'test', 'node_modules', '@opentelemetry', 'api')), join(scope, 'api'), {
+      recursive: true,
+    });
+    onTestFinished(() => rmSync(scope, { recursive: true }));
+    await compile(
+      application,
+      `import { trace } from '@opentelemetry/api';
+      import { connect } from '${client}';
+      import { instrument } from '${otel}';
+      async function main() {
+        const noop = trace.getTracer('noop').startSpan('noop');
+        instrument({ recordKeys: false });
+        const startSpan = (name: string) => (console.log(name), noop);
+        trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan, startActiveSpan: () => undefined }) });
+        // @ts-expect-error The declarations must not degrade to any.
+        void (() => instrument({ tracerProvider: 1 }));
+        await using db = await connect('127.0.0.1:${port}');
+        await db.get('absent');
+      }
+      void main();`,
+    );
+    await expectOutputEverywhere(application, `get 127.0.0.1:${port}`);
+  });
+
+  test('the stack of a failed call names the caller on every supported Node', async () => {
+    await compile(
+      clientOnly,
+      `import { connect } from '@flotilla/client';
+      async function caller() {
+        await using db = await connect({ endpoints: '127.0.0.1:${port}', timeout: 30_000 });
+        await db.json<number>('typed/').put('absent', 1, { ifPresent: true });
+      }
+      caller().catch((error) => console.log(String(/at async caller /.test(error.stack))));`,
+    );
+    await expectOutputEverywhere(clientOnly, 'true');
+  });
+
+  test('the timeout of connect is the default of its calls', async () => {
+    const script = `const { connect } = await import('@flotilla/client');
+      const db = await connect({ endpoints: process.env.FLOTILLA_ENDPOINTS, timeout: 1, connectTimeoutMs: 30000 });
+      await db.transaction(() => new Promise((done) => setTimeout(done, 20))).catch(({ code }) => console.log(code));
+      await db.close();`;
+    expect(await clientOnly.run('node', '--input-type=module', '--eval', script)).toBe('FLOTILLA_DEADLINE');
+  });
+
+  test('the gateway serves Redis clients', async () => {
+    const listen = await freePorts(1);
+    const gateway = full.start(FLOTILLA, [
+      'gateway',
+      `--listen=127.0.0.1:${listen}`,
+      `--endpoints=127.0.0.1:${port}`,
+    ]);
+    await gateway.line(/^gateway is ready/);
+    using client = new RespClient(listen);
+    expect(await client.send('SET visits 1', 'INCR visits')).toEqual(['+OK', ':2']);
+    expect(await client.call(['EVAL', "return redis.call('incr', KEYS[1])", '1', 'visits'])).toBe(':3');
+    expect(await gateway.stop()).toEqual({ code: 0, signal: undefined });
+  });
+
+  test('load reads CSV and a JSON array', async () => {
+    full.write('table.csv', 'key;value\nc:1;x\n');
+    full.write('array.json', '[\n{"key": "c:2", "value": "y"}\n]');
+    for (const file of ['table.csv', 'array.json']) await full.run(FLOTILLA, 'load', file);
+    expect(await full.run(FLOTILLA, 'scan', 'c:')).toBe('c:1\tx\nc:2\ty');
+  });
+
+  test.skipIf(!hasS3Server)('a backup is written to S3 and read back', async () => {
+    const s3 = await startS3Server('backups');
+    const backup = (action: string) => outputOf(full.start(FLOTILLA, ['backup', action, 's3://backups'], s3));
+    expect(await backup('create')).toMatch(/^created full backup/);
+    expect(await backup('verify')).toMatch(/^verified backup/);
+  });
+
+  test('bench measures the cluster, and inspect reads a stopped store', async () => {
+    const load = ['--duration', '200ms', '--warmup', '0s', '--callers', '2', '--out', 'bench.json'];
+    await full.run(FLOTILLA, 'bench', ...load);
+    expect(await full.run(FLOTILLA, 'bench', '--compare', 'bench.json,bench.json')).toContain('p99');
+    const sizing = await full.run(FLOTILLA, 'advise', '--data=1GB', '--writes=1', '--bench=bench.json');
+    expect(sizing).toContain('in bench.json x 3 replicas / 3 stores');
+    expect(sizing).not.toContain('does not describe its setup');
+    expect(await full.run(FLOTILLA, 'advise')).toMatch(/^s3 +\d h /m);
+    expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
+    expect(await full.run(FLOTILLA, 'inspect', 'state', '.flotilla/s1')).toContain('s1');
+  });
+});
+
+describe('dev --secure from the tarball', () => {
+  /** Returns a function that runs a command with the variables that `dev` printed. */
+  async function startSecure(...flags: readonly string[]): Promise<(line: string) => Promise<string>> {
+    const dev = full.start(FLOTILLA, ['dev', '--secure', `--port=${await freePorts(2)}`, ...flags]);
+    onTestFinished(async () => void (await dev.stop()));
+    await dev.line(/console's password/);
+    const exports = dev.out.filter((line) => line.startsWith('  export '));
+    return (line) => full.run('sh', '-ec', [...exports, line].join('\n'));
+  }
+
+  function client(major: 20 | 24, postQuantum: string): string {
+    full.write(
+      'secure.mjs',
+      `import { readFileSync } from 'node:fs';
+      import { connect } from 'flotilla/client';
+      const [ca, cert, key] = ['CA', 'CERT', 'KEY'].map((name) => readFileSync(process.env['FLOTILLA_TLS_' + name]));
+      const tls = { ca, cert, key, postQuantum: process.argv[2] };
+      const db = await connect({ endpoints: process.env.FLOTILLA_ENDPOINTS, tls, connectTimeoutMs: 3000 });
+      console.log((await db.get('greeting')).text());
+      await db.close();`,
+    );
+    return `'${nodeBinary(major)}' secure.mjs ${postQuantum}`;
+  }
+
+  test('serves Node 20, unless either end requires a post-quantum key exchange', async () => {
+    const run = await startSecure('--dir=prefer', '--stores=1', '--shards=2');
+    await run(`${FLOTILLA} put greeting hello --tls-post-quantum=require`);
+    expect(await run(client(20, 'prefer'))).toBe('hello');
+    await expect(run(client(20, 'require'))).rejects.toThrow('lacks X25519MLKEM768');
+    const strict = await startSecure('--dir=require', '--stores=1', '--tls-post-quantum=require');
+    await expect(strict(client(20, 'prefer'))).rejects.toThrow('may require post-quantum TLS');
+  });
+
+  test('runs on ML-DSA certificates, and restores only a backup with the right signature', async () => {
+    await full.run(FLOTILLA, 'cert', 'ca', '--algorithm=ml-dsa', '--dir=ml-dsa/certs');
+    const run = await startSecure('--dir=ml-dsa', '--stores=2', '--shards=2', '--tls-post-quantum=require');
+    for (const name of ['right', 'wrong']) await run(`${FLOTILLA} cert backup-key --dir=${name}`);
+    await run(`${FLOTILLA} put greeting hello`);
+    await run(`${FLOTILLA} backup create signed --sign-key=right/backup-signing.key`);
+    await expect(run(`${FLOTILLA} restore signed --verify-key=wrong/backup-signing.pub`)).rejects.toThrow(
+      'signed by another key',
+    );
+    expect(await run(`${FLOTILLA} backup verify signed --verify-key=right/backup-signing.pub`)).toContain(
+      'and its signature',
+    );
+    const restored = await startSecure(
+      '--dir=restored',
+      '--stores=1',
+      '--restore=signed',
+      '--verify-key=right/backup-signing.pub',
+    );
+    expect(await restored(client(24, 'require'))).toBe('hello');
+  });
+});
+
+test('the test kit throws the classes of flotilla/client', async () => {
+  await compile(
+    full,
+    `import { ConflictError, type Db } from 'flotilla/client';
+    import { testCluster } from 'flotilla/testkit';
+    async function main() {
+      using cluster = testCluster({ seed: 1 });
+      const db: Db = cluster.client();
+      await cluster.run(async () => {
+        await db.put('key', 'a');
+        await db.put('key', 'b', { ifAbsent: true }).catch((error) => console.log(String(error instanceof ConflictError)));
+      });
+      cluster.check();
+    }
+    void main();`,
+  );
+  await expectOutputEverywhere(full, 'true');
+});
+
+test('the test kit commits transactions across groups on every supported Node', async () => {
+  await compile(
+    full,
+    `import { testCluster } from 'flotilla/testkit';
+    async function main() {
+      using cluster = testCluster({ seed: 1 });
+      const db = cluster.client();
+      const keys = ['a', 'b', 'c', 'd'];
+      await cluster.run(async () => {
+        await db.atomic({ writes: keys.map((key) => ({ type: 'put', key, value: key })) });
+        await cluster.advance(2000);
+        console.log((await db.getMany(keys)).map((record) => record?.text()).join(''));
+      });
+    }
+    void main();`,
+  );
+  await expectOutputEverywhere(full, 'abcd');
+});
+
+test('import and require give the same classes', async () => {
+  const script = `import('flotilla/client').then(({ Db }) => console.log(String(Db === require('flotilla/client').Db)))`;
+  expect(await full.run('node', '--eval', script)).toBe('true');
+});
+
+test('the simulator runs in worker threads', async () => {
+  const output = await full.run(FLOTILLA, 'sim', '--seeds', '2', '--workers', '2', '--seconds', '1');
+  expect(output.match(/^seed \d+ /gm)).toHaveLength(2);
+});
+
+test('check reads a history', async () => {
+  const put = {
+    client: 'a',
+    call: 'put',
+    key: 'k',
+    value: '1',
+    invoked: 1,
+    responded: 2,
+    outcome: 'ok',
+    version: 1,
+  };
+  full.write('history.jsonl', `${JSON.stringify(put)}\n`);
+  expect(await full.run(FLOTILLA, 'check', 'history.jsonl')).toMatch(/linearizable/i);
+});
+
+test('the help shows the command as it was typed', async () => {
+  expect(await full.run('npx', 'flotilla', '--help')).toContain('\n  npx flotilla dev\n');
+});
+
+test('a store reads a YAML file', async () => {
+  full.write('store.yaml', 'lisen: 127.0.0.1:1\n');
+  await expect(full.run(FLOTILLA, 'store', '--config', 'store.yaml')).rejects.toThrow(/store\.yaml:1.*lisen/);
+});
+
+test('the client package has no LMDB or S3 client, and uses no built-in that Node 20 lacks', () => {
+  for (const name of ['lmdb', '@aws-sdk'])
+    expect(readdirSync(join(clientOnly.directory, 'node_modules'))).not.toContain(name);
+  const code = filesOf(clientOnly, '@flotilla/client').get('dist/bundle/esm/client.js');
+  expect(code?.includes('S3Client')).toBe(false);
+  expect(code?.match(/Promise\.(withResolvers|try)|\.groupBy\(|\.fromAsync\(|DisposableStack/g)).toBeNull();
+});
+
+test('the packages contain no paths of the build machine and no registry', () => {
+  for (const [path, text] of [...filesOf(full, 'flotilla'), ...filesOf(clientOnly, '@flotilla/client')]) {
+    expect([path, text.includes(`${root}/`), /https?:\/\/registry\./.test(text)]).toEqual([
+      path,
+      false,
+      false,
+    ]);
+  }
+});
+
+test('a git install has the same files as the tarball and runs a cluster', async () => {
+  const fromGit = await new Application(env).install(await workingTreeAsRepository());
+  expect([...filesOf(fromGit, 'flotilla').keys()]).toEqual([...filesOf(full, 'flotilla').keys()]);
+  const dev = await startCluster(fromGit);
+  expect(await putAndGet(fromGit)).toBe('hello');
+  expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
+});

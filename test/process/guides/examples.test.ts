@@ -1,0 +1,78 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Cluster } from '../../support/process/cluster.ts';
+import { call } from '../../support/process/in-process.ts';
+import { removeDirectories } from '../../support/process/resources.ts';
+import { endAll, Running, root } from '../../support/process/running.ts';
+import { makeShellContext, runProgram } from '../../support/process/shell.ts';
+
+// Runs the examples from --help verbatim.
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await Cluster.start();
+});
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+/** Excludes `dev` and `store`, which run until stopped, and `bench` and `sim`, which are slow. */
+const commands = [
+  ...['put', 'get', 'append', 'incr', 'cas', 'scan', 'load', 'dump', 'del'],
+  ...['join', 'move', 'moves', 'pause', 'resume', 'cancel', 'rebalance', 'policy', 'leave'],
+  ...['config', 'status', 'where', 'transfer-leader'],
+];
+
+async function examplesOf(command: string): Promise<string[]> {
+  const { out } = await call(['help', command]);
+  const lines = out.split('\n');
+  return lines.slice(lines.indexOf('Examples:') + 1, -2).map((line) => line.trim());
+}
+
+/** Returns the README's example commands, with a shorter benchmark duration. */
+function linesOfReadme(): string[] {
+  const lines = readFileSync(join(root, 'README.md'), 'utf8').matchAll(
+    /^npm run -s (flotilla) -- ([^#\n]+)/gm,
+  );
+  return [...lines].map(([, name, words = '']) => `${name} ${words.trim().replace('10s', '1s')}`);
+}
+
+test('every example in the help and the README is a valid command', async () => {
+  const { cwd, env } = makeShellContext(cluster.endpoints);
+  writeFileSync(join(cwd, 'entry.txt'), 'entry\n');
+  writeFileSync(join(cwd, 'records.jsonl'), '{"key":"user:1","value":{"name":"a"}}\n');
+  writeFileSync(join(cwd, 'users.csv.gz'), gzipSync('id,name\nuser:2,b\n'));
+  const examples = (await Promise.all(commands.map(examplesOf))).flat();
+  expect(examples).toHaveLength(2 * commands.length);
+  const ofReadme = linesOfReadme();
+  expect(ofReadme.length).toBeGreaterThan(5);
+  for (const example of [...ofReadme, ...examples]) {
+    const running = new Running(['-c', example], { file: 'sh', cwd, env, input: '' });
+    const { code } = await running.exit;
+    const stderr = running.err.join('\n');
+    // A conflict, an unknown store or a rejected move is acceptable. A usage error is not.
+    expect([example, stderr]).not.toEqual([example, expect.stringMatching(/See flotilla|usage|defect/)]);
+    expect([example, [0, 1].includes(code ?? -1)]).toEqual([example, true]);
+  }
+  const { out } = await cluster.run(['scan', 'user:', '--keys']);
+  expect(out.split('\n')).toEqual(['user:1', 'user:2']);
+});
+
+test('the first program in the README prints the documented output', async () => {
+  const [, program = ''] =
+    /^```js\n([\s\S]*?)^```$/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
+  const endpoints = cluster.endpoints.map((endpoint) => `'${endpoint}'`).join(', ');
+  const text = program.replace(/endpoints: \[.*?\]/, `endpoints: [${endpoints}]`);
+  expect(text).not.toBe(program);
+  const output = await runProgram(makeShellContext(cluster.endpoints), text);
+  expect(output).toEqual([
+    'hello',
+    expect.stringMatching(/^alice \d+$/),
+    expect.stringMatching(/^{ born: .*1815.* }$/),
+  ]);
+});

@@ -1,0 +1,163 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
+import { loadConfig } from '../../../packages/server/src/config/index.ts';
+import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
+import { outputOf } from '../../support/process/application.ts';
+import { freePorts, removeDirectories } from '../../support/process/resources.ts';
+import { endAll, Running, root } from '../../support/process/running.ts';
+import { makeShellContext, runProgram, type ShellContext } from '../../support/process/shell.ts';
+
+// Follows `docs/operations/production.md` on loopback. Neither systemd nor a container engine runs, so the tests
+// start the commands that the unit and the Compose file describe.
+
+interface ComposeService {
+  readonly command: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  readonly volumes: readonly { readonly source: string; readonly target: string }[];
+  readonly healthcheck: { readonly test: readonly string[] };
+}
+
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const has = (program: string): boolean => spawnSync(program, ['--version']).status === 0;
+
+const guide = read('docs/operations/production.md');
+const settings = read('deploy/systemd/store.yaml');
+const unit = read('deploy/systemd/flotilla@.service');
+const INSTALLED = '/usr/local/bin/flotilla';
+
+let port: number;
+let shell: ShellContext;
+
+beforeEach(async () => {
+  port = await freePorts(3);
+  shell = makeShellContext([1, 2, 3].map(address));
+});
+afterEach(endAll);
+afterAll(removeDirectories);
+
+function address(store: number): string {
+  return `127.0.0.1:${port + store - 1}`;
+}
+
+function ownAddresses(text: string): string {
+  return text
+    .replace(/(?:10\.0\.0\.|\bs)([123]):7401/g, (_, store) => address(Number(store)))
+    .replace(/127\.0\.0\.1:740([123])/g, (_, store) => address(Number(store)))
+    .replaceAll(':740$n', () => `:$((${port - 1} + n))`);
+}
+
+/** The last code block in this language under a heading. */
+function block(heading: string, language = 'sh'): string {
+  const section = guide.split(/^##+ /m).find((text) => text.startsWith(`${heading}\n`));
+  const code = snippetsOf(section ?? '', language).at(-1)?.code;
+  if (code === undefined) throw new Error(`the guide has no ${language} block under "${heading}"`);
+  return code;
+}
+
+/** Runs commands in one shell, as if they were pasted, and stops at the first failure. */
+function paste(...blocks: readonly string[]): Running {
+  return new Running(['-euc', ownAddresses(blocks.join('\n'))], { file: 'bash', ...shell });
+}
+
+/** Runs the guide from the given commands, which start the stores or wait for them, to the application. */
+async function expectSecuredCluster(start: string): Promise<void> {
+  const setup = paste(
+    `trap 'kill $(jobs -p); wait' EXIT`,
+    start,
+    block('4. Create the data groups'),
+    block('5. Enable access control'),
+    // Keeps the stores of this shell running until the test ends.
+    'echo finished; sleep 600 & wait',
+  );
+  await setup.line(/^finished$/);
+  expect(setup.out).toContainEqual(expect.stringMatching(/^Healthy: 3 stores up/));
+  const program = ownAddresses(block('6. Connect an application', 'js'));
+  expect(await runProgram(shell, program)).toEqual(["{ item: 'tea' }", 'denied']);
+
+  const statusOfConsole = (options: string): Promise<string> =>
+    outputOf(
+      paste(`curl -so page -w '%{http_code}' --cacert certs/ca.crt ${options} https://${address(1)}/console`),
+    );
+  expect(await statusOfConsole('')).toBe('401');
+  expect(await statusOfConsole('--user ":$(cat shop.token)"')).toBe('403');
+  expect(await statusOfConsole('--user ":$(cat viewer.token)"')).toBe('200');
+}
+
+test('the guide quotes the settings, which are valid with and without the lines for bootstrap', () => {
+  expect(block('With systemd', 'yaml')).toBe(settings.slice(settings.indexOf('\n\n') + 2));
+  const load = (text: string) =>
+    loadConfig({ flags: {}, environment: {}, file: { path: 's1.yaml', text } }).config;
+  expect(load(settings)).toMatchObject({ id: 's1', insecure: false, bootstrap: ['s1', 's2', 's3'] });
+  expect(load(settings.replace(/^(?:bootstrap|shards):.*$/gm, ''))).toMatchObject({ bootstrap: [] });
+  expect(unit).toContain(
+    `StateDirectory=${load(settings).data.replace('/var/lib/', '').replace('s1', '%i')}\n`,
+  );
+});
+
+test("the settings and the unit's command start a secured cluster", async () => {
+  await outputOf(paste(block('2. Create certificates')));
+  const ownPaths = (text: string): string =>
+    text.replaceAll('/etc/flotilla', 'certs').replaceAll('/var/lib/flotilla', 'data');
+  const command = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.replace(INSTALLED, 'flotilla') ?? '';
+  for (const store of [1, 2, 3]) {
+    const edited = settings.replace(/^id:.*?^node:.*?$/ms, (own) =>
+      own.replace(/(?<=s|10\.0\.0\.|machine-)1\b/g, String(store)),
+    );
+    writeFileSync(join(shell.cwd, 'certs', `s${store}.yaml`), ownPaths(ownAddresses(edited)));
+    paste(`exec ${ownPaths(command).replace('%i', `s${store}`)}`);
+  }
+  await expectSecuredCluster(block('With systemd'));
+});
+
+test('the commands for one machine start a secured cluster', async () => {
+  await expectSecuredCluster(`${block('2. Create certificates')}${block('On one machine')}`);
+});
+
+test.skipIf(!has('systemd-analyze'))('systemd accepts the unit without a warning', () => {
+  const verify = (text: string): object => {
+    const path = join(shell.cwd, 'flotilla@s1.service');
+    // The check requires the program to exist.
+    writeFileSync(path, text.replace(INSTALLED, join(shell.cwd, 'bin', 'flotilla')));
+    return spawnSync('systemd-analyze', ['verify', '--man=no', path], { encoding: 'utf8' });
+  };
+  expect(verify(unit)).toMatchObject({ status: 0, stderr: '' });
+  expect(verify(unit.replace('Restart=', 'Restar='))).toMatchObject({
+    stderr: expect.stringContaining('Restar'),
+  });
+});
+
+test.skipIf(!has('docker-compose'))(
+  'Compose accepts the file, whose stores pass their health check',
+  async () => {
+    cpSync(join(root, 'deploy', 'compose'), shell.cwd, { recursive: true });
+    const [preparation = ''] = block('With Docker Compose').split(/^BOOTSTRAP=/m);
+    await outputOf(paste(block('2. Create certificates'), preparation));
+    // `config` needs no engine. The socket does not exist, so that no engine can be reached by accident.
+    const env = { PATH: process.env.PATH, DOCKER_HOST: `unix://${shell.cwd}/none`, BOOTSTRAP: 's1,s2,s3' };
+    const json = execFileSync('docker-compose', ['config', '--format=json'], {
+      cwd: shell.cwd,
+      env,
+      encoding: 'utf8',
+    });
+    const services: readonly ComposeService[] = Object.values(JSON.parse(json).services);
+    expect(services).toHaveLength(3);
+
+    await Promise.all(
+      services.map(async ({ command, environment, volumes, healthcheck }, at) => {
+        const onHost = (value: string): string =>
+          volumes.find(({ target }) => target === value)?.source ??
+          ownAddresses(value).replace('0.0.0.0:7401', address(at + 1));
+        const env = Object.fromEntries(
+          Object.entries(environment).map(([name, value]) => [name, onHost(value)]),
+        );
+        await new Running(command, { env }).line(/ is ready/);
+        const check = healthcheck.test
+          .slice(2)
+          .map((word) => word.replace('127.0.0.1:7401', address(at + 1)));
+        await outputOf(new Running(check, { file: process.execPath, env }));
+      }),
+    );
+  },
+);

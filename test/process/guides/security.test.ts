@@ -1,0 +1,57 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { freePorts, removeDirectories } from '../../support/process/resources.ts';
+import { endAll, Running, root } from '../../support/process/running.ts';
+import { makeShellContext, runProgram } from '../../support/process/shell.ts';
+
+// Follows `docs/operations/security.md`: certificates, three stores, and authenticated commands and
+// clients.
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+const guide = readFileSync(join(root, 'docs', 'operations', 'security.md'), 'utf8');
+const version = spawnSync('openssl', ['version'], { encoding: 'utf8' }).stdout ?? '';
+const hasTools = /^OpenSSL [3-9]/.test(version) && spawnSync('bash', ['-c', 'true']).status === 0;
+
+function block(language: string): string {
+  return new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, 'm').exec(guide)?.[1] ?? '';
+}
+
+test.skipIf(!hasTools)('the security guide works as documented (requires OpenSSL 3 and bash)', async () => {
+  const port = await freePorts(3);
+  const endpoints = [1, 2, 3].map((at) => `127.0.0.1:${port + at - 1}`);
+  const shell = makeShellContext([]);
+  const { cwd, env } = shell;
+  const ownPorts = (text: string): string =>
+    text.replace(/10\.0\.0\.([123]):7401/g, (_, at) => endpoints[Number(at) - 1] as string);
+  const run = async (command: string): Promise<string> => {
+    const running = new Running(['-euc', command], { file: 'bash', cwd, env });
+    const { code } = await running.exit;
+    // Exit code 2 (degraded) is expected while no group owns the shards.
+    expect([command, [0, 2].includes(code ?? -1), running.err]).toEqual([command, true, expect.anything()]);
+    return running.out.join('\n');
+  };
+  await run(block('sh'));
+
+  const [first = '', ...queries] = block('console').replaceAll('\\\n', '').split(/^\$ /m).slice(1);
+  const stores = [1, 2, 3].map((at) => {
+    // The guide shows the command for s1 only. Substitute each store's id and address.
+    const line = first
+      .replace(/(--id |\.\/| )s1(?=[ .])/g, `$1s${at}`)
+      .replace('--listen 10.0.0.1', `--listen 10.0.0.${at}`)
+      .replace(/--join \S+/, '--join 10.0.0.1:7401,10.0.0.2:7401,10.0.0.3:7401');
+    return new Running(['-c', `exec ${ownPorts(line)}`], { file: 'bash', cwd, env });
+  });
+  await Promise.all(stores.map((store) => store.line(/^store s\d is ready/)));
+  expect(queries).toHaveLength(2);
+  for (const query of queries) expect(await run(ownPorts(query))).toMatch(/^Degraded: .* belong to no group/);
+  const byToken = `--endpoints ${endpoints[0]} --tls-ca ca.crt --token-file tokens`;
+  await run(`flotilla join 1 --stores s1,s2,s3 ${byToken}`);
+
+  expect(await runProgram(shell, ownPorts(block('js')))).toEqual(['hello']);
+});

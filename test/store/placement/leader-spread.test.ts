@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { ClusterFixture } from '../../support/store/cluster.ts';
+
+/** Creates five groups, including the controller group, on the same three stores. */
+function fiveGroups(): ClusterFixture {
+  const cluster = new ClusterFixture().serving();
+  const stores = ['s1', 's2', 's3'];
+  const groups = [2, 3, 4].map((gid) => ({ gid, stores }));
+  const joined = cluster.client().admin('join', { requestId: 'more', groups });
+  cluster.until(() => joined.value !== undefined);
+  for (const gid of [2, 3, 4]) cluster.leader(gid);
+  return cluster;
+}
+
+const ids = ['s1', 's2', 's3'];
+/** Ten minutes as leader, and then half a minute for each group. */
+const BALANCE_MS = 780_000;
+
+/** Groups that the store leads. */
+function ledBy(cluster: ClusterFixture, id: string): number[] {
+  const replicas = [...cluster.store(id).node.host.replicas()];
+  return replicas.filter((replica) => replica.isServing).map((replica) => replica.group.gid);
+}
+
+function counts(cluster: ClusterFixture): number[] {
+  return ids.map((id) => ledBy(cluster, id).length).sort();
+}
+
+test('leaders that start on one store are eventually balanced across all stores', () => {
+  const cluster = fiveGroups();
+  expect(Math.max(...counts(cluster))).toBeGreaterThan(2);
+  cluster.run(BALANCE_MS);
+  expect(counts(cluster)).toEqual([1, 2, 2]);
+});
+
+test('a manually chosen leader stays for at least ten minutes', () => {
+  const cluster = fiveGroups();
+  cluster.run(BALANCE_MS);
+  const one = ids.find((id) => ledBy(cluster, id).length === 1) as string;
+  const two = ids.find((id) => ledBy(cluster, id).length === 2) as string;
+  const gid = ledBy(cluster, two)[0] as number;
+  const params = { requestId: 'by hand', gid, store: one };
+  const moved = cluster.client(cluster.store(two)).admin('transferLeader', params);
+  cluster.until(() => moved.value !== undefined);
+  cluster.run(590_000);
+  expect(cluster.leader(gid).id).toBe(one);
+});

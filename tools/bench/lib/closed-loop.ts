@@ -1,0 +1,43 @@
+import { Latencies } from '../../../packages/cli/src/bench/latencies.ts';
+import { type RandomInt, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import type { Measurement, Timing } from './load.ts';
+
+/** Measures by the rules of the etcd driver. */
+
+/** One operation. It calls `restartClock` to exclude its work so far from its latency. */
+export type Step = (random: RandomInt, restartClock: () => void) => Promise<unknown>;
+
+/** A measurement that repeated the keys of the previous one would find them in the caches. */
+let lastSeed = 0;
+
+/** Unlike `flotilla bench`, ignores operations that complete after the end, and stops at the first error. */
+export async function closedLoop(callers: number, timing: Timing, step: Step): Promise<Measurement> {
+  const begin = performance.now() + timing.warmupSeconds * 1000;
+  const end = begin + timing.seconds * 1000;
+  const latencies = new Latencies();
+  const caller = async (): Promise<number> => {
+    const random = seededRandom(++lastSeed);
+    let startedAt = performance.now();
+    const restartClock = (): void => {
+      startedAt = performance.now();
+    };
+    for (let count = 0; ; ) {
+      await step(random, restartClock);
+      const now = performance.now();
+      if (now > end) return count;
+      if (now > begin) {
+        latencies.add(now - startedAt);
+        count++;
+      }
+      startedAt = now;
+    }
+  };
+  const counts = await Promise.all(Array.from({ length: callers }, caller));
+  return {
+    opsPerSecond: counts.reduce((sum, count) => sum + count) / timing.seconds,
+    p50Ms: latencies.percentileMs(50),
+    p99Ms: latencies.percentileMs(99),
+    maxMs: latencies.maxMs,
+    served: counts.filter((count) => count > 0).length / callers,
+  };
+}
