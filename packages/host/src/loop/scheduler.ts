@@ -61,11 +61,13 @@ export class TurnScheduler {
     this.#isRequested = true;
     if (this.#isScheduled || this.#isRunning || this.#isStopped) return;
     this.#isScheduled = true;
-    this.#timers.soon(() => {
-      this.#isScheduled = false;
-      this.runTurn();
-    });
+    this.#timers.soon(this.#runScheduledTurn);
   }
+
+  readonly #runScheduledTurn = (): void => {
+    this.#isScheduled = false;
+    this.runTurn();
+  };
 
   /** The running turn starts another pass, which serves all requests made so far. */
   beginPass(): void {

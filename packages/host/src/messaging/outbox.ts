@@ -14,6 +14,7 @@ import type { Rounds } from '../read/lease.ts';
 
 /** The messages of one turn for one store. */
 interface PeerOut {
+  readonly to: StoreId;
   readonly normal: Writer;
   readonly urgent: Writer;
   heartbeats: GroupHeartbeat[];
@@ -84,7 +85,8 @@ export class Outbox {
     let round = 0;
     const groupsMax =
       this.#peers.size > 0 && this.#failpoints.take('beat-frame-of-one') ? 1 : limits.groupsMax;
-    for (const [to, peer] of this.#peers) {
+    for (const peer of this.#peers.values()) {
+      const { to } = peer;
       if (peer.heartbeats.length > 0) {
         if (round === 0) round = this.#rounds.open(this.#now());
         for (const heartbeats of pages(peer.heartbeats, groupsMax)) {
@@ -118,7 +120,7 @@ export class Outbox {
   #peer(to: StoreId): PeerOut {
     let peer = this.#peers.get(to);
     if (peer === undefined) {
-      peer = { normal: new Writer(4096), urgent: new Writer(512), heartbeats: [], acks: [] };
+      peer = { to, normal: new Writer(4096), urgent: new Writer(512), heartbeats: [], acks: [] };
       this.#peers.set(to, peer);
     }
     return peer;
