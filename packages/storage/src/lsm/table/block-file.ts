@@ -1,6 +1,9 @@
 import type { TableFiles, WritableFile } from '../ports.ts';
-import { BLOCK_OVERHEAD_BYTES_MAX, type BlockKind, putBlock } from './block.ts';
+import { BLOCK_OVERHEAD_BYTES_MAX, BlockKind, putBlock } from './block.ts';
 import { type BlockPlace, sealBlock, type TableIdentity } from './format.ts';
+
+/** After this many incompressible data blocks in a row, only one in this many is tried, until one compresses. */
+const PROBE_BLOCKS = 8;
 
 /** Appends blocks to the file of a new table, through a buffer. */
 export class BlockFile {
@@ -10,6 +13,8 @@ export class BlockFile {
   #buffer: Uint8Array;
   #at = 0;
   #writtenBytes = 0;
+  /** The data blocks since the last compressed one. */
+  #rawBlocks = 0;
 
   constructor(files: TableFiles, identity: TableIdentity, bufferBytes: number) {
     this.#files = files;
@@ -23,7 +28,12 @@ export class BlockFile {
 
   add(contents: Uint8Array, kind: BlockKind): BlockPlace {
     this.#reserve(contents.length + BLOCK_OVERHEAD_BYTES_MAX);
-    return this.#seal(putBlock(this.#buffer, this.#at, contents, kind, this.#identity.format));
+    const isData = kind === BlockKind.data;
+    const mayCompress = !isData || this.#rawBlocks < PROBE_BLOCKS || this.#rawBlocks % PROBE_BLOCKS === 0;
+    const end = putBlock(this.#buffer, this.#at, contents, kind, this.#identity.format, mayCompress);
+    if (isData)
+      this.#rawBlocks = end - this.#at < contents.length + BLOCK_OVERHEAD_BYTES_MAX ? 0 : this.#rawBlocks + 1;
+    return this.#seal(end);
   }
 
   /** Adds a verified block of another table of the same format. */

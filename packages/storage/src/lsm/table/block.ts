@@ -5,9 +5,9 @@
  *
  * A block of format 1 has only the contents and the checksum.
  */
-import { putU32 } from '@flotilla/base';
+import { putU32, u32At } from '@flotilla/base';
 import lz4 from 'lz4-napi';
-import { CHECKSUM_BYTES, malformed, TableFormat, wordAt } from './format.ts';
+import { CHECKSUM_BYTES, malformed, TableFormat } from './format.ts';
 
 export const BlockKind = { data: 0, value: 1, index: 2 } as const;
 export type BlockKind = (typeof BlockKind)[keyof typeof BlockKind];
@@ -27,22 +27,27 @@ export function putBlock(
   contents: Uint8Array,
   kind: BlockKind,
   format: TableFormat,
+  mayCompress = true,
 ): number {
   if (format === TableFormat.plain) {
     into.set(contents, at);
     return at + contents.length + CHECKSUM_BYTES;
   }
-  const compressed = lz4.compressSync(Buffer.from(contents.buffer, contents.byteOffset, contents.length));
-  const stored = compressed.length <= COMPRESSED_SHARE_MAX * contents.length ? compressed : contents;
+  const stored = mayCompress ? compressedIfSmaller(contents) : contents;
   const bytes = stored.length + BLOCK_OVERHEAD_BYTES_MAX;
   putU32(into, at, (bytes << 3) | (kind << 1) | (stored === contents ? 0 : IS_COMPRESSED));
   into.set(stored, at + HEADER_BYTES);
   return at + bytes;
 }
 
+function compressedIfSmaller(contents: Uint8Array): Uint8Array {
+  const compressed = lz4.compressSync(Buffer.from(contents.buffer, contents.byteOffset, contents.length));
+  return compressed.length <= COMPRESSED_SHARE_MAX * contents.length ? compressed : contents;
+}
+
 /** What the header at the start of `bytes` claims. */
 export function headerOf(bytes: Uint8Array): { readonly bytes: number; readonly kind: number } {
-  const header = wordAt(bytes, 0);
+  const header = u32At(bytes, 0);
   return { bytes: header >>> 3, kind: (header >>> 1) & 3 };
 }
 
@@ -58,7 +63,7 @@ export function contentsOf(block: Uint8Array, format: TableFormat): Uint8Array {
 
 function decompressed(stored: Uint8Array): Uint8Array | undefined {
   // The library allocates the length that the first four bytes state.
-  if (wordAt(stored, 0) > EXPANSION_MAX * stored.length) return undefined;
+  if (u32At(stored, 0) > EXPANSION_MAX * stored.length) return undefined;
   try {
     const { buffer, byteOffset, length } = lz4.uncompressSync(stored);
     // `slice` of a `Buffer` would not copy.

@@ -6,11 +6,11 @@
  * The numbers are unsigned LEB128. `former` exists in table format 2, and is `(formerLength + 1) << 1 | isSeparate`. In place of a
  * separate value, an entry has a handle: the head of the value, and the offset u32 and the length u32 of its block.
  */
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, u32At } from '@flotilla/base';
 import { VALUE_HEAD_BYTES } from '@flotilla/ports';
 import { keyBytesMax } from '../../limits.ts';
 import { sharedBytes } from '../keys.ts';
-import { type BlockPlace, malformed, TableFormat, wordAt } from './format.ts';
+import { type BlockPlace, malformed, TableFormat } from './format.ts';
 
 /** The `valueLength` of a deleted key. */
 export const TOMBSTONE = -1;
@@ -47,7 +47,7 @@ export function isRedundant({ valueLength, formerLength }: EntryHead): boolean {
 
 export function valueBlockOf({ bytes, valueAt }: TableEntry): BlockPlace {
   const at = valueAt + VALUE_HEAD_BYTES;
-  return { offset: wordAt(bytes, at), bytes: wordAt(bytes, at + 4) };
+  return { offset: u32At(bytes, at), bytes: u32At(bytes, at + 4) };
 }
 
 /** Writes an entry up to its value at `offset`, where there must be room for it, and returns the position of the value. */

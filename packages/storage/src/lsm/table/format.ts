@@ -53,12 +53,6 @@ export function isIntactBlock(block: Uint8Array, { salt }: TableIdentity, offset
   return block.length > CHECKSUM_BYTES && crc32(block, (salt ^ offset) >>> 0) === CRC_RESIDUE;
 }
 
-/** A little-endian u32. Bytes beyond the end count as 0. */
-export function wordAt(bytes: Uint8Array, at: number): number {
-  const low = (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
-  return (low | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24)) >>> 0;
-}
-
 export function malformed(what: string): CorruptionError {
   return new CorruptionError(`${what} is malformed`);
 }

@@ -7,6 +7,7 @@ import { bytes, textOf, tinyTuning } from '../test-harness.ts';
 import { TreeReader } from '../tree/tree-reader.ts';
 import { slicesOf } from '../tree/version.ts';
 import { BlockKind, contentsOf, headerOf } from './block.ts';
+import { BlockFile } from './block-file.ts';
 import { BlockIndex } from './block-index.ts';
 import { buildFilter, filterHash, mayContain } from './bloom-filter.ts';
 import { sealBlock, type TableFormat } from './format.ts';
@@ -70,6 +71,20 @@ test('format 2 is stable', () => {
     { dataBytes: 204, obsoleteBytes: 16 },
     { dataBytes: 3, obsoleteBytes: 8 },
   ]);
+});
+
+test('incompressible data blocks suspend compression for at most seven blocks', () => {
+  const random = new Prng(1);
+  const file = new BlockFile(new MemoryDisk(new VirtualTime(), random), { ...identity, format: 2 }, 65_536);
+  const isCompressed = (kind: BlockKind) => file.add(new Uint8Array(1_000), kind).bytes < 1_000;
+  for (let count = 0; count < 41; count++)
+    file.add(
+      Uint8Array.from({ length: 1_000 }, () => random.below(256)),
+      BlockKind.data,
+    );
+  expect(isCompressed(BlockKind.value)).toBe(true);
+  const later = Array.from({ length: 20 }, () => isCompressed(BlockKind.data));
+  expect(later).toEqual(later.map((_, at) => at >= 7));
 });
 
 test('keys that do not ascend are refused', () => {
