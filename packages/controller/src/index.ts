@@ -1,7 +1,12 @@
 export { changeAuth } from './auth/change-auth.ts';
 export type { BootstrapCommand } from './commands/bootstrap.ts';
 export type { ControllerCommand, ControllerRequest } from './commands/command.ts';
-export { decodeControllerRequest, encodeControllerEntry, entryFormatOf } from './commands/command.ts';
+export {
+  decodeControllerRequest,
+  encodeControllerEntry,
+  entryFormatOf,
+  isCommandKind,
+} from './commands/command.ts';
 export type { CompactCommand } from './commands/compact.ts';
 export { allowsAutoCompaction } from './commands/compact.ts';
 export type { EvidenceCommand } from './commands/evidence.ts';

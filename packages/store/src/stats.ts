@@ -12,6 +12,7 @@ import type { LogClock } from './log-clock.ts';
 import type { Moves } from './moves/moves.ts';
 import type { MoveStats } from './moves/stats.ts';
 import { isDataReplica } from './node/data-replicas.ts';
+import type { ClientRouter } from './rpc/client-router.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
 import type { TierStats } from './tiering/stats.ts';
@@ -78,13 +79,14 @@ export interface StatsSources {
   readonly moveStalls: MoveStallDetector;
   readonly moves: Moves;
   readonly service: RpcService;
+  readonly clients: ClientRouter;
   readonly integrity: { readonly stats: IntegrityStats };
   readonly logClock: LogClock;
 }
 
 /** Collects the core stats in one pass over all replicas. Components add the others through `storeStats`. */
 export function collectStats(host: Host, config: ClusterConfig, sources: StatsSources): StoreStats {
-  const { health, loads, moveStalls, moves, service, integrity, logClock } = sources;
+  const { health, loads, moveStalls, moves, service, clients, integrity, logClock } = sources;
   const lagOf = new Map<StoreId, number>();
   let [leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0];
   const backups = { lastSuccessMs: config.extensions?.lastBackup?.timeMs, marks: 0, imageBytes: 0 };
@@ -124,8 +126,8 @@ export function collectStats(host: Host, config: ClusterConfig, sources: StatsSo
     writesThrottled: moves.throttle.refused,
     configNumber: config.number,
     clockAheadMs: logClock.aheadMs,
-    connections: service.connections,
-    inFlight: service.inFlight,
+    connections: clients.connections,
+    inFlight: clients.inFlight,
     replicas,
     leaders,
     leaderless,

@@ -1,6 +1,6 @@
 import type { GroupName, StoreId } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
-import { type GroupMachine, Host } from '@flotilla/host';
+import { type GroupMachine, Host, type Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import type { Socket, SocketHandler, TimerId } from '@flotilla/ports';
 import {
@@ -13,6 +13,7 @@ import {
   type MoveProgress,
   type TrafficHistory,
 } from '@flotilla/wire';
+import { configHistory } from './admin/configs.ts';
 import type { Access } from './auth/access.ts';
 import { ConfigHolder } from './config/holder.ts';
 import { lineageReadiness } from './lineage/conflicts.ts';
@@ -62,10 +63,10 @@ export class StoreNode {
       commitFailed: (cause) => this.#commitFailed(cause),
       acceptClient: (socket) => this.acceptClient(socket),
     });
-    this.#drain = new Drain(this.#context, this.#components.service);
+    this.#drain = new Drain(this.#context, this.#components.clients);
     this.#holder.onChange((change) => {
       this.#lifecycle.reconcile();
-      this.#components.service.pushConfig(change);
+      this.#components.clients.pushConfig(change);
       this.#components.moves.changed();
     });
   }
@@ -85,17 +86,17 @@ export class StoreNode {
 
   /** Builds an overview of the cluster from the stores that respond. */
   overview(done: (overview: ClusterOverview) => void): void {
-    this.#components.admin.overview(done);
+    this.#components.status.overview(done);
   }
 
   /** Collects the last hour of traffic from each store, or `only` from one. */
   traffic(done: (histories: ReadonlyMap<StoreId, TrafficHistory>) => void, only?: StoreId): void {
-    this.#components.admin.traffic(done, only);
+    this.#components.history.traffic(done, only);
   }
 
   /** Fetches config change summaries starting at `from`; empty if the controller is unavailable. */
   history(from: number, done: (summaries: readonly ConfigSummary[]) => void): void {
-    this.#components.admin.history(from, done);
+    configHistory(this.#components.admin, from, done);
   }
 
   start(): void {
@@ -114,7 +115,7 @@ export class StoreNode {
   acceptClient(socket: Socket): SocketHandler | undefined {
     // An outdated copy would serve old data and report its healthy peers as down.
     if (this.#stopped || lineageReadiness(this.#ports.links.peers()).length > 0) return undefined;
-    return this.#components.service.accept(socket);
+    return this.#components.clients.accept(socket);
   }
 
   /**
@@ -214,9 +215,17 @@ export class StoreNode {
       config: () => this.#holder.config,
       clusterId: () => this.#clusterId,
       isStopped: () => this.#stopped,
-      stampFor: (replica) => this.#components.service.stampFor(replica),
-      command: (command, done) => this.#components.admin.internal(command, done),
+      stampFor: (replica) => this.#stampFor(replica),
+      command: (command, done) =>
+        this.#components.changes.internal(command, `store ${options.storeId}`, 0, done),
     };
+  }
+
+  #stampFor(replica: Replica): number {
+    const { machine } = replica;
+    const applied =
+      machine instanceof DataGroup || machine instanceof ControllerGroup ? machine.lastStamp : 0;
+    return this.#components.logClock.next(replica, applied);
   }
 
   /** The count before any doubling. */

@@ -85,7 +85,7 @@ const rows: readonly Row[] = [
     'a write hold ends even if its client never confirms',
     ['bounded time'],
     cluster,
-    service('owner.now() + backupLimits.hold', 'owner.now() + 10 * backupLimits.hold'),
+    service('now() + backupLimits.hold', 'now() + 10 * backupLimits.hold'),
   ],
   [
     'backup-marks-a-restoring-shard',

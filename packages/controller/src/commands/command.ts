@@ -101,9 +101,12 @@ export interface ControllerRequest {
   readonly command: ControllerCommand;
 }
 
+export function isCommandKind(kind: ControlValue): kind is ControllerCommand['kind'] {
+  return typeof kind === 'string' && Object.hasOwn(specs, kind);
+}
+
 function specOf(kind: ControlValue): CommandSpec<ControllerCommand> | undefined {
-  const isKnown = typeof kind === 'string' && Object.hasOwn(specs, kind);
-  return isKnown ? specs[kind as ControllerCommand['kind']] : undefined;
+  return isCommandKind(kind) ? specs[kind] : undefined;
 }
 
 /** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */

@@ -1,28 +1,96 @@
-import { Writer } from '@flotilla/base';
+import { DecodeError, Writer } from '@flotilla/base';
 import type { ControllerGroup } from '@flotilla/controller';
 import type { ReadBatch, Replica } from '@flotilla/host';
 import {
   type AdminParams,
   type AdminReply,
   type AdminRequest,
+  type ClusterConfig,
+  CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
   configForProtocol,
   parseAdminResult,
+  readConfig,
   writeConfig,
 } from '@flotilla/wire';
+import type { FeatureContext } from '../node/context.ts';
 import { failure, type Respond, success } from './replies.ts';
+import type { AdminCall, AdminRouter } from './router.ts';
 
 /** Timeout for confirming leadership. It is shorter than the timeout of a forwarding store. */
 const CONFIRM_MS = 2_000;
 
-export type ConfigsRequest = Extract<AdminRequest, { method: 'config' | 'configs' }>;
+type ConfigsRequest = Extract<AdminRequest, { method: 'config' | 'configs' }>;
 
-export function leaderInDoubt(): AdminReply {
+/** Serves the methods that read configs, on the controller's leader. */
+export function serveConfigs(context: FeatureContext): void {
+  context.admin.serve('configs', (call) => readConfigs(context, call, call.reply));
+  context.admin.serve('config', (call) => {
+    const { caller, reply } = call;
+    readConfigs(context, call, caller === undefined ? reply : configResponder(reply, caller.protocol));
+  });
+}
+
+/** Fetches the latest config with a linearizable read. */
+export function latestConfig(
+  admin: AdminRouter,
+  failed: Respond,
+  done: (config: ClusterConfig) => void,
+): void {
+  const onReply: Respond = (reply) => {
+    if (reply.ok) done(readConfig(parseAdminResult('config', reply.result).config));
+    else failed(reply);
+  };
+  admin.execute({ method: 'config', params: { number: undefined } }, onReply, '');
+}
+
+/** Fetches config change summaries starting at `from`; empty if the controller is unavailable. */
+export function configHistory(
+  admin: AdminRouter,
+  from: number,
+  done: (summaries: readonly ConfigSummary[]) => void,
+): void {
+  admin.execute({ method: 'configs', params: { from, limit: CONFIG_SUMMARIES_MAX } }, (reply) => {
+    let summaries: readonly ConfigSummary[] = [];
+    try {
+      if (reply.ok) summaries = parseAdminResult('configs', reply.result).configs;
+    } catch (cause) {
+      // The responding store may run a newer version.
+      if (!(cause instanceof DecodeError)) throw cause;
+    }
+    done(summaries);
+  });
+}
+
+function readConfigs(
+  { admin, host, now }: FeatureContext,
+  { request, author, hops }: AdminCall<'config'> | AdminCall<'configs'>,
+  reply: Respond,
+): void {
+  const replica = host.replica(0);
+  if (replica === undefined || !replica.isServing) {
+    admin.relay.toLeader(0, { ...request, author }, hops, reply);
+    return;
+  }
+  const machine = replica.machine as ControllerGroup;
+  if (dependsOnLatest(request, machine.config.number)) {
+    host.read(replica, configRead(replica, request, now(), reply));
+    return;
+  }
+  let answer = leaderInDoubt();
+  // If the stored config is corrupt, only this replica stops.
+  host.attempt(replica, () => {
+    answer = storedReply(machine, request);
+  });
+  reply(answer);
+}
+
+function leaderInDoubt(): AdminReply {
   return failure('no-leader', 'the controller group is changing its leader: try again', 'backoff');
 }
 
 /** Whether the response would state or imply that no config follows `newest`. */
-export function dependsOnLatest({ method, params }: ConfigsRequest, newest: number): boolean {
+function dependsOnLatest({ method, params }: ConfigsRequest, newest: number): boolean {
   if (method === 'configs') return Math.max(1, params.from) + params.limit > newest;
   return params.number === undefined || params.number > newest;
 }
@@ -31,7 +99,7 @@ export function dependsOnLatest({ method, params }: ConfigsRequest, newest: numb
  * A linearizable read (lease or ReadIndex) for requests that depend on which config is the latest. Otherwise
  * a deposed leader could return a stale config, or a non-retryable error for one that exists.
  */
-export function configRead(
+function configRead(
   replica: Replica,
   request: ConfigsRequest,
   requestedAtMs: number,
@@ -54,7 +122,7 @@ export function configRead(
 }
 
 /** Builds the reply from this replica's applied state. */
-export function storedReply(machine: ControllerGroup, { method, params }: ConfigsRequest): AdminReply {
+function storedReply(machine: ControllerGroup, { method, params }: ConfigsRequest): AdminReply {
   return method === 'config' ? configReply(machine, params) : configsReply(machine, params);
 }
 
@@ -71,7 +139,7 @@ function configReply(machine: ControllerGroup, { number }: AdminParams['config']
 }
 
 /** Converts the reply to a `config` request, which another store may have encoded, for the client's protocol. */
-export function configResponder(reply: Respond, protocol: number): Respond {
+function configResponder(reply: Respond, protocol: number): Respond {
   return (answer) => {
     if (!answer.ok) return reply(answer);
     const { config } = parseAdminResult('config', answer.result);

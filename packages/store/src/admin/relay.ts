@@ -12,7 +12,7 @@ export interface RelayOptions {
   readonly host: Host;
   readonly links: PeerLinks;
   readonly codec: ControlCodec;
-  readonly forwarding: () => Forwarding;
+  readonly forwarding: Forwarding;
   readonly config: () => ClusterConfig;
 }
 
@@ -38,7 +38,7 @@ export class Relay {
       return;
     }
     const options = { hops, timeoutMs: FORWARD_MS };
-    this.#options.forwarding().request(target, codec.encode(request as ControlValue), options, (outcome) => {
+    this.#options.forwarding.request(target, codec.encode(request as ControlValue), options, (outcome) => {
       if (outcome.kind === 'answer') {
         reply(readReply(codec, outcome.payload, target));
       } else if (outcome.kind === 'not-sent') {
@@ -60,7 +60,7 @@ export class Relay {
       return;
     }
     const options = { hops, timeoutMs: FORWARD_MS };
-    forwarding().request(store, codec.encode(request as ControlValue), options, (outcome) => {
+    forwarding.request(store, codec.encode(request as ControlValue), options, (outcome) => {
       if (outcome.kind === 'answer') reply(readReply(codec, outcome.payload, store));
       else reply(failure('no-answer', `store ${store} does not answer store ${storeId}`));
     });

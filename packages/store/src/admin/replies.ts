@@ -4,6 +4,8 @@ import type { AdminFailure, AdminReply } from '@flotilla/wire';
 
 export type Respond = (reply: AdminReply) => void;
 
+export type ControlObject = { readonly [key: string]: ControlValue };
+
 export function failure(code: string, message: string, retry: AdminFailure['retry'] = 'never'): AdminFailure {
   return { ok: false, code, message, retry };
 }
@@ -13,11 +15,11 @@ export function success(result: object): AdminReply {
   return { ok: true, result: result as ControlValue };
 }
 
-export function objectOf(value: ControlValue): { readonly [key: string]: ControlValue } {
+export function objectOf(value: ControlValue): ControlObject {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || Array.isArray(value)) {
     throw new DecodeError('a request between stores must be an object');
   }
-  return value as { readonly [key: string]: ControlValue };
+  return value as ControlObject;
 }
 
 /** An oversized response is a bug, but it becomes an error reply instead of crashing the store. */

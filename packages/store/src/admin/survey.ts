@@ -3,7 +3,8 @@ import type { ControlCodec, ControlValue, PeerLinks } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
 import { longestRoundTripMs } from '../calls/round-trip.ts';
 import type { Forwarding } from './forwarding.ts';
-import { objectOf } from './replies.ts';
+import { type ControlObject, failure, objectOf, success } from './replies.ts';
+import type { AdminRouter, InternalCall } from './router.ts';
 
 /** The time to produce a report. Each hop adds a round trip. */
 const REPORT_MS = 600;
@@ -12,16 +13,33 @@ const RELAY_MS = 200;
 /** Number of relays used for a store that is not directly reachable. */
 const RELAYS_MAX = 2;
 
-type SurveyRequest = { readonly [name: string]: ControlValue };
+/** How long later pages of a result reuse the survey of its first page. */
+export const PAGING_MS = 1_000;
 
-/** All fields of a store's reply, including `report`. */
-export type ReplyFields = { readonly [name: string]: ControlValue };
+/** The encoding of a survey's report. */
+interface ReportCodec<T> {
+  /** Returns the field `report` of the reply, or all its fields. */
+  encode(report: T): Uint8Array | ControlObject;
+  /** Throws `DecodeError` if the report is malformed. */
+  decode(report: Uint8Array, fields: ControlObject): T;
+}
+
+/**
+ * Collects the reports of all stores, including this one. Late and undecodable reports are omitted. `only` restricts
+ * the other stores to one.
+ */
+export type Survey<T> = (
+  params: ControlObject,
+  done: (reports: ReadonlyMap<StoreId, T>) => void,
+  only?: StoreId,
+) => void;
 
 export interface SurveyOptions {
   readonly storeId: StoreId;
+  readonly admin: AdminRouter;
   readonly links: PeerLinks;
   readonly codec: ControlCodec;
-  readonly forwarding: () => Forwarding;
+  readonly forwarding: Forwarding;
   readonly config: () => ClusterConfig;
 }
 
@@ -35,18 +53,34 @@ interface Route {
  * Sends the same request to all stores and collects the timely responses. Unreachable stores are queried
  * through relays, so that a partition between two stores does not make either appear down.
  */
-export class Survey {
+export class Surveys {
   readonly #options: SurveyOptions;
 
   constructor(options: SurveyOptions) {
     this.#options = options;
   }
 
-  /** `own` is this store's report. Late and undecodable responses are omitted. `only` limits it to one store. */
-  ask<T>(
-    request: SurveyRequest,
+  /** Answers the survey `name` with `report`, which must validate its params. Returns the function that runs the survey. */
+  define<T>(
+    name: string,
+    { encode, decode }: ReportCodec<T>,
+    report: (params: ControlObject) => T,
+  ): Survey<T> {
+    const { admin, storeId } = this.#options;
+    admin.serveInternal(name, (call) => {
+      const { about } = call.request;
+      if (typeof about === 'string' && about !== storeId) return this.#relay(about, call);
+      const encoded = encode(report(call.request));
+      call.reply(success(encoded instanceof Uint8Array ? { report: encoded } : encoded));
+    });
+    return (params, done, only) =>
+      this.#collect({ internal: name, ...params }, report(params), decode, done, only);
+  }
+
+  #collect<T>(
+    request: ControlObject,
     own: T,
-    decode: (report: Uint8Array, fields: ReplyFields) => T,
+    decode: ReportCodec<T>['decode'],
     done: (reports: ReadonlyMap<StoreId, T>) => void,
     only?: StoreId,
   ): void {
@@ -68,23 +102,19 @@ export class Survey {
     });
   }
 
-  /** Relays a request for a store that cannot reach `about`. Responds with undefined if that fails too. */
-  relay(
-    request: ControlValue,
-    about: StoreId,
-    hops: number,
-    answer: (payload: Uint8Array | undefined) => void,
-  ): void {
+  /** Relays a request for a store that cannot reach `about`. */
+  #relay(about: StoreId, { request, hops, reply, replyEncoded }: InternalCall): void {
     const { codec, forwarding, links } = this.#options;
     const timeoutMs = REPORT_MS + longestRoundTripMs(links);
-    forwarding().request(about, codec.encode(request), { hops, timeoutMs }, (outcome) => {
-      answer(outcome.kind === 'answer' ? outcome.payload : undefined);
+    forwarding.request(about, codec.encode(request), { hops, timeoutMs }, (outcome) => {
+      if (outcome.kind === 'answer') replyEncoded(outcome.payload);
+      else reply(failure('no-answer', `store ${about} does not answer`, 'backoff'));
     });
   }
 
   #round(
     routes: readonly Route[],
-    request: SurveyRequest,
+    request: ControlObject,
     take: (ask: Route, payload: Uint8Array) => void,
     done: () => void,
   ): void {
@@ -100,7 +130,7 @@ export class Survey {
       const payload = codec.encode(isRelayed ? { ...request, about: ask.about } : request);
       // The relay applies the same timeout as a direct request.
       const timeoutMs = REPORT_MS + (isRelayed ? RELAY_MS + 2 * roundTripMs : roundTripMs);
-      forwarding().request(ask.through, payload, { hops: 0, timeoutMs }, (outcome) => {
+      forwarding.request(ask.through, payload, { hops: 0, timeoutMs }, (outcome) => {
         if (outcome.kind === 'answer') take(ask, outcome.payload);
         open--;
         if (open === 0) done();
@@ -108,7 +138,7 @@ export class Survey {
     }
   }
 
-  #read<T>(payload: Uint8Array, decode: (report: Uint8Array, fields: ReplyFields) => T): T | undefined {
+  #read<T>(payload: Uint8Array, decode: ReportCodec<T>['decode']): T | undefined {
     try {
       const { result } = objectOf(this.#options.codec.decode(payload));
       const fields = objectOf(result);
@@ -118,4 +148,12 @@ export class Survey {
       return undefined;
     }
   }
+}
+
+/** Encodes a short report as a control value, which `read` validates. */
+export function controlReport<T extends ControlValue>(
+  codec: ControlCodec,
+  read: (value: ControlValue) => T,
+): ReportCodec<T> {
+  return { encode: (report) => codec.encode(report), decode: (report) => read(codec.decode(report)) };
 }

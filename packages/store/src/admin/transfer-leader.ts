@@ -1,18 +1,21 @@
 import type { StoreId } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
-import type { PeerLinks, Timers } from '@flotilla/ports';
+import type { Replica } from '@flotilla/host';
+import type { FeatureContext } from '../node/context.ts';
 import { failure, type Respond, success } from './replies.ts';
 
 const TRANSFER_MS = 3_000;
 const TRANSFER_POLL_MS = 20;
 
+export function serveLeaderTransfers(context: FeatureContext): void {
+  context.admin.serveAtLeader(
+    'transferLeader',
+    ({ gid }) => gid,
+    ({ params, reply }, replica) => transferLeader(context, replica, params.store, reply),
+  );
+}
+
 /** Transfers leadership of a locally led group to another store and replies with the outcome. */
-export function transferLeader(
-  context: { readonly host: Host; readonly links: PeerLinks; readonly timers: Timers },
-  replica: Replica,
-  store: StoreId,
-  reply: Respond,
-): void {
+function transferLeader(context: FeatureContext, replica: Replica, store: StoreId, reply: Respond): void {
   const { gid } = replica.group;
   const target = replica.membership.raftIdOn(store);
   if (target === undefined) {

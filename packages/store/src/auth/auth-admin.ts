@@ -1,21 +1,20 @@
 import { formatList, Reader, type StoreId, Writer } from '@flotilla/base';
 import { changeAuth } from '@flotilla/controller';
-import type { Timers } from '@flotilla/ports';
 import {
   ADMIN_ROLE,
-  type AdminReply,
   type AdminRequest,
   type ClusterConfig,
   clusterFormat,
   decodeAuthPolicy,
   features,
   parseAdminResult,
-  readConfig,
   supports,
 } from '@flotilla/wire';
-import { notFinalized } from '../admin/changes.ts';
+import { type Changes, notFinalized } from '../admin/changes.ts';
+import { latestConfig } from '../admin/configs.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
+import type { FeatureContext } from '../node/context.ts';
 import type { Access } from './access.ts';
 import type { Authorizer } from './authorizer.ts';
 import { Level, RightsTable } from './rights.ts';
@@ -26,50 +25,47 @@ const POLL_MS = 20;
 
 type ChangeRequest = Extract<AdminRequest, { method: 'changeAuth' }>;
 
-export interface AuthAdminOptions {
+export interface AuthAdminOptions extends FeatureContext {
   readonly authorizer: Authorizer;
-  readonly survey: Survey;
-  readonly timers: Timers;
-  readonly now: () => number;
-  readonly config: () => ClusterConfig;
-  /** Executes or forwards a request, without any check of access. */
-  readonly execute: (request: AdminRequest, author: string, reply: Respond) => void;
+  readonly changes: Changes;
 }
 
-/** Serves the requests about users and roles, at the store that knows the client's credential. */
-export class AuthAdmin {
+const authReport = {
+  encode(configNumber: number): Uint8Array {
+    const out = new Writer(8);
+    out.u53(configNumber);
+    return out.take();
+  },
+  decode: (report: Uint8Array): number => new Reader(report).u53(),
+};
+
+/** Serves the requests about users and roles. */
+export function serveAuth(options: AuthAdminOptions): void {
+  const { admin, authorizer, changes } = options;
+  const authChanges = new AuthChanges(options);
+  admin.serveAtCaller('whoami', ({ reply }, { access }) => {
+    const { user } = access.rights;
+    const roles = access.credential.kind === 'operator' ? [ADMIN_ROLE] : (user?.roles ?? []);
+    reply(success({ user: user?.name, roles, authEnabled: authorizer.table.isEnabled }));
+  });
+  admin.serveAtCaller('authPolicy', ({ reply }) =>
+    latestConfig(admin, reply, ({ extensions }) => reply(success({ policy: extensions?.auth }))),
+  );
+  admin.serve('changeAuth', ({ request, caller, author, hops, reply }) => {
+    // The client's store has checked a forwarded change.
+    if (caller === undefined) changes.request(request, author, hops, reply);
+    else latestConfig(admin, reply, (config) => authChanges.execute(config, request, caller.access, reply));
+  });
+}
+
+/** Checks and commits changes of users and roles, at the store that knows the client's credential. */
+class AuthChanges {
   readonly #options: AuthAdminOptions;
+  readonly #survey: Survey<number>;
 
   constructor(options: AuthAdminOptions) {
     this.#options = options;
-  }
-
-  /** Returns false for a request about something else. */
-  serve(request: AdminRequest, access: Access, reply: Respond): boolean {
-    if (request.method === 'whoami') {
-      const { user } = access.rights;
-      const roles = access.credential.kind === 'operator' ? [ADMIN_ROLE] : (user?.roles ?? []);
-      reply(success({ user: user?.name, roles, authEnabled: this.#options.authorizer.table.isEnabled }));
-    } else if (request.method === 'authPolicy') {
-      this.latestConfig(reply, ({ extensions }) => reply(success({ policy: extensions?.auth })));
-    } else if (request.method === 'changeAuth') {
-      this.latestConfig(reply, (config) => this.#change(config, request, access, reply));
-    } else return false;
-    return true;
-  }
-
-  latestConfig(failed: Respond, done: (config: ClusterConfig) => void): void {
-    this.#options.execute({ method: 'config', params: { number: undefined } }, '', (answer) => {
-      if (answer.ok) done(readConfig(parseAdminResult('config', answer.result).config));
-      else failed(answer);
-    });
-  }
-
-  /** Answers the survey of another store. */
-  report(): AdminReply {
-    const out = new Writer(8);
-    out.u53(this.#enforcedConfig());
-    return success({ report: out.take() });
+    this.#survey = options.surveys.define('auth', authReport, () => this.#enforcedConfig());
   }
 
   /** The number of a config whose users and roles this store would still have after a restart. */
@@ -77,7 +73,7 @@ export class AuthAdmin {
     return this.#options.authorizer.isDurable ? this.#options.config().number : 0;
   }
 
-  #change(config: ClusterConfig, request: ChangeRequest, access: Access, reply: Respond): void {
+  execute(config: ClusterConfig, request: ChangeRequest, access: Access, reply: Respond): void {
     if (!supports(clusterFormat(config), 'accessControl')) {
       reply(notFinalized(features.accessControl));
       return;
@@ -115,8 +111,8 @@ export class AuthAdmin {
    * enabled would serve everyone indefinitely, so enabling succeeds only once every store has confirmed it.
    */
   #commit(request: ChangeRequest, author: string, enables: boolean, reply: Respond): void {
-    const { execute, now } = this.#options;
-    execute(request, author, (answer) => {
+    const { changes, now } = this.#options;
+    changes.request(request, author, 0, (answer) => {
       if (!answer.ok) return reply(answer);
       const result = parseAdminResult('changeAuth', answer.result);
       this.#storesBehind(result.configNumber, now() + SPREAD_MS, (behind) => {
@@ -131,9 +127,8 @@ export class AuthAdmin {
 
   /** Lists the stores that do not enforce the config. Waits until `untilMs` for those that respond. */
   #storesBehind(number: number, untilMs: number, done: (stores: readonly StoreId[]) => void): void {
-    const { survey, timers, now, config } = this.#options;
-    const decode = (report: Uint8Array): number => new Reader(report).u53();
-    survey.ask({ internal: 'auth' }, this.#enforcedConfig(), decode, (reports) => {
+    const { timers, now, config } = this.#options;
+    this.#survey({}, (reports) => {
       const behind = config()
         .stores.map(({ storeId }) => storeId)
         .filter((storeId) => (reports.get(storeId) ?? -1) < number);

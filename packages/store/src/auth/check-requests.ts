@@ -1,6 +1,7 @@
 import { Reader, type Writer } from '@flotilla/base';
 import {
   BatchStatus,
+  FrameKind,
   isKeyRead,
   type Poll,
   type Read,
@@ -26,12 +27,16 @@ export function checkFrame(connection: ClientConnection, kind: number, body: Uin
   const staleness = access.staleness();
   if (staleness === undefined && (rule === 'by-key' || access.has(rule))) return true;
   const request = new Reader(body).u32();
-  if (staleness === undefined) writeBatchDenied(replies, request, access.deny('backup', 'admin'));
+  if (staleness === undefined) writeBatchDenied(replies, request, access.deny(frameName(kind), 'admin'));
   else writeBatchWait(replies, request, BatchStatus.notNow, STALE_RETRY_MS, staleness);
   connection.inFlight++;
   connection.replied();
   connection.flush();
   return false;
+}
+
+function frameName(kind: number): string {
+  return Object.entries(FrameKind).find(([, each]) => each === kind)?.[0] ?? `frame ${kind}`;
 }
 
 export function checkRead({ access, protocol }: Caller, read: Read, out: Writer): boolean {

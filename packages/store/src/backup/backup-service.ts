@@ -1,7 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
-import type { Host, ReadBatch, Refusal, Replica } from '@flotilla/host';
+import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
 import { backupEntry, type ColdHole } from '@flotilla/kv';
-import type { PeerLinks } from '@flotilla/ports';
 import {
   type BackupEntry,
   type BackupRead,
@@ -10,7 +9,9 @@ import {
   backupLimits,
   beginResults,
   endResults,
+  FrameKind,
   isBackupRead,
+  protocolSupports,
   readBackupRequest,
   supports,
   tierLimits,
@@ -19,20 +20,18 @@ import {
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import { longestRoundTripMs } from '../calls/round-trip.ts';
+import type { FeatureContext } from '../node/context.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
-import type { BatchOwner } from '../rpc/write-batch.ts';
+import type { ColdReads } from '../tiering/cold-reads.ts';
 
 /** How long a read waits for a leader to confirm its leadership. */
 const READ_MS = 3_000;
 const RETRY_MS = 50;
 
-export interface BackupServiceOptions {
-  readonly host: Host;
-  readonly links: PeerLinks;
-  readonly owner: Pick<BatchOwner, 'now' | 'logTime' | 'stampFor' | 'writeNotLeader' | 'coldReads'>;
-  /** Returns the group's replica, or replies with a rejection. */
-  readonly admit: (connection: ClientConnection, request: number, gid: number) => DataReplica | string;
+export interface BackupServiceOptions extends FeatureContext {
+  readonly logTime: () => number;
+  readonly coldReads: ColdReads;
 }
 
 /** A request that awaits its reply. */
@@ -49,13 +48,16 @@ export class BackupService {
 
   constructor(options: BackupServiceOptions) {
     this.#options = options;
+    options.clients.serve(FrameKind.backup, (connection, body) => {
+      if (protocolSupports(connection.protocol, 'backups')) this.#onRequest(connection, body);
+    });
   }
 
-  onRequest(connection: ClientConnection, body: Uint8Array): void {
+  #onRequest(connection: ClientConnection, body: Uint8Array): void {
     const from = new Reader(body);
     const [request, gid, step] = [from.u32(), from.u32(), readBackupRequest(from)];
     connection.inFlight++;
-    const replica = this.#options.admit(connection, request, gid);
+    const replica = this.#options.clients.admit(connection, request, gid, Number.POSITIVE_INFINITY);
     if (typeof replica === 'string') return;
     const call = { connection, request, replica };
     if (!supports(replica.machine.format, 'backups')) {
@@ -74,7 +76,7 @@ export class BackupService {
   /** Ends the holds of clients that have not confirmed in time. */
   tick(): void {
     for (const [replica, { attempt, untilMs }] of this.#holds) {
-      if (this.#options.owner.now() >= untilMs) this.#release(replica, attempt);
+      if (this.#options.now() >= untilMs) this.#release(replica, attempt);
     }
   }
 
@@ -87,14 +89,14 @@ export class BackupService {
   }
 
   #propose(call: Call, step: BackupEntry): void {
-    const { host, owner } = this.#options;
+    const { host, now } = this.#options;
     const { connection, request, replica } = call;
     const { attempt } = step;
     const isMark = step.step === BackupStep.mark;
     if (step.step !== BackupStep.renew) this.#release(replica, attempt);
     let hasFailed = false;
     // A cluster whose disks are full can still be backed up.
-    propose({ host, stampFor: () => owner.stampFor(replica) }, replica, backupEntry(step), (outcome) => {
+    propose(this.#options, replica, backupEntry(step), (outcome) => {
       if (outcome.kind === 'applied') return respond(call, outcome.results);
       hasFailed = true;
       if (isMark) this.#release(replica, attempt);
@@ -105,7 +107,7 @@ export class BackupService {
     if (!isMark || hasFailed || this.#holds.has(replica)) return;
     // The slowest group commits its mark, and then the client's confirmation travels here.
     const travelMs = 2 * longestRoundTripMs(this.#options.links);
-    this.#holds.set(replica, { attempt, untilMs: owner.now() + backupLimits.hold + travelMs });
+    this.#holds.set(replica, { attempt, untilMs: now() + backupLimits.hold + travelMs });
     host.holdProposals(replica);
   }
 
@@ -121,17 +123,17 @@ export class BackupService {
   }
 
   #read(call: Call, read: BackupRead): number {
-    const { host, owner } = this.#options;
+    const { host, now, logTime } = this.#options;
     const { replica } = call;
     const isPage = read.step === BackupStep.page;
     const result = new Writer(isPage ? 65_536 : 1_024);
-    const deadlineMs = owner.now() + READ_MS;
+    const deadlineMs = now() + READ_MS;
     let holes: ColdHole[] = [];
     const batch: ReadBatch = {
       evaluate: () => {
         result.reset();
         holes = [];
-        replica.machine.backups.read(read, owner.logTime(), result, holes);
+        replica.machine.backups.read(read, logTime(), result, holes);
       },
       deliver: () => {
         if (holes.length > 0) this.#fill(call, result, holes);
@@ -158,11 +160,11 @@ export class BackupService {
 
   /** The mark may have been dropped elsewhere and the objects deleted, so only a leader can report a loss. */
   #fill(call: Call, page: Writer, holes: readonly ColdHole[]): void {
-    const { host, owner } = this.#options;
+    const { host, now, coldReads } = this.#options;
     const { connection, request, replica } = call;
     const isCurrent = replica.isLeader && host.isSureToLead(replica);
-    const currentAtMs = isCurrent ? owner.now() : Number.NEGATIVE_INFINITY;
-    owner.coldReads.fillWhole(connection, page, holes, currentAtMs, (failure) => {
+    const currentAtMs = isCurrent ? now() : Number.NEGATIVE_INFINITY;
+    coldReads.fillWhole(connection, page, holes, currentAtMs, (failure) => {
       if (failure === undefined) return respond(call, page.bytes.subarray(0, page.length));
       const { kind, why } = failure;
       if (kind === 'lost') return this.#defer(call, why, tierLimits.lostRetry);
@@ -176,7 +178,7 @@ export class BackupService {
 
   #refuse({ connection, request, replica }: Call, refusal: Refusal): void {
     const { replies } = connection;
-    if (refusal.kind === 'not-leader') this.#options.owner.writeNotLeader(replies, request, replica);
+    if (refusal.kind === 'not-leader') this.#options.clients.writeNotLeader(replies, request, replica);
     else writeBatchWait(replies, request, BatchStatus.overloaded, refusal.retryAfterMs, refusal.what);
     connection.replied();
   }

@@ -1,10 +1,7 @@
 import { must, type StoreId } from '@flotilla/base';
 import type { CompactCommand } from '@flotilla/controller';
-import type { Host } from '@flotilla/host';
-import type { PeerLinks } from '@flotilla/ports';
 import {
   type AdminReply,
-  type ClusterConfig,
   type CompactionParams,
   type CompactionRecord,
   clusterFormat,
@@ -12,45 +9,55 @@ import {
   supports,
 } from '@flotilla/wire';
 import { type Changes, notFinalized } from '../admin/changes.ts';
-import type { Relay } from '../admin/relay.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
+import type { FeatureContext } from '../node/context.ts';
 import type { CompactionDriver } from './compaction-driver.ts';
 import {
+  type CompactionReport,
   type CompactionReports,
   compactingStore,
   decodeCompactionReport,
   encodeCompactionReport,
 } from './compaction-report.ts';
 
-export interface CompactionAdminOptions {
-  readonly storeId: StoreId;
-  readonly host: Host;
-  readonly links: PeerLinks;
-  readonly config: () => ClusterConfig;
+export interface CompactionAdminOptions extends FeatureContext {
   readonly compaction: CompactionDriver;
-  readonly survey: Survey;
-  readonly relay: Relay;
   readonly changes: Changes;
 }
 
+export function serveCompactions(options: CompactionAdminOptions): void {
+  const { admin } = options;
+  const compactions = new CompactionAdmin(options);
+  admin.serve('compact', ({ params, author, hops, reply }) =>
+    compactions.start(params.store, author, hops, reply),
+  );
+  admin.serve('compaction', ({ params, hops, reply }) => compactions.progress(params, hops, reply));
+}
+
 /** Starts the compactions that operators request, one at a time, on the controller's leader (decision 77). */
-export class CompactionAdmin {
+class CompactionAdmin {
   readonly #options: CompactionAdminOptions;
+  readonly #survey: Survey<CompactionReport>;
 
   constructor(options: CompactionAdminOptions) {
     this.#options = options;
+    this.#survey = options.surveys.define(
+      'compaction',
+      { encode: encodeCompactionReport, decode: decodeCompactionReport },
+      () => options.compaction.report(),
+    );
   }
 
   start(store: StoreId, author: string, hops: number, reply: Respond): void {
-    const { config, relay, changes } = this.#options;
+    const { config, admin, changes } = this.#options;
     // The controller's leader may run a binary that lacks this method.
     if (config().number > 0 && !supports(clusterFormat(config()), 'compaction'))
       reply(notFinalized(features.compaction));
     else if (!this.#isLeader)
-      relay.toLeader(0, { method: 'compact', params: { store }, author }, hops, reply);
+      admin.relay.toLeader(0, { method: 'compact', params: { store }, author }, hops, reply);
     else {
-      this.#survey((reports) => {
+      this.#survey({}, (reports) => {
         const answer = this.#answerWithoutStart(store, reports);
         if (answer !== undefined) reply(answer);
         else changes.compact(this.#command(store, reports), author, reply);
@@ -59,21 +66,16 @@ export class CompactionAdmin {
   }
 
   progress(params: CompactionParams, hops: number, reply: Respond): void {
-    const { storeId, compaction, relay } = this.#options;
+    const { storeId, compaction, admin } = this.#options;
     if (params.store === storeId) {
       compaction.progress(params.id, reply);
       return;
     }
-    relay.toStore(params.store, { method: 'compaction', params }, hops, (answer) => {
+    admin.relay.toStore(params.store, { method: 'compaction', params }, hops, (answer) => {
       if (answer.ok || answer.code !== 'no-answer') return reply(answer);
       const what = `store ${params.store} stopped answering during the compaction`;
       reply(failure('store-down', `${what}. Its data is intact: compact it again once it is up`));
     });
-  }
-
-  /** Answers the survey of another store. */
-  report(): AdminReply {
-    return success({ report: encodeCompactionReport(this.#options.compaction.report()) });
   }
 
   get #isLeader(): boolean {
@@ -111,10 +113,5 @@ export class CompactionAdmin {
   #command(store: StoreId, reports: CompactionReports): CompactCommand {
     const { addressVersion } = must(reports.get(store), 'the report of the store to compact');
     return { kind: 'compact', store, addressVersion, after: this.#latest?.id ?? 0, usage: undefined };
-  }
-
-  #survey(done: (reports: CompactionReports) => void): void {
-    const { survey, compaction } = this.#options;
-    survey.ask({ internal: 'compaction' }, compaction.report(), decodeCompactionReport, done);
   }
 }

@@ -16,6 +16,8 @@ import {
   readRead,
   shardOfField,
 } from '@flotilla/wire';
+import { failure, success } from '../admin/replies.ts';
+import type { FeatureContext } from '../node/context.ts';
 
 const SAMPLE_MS = 1_000;
 /** The sample is spread over slices of time, so that one large batch cannot fill it. */
@@ -33,12 +35,16 @@ export class KeySampler {
   readonly #timers: Timers;
   #sampling: Sampling | undefined;
 
-  constructor(timers: Timers) {
+  constructor({ admin, timers }: FeatureContext) {
     this.#timers = timers;
+    admin.serveAtOwner('sampleKeys', ({ params, reply }) => {
+      if (!this.#start(params.shard, (sample) => reply(success(sample))))
+        reply(failure('overloaded', 'the store is taking another sample: try again', 'backoff'));
+    });
   }
 
   /** Returns false if another sample is being taken. */
-  start(shard: number, done: (sample: KeySample) => void): boolean {
+  #start(shard: number, done: (sample: KeySample) => void): boolean {
     if (this.#sampling !== undefined) return false;
     const sampling: Sampling = { shard, keys: [], keysMax: 0 };
     this.#sampling = sampling;

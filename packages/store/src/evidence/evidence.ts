@@ -7,11 +7,15 @@ import {
   fingerprintOf,
   KEY_BYTES,
   RUN_BYTES,
+  readEvidenceFindings,
   type StatusProblem,
   type VoteStatement,
 } from '@flotilla/wire';
+import { success } from '../admin/replies.ts';
+import { controlReport } from '../admin/survey.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import { chainsAfter } from './chains.ts';
+import { mergeFindings } from './findings.ts';
 import { type EvidenceOptions, SigningRun } from './signing-run.ts';
 
 /** The private key is outside the ranges of the replicas, so no snapshot or backup contains it. */
@@ -52,6 +56,13 @@ export class Evidence {
     this.#options = options;
     this.#random = options.ports.random.fork('evidence');
     this.#keyAttempts = new PeriodicTask(options.now, KEY_RETRY_MS);
+    const { admin, surveys, codec, config } = options;
+    const survey = surveys.define('evidence', controlReport(codec, readEvidenceFindings), () =>
+      this.#findings(),
+    );
+    admin.serve('evidence', ({ reply }) =>
+      survey({}, (reports) => reply(success(mergeFindings(config(), reports, this.#findings().unconfirmed)))),
+    );
   }
 
   reconcile(): void {
@@ -118,7 +129,7 @@ export class Evidence {
     this.#run?.peerDown(storeId);
   }
 
-  findings(): EvidenceFindings {
+  #findings(): EvidenceFindings {
     const { suspicions = [], proofs = [] } = this.#run?.findings ?? {};
     const { keys, config } = this.#options;
     const unconfirmed = keys.missingFrom(config()).map(({ storeId }) => storeId);
@@ -139,7 +150,7 @@ export class Evidence {
   }
 
   storeStats(): { readonly evidence: EvidenceStats } {
-    const { suspicions, proofs } = this.findings();
+    const { suspicions, proofs } = this.#findings();
     const recorded = this.#options.proven(this.#options.config());
     const verified = this.#run?.verified ?? 0;
     return { evidence: { proofs: recorded.length + proofs.length, suspicions: suspicions.length, verified } };

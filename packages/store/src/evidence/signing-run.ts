@@ -27,7 +27,7 @@ import {
   type VoteStatement,
 } from '@flotilla/wire';
 import type { AuditLog } from '../auth/audit-log.ts';
-import type { StoreContext } from '../node/context.ts';
+import type { FeatureContext } from '../node/context.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import { ChainHistory } from './chain-history.ts';
 import { ChainStarter } from './chain-starter.ts';
@@ -49,7 +49,7 @@ const TICK_MS_MAX = 5;
 /** Per sender, so that one store cannot crowd out the others. */
 const INBOX_LIMITS = { itemsMax: 1_024, bytesMax: 1 << 20 };
 
-export interface EvidenceOptions extends StoreContext {
+export interface EvidenceOptions extends FeatureContext {
   readonly audit: AuditLog;
   readonly keys: ConfirmedKeys;
   readonly proven: ProvenStores;

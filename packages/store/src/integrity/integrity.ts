@@ -1,8 +1,9 @@
 import { shell } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import type { AdminReply, DigestRequest, StatusProblem, VerifyParams } from '@flotilla/wire';
+import { type AdminReply, type DigestRequest, readDigestRequest, type StatusProblem } from '@flotilla/wire';
 import { formatGroup } from '../admin/findings/context.ts';
-import { failure, type Respond, success } from '../admin/replies.ts';
+import { failure, success } from '../admin/replies.ts';
+import type { FeatureContext } from '../node/context.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import { Checker } from './checker.ts';
 import { type IntegrityContext, localGids } from './context.ts';
@@ -22,16 +23,15 @@ export class Integrity {
   readonly #context: IntegrityContext;
   readonly #sampler: DigestSampler;
   readonly #checker: Checker;
-  readonly #runs: VerifyRuns;
   readonly #rebuilder: Rebuilder;
   readonly #rebuilds: PeriodicTask;
   readonly #passes: PeriodicTask;
 
-  constructor(context: IntegrityContext) {
+  constructor(context: IntegrityContext & Pick<FeatureContext, 'admin'>) {
     this.#context = context;
     this.#sampler = new DigestSampler(context);
     this.#checker = new Checker(context, this.#sampler, this.stats);
-    this.#runs = new VerifyRuns(context, this.#checker, this.stats);
+    const runs = new VerifyRuns(context, this.#checker, this.stats);
     this.#rebuilder = new Rebuilder(context, this.#checker, this.stats);
     const { clock, random } = context.ports;
     const { scrubIntervalMs, scrubBytesPerSecond, verifyBytesPerSecond } = context.tuning;
@@ -41,6 +41,10 @@ export class Integrity {
     const halfMs = Math.floor(Math.min(scrubIntervalMs, FIRST_PASS_MS_MAX) / 2);
     this.#rebuilds = new PeriodicTask(now, PERIOD_MS);
     this.#passes = new PeriodicTask(now, scrubIntervalMs, halfMs + random.fork('scrub').below(halfMs + 1));
+    context.admin.serveAtStore('verify', ({ params, reply }) => runs.request(params, reply));
+    context.admin.serveInternal('digests', ({ request, reply }) =>
+      reply(this.#digests(readDigestRequest(request))),
+    );
   }
 
   tick(): void {
@@ -59,12 +63,8 @@ export class Integrity {
     this.#sampler.applied(replica);
   }
 
-  verify(params: VerifyParams, reply: Respond): void {
-    this.#runs.request(params, reply);
-  }
-
   /** A replica that is known to be corrupt counts towards no majority. */
-  digests({ gid, incarnation, raftId }: DigestRequest): AdminReply {
+  #digests({ gid, incarnation, raftId }: DigestRequest): AdminReply {
     const replica = this.#context.host.replica(gid);
     if (
       replica?.raftId !== raftId ||

@@ -4,12 +4,15 @@ import { waiterName } from '@flotilla/kv';
 import {
   beginResults,
   endResults,
+  FrameKind,
   readTurnRequest,
   type TurnRequest,
   writeBatchDenied,
 } from '@flotilla/wire';
+import type { FeatureContext } from '../node/context.ts';
 import { isDataReplica, isLedGroup } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
+import type { ClientRouter } from '../rpc/client-router.ts';
 
 interface Wait {
   readonly connection: ClientConnection;
@@ -31,18 +34,18 @@ function answer({ connection, turn }: Wait, mayContinue: boolean, token = 0): vo
  */
 export class TurnService {
   readonly #host: Host;
-  readonly #flush: () => void;
+  readonly #clients: ClientRouter;
   /** By the name of the waiter. */
   readonly #waits = new Map<Replica, Map<string, Wait>>();
 
-  /** `flush` sends the replies that were written outside a turn of the host. */
-  constructor(host: Host, flush: () => void) {
+  constructor({ host, clients }: FeatureContext) {
     this.#host = host;
-    this.#flush = flush;
+    this.#clients = clients;
+    clients.serve(FrameKind.turn, (connection, body) => this.#onRequest(connection, body));
   }
 
   /** Handles a `turn` frame. Throws `DecodeError` if it is malformed. */
-  onRequest(connection: ClientConnection, body: Uint8Array): void {
+  #onRequest(connection: ClientConnection, body: Uint8Array): void {
     const turn = readTurnRequest(new Reader(body));
     const { access, replies } = connection;
     if (!access.rights.read.has(turn.key)) {
@@ -87,7 +90,7 @@ export class TurnService {
       if (this.#host.replica(replica.group.gid) === replica && isLedGroup(replica)) continue;
       this.#waits.delete(replica);
       for (const wait of waits.values()) answer(wait, false);
-      this.#flush();
+      this.#clients.flush();
     }
   }
 }

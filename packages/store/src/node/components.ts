@@ -1,25 +1,37 @@
 import { hostTuning } from '@flotilla/host';
 import type { Socket, SocketHandler } from '@flotilla/ports';
 import type { StoreCounters } from '@flotilla/wire';
+import { Changes, type ChangesOptions } from '../admin/changes.ts';
+import { serveChanges } from '../admin/changes-admin.ts';
+import { latestConfig, serveConfigs } from '../admin/configs.ts';
 import { restoreConditions } from '../admin/findings/restore.ts';
 import { Forwarding } from '../admin/forwarding.ts';
+import { MovesAdmin } from '../admin/moves/moves-admin.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { AdminRouter } from '../admin/router.ts';
 import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
 import { diskConditions } from '../admin/status/disk-conditions.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
+import { makeReport } from '../admin/status/report.ts';
+import { StatusAdmin } from '../admin/status/status-admin.ts';
 import { collectCounters, collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
+import { Surveys } from '../admin/survey.ts';
+import { serveLeaderTransfers } from '../admin/transfer-leader.ts';
+import { serveAuth } from '../auth/auth-admin.ts';
 import { Authorizer } from '../auth/authorizer.ts';
+import { BackupService } from '../backup/backup-service.ts';
 import { ImageLimiter } from '../backup/image-limiter.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
+import { serveCompactions } from '../compaction/compaction-admin.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import { MergeMonitor } from '../compaction/merge-monitor.ts';
 import { mergeScheduler } from '../compaction/merge-scheduler.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
+import { KeySampler } from '../doubling/key-sampler.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { SplitDriver } from '../doubling/split-driver.ts';
 import { ConfirmedKeys } from '../evidence/confirmed-keys.ts';
@@ -28,12 +40,14 @@ import { provenStores } from '../evidence/proven-stores.ts';
 import { ExpiryDriver } from '../expiry/expiry-driver.ts';
 import { WaitingReads } from '../expiry/waiting-reads.ts';
 import { Health } from '../health.ts';
+import { HistoryAdmin } from '../history/history-admin.ts';
 import { LoadRecorder } from '../history/load-recorder.ts';
 import { SpikeDetector } from '../history/spikes.ts';
 import { TrafficRecorder } from '../history/traffic-recorder.ts';
 import { Integrity } from '../integrity/integrity.ts';
 import { integrityTuning } from '../integrity/tuning.ts';
 import { lineageConditions } from '../lineage/conflicts.ts';
+import { TurnService } from '../locks/turn-service.ts';
 import { LogClock } from '../log-clock.ts';
 import { Moves } from '../moves/moves.ts';
 import { moveTuning } from '../moves/tuning.ts';
@@ -44,15 +58,19 @@ import { MemberDriver } from '../placement/member-driver.ts';
 import { ReplicaReconciler } from '../placement/replica-reconciler.ts';
 import { ClientRelay } from '../relay/client-relay.ts';
 import { RepairDriver } from '../repair/repair-driver.ts';
-import { serveAdminFrame } from '../rpc/admin-frame.ts';
+import { serveAdminFrames } from '../rpc/admin-frame.ts';
+import { ClientRouter } from '../rpc/client-router.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
 import { Tiering } from '../tiering/tiering.ts';
 import { TransactionRecovery } from '../transactions/recovery.ts';
+import { KeyTurnService } from '../transactions/turn-service.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
+import { serveUpgrades } from '../upgrade/upgrade-admin.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
 import { WatchPolicyDriver } from '../watch/policy-driver.ts';
-import type { StoreContext } from './context.ts';
+import { PollService } from '../watch/poll-service.ts';
+import type { FeatureContext, StoreContext } from './context.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { LogTimeMonitor } from './log-time-monitor.ts';
 import { LogTimeObserver } from './log-time-observer.ts';
@@ -83,23 +101,56 @@ export class StoreComponents {
   readonly moveStalls: MoveStallDetector;
   readonly health: Health;
   readonly admin: AdminRouter;
+  readonly clients: ClientRouter;
+  readonly changes: Changes;
+  readonly status: StatusAdmin;
+  readonly history: HistoryAdmin;
 
   constructor(
-    context: StoreContext,
+    store: StoreContext,
     lifecycle: Lifecycle,
     { holder, shardCount, adoptClusterId, commitFailed, acceptClient }: ComponentOptions,
   ) {
-    const { ports, options, host, config, now } = context;
+    const { ports, options, host, config, now } = store;
     const register = lifecycle.register.bind(lifecycle);
-    this.logClock = new LogClock(ports.clock, ports.links, context.failpoints);
+    this.logClock = new LogClock(ports.clock, ports.links, store.failpoints);
+    const logTime = (): number => this.logClock.nowMs();
     const keys = new ConfirmedKeys(ports.stateStore);
     const proven = provenStores(ports.signing, keys);
     const format = new StoreFormat(options.storageFormat, options.formatMax);
+
+    // The routers, with which the features below register their requests
     const forwarding = register(
-      new Forwarding(context, ports.random.fork('forwarding'), ({ payload, hops }, answer, from) =>
+      new Forwarding(store, ports.random.fork('forwarding'), ({ payload, hops }, answer, from) =>
         this.admin.fromStore(from, payload, hops, answer),
       ),
     );
+    const admin = new AdminRouter({ ...store, forwarding });
+    const surveys = new Surveys({ ...store, admin, forwarding });
+    const clients = new ClientRouter({
+      ...store,
+      wallMs: () => ports.clock.wallMs(),
+      accessOf: (socket) => this.authorizer.accessOf(socket),
+      newSession: sessionIssuer(store, this.logClock),
+      config: () => ({
+        number: holder.config.number,
+        encoded: holder.encoded,
+        protocolMin: clientProtocolMin(holder.config),
+      }),
+      relay: (storeId, client) => relay.open(storeId, client),
+    });
+    const context: FeatureContext = { ...store, admin, surveys, clients };
+    this.admin = admin;
+    serveAdminFrames(context);
+
+    // Reading and changing the config
+    const reports: ChangesOptions['reports'] = (done) => this.status.survey({}, done);
+    const changes = new Changes({ ...context, relay: admin.relay, reports });
+    this.changes = changes;
+    serveChanges(context, changes);
+    serveConfigs(context);
+
+    // The disk, the clock and the peers
     register({ conditions: () => diskConditions(options.storeId, ports.disk) });
     register(new LogTimeObserver(host, this.logClock));
     register(new PeerSelector(context));
@@ -108,6 +159,7 @@ export class StoreComponents {
     // Joining the cluster and following its config
     register(new FirstConfig({ ...context, store: options, formatMax: format.max }));
     register(new UpgradeDriver({ ...context, format }));
+    serveUpgrades({ ...context, format, changes });
     register(
       new Bootstrapper({
         ...context,
@@ -128,10 +180,11 @@ export class StoreComponents {
       new Authorizer(context, {
         holder,
         commitFailed,
-        latestConfig: (done) => this.admin.auth.latestConfig(() => done(undefined), done),
-        onChange: () => this.service.polls.recheck(),
+        latestConfig: (done) => latestConfig(admin, () => done(undefined), done),
+        onChange: () => polls.recheck(),
       }),
     );
+    serveAuth({ ...context, authorizer: this.authorizer, changes });
     const { storeId, incarnation, address, addressVersion, zone, region } = options;
     const self = { storeId, incarnation, address, addressVersion, zone, region };
     register(new Registrar({ ...context, self, format }));
@@ -145,6 +198,7 @@ export class StoreComponents {
         tuning: { ...moveTuning, ...options.moveTuning },
       }),
     );
+    const movesAdmin = new MovesAdmin(context, () => this.moves.progress());
     const splits = register(new SplitDriver(context));
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
     register(new LeaderPlacementDriver({ ...context, proven, stamps: this.logClock }));
@@ -152,6 +206,7 @@ export class StoreComponents {
       new MemberDriver({ ...context, mayRestartRebuild: (gid) => this.integrity.mayRestartRebuild(gid) }),
     );
     register(new LearnerDriver(context));
+    serveLeaderTransfers(context);
 
     // Maintenance
     this.integrity = register(
@@ -159,7 +214,7 @@ export class StoreComponents {
         ...context,
         forwarding,
         tuning: { ...integrityTuning, ...options.integrityTuning },
-        replace: (params, done) => this.admin.replace(params, done),
+        replace: (params, done) => admin.execute({ method: 'replace', params }, done),
         reconcileReplicas: () => replicas.reconcile(),
         commitFailed,
       }),
@@ -169,8 +224,8 @@ export class StoreComponents {
         ...context,
         proven,
         diskLowBytes: options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes,
-        survey: (done) => this.admin.reports(done),
-        propose: (command) => this.admin.decided(command),
+        survey: reports,
+        propose: (command) => changes.decided(command),
       }),
     );
     this.evidence = register(
@@ -178,56 +233,51 @@ export class StoreComponents {
         ...context,
         keys,
         proven,
-        logTime: () => this.logClock.nowMs(),
+        logTime,
         audit: this.authorizer.audit,
-        propose: (command) => this.admin.decided(command),
+        propose: (command) => changes.decided(command),
         commitFailed,
       }),
     );
     const compaction = register(new CompactionDriver(context, commitFailed));
+    serveCompactions({ ...context, compaction, changes });
     register(new MergeMonitor(context));
     ports.stateCompactor?.setScheduler?.(mergeScheduler(host.background, now));
-    const expiry = register(new ExpiryDriver({ ...context, nowStamp: () => this.logClock.nowMs() }));
+    const expiry = register(new ExpiryDriver({ ...context, nowStamp: logTime }));
     const tiering = register(
       new Tiering(context, {
         durableConfig: () => holder.durableNumber,
-        logTime: () => this.logClock.nowMs(),
+        logTime,
         forwarding,
-        reports: (done) => this.admin.reports(done),
+        changes,
+        reports,
       }),
     );
 
-    // Clients. Reads that have waited are repeated before the service sends the replies of the turn.
+    // Clients. Reads that have waited are repeated before the router sends the replies of the turn.
     const waitingReads = register(new WaitingReads({ ...context, expiry }));
+    this.clients = register(clients);
     this.service = register(
       new RpcService({
         ...context,
         waitingReads,
         coldReads: tiering.reads,
         recalls: tiering.recalls,
-        stamps: this.logClock,
+        logTime,
+        observer: new KeySampler(context),
+        stampFeeds: (connection, replica, entry) => polls.stamp(connection, replica, entry),
         throttle: this.moves.throttle,
-        wallMs: () => ports.clock.wallMs(),
-        accessOf: (socket) => this.authorizer.accessOf(socket),
-        newSession: sessionIssuer(context, this.logClock),
-        config: () => ({
-          number: holder.config.number,
-          encoded: holder.encoded,
-          protocolMin: clientProtocolMin(holder.config),
-        }),
         shardCount,
         knownShards: () => holder.config.shards.length * (holder.config.extensions?.doubling ? 2 : 1),
-        relay: (storeId, client) => relay.open(storeId, client),
-        onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
       }),
     );
     const relay = register(new ClientRelay(context, acceptClient));
-    this.transactions = register(new TransactionRecovery(context, () => this.logClock.nowMs()));
-    register(this.service.polls);
-    register(this.service.turns);
-    register(this.service.keyTurns);
+    this.transactions = register(new TransactionRecovery(context, logTime));
+    const polls = register(new PollService({ ...context, logTime, coldReads: tiering.reads }));
+    register(new TurnService(context));
+    register(new KeyTurnService(context));
     register(new WatchPolicyDriver(context));
-    register(this.service.backups);
+    register(new BackupService({ ...context, logTime, coldReads: tiering.reads }));
     register(new ImageLimiter(context));
 
     // Monitoring and administration
@@ -278,32 +328,29 @@ export class StoreComponents {
       new AutoRebalance({
         now,
         isDue: () => host.replica(0)?.isServing === true && mayBalance(config()),
-        balance: (done) => this.admin.balance(done),
+        balance: (done) => changes.balance(done),
       }),
     );
-    this.admin = new AdminRouter({
-      ...context,
-      format,
-      authorizer: this.authorizer,
-      forwarding: () => forwarding,
-      integrity: this.integrity,
-      proven,
-      evidence: () => this.evidence.findings(),
-      compaction,
-      tiers: tiering.admin,
-      health: this.health,
-      loads: this.loads,
-      loadHistory: () => loadRecorder.history(),
-      accessFlags: options.accessFlags,
-      hasSpike: () => spikes.hasSpike,
-      oldClients: () => this.service.oldClients(),
-      keys: this.service.keys,
-      contention: this.service.keyTurns.contention,
-      watch: this.moveStalls,
-      moves: () => this.moves.progress(),
-      vitals: () => vitals.collect(),
+    this.history = new HistoryAdmin(context, loadRecorder, traffic);
+    this.status = new StatusAdmin(context, {
+      report: () =>
+        makeReport({
+          storeId,
+          host,
+          vitals: vitals.collect(),
+          loads: this.loads,
+          health: this.health,
+          stuck: this.moveStalls.stuck(),
+          hasSpike: spikes.hasSpike,
+          oldClients: clients.oldClients(),
+        }),
       usage: () => collectUsage(host, counters()),
-      traffic: () => traffic.encode(),
+      proven,
+      moves: movesAdmin.survey,
+      tierStatus: (done) => tiering.admin.status(done),
     });
+
+    admin.assertComplete();
+    clients.assertComplete();
   }
 }

@@ -3,7 +3,10 @@ import type { Host, Replica } from '@flotilla/host';
 import type { ClusterConfig } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
 import type { Respond } from '../admin/replies.ts';
+import type { AdminRouter } from '../admin/router.ts';
+import type { Surveys } from '../admin/survey.ts';
 import type { StoreOptions, StorePorts } from '../ports.ts';
+import type { ClientRouter } from '../rpc/client-router.ts';
 
 /** The dependencies that a store's components share. */
 export interface StoreContext extends Pick<StorePorts, 'codec' | 'hasher' | 'links' | 'log' | 'timers'> {
@@ -24,4 +27,11 @@ export interface StoreContext extends Pick<StorePorts, 'codec' | 'hasher' | 'lin
   readonly stampFor: (replica: Replica) => number;
   /** Sends a command to the controller. After a failure its outcome may be unknown. */
   readonly command: (command: InternalCommand, done: Respond) => void;
+}
+
+/** The context of a feature that serves requests. It registers its handlers while the store is constructed. */
+export interface FeatureContext extends StoreContext {
+  readonly admin: AdminRouter;
+  readonly surveys: Surveys;
+  readonly clients: ClientRouter;
 }

@@ -1,4 +1,4 @@
-import type { RpcService } from '../rpc/service.ts';
+import type { ClientRouter } from '../rpc/client-router.ts';
 import type { StoreContext } from './context.ts';
 
 const POLL_MS = 50;
@@ -6,13 +6,13 @@ const POLL_MS = 50;
 /** Prepares a graceful shutdown: rejects new clients, transfers leadership and waits for requests in flight. */
 export class Drain {
   readonly #context: StoreContext;
-  readonly #service: RpcService;
+  readonly #clients: ClientRouter;
   readonly #waiters: (() => void)[] = [];
   #state: 'idle' | 'draining' | 'drained' = 'idle';
 
-  constructor(context: StoreContext, service: RpcService) {
+  constructor(context: StoreContext, clients: ClientRouter) {
     this.#context = context;
-    this.#service = service;
+    this.#clients = clients;
   }
 
   get hasStarted(): boolean {
@@ -28,7 +28,7 @@ export class Drain {
     this.#waiters.push(done);
     if (this.#state === 'draining') return;
     this.#state = 'draining';
-    this.#service.beginDrain();
+    this.#clients.beginDrain();
     this.#poll(this.#context.now(), timeoutMs);
   }
 
@@ -37,7 +37,7 @@ export class Drain {
     // Repeated on every poll, because a transfer can fail and the store can win another election.
     const leadsNothing = host.drain();
     const isTimedOut = now() - startMs > timeoutMs;
-    if (isStopped() || isTimedOut || (leadsNothing && this.#service.inFlight === 0)) {
+    if (isStopped() || isTimedOut || (leadsNothing && this.#clients.inFlight === 0)) {
       this.#state = 'drained';
       for (const done of this.#waiters.splice(0)) done();
     } else {

@@ -1,10 +1,15 @@
 import { Writer } from '@flotilla/base';
 import { FrameKind, limits, readAdmin, writeAdmin } from '@flotilla/wire';
 import type { AdminRouter } from '../admin/router.ts';
+import type { FeatureContext } from '../node/context.ts';
 import type { ClientConnection } from './client-connection.ts';
 
-/** Passes a client's admin frame to the router and sends the reply. */
-export function serveAdminFrame(router: AdminRouter, connection: ClientConnection, body: Uint8Array): void {
+/** Passes the admin frames of clients to the admin router, and sends its replies. */
+export function serveAdminFrames({ clients, admin }: FeatureContext): void {
+  clients.serve(FrameKind.admin, (connection, body) => onAdminFrame(admin, connection, body));
+}
+
+function onAdminFrame(router: AdminRouter, connection: ClientConnection, body: Uint8Array): void {
   const { request, payload } = readAdmin(body);
   connection.inFlight++;
   const reply = (response: Uint8Array): void => {
@@ -15,5 +20,5 @@ export function serveAdminFrame(router: AdminRouter, connection: ClientConnectio
   };
   // Each request may fan out to all stores, so the in-flight limit applies here too.
   if (connection.inFlight > limits.inFlightRequests) router.overloaded(reply);
-  else if (router.fromClient(payload, connection.access, connection.protocol, reply)) connection.vouch();
+  else if (router.fromClient(payload, connection, reply)) connection.vouch();
 }

@@ -46,7 +46,7 @@ const CONGESTED_BYTES_MIN = 524_288;
  */
 const BUFFERED_BYTES_MAX = 16_777_216;
 
-/** What a connection needs from the service that it belongs to. */
+/** What a connection needs from the router that it belongs to. */
 export interface ConnectionOwner {
   readonly hasher: Hasher;
   readonly timers: Timers;

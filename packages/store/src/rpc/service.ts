@@ -1,172 +1,75 @@
-import { DecodeError, Reader, type Writer } from '@flotilla/base';
-import { ControllerGroup } from '@flotilla/controller';
-import type { Host, ReadBatch, Refusal, Replica } from '@flotilla/host';
-import { DataGroup, prepareBatch } from '@flotilla/kv';
-import type { Failpoint, Hasher, PeerLinks, Socket, SocketHandler } from '@flotilla/ports';
+import { Reader, type Writer } from '@flotilla/base';
+import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
+import { prepareBatch } from '@flotilla/kv';
 import {
   BatchStatus,
   entryCount,
   FrameKind,
   isSupportedFormat,
   limits,
-  protocolSupports,
   type ReadHead,
   ReadLevel,
   readReadHead,
   readWriteHead,
   WRITE_HEAD_BYTES,
-  writeBatchStatus,
   writeBatchWait,
   writeMalformed,
-  writeNotLeader,
 } from '@flotilla/wire';
-import { checkFrame } from '../auth/check-requests.ts';
 import { checkWrites } from '../auth/check-writes.ts';
-import { BackupService } from '../backup/backup-service.ts';
-import type { ConfigChange } from '../config/holder.ts';
-import { KeySampler } from '../doubling/key-sampler.ts';
 import type { WaitingReads } from '../expiry/waiting-reads.ts';
-import { TurnService } from '../locks/turn-service.ts';
-import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
-import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
+import type { FeatureContext } from '../node/context.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
 import type { Recalls } from '../tiering/recall.ts';
-import { KeyTurnService } from '../transactions/turn-service.ts';
-import { PollService } from '../watch/poll-service.ts';
-import { Backlog } from './backlog.ts';
-import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
+import type { ClientConnection } from './client-connection.ts';
 import { RangeDeletes } from './range-deletes.ts';
 import { ClientReadBatch, RESULT_BYTES_SOFT } from './read-batch.ts';
-import { type EarlyRejection, ServiceStats } from './service-stats.ts';
+import { ServiceStats } from './service-stats.ts';
 import { type BatchOwner, WriteBatch } from './write-batch.ts';
 
-const OLD_CLIENTS_LISTED = 10;
+/** Sees each admitted batch. */
+interface BatchObserver {
+  onWrites(entry: Uint8Array): void;
+  /** The reads start at `at`. */
+  onReads(body: Uint8Array, at: number): void;
+}
 
-export interface ServiceOptions
-  extends Omit<ConnectionOwner, 'onFrame' | 'onClosed' | 'onReplies' | 'backlog'> {
-  readonly host: Host;
-  readonly links: PeerLinks;
-  readonly hasher: Hasher;
-  readonly stamps: LogClock;
+export interface ServiceOptions extends FeatureContext {
+  readonly logTime: () => number;
+  readonly observer: BatchObserver;
+  /** Completes the feed commands of a batch with what only the leader knows. */
+  readonly stampFeeds: (connection: ClientConnection, replica: DataReplica, entry: Uint8Array) => Uint8Array;
   readonly throttle: WriteThrottle;
   readonly waitingReads: WaitingReads;
   readonly coldReads: ColdReads;
   readonly recalls: Recalls;
-  readonly now: () => number;
   /** The count before any doubling. */
   readonly shardCount: () => number;
   /** The count when the open doubling, if any, has ended. */
   readonly knownShards: () => number;
-  readonly onAdmin: (connection: ClientConnection, body: Uint8Array) => void;
 }
 
-/** Serves client requests: validates batches, passes them to the host and batches the replies. */
+/** Serves the reads and writes of clients: validates their batches and passes them to the host. */
 export class RpcService implements BatchOwner {
   readonly stats: ServiceStats = new ServiceStats();
-  readonly logTime = (): number => this.#options.stamps.nowMs();
-  readonly polls: PollService;
-  readonly turns: TurnService;
-  readonly keyTurns: KeyTurnService;
-  readonly backups: BackupService;
-  readonly keys: KeySampler;
+  readonly logTime: () => number;
   readonly coldReads: ColdReads;
   readonly recalls: Recalls;
   readonly #options: ServiceOptions;
-  readonly #connections = new Set<ClientConnection>();
-  readonly #withReplies = new Set<ClientConnection>();
-  readonly #backlog = new Backlog(this.#connections);
   readonly #rangeDeletes = new RangeDeletes();
-  #draining = false;
 
   constructor(options: ServiceOptions) {
     this.#options = options;
     this.coldReads = options.coldReads;
     this.recalls = options.recalls;
-    this.keys = new KeySampler(options.timers);
-    this.turns = new TurnService(options.host, () => this.flush());
-    this.backups = new BackupService({
-      host: options.host,
-      links: options.links,
-      owner: this,
-      admit: (connection, request, gid) => this.#admit(connection, request, gid, Number.POSITIVE_INFINITY),
-    });
-    this.keyTurns = new KeyTurnService({ host: options.host, now: options.now, flush: () => this.flush() });
-    this.polls = new PollService({
-      host: options.host,
-      now: options.now,
-      logTime: this.logTime,
-      coldReads: options.coldReads,
-      writeNotLeader: (out, request, replica) => this.writeNotLeader(out, request, replica),
-      flush: () => this.flush(),
-    });
-  }
-
-  get connections(): number {
-    return this.#connections.size;
-  }
-
-  /** Returns the addresses of some protocol 1 clients, including those that another store relays to this one. */
-  oldClients(): readonly string[] {
-    const old = [...this.#connections].filter(
-      ({ isOpen, protocol }) => isOpen && !protocolSupports(protocol, 'doubling'),
-    );
-    return old.slice(0, OLD_CLIENTS_LISTED).map(({ remoteAddress }) => remoteAddress);
-  }
-
-  accept(socket: Socket): SocketHandler | undefined {
-    const isFull = this.#connections.size >= limits.connections || this.#hitsFailpoint('client-turned-away');
-    if (this.#draining || isFull) return undefined;
-    const connection = new ClientConnection(
-      {
-        ...this.#options,
-        backlog: this.#backlog,
-        onFrame: (from, kind, body) => this.#onFrame(from, kind, body),
-        onClosed: (closed) => {
-          this.#connections.delete(closed);
-          this.#withReplies.delete(closed);
-          this.keyTurns.closed(closed);
-          this.polls.onClosed(closed);
-        },
-        onReplies: (ready) => this.#withReplies.add(ready),
-      },
-      socket,
-    );
-    this.#connections.add(connection);
-    return connection;
-  }
-
-  endTurn(): void {
-    this.flush();
-  }
-
-  /** Sends one reply frame per connection. */
-  flush(): void {
-    for (const connection of this.#withReplies) connection.flush();
-    this.#withReplies.clear();
-  }
-
-  pushConfig(change: ConfigChange): void {
-    for (const connection of this.#connections) connection.pushConfig(change);
-  }
-
-  /** Rejects new connections. Existing ones are still served. */
-  beginDrain(): void {
-    this.#draining = true;
-  }
-
-  get inFlight(): number {
-    let count = 0;
-    for (const connection of this.#connections) count += connection.inFlight;
-    return count;
+    this.logTime = options.logTime;
+    options.clients.serve(FrameKind.write, (connection, body) => this.#write(connection, body));
+    options.clients.serve(FrameKind.read, (connection, body) => this.#read(connection, body));
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
-    return { requests: this.inFlight, rangeDeleteKeys: this.#rangeDeletes.keys };
-  }
-
-  stop(): void {
-    for (const connection of [...this.#connections]) connection.close('the store stops');
+    return { rangeDeleteKeys: this.#rangeDeletes.keys };
   }
 
   now(): number {
@@ -174,16 +77,11 @@ export class RpcService implements BatchOwner {
   }
 
   stampFor(replica: Replica): number {
-    const { machine } = replica;
-    const applied =
-      machine instanceof DataGroup || machine instanceof ControllerGroup ? machine.lastStamp : 0;
-    return this.#options.stamps.next(replica, applied);
+    return this.#options.stampFor(replica);
   }
 
   writeNotLeader(out: Writer, request: number, replica: Replica): void {
-    const leader = replica.leaderStore() ?? '';
-    const address = leader === '' ? '' : (this.#options.links.addressOf(leader) ?? '');
-    writeNotLeader(out, request, leader === this.#options.storeId ? '' : leader, address);
+    this.#options.clients.writeNotLeader(out, request, replica);
   }
 
   writeRefused(refusal: Refusal): void {
@@ -208,51 +106,13 @@ export class RpcService implements BatchOwner {
     this.#options.waitingReads.add(replica, batch, time);
   }
 
-  #onFrame(connection: ClientConnection, kind: number, body: Uint8Array): void {
-    if (!checkFrame(connection, kind, body)) return;
-    switch (kind) {
-      case FrameKind.write:
-        this.#write(connection, body);
-        break;
-      case FrameKind.read:
-        this.#read(connection, body);
-        break;
-      case FrameKind.poll:
-        if (protocolSupports(connection.protocol, 'watches')) this.polls.onPoll(connection, body);
-        break;
-      case FrameKind.pollCancel:
-        this.polls.onCancel(connection, body);
-        break;
-      case FrameKind.turn:
-        this.turns.onRequest(connection, body);
-        break;
-      case FrameKind.keyTurn:
-        this.keyTurns.onRequest(connection, body);
-        break;
-      case FrameKind.backup:
-        if (protocolSupports(connection.protocol, 'backups')) this.backups.onRequest(connection, body);
-        break;
-      case FrameKind.admin:
-        this.#options.onAdmin(connection, body);
-        break;
-      case FrameKind.ping:
-        if (body.length > limits.pingBytes) {
-          throw new DecodeError(`a ping of ${body.length} bytes (limit ${limits.pingBytes})`);
-        }
-        connection.sendFrame(FrameKind.pong, body);
-        break;
-    }
-    // Send immediate rejections now, because no turn may follow to flush them.
-    this.flush();
-  }
-
   #write(connection: ClientConnection, body: Uint8Array): void {
     const { request, gid, timeLeftMs } = readWriteHead(new Reader(body));
     connection.inFlight++;
     // Even if the batch is rejected: a client that sends large batches while finding the leader is
     // legitimate.
     if (this.#options.host.replica(gid) !== undefined) connection.vouch();
-    const replica = this.#admit(connection, request, gid, timeLeftMs);
+    const replica = this.#options.clients.admit(connection, request, gid, timeLeftMs);
     if (typeof replica === 'string') {
       this.stats.refused[replica]++;
       return;
@@ -270,7 +130,7 @@ export class RpcService implements BatchOwner {
     }
     const { denials } = checked;
     const entry = checked.hasFeedCommands
-      ? this.polls.stamp(connection, replica, checked.entry)
+      ? this.#options.stampFeeds(connection, replica, checked.entry)
       : checked.entry;
     const group = replica.machine;
     if (isSupportedFormat(entry[0]) && entry[0] > group.format) {
@@ -303,7 +163,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     this.stats.writes += entryCount(entry);
-    this.keys.onWrites(checked.entry);
+    this.#options.observer.onWrites(checked.entry);
     const rangeKeys = ranges.keys - keysBefore;
     this.#options.host.propose(
       replica,
@@ -315,7 +175,7 @@ export class RpcService implements BatchOwner {
     const from = new Reader(body);
     const head = readReadHead(from);
     connection.inFlight++;
-    const replica = this.#admit(connection, head.request, head.gid, head.timeLeftMs);
+    const replica = this.#options.clients.admit(connection, head.request, head.gid, head.timeLeftMs);
     if (typeof replica === 'string') return;
     if (head.count > limits.batchCommands) {
       const why = `a batch of ${head.count} reads (limit ${limits.batchCommands})`;
@@ -324,9 +184,9 @@ export class RpcService implements BatchOwner {
       return;
     }
     this.stats.reads += head.count;
-    this.keys.onReads(body, from.at);
+    this.#options.observer.onReads(body, from.at);
     const now = this.#options.now();
-    const bytesMax = this.#hitsFailpoint('read-page-cut') ? 0 : RESULT_BYTES_SOFT;
+    const bytesMax = this.#options.failpoints?.take('read-page-cut') === true ? 0 : RESULT_BYTES_SOFT;
     const work = new ClientReadBatch(this, replica, connection, { head, body, at: from.at, bytesMax }, now);
     const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
     if (isServedHere && replica.machine.prefetcher.isActive)
@@ -344,7 +204,7 @@ export class RpcService implements BatchOwner {
     const loaded = (): void => {
       if (this.#options.host.replica(head.gid) === replica) this.#serve(replica, work, connection, head);
       else work.refused({ kind: 'not-leader' });
-      this.flush();
+      this.#options.clients.flush();
     };
     if (!replica.machine.prefetcher.reads(reads.bytes, reads.at, head.count, loaded))
       this.#serve(replica, work, connection, head);
@@ -381,36 +241,5 @@ export class RpcService implements BatchOwner {
       : 'the staleness of this replica is unknown';
     writeBatchWait(connection.replies, request, BatchStatus.notNow, 50, why);
     connection.replied();
-  }
-
-  #hitsFailpoint(point: Failpoint): boolean {
-    return this.#options.failpoints?.take(point) === true;
-  }
-
-  /** Returns the batch's replica, or rejects the batch and returns the reason. */
-  #admit(
-    connection: ClientConnection,
-    request: number,
-    gid: number,
-    timeLeftMs: number,
-  ): DataReplica | EarlyRejection {
-    const { replies } = connection;
-    const replica = this.#options.host.replica(gid);
-    let why: EarlyRejection;
-    if (connection.inFlight > limits.inFlightRequests) {
-      const what = `this connection has ${limits.inFlightRequests} requests in flight`;
-      writeBatchWait(replies, request, BatchStatus.overloaded, 50, what);
-      why = 'in-flight';
-    } else if (timeLeftMs === 0) {
-      writeBatchStatus(replies, request, BatchStatus.expired);
-      why = 'expired';
-    } else if (!isDataReplica(replica) || replica.broken !== undefined) {
-      writeBatchStatus(replies, request, BatchStatus.noGroup);
-      why = 'no-group';
-    } else {
-      return replica;
-    }
-    connection.replied();
-    return why;
   }
 }

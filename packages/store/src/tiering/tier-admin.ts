@@ -1,19 +1,21 @@
 import type { StoreId } from '@flotilla/base';
 import type { ControlValue, Random } from '@flotilla/ports';
-import type {
-  AdminFailure,
-  AdminReply,
-  ChangeResult,
-  ClusterConfig,
-  GroupTierStatus,
-  TierStatus,
+import {
+  type AdminFailure,
+  type AdminReply,
+  type ChangeResult,
+  type ClusterConfig,
+  encodeTierStatus,
+  type GroupTierStatus,
+  type TierStatus,
 } from '@flotilla/wire';
 import type { ChangeRequest } from '../admin/change-rules.ts';
+import type { Changes } from '../admin/changes.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { StoreReport } from '../admin/status/report.ts';
 import type { Survey } from '../admin/survey.ts';
+import type { FeatureContext } from '../node/context.ts';
 import type { TierContext } from './context.ts';
-import type { GroupService } from './group-service.ts';
 import { decodeTierReport, encodeTierReport, readTierRequest, type TierReport } from './messages.ts';
 import { probe, probeAll } from './probe.ts';
 import { RecallCheck } from './recall-check.ts';
@@ -22,8 +24,8 @@ import { UsageCheck, type UsageCheckOptions } from './usage-check.ts';
 
 type CheckedRequest = Extract<ChangeRequest, { method: 'tierInit' | 'tierRecall' }>;
 
-export interface TierAdminOptions extends UsageCheckOptions {
-  readonly survey: Survey;
+export interface TierAdminOptions extends UsageCheckOptions, Pick<FeatureContext, 'admin' | 'surveys'> {
+  readonly changes: Changes;
   readonly ownReport: () => TierReport;
   /** Surveys all stores. */
   readonly reports: Start<ReadonlyMap<StoreId, StoreReport>>;
@@ -31,38 +33,50 @@ export interface TierAdminOptions extends UsageCheckOptions {
 
 /** Serves the admin methods of tiering that need more than the config. */
 export class TierAdmin {
-  readonly groups: GroupService;
   readonly #context: TierContext;
   readonly #options: TierAdminOptions;
   readonly #recallCheck: RecallCheck;
   readonly #usageCheck: UsageCheck;
   readonly #random: Random;
+  readonly #survey: Survey<TierReport>;
 
   constructor(context: TierContext, options: TierAdminOptions) {
-    this.groups = options.groups;
+    const { admin, surveys, changes, groups, ownReport } = options;
     this.#context = context;
     this.#options = options;
-    this.#recallCheck = new RecallCheck(context, options.groups);
+    this.#recallCheck = new RecallCheck(context, groups);
     this.#usageCheck = new UsageCheck(context, options);
     this.#random = context.ports.random.fork('probes');
+    this.#survey = surveys.define(
+      'tiering',
+      { encode: encodeTierReport, decode: decodeTierReport },
+      ownReport,
+    );
+    admin.serveInternal('tier', ({ request, hops, reply }) => this.#fromStore(request, hops, reply));
+    admin.serve('tierStatus', ({ reply }) =>
+      this.status((status) => reply(success(encodeTierStatus(status)))),
+    );
+    admin.serveAtOwner('verifyCold', ({ params, reply }, replica) => groups.verify(replica, params, reply));
+    for (const method of ['tierInit', 'tierRecall'] as const) {
+      admin.serveAtLeader(
+        method,
+        () => 0,
+        ({ request, author, hops, reply }) =>
+          this.#change(request, (change, done) => changes.request(change, author, hops, done), reply),
+      );
+    }
   }
 
   /** Handles a request of another store. Throws `DecodeError` if it is malformed. */
-  serve(value: ControlValue, hops: number, reply: Respond): void {
+  #fromStore(value: ControlValue, hops: number, reply: Respond): void {
     const request = readTierRequest(value);
     if (request.step === 'probe') probe(this.#context, request, reply);
     else if (request.step === 'fence') reply(this.#usageCheck.fence(request));
-    else this.groups.serve(request, hops, reply);
-  }
-
-  /** Answers the survey of `status`. */
-  report(): AdminReply {
-    return success({ report: encodeTierReport(this.#options.ownReport()) });
+    else this.#options.groups.serve(request, hops, reply);
   }
 
   status(done: (status: TierStatus) => void): void {
-    const { survey, ownReport } = this.#options;
-    survey.ask({ internal: 'tiering' }, ownReport(), decodeTierReport, (reports) => {
+    this.#survey({}, (reports) => {
       const leaders = new Map<number, TierReport['groups'][number]>();
       for (const group of [...reports.values()].flatMap(({ groups }) => groups)) {
         const { gid } = group.status;
@@ -87,7 +101,7 @@ export class TierAdmin {
    * Executes a change after its precheck, which takes too long for a `ChangeRule`. A dry run comes first, so that a request
    * which the controller would refuse touches no destination.
    */
-  change(
+  #change(
     received: CheckedRequest,
     execute: (request: ChangeRequest, reply: Respond) => void,
     reply: Respond,

@@ -2,8 +2,7 @@ import { formatRoundedDuration } from '@flotilla/base';
 import type { StatusProblem, TieringConfig } from '@flotilla/wire';
 import type { Forwarding } from '../admin/forwarding.ts';
 import { Relay } from '../admin/relay.ts';
-import { Survey } from '../admin/survey.ts';
-import type { StoreContext } from '../node/context.ts';
+import type { FeatureContext } from '../node/context.ts';
 import { ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import { Claims } from './claims.ts';
@@ -31,7 +30,7 @@ const OUTAGE_MS = 15_000;
 /** How long the status shows a lost value. */
 const LOSS_MS = 600_000;
 
-export interface TieringOptions extends Pick<TierAdminOptions, 'reports'> {
+export interface TieringOptions extends Pick<TierAdminOptions, 'reports' | 'changes'> {
   readonly logTime: () => number;
   /** The number of the last config that this store has persisted. */
   readonly durableConfig: () => number;
@@ -53,7 +52,10 @@ export class Tiering {
   #isOn = false;
   #loss: { readonly why: string; readonly atMs: number } | undefined;
 
-  constructor(store: StoreContext, { logTime, durableConfig, forwarding, reports }: TieringOptions) {
+  constructor(
+    store: FeatureContext,
+    { logTime, durableConfig, forwarding, reports, changes }: TieringOptions,
+  ) {
     const tiering = (): TieringConfig | undefined => store.config().extensions?.tiering;
     const context: TierContext = {
       ...store,
@@ -64,8 +66,7 @@ export class Tiering {
       counters: new TierCounters(),
       reportLoss: (why) => this.#reportLoss(why),
     };
-    const peers = { ...store, forwarding: () => forwarding };
-    const relay = new Relay(peers);
+    const relay = new Relay({ ...store, forwarding });
     const reader = new ValueReader(context, BACKGROUND_REQUESTS_MAX);
     this.#context = context;
     this.#cache = new ValueCache(context);
@@ -78,7 +79,9 @@ export class Tiering {
     const oldestConfig = (): number => Math.min(durableConfig(), this.#passes.oldestConfig);
     this.admin = new TierAdmin(context, {
       relay,
-      survey: new Survey(peers),
+      admin: store.admin,
+      surveys: store.surveys,
+      changes,
       groups,
       ownReport,
       oldestConfig,

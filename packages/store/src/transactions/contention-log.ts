@@ -1,5 +1,8 @@
 import { binaryText, groupBy } from '@flotilla/base';
-import { CONTENDED_KEYS_MAX, type ContendedKey } from '@flotilla/wire';
+import { CONTENDED_KEYS_MAX, type ContendedKey, readContention } from '@flotilla/wire';
+import { success } from '../admin/replies.ts';
+import { controlReport } from '../admin/survey.ts';
+import type { FeatureContext } from '../node/context.ts';
 
 /** The log covers the current period and the one before it. */
 const PERIOD_MS = 30_000;
@@ -7,8 +10,21 @@ const KEYS_MAX = 1_024;
 
 type Counts = { -readonly [Field in keyof ContendedKey]: ContendedKey[Field] };
 
+/** Serves the most contended keys of all stores that the caller may read. */
+export function serveContention({ admin, surveys, codec }: FeatureContext, log: ContentionLog): void {
+  const survey = surveys.define('contention', controlReport(codec, readContention), () => ({
+    keys: log.keys(),
+  }));
+  admin.serveAtCaller('contention', ({ reply }, { access }) => {
+    survey({}, (reports) => {
+      const all = [...reports.values()].flatMap(({ keys }) => keys);
+      reply(success({ keys: mostContended(all.filter(({ key }) => access.rights.read.has(key))) }));
+    });
+  });
+}
+
 /** Adds up the entries of each key, and returns the keys with the most waits. */
-export function mostContended(entries: readonly ContendedKey[]): ContendedKey[] {
+function mostContended(entries: readonly ContendedKey[]): ContendedKey[] {
   return [...groupBy(entries, ({ key }) => binaryText(key)).values()]
     .map((ofKey) =>
       ofKey.reduce((sum, { key, waits, longestWaitMs }) => ({

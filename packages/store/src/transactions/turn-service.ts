@@ -1,9 +1,10 @@
 import { binaryText, groupBy, Reader } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
+import type { Replica } from '@flotilla/host';
 import { ShardState } from '@flotilla/kv';
 import {
   BatchStatus,
   depthOfField,
+  FrameKind,
   type KeyTurnRequest,
   readKeyTurnRequest,
   shardOfField,
@@ -14,9 +15,10 @@ import {
   writeTurnAnswer,
 } from '@flotilla/wire';
 import { mayTakeTurn } from '../auth/rules.ts';
+import type { FeatureContext } from '../node/context.ts';
 import { isDataReplica, isLedGroup } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
-import { ContentionLog } from './contention-log.ts';
+import { ContentionLog, serveContention } from './contention-log.ts';
 import { type Contestant, TurnQueue } from './turn-queue.ts';
 
 /** The longest that one transaction can delay the others. */
@@ -26,13 +28,6 @@ const SUSPECT_MS = 5_000;
 const TICKETS_MAX = 65_536;
 const TICKETS_PER_CONNECTION_MAX = 16_384;
 const OVERLOADED_RETRY_MS = 500;
-
-export interface KeyTurnServiceOptions {
-  readonly host: Host;
-  readonly now: () => number;
-  /** Sends the replies that were written outside a turn of the host. */
-  readonly flush: () => void;
-}
 
 export interface TurnStats {
   readonly waiting: number;
@@ -63,8 +58,8 @@ interface Ticket extends Contestant {
  * no turn: losing a queue causes conflicts, but cannot change a result.
  */
 export class KeyTurnService {
-  readonly contention: ContentionLog;
-  readonly #options: KeyTurnServiceOptions;
+  readonly #contention: ContentionLog;
+  readonly #context: FeatureContext;
   readonly #lines = new Map<string, Line>();
   readonly #byPriority = new Map<number, Set<Ticket>>();
   readonly #byConnection = new Map<ClientConnection, Set<Ticket>>();
@@ -72,9 +67,12 @@ export class KeyTurnService {
   #waits = 0;
   #expired = 0;
 
-  constructor(options: KeyTurnServiceOptions) {
-    this.#options = options;
-    this.contention = new ContentionLog(options.now);
+  constructor(context: FeatureContext) {
+    this.#context = context;
+    this.#contention = new ContentionLog(context.now);
+    serveContention(context, this.#contention);
+    context.clients.serve(FrameKind.keyTurn, (connection, body) => this.#onRequest(connection, body));
+    context.clients.onClosed((connection) => this.#onClosed(connection));
   }
 
   storeStats(): { readonly turns: TurnStats } {
@@ -87,7 +85,7 @@ export class KeyTurnService {
   }
 
   /** Handles a turn frame. Throws `DecodeError` if it is malformed. */
-  onRequest(connection: ClientConnection, body: Uint8Array): void {
+  #onRequest(connection: ClientConnection, body: Uint8Array): void {
     const turn = readKeyTurnRequest(new Reader(body));
     const { request, gid, shard, priority, mode } = turn;
     const name = `${gid} ${shard} ${binaryText(turn.key)}`;
@@ -116,7 +114,7 @@ export class KeyTurnService {
       queue: new TurnQueue(),
       suspects: new Map(),
     };
-    const askedAtMs = this.#options.now();
+    const askedAtMs = this.#context.now();
     const startedAtMs = askedAtMs - turn.ageMs;
     const ticket: Ticket = {
       line,
@@ -136,7 +134,7 @@ export class KeyTurnService {
     this.#advance(line, ticket);
     if (ticket.grantedAtMs !== undefined) return;
     this.#waits++;
-    this.contention.waitBegan(line.key);
+    this.#contention.waitBegan(line.key);
   }
 
   /** A turn ends when the writes of its transaction are installed, which saves the next one a round trip. */
@@ -153,7 +151,7 @@ export class KeyTurnService {
     }
   }
 
-  closed(connection: ClientConnection): void {
+  #onClosed(connection: ClientConnection): void {
     const tickets = this.#byConnection.get(connection);
     if (tickets !== undefined) this.#remove([...tickets]);
   }
@@ -164,7 +162,7 @@ export class KeyTurnService {
       if (this.#serves(line)) this.#expire(line);
       else this.#remove([...line.queue.holders, ...line.queue.waiters], TurnAnswer.elsewhere);
     }
-    this.#options.flush();
+    this.#context.clients.flush();
   }
 
   /**
@@ -172,7 +170,7 @@ export class KeyTurnService {
    * until it responds. Only its youngest waiter is told to ask again: if all did, a slow client would get slower.
    */
   #expire({ queue, suspects }: Line): void {
-    const nowMs = this.#options.now();
+    const nowMs = this.#context.now();
     for (const [suspect, sinceMs] of suspects) {
       if (nowMs - sinceMs < SUSPECT_MS) continue;
       suspects.delete(suspect);
@@ -192,7 +190,7 @@ export class KeyTurnService {
   }
 
   #serves({ gid, shard: field }: Pick<KeyTurnRequest, 'gid' | 'shard'>): boolean {
-    const replica = this.#options.host.replica(gid);
+    const replica = this.#context.host.replica(gid);
     const shard = isLedGroup(replica) ? replica.machine.shard(shardOfField(field)) : undefined;
     return shard?.state === ShardState.serving && (shard.depth ?? 0) === depthOfField(field);
   }
@@ -234,7 +232,7 @@ export class KeyTurnService {
 
   #advance({ queue, suspects }: Line, newcomer?: Ticket): void {
     const granted = queue.advance(({ connection }) => suspects.has(connection));
-    for (const ticket of granted) ticket.grantedAtMs = this.#options.now();
+    for (const ticket of granted) ticket.grantedAtMs = this.#context.now();
     for (const ticket of granted) {
       if (ticket === newcomer) answer(ticket.connection, ticket.request, TurnAnswer.granted);
       else this.#endWait(ticket, TurnAnswer.grantedAfterWait);
@@ -242,7 +240,7 @@ export class KeyTurnService {
   }
 
   #endWait({ line, connection, request, askedAtMs }: Ticket, why: TurnAnswer): void {
-    this.contention.waitEnded(line.key, this.#options.now() - askedAtMs);
+    this.#contention.waitEnded(line.key, this.#context.now() - askedAtMs);
     answer(connection, request, why);
   }
 }

@@ -1,22 +1,18 @@
 import { formatList, type StoreId } from '@flotilla/base';
 import { incarnationName } from '@flotilla/controller';
-import type { Host } from '@flotilla/host';
 import type { ControlValue } from '@flotilla/ports';
-import { type AdminReply, type ClusterConfig, encodeUpgradeStatus, type UpgradeStatus } from '@flotilla/wire';
+import { encodeUpgradeStatus, type UpgradeStatus } from '@flotilla/wire';
 import type { Changes } from '../admin/changes.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
+import type { FeatureContext } from '../node/context.ts';
 import { isDataReplica } from '../node/data-replicas.ts';
 import { decodeFormatReport, encodeFormatReport, type FormatReport } from './format-report.ts';
 import type { StoreFormat } from './store-format.ts';
 import { makeUpgradeStatus } from './upgrade-status.ts';
 
-export interface UpgradeAdminOptions {
-  readonly incarnation: string;
-  readonly host: Host;
+export interface UpgradeAdminOptions extends FeatureContext {
   readonly format: StoreFormat;
-  readonly config: () => ClusterConfig;
-  readonly survey: Survey;
   readonly changes: Changes;
 }
 
@@ -24,13 +20,26 @@ type Reports = ReadonlyMap<StoreId, FormatReport>;
 
 /**
  * Serves `upgrade status` and `upgrade finalize` on the store that the client asked, since the controller's leader may
- * run an older binary. It keeps no state: each attempt derives the next step from what the stores report.
+ * run an older binary.
  */
-export class UpgradeAdmin {
+export function serveUpgrades(options: UpgradeAdminOptions): void {
+  const upgrades = new UpgradeAdmin(options);
+  options.admin.serve('upgradeStatus', ({ reply }) => upgrades.status(reply));
+  options.admin.serve('finalizeUpgrade', ({ author, reply }) => upgrades.finalize(author, reply));
+}
+
+/** Inspects and finalizes an upgrade. It keeps no state: each attempt derives the next step from what the stores report. */
+class UpgradeAdmin {
   readonly #options: UpgradeAdminOptions;
+  readonly #survey: Survey<FormatReport>;
 
   constructor(options: UpgradeAdminOptions) {
     this.#options = options;
+    this.#survey = options.surveys.define(
+      'formats',
+      { encode: encodeFormatReport, decode: decodeFormatReport },
+      ({ raiseTo }) => this.#ownReport(raiseTo),
+    );
   }
 
   status(reply: Respond): void {
@@ -45,14 +54,11 @@ export class UpgradeAdmin {
       } else if (blockers.length > 0) {
         reply(failure('upgrade-blocked', `cannot finalize the upgrade: ${blockers.join('; ')}`));
       } else {
-        this.#survey(targetFormat, (reports) => this.#setFormat(targetFormat, reports, author, reply));
+        this.#survey({ raiseTo: targetFormat }, (reports) =>
+          this.#setFormat(targetFormat, reports, author, reply),
+        );
       }
     });
-  }
-
-  /** Answers the survey of another store. */
-  report(raiseTo: ControlValue): AdminReply {
-    return success({ report: encodeFormatReport(this.#ownReport(raiseTo)) });
   }
 
   #inspect(reply: Respond, done: (status: UpgradeStatus) => void): void {
@@ -61,7 +67,7 @@ export class UpgradeAdmin {
       reply(failure('not-founded', 'this store has no cluster config yet: try again', 'backoff'));
       return;
     }
-    this.#survey(undefined, (reports) => {
+    this.#survey({ raiseTo: undefined }, (reports) => {
       const peer = host.peer.bind(host);
       done(makeUpgradeStatus({ config: config(), targetFormat: format.max, reports, peer }));
     });
@@ -85,15 +91,6 @@ export class UpgradeAdmin {
       return;
     }
     changes.internal({ kind: 'setFormat', format, incarnations }, author, 0, reply);
-  }
-
-  #survey(raiseTo: number | undefined, done: (reports: Reports) => void): void {
-    this.#options.survey.ask(
-      { internal: 'formats', raiseTo },
-      this.#ownReport(raiseTo),
-      decodeFormatReport,
-      done,
-    );
   }
 
   #ownReport(raiseTo: ControlValue): FormatReport {

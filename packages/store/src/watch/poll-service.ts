@@ -1,18 +1,21 @@
 import { DecodeError, Reader, type Writer } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
+import type { Replica } from '@flotilla/host';
 import {
   BatchStatus,
   type Confirmation,
   decodeFilter,
+  FrameKind,
   Op,
   POLL_WAIT_MS,
   type Poll,
+  protocolSupports,
   readPoll,
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
 import { checkPoll } from '../auth/check-requests.ts';
 import { mayWatch } from '../auth/rules.ts';
+import type { FeatureContext } from '../node/context.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
@@ -29,14 +32,9 @@ const OPEN_BYTES_MAX = 134_217_728;
 const HEARTBEAT_BYTES = 8_388_608;
 const OVERLOADED_RETRY_MS = 1_000;
 
-export interface PollServiceOptions {
-  readonly host: Host;
-  readonly now: () => number;
+export interface PollServiceOptions extends FeatureContext {
   readonly logTime: () => number;
   readonly coldReads: ColdReads;
-  readonly writeNotLeader: PollOwner['writeNotLeader'];
-  /** Sends the replies that were written outside a turn. */
-  readonly flush: () => void;
 }
 
 export interface WatchStats {
@@ -81,6 +79,12 @@ export class PollService implements PollOwner {
     this.#options = options;
     this.#release = new PeriodicTask(options.now, POLL_WAIT_MS);
     this.#eviction = new FeedEviction(options.now, options.logTime);
+    const { clients } = options;
+    clients.serve(FrameKind.poll, (connection, body) => {
+      if (protocolSupports(connection.protocol, 'watches')) this.#onPoll(connection, body);
+    });
+    clients.serve(FrameKind.pollCancel, (connection, body) => this.#onCancel(connection, body));
+    clients.onClosed((connection) => this.#onClosed(connection));
   }
 
   storeStats(): { readonly watches: WatchStats } {
@@ -107,7 +111,7 @@ export class PollService implements PollOwner {
   }
 
   /** Handles a poll frame. Throws `DecodeError` if it is malformed. */
-  onPoll(connection: ClientConnection, body: Uint8Array): void {
+  #onPoll(connection: ClientConnection, body: Uint8Array): void {
     const poll = readPoll(new Reader(body));
     if (this.#standing.get(connection)?.byRequest.has(poll.request) === true)
       throw new DecodeError(`request ${poll.request} is already open`, { request: poll.request });
@@ -135,7 +139,7 @@ export class PollService implements PollOwner {
   }
 
   /** Handles a frame that cancels a standing poll. A poll that no longer waits is answered as usual. */
-  onCancel(connection: ClientConnection, body: Uint8Array): void {
+  #onCancel(connection: ClientConnection, body: Uint8Array): void {
     const open = this.#standing.get(connection)?.byRequest.get(new Reader(body).u32());
     if (open === undefined || !open.group.stopWaiting(open)) return;
     writeBatchStatus(connection.replies, open.request, BatchStatus.expired);
@@ -143,7 +147,7 @@ export class PollService implements PollOwner {
     this.ended(open, 0);
   }
 
-  onClosed(connection: ClientConnection): void {
+  #onClosed(connection: ClientConnection): void {
     for (const open of this.#standing.get(connection)?.byRequest.values() ?? []) {
       if (open.group.stopWaiting(open)) this.ended(open, 0);
     }
@@ -168,7 +172,7 @@ export class PollService implements PollOwner {
    * one confirmation of leadership per group, however many watches there are, and lets the group quiesce in between.
    */
   tick(): void {
-    const { host, now, flush } = this.#options;
+    const { host, now, clients } = this.#options;
     const isDue = this.#release.takeIfDue();
     for (const [replica, group] of this.#groups) {
       const isRunning = replica.broken === undefined && host.replica(replica.group.gid) === replica;
@@ -184,7 +188,7 @@ export class PollService implements PollOwner {
         group.forgetUnused(now());
         if (group.isEmpty && !group.replica.machine.polls.hasFeeds) this.#groups.delete(replica);
       } else continue;
-      flush();
+      clients.flush();
     }
     this.#mustRecheck = false;
   }
@@ -203,7 +207,7 @@ export class PollService implements PollOwner {
   }
 
   writeNotLeader(out: Writer, request: number, replica: Replica): void {
-    this.#options.writeNotLeader(out, request, replica);
+    this.#options.clients.writeNotLeader(out, request, replica);
   }
 
   confirmation(connection: ClientConnection): Confirmation {

@@ -7,7 +7,7 @@ import type { Health } from '../../health.ts';
 import { isDataReplica } from '../../node/data-replicas.ts';
 import { decodeConditions, encodeConditions } from '../conditions.ts';
 import type { StuckMove } from '../moves/stall-detector.ts';
-import type { ReplyFields } from '../survey.ts';
+import type { ControlObject } from '../replies.ts';
 import type { LoadMeter, ShardRate } from './load-meter.ts';
 import { readSnapshotReports, type SnapshotReport, snapshotReports } from './snapshots.ts';
 import { decodeUsage, encodeUsage, type Usage } from './usage.ts';
@@ -150,7 +150,7 @@ export function makeReport(inputs: ReportInputs): StoreReport {
  * The reply to a report request. A store of protocol format 1 rejects trailing bytes in `report` but ignores unknown
  * fields, so additions go into fields of their own.
  */
-export function reportReply(report: StoreReport): ReplyFields {
+export function reportReply(report: StoreReport): ControlObject {
   return {
     report: encodeReport(report),
     conditions: encodeConditions(report.vitals.conditions),
@@ -224,7 +224,7 @@ export function decodeReport(
     hasBackup,
     oldClients,
     snapshots,
-  }: ReplyFields = {},
+  }: ControlObject = {},
 ): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));

@@ -1,0 +1,77 @@
+import type { ClusterOverview, TierStatus } from '@flotilla/wire';
+import type { ProvenStores } from '../../evidence/proven-stores.ts';
+import type { FeatureContext } from '../../node/context.ts';
+import { listMoves } from '../moves/moves-page.ts';
+import type { MovesReport } from '../moves/moves-report.ts';
+import { type Respond, success } from '../replies.ts';
+import { PAGING_MS, type Survey } from '../survey.ts';
+import { makeOverview } from './overview.ts';
+import { decodeReport, reportReply, type StoreReport } from './report.ts';
+import { makeStatus, type StatusSurvey, wholeStatus } from './status.ts';
+import { transitionsPage } from './transitions.ts';
+import type { Usage } from './usage.ts';
+
+export interface StatusSources {
+  readonly report: () => StoreReport;
+  readonly usage: () => Usage;
+  readonly proven: ProvenStores;
+  readonly moves: Survey<MovesReport>;
+  readonly tierStatus: (done: (status: TierStatus) => void) => void;
+}
+
+/** Serves the status of the cluster and the console's overview, from a survey of all stores. */
+export class StatusAdmin {
+  /** With the param `usage`, the reports include the stats that only the console shows. */
+  readonly survey: Survey<StoreReport>;
+  readonly #context: FeatureContext;
+  readonly #sources: StatusSources;
+  #last: (StatusSurvey & { readonly atMs: number }) | undefined;
+
+  constructor(context: FeatureContext, sources: StatusSources) {
+    const { admin, surveys, host } = context;
+    this.#context = context;
+    this.#sources = sources;
+    this.survey = surveys.define('report', { encode: reportReply, decode: decodeReport }, ({ usage }) =>
+      usage === true ? { ...sources.report(), usage: sources.usage() } : sources.report(),
+    );
+    admin.serve('status', ({ params, caller, reply }) =>
+      this.#page(params.after, caller?.access.has('admin') === true, reply),
+    );
+    admin.serveAtStore('transitions', ({ params, reply }) =>
+      reply(success(transitionsPage(host.replicas(), params.after))),
+    );
+  }
+
+  /** Builds the console's cluster overview from surveys of groups, moves and tiering. */
+  overview(done: (overview: ClusterOverview) => void): void {
+    this.survey({ usage: true }, (reports) => {
+      this.#sources.moves({ all: true }, (moveReports) => {
+        const survey = this.#withConfig(reports);
+        const { config } = survey;
+        const moves = listMoves({ config, reports: moveReports, all: true });
+        const overview = makeOverview({ config, reports, status: wholeStatus(survey), moves });
+        if (config.extensions?.tiering === undefined) done(overview);
+        else this.#sources.tierStatus((tiering) => done({ ...overview, tiering }));
+      });
+    });
+  }
+
+  #page(after: string, showsPaths: boolean, reply: Respond): void {
+    const { now } = this.#context;
+    const last = this.#last;
+    if (after !== '' && last !== undefined && now() - last.atMs < PAGING_MS) {
+      reply(success(makeStatus({ ...last, after, showsPaths })));
+      return;
+    }
+    this.survey({}, (reports) => {
+      this.#last = { ...this.#withConfig(reports), atMs: now() };
+      reply(success(makeStatus({ ...this.#last, after, showsPaths })));
+    });
+  }
+
+  #withConfig(reports: StatusSurvey['reports']): StatusSurvey {
+    const { clusterId, config, options } = this.#context;
+    const { proven } = this.#sources;
+    return { clusterId: clusterId(), config: config(), reports, accessFlags: options.accessFlags, proven };
+  }
+}

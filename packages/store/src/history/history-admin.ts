@@ -1,0 +1,35 @@
+import type { StoreId } from '@flotilla/base';
+import { encodeLoadHistory, type TrafficHistory } from '@flotilla/wire';
+import { success } from '../admin/replies.ts';
+import type { Survey } from '../admin/survey.ts';
+import type { FeatureContext } from '../node/context.ts';
+import type { LoadRecorder } from './load-recorder.ts';
+import { decodeTrafficHistory, type TrafficRecorder } from './traffic-recorder.ts';
+
+type Histories = ReadonlyMap<StoreId, TrafficHistory>;
+
+/** Serves the recorded load and traffic of the stores. */
+export class HistoryAdmin {
+  readonly #config: FeatureContext['config'];
+  readonly #survey: Survey<TrafficHistory>;
+
+  constructor({ admin, surveys, config }: FeatureContext, loads: LoadRecorder, traffic: TrafficRecorder) {
+    this.#config = config;
+    const codec = { encode: () => traffic.encode(), decode: decodeTrafficHistory };
+    this.#survey = surveys.define('traffic', codec, () => decodeTrafficHistory(traffic.encode()));
+    admin.serveAtStore('loadHistory', ({ reply }) =>
+      reply(success({ history: encodeLoadHistory(loads.history()) })),
+    );
+  }
+
+  /** Collects the traffic history of each store in the config, or `only` that of one. */
+  traffic(done: (histories: Histories) => void, only?: StoreId): void {
+    const collected = (reports: Histories): void => {
+      const stores = this.#config().stores.filter(({ storeId }) => storeId === (only ?? storeId));
+      done(
+        new Map(stores.map(({ storeId }) => [storeId, reports.get(storeId) ?? { nowMs: 0, samples: [] }])),
+      );
+    };
+    this.#survey({}, collected, only);
+  }
+}
