@@ -59,6 +59,11 @@ export const folders: Readonly<Record<string, LayerRow>> = {
   'client/src/core': pure('base', 'ports', 'wire'),
 };
 
+/** Folders that other code may import only through the listed files. Tests may import any file. */
+export const folderEntries: Readonly<Record<string, readonly string[]>> = {
+  'storage/src/legacy': ['convert.ts', 'roll-back.ts', 'read-offline.ts'],
+};
+
 /** Packages that may import `node:` modules. */
 export const nodePackages: readonly string[] = [
   'storage',

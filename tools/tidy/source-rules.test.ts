@@ -14,6 +14,16 @@ describe('imports', () => {
     expect(imports('packages/store/src/store.ts', text)).toEqual([]);
   });
 
+  test('old storage formats are imported through their entry points', () => {
+    const text = "import { a } from '../legacy/log/format.ts';";
+    expect(imports('packages/storage/src/wal/a.ts', text)).toEqual([
+      '../legacy/log/format.ts is not an entry point of storage/src/legacy',
+    ]);
+    expect(imports('packages/storage/src/wal/a.test.ts', text)).toEqual([]);
+    expect(imports('packages/storage/src/legacy/a.ts', "import { a } from './log/format.ts';")).toEqual([]);
+    expect(imports('packages/storage/src/wal/a.ts', "import { a } from '../legacy/convert.ts';")).toEqual([]);
+  });
+
   test('a pure package may not use Node', () => {
     const text = "import { open } from 'node:fs';";
     expect(imports('packages/kv/src/a.ts', text)).toEqual(['kv imports node:fs']);

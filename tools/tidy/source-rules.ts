@@ -1,6 +1,14 @@
 // Rules for a single source file. Each is a function from a file to violations, so that it can be tested
 // alone.
-import { folders, type LayerRow, layers, nodeModules, nodePackages, testTools } from './layers.ts';
+import {
+  folderEntries,
+  folders,
+  type LayerRow,
+  layers,
+  nodeModules,
+  nodePackages,
+  testTools,
+} from './layers.ts';
 import { type ImportOf, parseSyntax, type Syntax } from './syntax.ts';
 import type { Violation } from './violation.ts';
 
@@ -41,8 +49,31 @@ function packagePart(specifier: string): string {
     .join('/');
 }
 
+/** Returns the path of the file that a relative specifier names. */
+export function resolveImport(file: SourceFile, specifier: string): string {
+  return new URL(specifier, `file:///${file.path}`).pathname.slice(1);
+}
+
+function folderImport(file: SourceFile, { specifier, line }: ImportOf): Violation | undefined {
+  if (isTest(file.path)) return undefined;
+  const resolved = resolveImport(file, specifier);
+  for (const [folder, entries] of Object.entries(folderEntries)) {
+    const prefix = `packages/${folder}/`;
+    if (file.path.startsWith(prefix) || !resolved.startsWith(prefix)) continue;
+    if (entries.includes(resolved.slice(prefix.length))) continue;
+    const rule = `${specifier} is not an entry point of ${folder}`;
+    return {
+      file: file.path,
+      line,
+      rule,
+      advice: `Import one of ${entries.join(', ')} (tools/tidy/layers.ts)`,
+    };
+  }
+  return undefined;
+}
+
 function relativeImport(file: SourceFile, { specifier, line }: ImportOf): Violation | undefined {
-  const resolved = new URL(specifier, `file:///${file.path}`).pathname.slice(1);
+  const resolved = resolveImport(file, specifier);
   const owner = packageOf(file.path);
   if (owner !== undefined && !resolved.startsWith(`packages/${owner}/`)) {
     const rule = `${specifier} reaches into another package`;
@@ -96,7 +127,7 @@ function layerImport(file: SourceFile, found: ImportOf, declared: readonly strin
 export function checkImports(file: SourceFile, declared: readonly string[] = []): readonly Violation[] {
   return file.imports
     .map((found) => {
-      if (found.specifier.startsWith('.')) return relativeImport(file, found);
+      if (found.specifier.startsWith('.')) return relativeImport(file, found) ?? folderImport(file, found);
       if (found.specifier.startsWith('node:')) return nodeImport(file, found);
       return layerImport(file, found, declared);
     })

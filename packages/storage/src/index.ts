@@ -9,14 +9,14 @@ export { requireIdentity, STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
 export { pathExists } from './datadir/path-exists.ts';
 export { openFilesLimit, openTablesMax, readThreadsMax } from './datadir/process-limits.ts';
 export { readDataDirectory } from './datadir/read-directory.ts';
-export { rollBackDirectory, rollbackVersion } from './datadir/rollback.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './datadir/stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './datadir/stopped-directory.ts';
 export { syncDirectory } from './datadir/sync-directory.ts';
 export * from './deprecated.ts';
+export { LmdbReader } from './legacy/read-offline.ts';
+export { rollBackDirectory, rollbackVersion } from './legacy/roll-back.ts';
 export type { StorageTuning } from './limits.ts';
 export { keyBytesMax, storageTuning } from './limits.ts';
-export { LmdbReader } from './lmdb/reader.ts';
 /** @public It replaces a deprecated name. */
 export type { DiskStateOptions } from './lsm/disk/disk-state-store.ts';
 export { DiskStateStore } from './lsm/disk/disk-state-store.ts';

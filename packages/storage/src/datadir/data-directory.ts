@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { assert, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
+import { convertLog, finishConversion } from '../legacy/convert.ts';
 import { statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
@@ -24,7 +25,14 @@ import {
   type StoreIdentity,
   writeIdentity,
 } from './identity.ts';
-import { logSpaceOptions, openLog, refuseUsedLog, replicasIn, segmentedLogPath } from './log-directory.ts';
+import {
+  ensureEmptyLog,
+  logSpaceOptions,
+  openLog,
+  refuseUsedLog,
+  replicasIn,
+  segmentedLogPath,
+} from './log-directory.ts';
 import { type CheckedEnvironment, openOrExplain, TABLES, writeSentinel } from './sentinel.ts';
 import { checkState, openState } from './state-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
@@ -100,10 +108,14 @@ export async function openDataDirectory(
       found?.identity.storeId === expectations.storeId
         ? found
         : await markUninitialized(path, expectations.storeId);
-    const log = await openLog(path, own, { ...options, hasher });
-    const state = await openState(path, own, { ...options, hasher }, opened);
+    const complete = { ...options, hasher };
+    if (own.state !== 'established') await ensureEmptyLog(path, own.identity, complete);
+    await convertLog(path, own, complete);
+    const log = openLog(path, own.identity, complete);
+    await finishConversion(path, own, complete);
+    const state = await openState(path, own, opened);
     checkUnnamedTables(path, state.environment, () => replicasIn(log), options.reachesLog);
-    const directory = new OpenDirectory(path, lock, log, state, own, expectations, { ...options, hasher });
+    const directory = new OpenDirectory(path, lock, log, state, own, expectations, complete);
     if (file?.state === 'establishing') await directory.finishEstablishing(file.identity);
     return directory;
   } catch (error) {

@@ -10,12 +10,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { rollBackDirectory } from '../legacy/roll-back.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
 import { breakFileBlocks, repairDisk } from '../testing/bad-blocks.ts';
 import { BLOCK_BYTES } from '../wal/frame.ts';
 import { segmentPath } from '../wal/segment.ts';
 import { allEntries, commit, entriesOf, storedRun } from '../wal/test-harness.ts';
-import { rollBackDirectory } from './rollback.ts';
 import { contentsOf, filesOf, fill, keyOf, withDirectory } from './test-harness.ts';
 
 const CATALOG = 'state/tables/data.mdb';

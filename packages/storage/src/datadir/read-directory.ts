@@ -1,11 +1,20 @@
 import type { Hasher, LogReader, SalvagedState, StateStore, Timers } from '@flotilla/ports';
+import { withLmdbLogs, withLmdbState } from '../legacy/read-offline.ts';
 import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import { readOnlyStore } from '../memtable/read-only-store.ts';
+import type { StoredLog } from '../stored-log.ts';
 import { StoredLogReader } from '../stored-log-reader.ts';
+import { storedLogs } from '../wal/stored-logs.ts';
 import { DataLock } from './data-lock.ts';
-import { requireIdentity, requireIdentityFile, type StoreIdentity } from './identity.ts';
-import { withStoredLogs } from './log-directory.ts';
-import { withStoredState } from './state-directory.ts';
+import {
+  type IdentityFile,
+  ifInitialized,
+  requireIdentity,
+  requireIdentityFile,
+  type StoreIdentity,
+} from './identity.ts';
+import { readOwnLog, refuseUsedLog, segmentedLogPath } from './log-directory.ts';
+import { checkState, type StoredState, withStoredTables } from './state-directory.ts';
 
 export interface DirectoryContents {
   readonly identity: StoreIdentity;
@@ -48,4 +57,35 @@ export async function readDataDirectory<T>(
   } finally {
     await lock.release();
   }
+}
+
+/** Calls `use` with the logs in whichever format counts, and changes nothing. */
+async function withStoredLogs<T>(
+  path: string,
+  file: IdentityFile,
+  hasher: Hasher,
+  use: (logs: readonly StoredLog[]) => Promise<T>,
+): Promise<T> {
+  if (file.state !== 'established') {
+    await refuseUsedLog(path, file, hasher);
+    return use([]);
+  }
+  if (file.hasLmdbLog === true) return withLmdbLogs(path, file, hasher, use);
+  return use(storedLogs(segmentedLogPath(path), readOwnLog(path, file.identity, hasher), hasher));
+}
+
+/** Calls `use` with the state in whichever format counts, and changes nothing. */
+async function withStoredState<T>(
+  path: string,
+  file: IdentityFile,
+  hasher: Hasher,
+  use: (stored: StoredState) => Promise<T>,
+): Promise<T> {
+  if (file.state !== 'established') {
+    await checkState(path, ifInitialized(file));
+    return use({ get: () => undefined, walk: () => {}, recordCount: 0 });
+  }
+  return file.hasLmdbState === true
+    ? withLmdbState(path, file, hasher, use)
+    : withStoredTables(path, file, use);
 }

@@ -11,9 +11,10 @@ import { syncDirectory } from './sync-directory.ts';
 /** Checks that the data in a directory belongs to its identity file (rule L7). */
 
 /** The folders that hold an LMDB environment with a sentinel. */
+export const LMDB_LOG = 'log';
 export const LMDB_STATE = 'state';
 export const TABLES = 'state/tables';
-type EnvironmentName = 'log' | typeof LMDB_STATE | typeof TABLES;
+type EnvironmentName = typeof LMDB_LOG | typeof LMDB_STATE | typeof TABLES;
 
 /** Independent of the kernel's page size, which can be 64 KiB. Applies only to a new file. */
 export const PAGE_BYTES = 4_096;
@@ -61,6 +62,21 @@ export function openEnvironment(
   // The LMDB log keeps its commit record outside `meta`.
   if (!established && commitCounter(environment.main) !== undefined) throw noIdentity(path, where);
   return { environment, meta };
+}
+
+/** Opens and checks an environment for the duration of `use`. */
+export async function withEnvironment<T>(
+  path: string,
+  name: EnvironmentName,
+  file: IdentityFile | undefined,
+  use: (environment: LmdbEnvironment) => Promise<T> | T,
+): Promise<T> {
+  const opened: LmdbEnvironment[] = [];
+  try {
+    return await use(openEnvironment(path, name, file, opened).environment);
+  } finally {
+    for (const environment of opened) await environment.close();
+  }
 }
 
 /** Converts corruption during `open` to a `DataDirectoryError` with recovery advice. */

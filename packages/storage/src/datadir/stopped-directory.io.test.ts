@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { rollBackDirectory } from '../legacy/roll-back.ts';
 import {
   changeValues,
   flipped,
@@ -13,7 +14,6 @@ import type { StoredRun } from '../stored-log.ts';
 import { changeSegment, flipBit, storedRun } from '../wal/test-harness.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DataDirectoryError } from './errors.ts';
-import { rollBackDirectory } from './rollback.ts';
 import {
   openStoppedLogs,
   openStoppedState,

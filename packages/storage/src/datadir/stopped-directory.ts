@@ -1,21 +1,18 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { CorruptionError, Xxh64 } from '@flotilla/base';
+import { type CorruptionError, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import { checkDataFile } from '../btree/check-file.ts';
 import { Commit } from '../btree/commit.ts';
 import { TreeCursor } from '../btree/cursor.ts';
 import { PageFile } from '../btree/page-file.ts';
-import type { KeyRange } from '../key-range.ts';
-import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
-import type { LmdbTable } from '../lmdb/environment.ts';
+import {
+  inspectLmdbLogs,
+  inspectLmdbState,
+  type LmdbReader,
+  openLmdbReader,
+} from '../legacy/read-offline.ts';
 import { checkMetaPages } from '../lmdb/meta-pages.ts';
-import { readShared, type Visit } from '../lmdb/range.ts';
-import { LmdbReader } from '../lmdb/reader.ts';
-import { storedLmdbLogs } from '../lmdb-log/stored-logs.ts';
-import { outside } from '../lmdb-state/key-ranges.ts';
-import { decodeAhead, decodeState } from '../lmdb-state/state-format.ts';
-import { TailJoiner } from '../lmdb-state/value-tails.ts';
 import { readCatalog } from '../lsm/disk/lmdb-catalog.ts';
 import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import type { StoredLog } from '../stored-log.ts';
@@ -27,7 +24,7 @@ import { DataLock } from './data-lock.ts';
 import { DataDirectoryError } from './errors.ts';
 import { type IdentityFile, ifInitialized, readIdentity, type StoreIdentity } from './identity.ts';
 import { checkLogOwner, segmentedLogPath } from './log-directory.ts';
-import { checkSentinel, noIdentity, noSentinel, SENTINEL_KEY, sentinelOf, TABLES } from './sentinel.ts';
+import { checkSentinel, noIdentity, noSentinel, SENTINEL_KEY, TABLES } from './sentinel.ts';
 
 /**
  * Read-only access to the data directory of a stopped store. Unlike `openDataDirectory`, it accepts a corrupt
@@ -97,7 +94,7 @@ async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
       const tables = exists(TABLES) ? openTables(path, file, problems) : undefined;
       return { lock, identity: file?.identity, damage: problems, reader: undefined, tables };
     }
-    const reader = exists(name) ? openReader(path, name, file, problems) : undefined;
+    const reader = exists(name) ? openLmdbReader(path, name, file, problems) : undefined;
     if (!exists(name) && file?.state === 'established') {
       problems.push(noSentinel(join(path, name), file.identity).message);
     }
@@ -168,29 +165,6 @@ function openTables(
   return tables;
 }
 
-function openReader(
-  path: string,
-  name: string,
-  file: IdentityFile | undefined,
-  problems: string[],
-): LmdbReader | undefined {
-  let reader: LmdbReader | undefined;
-  try {
-    const opened = new LmdbReader(join(path, name));
-    reader = opened;
-    const truncation = opened.shortage();
-    const meta = truncation === '' ? opened.table('meta') : undefined;
-    if (truncation !== '') problems.push(truncation);
-    else if (meta !== undefined) opened.guard(() => checkSentinel(path, name, file, sentinelOf(meta)));
-    else if (file?.state === 'established') throw noSentinel(join(path, name), file.identity);
-  } catch (error) {
-    if (error instanceof DataDirectoryError && error.problem === 'address-space') throw error;
-    if (!(error instanceof CorruptionError || error instanceof DataDirectoryError)) throw error;
-    problems.push(error.message);
-  }
-  return reader;
-}
-
 class Environment implements StoppedStore {
   readonly identity: StoreIdentity | undefined;
   readonly damage: readonly string[];
@@ -221,10 +195,7 @@ class Logs extends Environment implements StoppedLogs {
   logs(gid?: number): Iterable<StoredLog> {
     if (this.#logs !== undefined)
       return this.#logs.filter(({ group }) => gid === undefined || group.gid === gid);
-    const { reader } = this;
-    const [replicas, hardStates, runs] = ['replicas', 'hard', 'runs'].map((name) => reader?.table(name));
-    if (reader === undefined || !replicas || !hardStates || !runs) return [];
-    return storedLmdbLogs(reader, { replicas, hardStates, runs }, new Xxh64(), gid);
+    return this.reader === undefined ? [] : inspectLmdbLogs(this.reader, gid);
   }
 }
 
@@ -243,81 +214,11 @@ class State extends Environment implements StoppedState {
 
   view(onCorruption: (why: CorruptionError) => void): StateView {
     if (this.#tables !== undefined) return this.#tables.intactRecords(onCorruption);
-    const { reader } = this;
-    const records = reader?.table('records', true);
-    return reader === undefined || records === undefined
-      ? emptyView
-      : new IntactRecordsView(reader, records, onCorruption);
+    return (this.reader && inspectLmdbState(this.reader, onCorruption)) ?? emptyView;
   }
 }
 
 const emptyView: StateView = { get: () => undefined, scan: () => {} };
-
-/** Skips corrupt records. */
-class IntactRecordsView implements StateView {
-  readonly #reader: LmdbReader;
-  readonly #records: LmdbTable;
-  readonly #tails: TailJoiner | undefined;
-  readonly #hasher = new Xxh64();
-  readonly #onCorruption: (why: CorruptionError) => void;
-  /** Ranges written ahead of a checkpoint that did not complete. */
-  readonly #ahead: readonly KeyRange[];
-
-  constructor(reader: LmdbReader, records: LmdbTable, onCorruption: (why: CorruptionError) => void) {
-    this.#reader = reader;
-    this.#records = records;
-    this.#onCorruption = onCorruption;
-    const tails = this.#attempt(() => reader.table('tails', true));
-    this.#tails = tails && new TailJoiner(reader.pageBytes(), (key) => readShared(tails, key));
-    const meta = this.#attempt(() => reader.table('meta'));
-    const ahead =
-      meta &&
-      this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, noteOf(meta.get(COMMIT_KEY)))));
-    this.#ahead = ahead ?? [];
-  }
-
-  get(key: Uint8Array): Uint8Array | undefined {
-    let found: Uint8Array | undefined;
-    this.scan(key, Uint8Array.of(...key, 0), (_key, value) => {
-      found = value.slice();
-      return false;
-    });
-    return found;
-  }
-
-  scan(
-    from: Uint8Array,
-    to: Uint8Array | undefined,
-    visit: Visit,
-    options?: { readonly reverse?: boolean },
-  ): void {
-    const reverse = options?.reverse === true;
-    const pairs = outside(this.#ahead, from, to, reverse, (begin, end) =>
-      this.#reader.range(this.#records, begin, end, reverse),
-    );
-    for (;;) {
-      const next = this.#attempt(() => pairs.next());
-      if (next === undefined || next.done === true) return;
-      const { key, value } = next.value;
-      const verified = this.#attempt(() =>
-        this.#reader.guard(() => decodeState(this.#hasher, key, this.#tails?.join(key, value) ?? value)),
-      );
-      if (verified === undefined || visit(key, verified)) continue;
-      pairs.return(undefined);
-      return;
-    }
-  }
-
-  #attempt<T>(read: () => T): T | undefined {
-    try {
-      return read();
-    } catch (error) {
-      if (!(error instanceof CorruptionError)) throw error;
-      this.#onCorruption(error);
-      return undefined;
-    }
-  }
-}
 
 function noStore(path: string): DataDirectoryError {
   return new DataDirectoryError(

@@ -10,8 +10,8 @@ import {
   type Timers,
   ViewUnavailableError,
 } from '@flotilla/ports';
+import { Arena } from '../arena.ts';
 import { keyBytesMax, storageTuning } from '../limits.ts';
-import { Arena } from '../lmdb/arena.ts';
 import { MemoryCommits, type MemoryWorld, takeFailpoint } from './commits.ts';
 import { keyText } from './key-text.ts';
 import { type SortedTree, sortedTree } from './sorted-tree.ts';

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { CorruptionError, type Entry } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { Arena } from '../lmdb/arena.ts';
+import { Arena } from '../arena.ts';
 import { pauseThread, probeFile } from '../read-errors/system-disk.ts';
 import { failureOf, waitForRead } from '../read-errors/wait-for-read.ts';
 import { BLOCK_BYTES, unlessInvalid } from './frame.ts';

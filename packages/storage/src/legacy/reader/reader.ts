@@ -2,10 +2,10 @@ import { realpathSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptionError, EMPTY_BYTES, equalBytes, FlotillaError, plainBytes } from '@flotilla/base';
 import * as lmdb from 'lmdb';
-import { checkFileLength } from '../btree/check-file.ts';
-import { type LmdbTable, tableOptions, zeroCopyEncoder } from './environment.ts';
-import { mapFault } from './map-size.ts';
-import { checkMetaPages } from './meta-pages.ts';
+import { checkFileLength } from '../../btree/check-file.ts';
+import { type LmdbTable, tableOptions, zeroCopyEncoder } from '../../lmdb/environment.ts';
+import { mapFault } from '../../lmdb/map-size.ts';
+import { checkMetaPages } from '../../lmdb/meta-pages.ts';
 import { storedRange } from './range.ts';
 import { makeScratchDirectory } from './scratch-directory.ts';
 

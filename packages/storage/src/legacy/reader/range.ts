@@ -1,5 +1,5 @@
 import { CorruptionError } from '@flotilla/base';
-import type { LmdbTable } from './environment.ts';
+import type { LmdbTable } from '../../lmdb/environment.ts';
 
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 

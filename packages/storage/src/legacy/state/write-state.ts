@@ -1,8 +1,8 @@
 import { assert, EMPTY_BYTES, keyAfter } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { putCommit } from '../lmdb/commit-record.ts';
-import type { LmdbEnvironment } from '../lmdb/environment.ts';
-import type { Stored } from '../memtable/table-stack.ts';
+import { putCommit } from '../../lmdb/commit-record.ts';
+import type { LmdbEnvironment } from '../../lmdb/environment.ts';
+import type { Stored } from '../../memtable/table-stack.ts';
 import { encodeState } from './state-format.ts';
 import { stateTables } from './state-version.ts';
 

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, Scratch } from '@flotilla/base';
-import { PAGE_HEADER_BYTES } from '../btree/page.ts';
+import { PAGE_HEADER_BYTES } from '../../btree/page.ts';
 
 /**
  * LMDB gives a large value whole pages. Versions 0.1.0 and 0.2.0 split a value that reaches a little into one more page:

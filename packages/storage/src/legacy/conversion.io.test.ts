@@ -14,6 +14,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { CorruptionError, must, Xxh64 } from '@flotilla/base';
 import type { LogReader } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { type DataDirectory, openDataDirectory } from '../datadir/data-directory.ts';
+import { readDataDirectory } from '../datadir/read-directory.ts';
+import { openStoppedLogs } from '../datadir/stopped-directory.ts';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
 import {
   changeValues,
@@ -22,13 +25,10 @@ import {
   type TemporaryDirectory,
   temporaryDirectory,
 } from '../lmdb/test-harness.ts';
-import { GROUP_KEY_BYTES } from '../lmdb-log/format.ts';
 import { LogWriter } from '../wal/log-writer.ts';
 import { allEntries, commit, entriesOf, flipBit, replicaOf, storedRun } from '../wal/test-harness.ts';
-import { type DataDirectory, openDataDirectory } from './data-directory.ts';
-import { readDataDirectory } from './read-directory.ts';
-import { rollBackDirectory, rollbackVersion } from './rollback.ts';
-import { openStoppedLogs } from './stopped-directory.ts';
+import { GROUP_KEY_BYTES } from './log/format.ts';
+import { rollBackDirectory, rollbackVersion } from './roll-back.ts';
 
 const group = { gid: 3, incarnation: 9 };
 const other = { gid: 4, incarnation: 9 };

@@ -3,18 +3,18 @@ import { join } from 'node:path';
 import { CorruptionError, EMPTY_BYTES, hexEncode, must, Writer, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { PAGE_HEADER_BYTES } from '../btree/page.ts';
-import { openStoppedState } from '../datadir/stopped-directory.ts';
-import { COMMIT_KEY } from '../lmdb/commit-record.ts';
-import { LmdbEnvironment } from '../lmdb/environment.ts';
+import { PAGE_HEADER_BYTES } from '../../btree/page.ts';
+import { openStoppedState } from '../../datadir/stopped-directory.ts';
+import { COMMIT_KEY } from '../../lmdb/commit-record.ts';
+import { LmdbEnvironment } from '../../lmdb/environment.ts';
 import {
   changeValues,
   flipped,
   realTimers,
   type TemporaryDirectory,
   temporaryDirectory,
-} from '../lmdb/test-harness.ts';
-import { readOnlyStore } from '../memtable/read-only-store.ts';
+} from '../../lmdb/test-harness.ts';
+import { readOnlyStore } from '../../memtable/read-only-store.ts';
 import { encodeState, SUM_BYTES } from './state-format.ts';
 import { StoredLmdbState } from './stored-state.ts';
 import { writeLmdbState } from './write-state.ts';

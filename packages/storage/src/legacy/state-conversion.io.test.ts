@@ -3,10 +3,10 @@ import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CorruptionError, must } from '@flotilla/base';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { readIdentity, writeIdentity } from '../datadir/identity.ts';
+import { contentsOf, digestOf, filesOf, fill, keyOf, withDirectory } from '../datadir/test-harness.ts';
 import { changeValues, flipped, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
-import { readIdentity, writeIdentity } from './identity.ts';
-import { rollBackDirectory } from './rollback.ts';
-import { contentsOf, digestOf, filesOf, fill, keyOf, withDirectory } from './test-harness.ts';
+import { rollBackDirectory } from './roll-back.ts';
 
 vi.mock(import('node:fs/promises'), { spy: true });
 

@@ -1,9 +1,9 @@
 import { CorruptionError, compareBytes, EMPTY_BYTES, keyAfter, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import type { PageFile } from '../btree/page-file.ts';
-import type { KeyRange } from '../key-range.ts';
-import { ALL_KEYS, higherKey, lowerKey } from '../lsm/keys.ts';
-import type { Stored } from '../memtable/table-stack.ts';
+import type { PageFile } from '../../btree/page-file.ts';
+import type { KeyRange } from '../../key-range.ts';
+import { ALL_KEYS, higherKey, lowerKey } from '../../lsm/keys.ts';
+import type { Stored } from '../../memtable/table-stack.ts';
 import { outside } from './key-ranges.ts';
 import { REPLICA_PREFIX_BYTES, RecordReader } from './record-reader.ts';
 import { RecordVerifier } from './record-verifier.ts';

@@ -1,9 +1,9 @@
 import { type CorruptionError, compareBytes, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { attempt } from '../attempt.ts';
-import type { LmdbTable } from '../lmdb/environment.ts';
-import type { LmdbReader } from '../lmdb/reader.ts';
-import type { StoredLog, StoredRun } from '../stored-log.ts';
+import { attempt } from '../../attempt.ts';
+import type { LmdbTable } from '../../lmdb/environment.ts';
+import type { StoredLog, StoredRun } from '../../stored-log.ts';
+import type { LmdbReader } from '../reader/reader.ts';
 import {
   decodeHardState,
   decodeReplica,

@@ -1,8 +1,8 @@
 import { assert, type Entry } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
-import { putCommit } from '../lmdb/commit-record.ts';
-import type { LmdbEnvironment, LmdbTable } from '../lmdb/environment.ts';
-import type { StoredLog } from '../stored-log.ts';
+import { putCommit } from '../../lmdb/commit-record.ts';
+import type { LmdbEnvironment, LmdbTable } from '../../lmdb/environment.ts';
+import type { StoredLog } from '../../stored-log.ts';
 import { encodeHardState, encodeReplica, encodeRun, groupKey, runKey, sumOf } from './format.ts';
 import type { LogTables } from './recovery.ts';
 

@@ -9,12 +9,12 @@ import {
   plainBytes,
 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { attempt } from '../attempt.ts';
-import { GroupMap } from '../group-map.ts';
-import type { LmdbTable } from '../lmdb/environment.ts';
-import { guardRead, guardWalk } from '../lmdb/range.ts';
-import { unknownReplica } from '../replica-codec.ts';
-import type { StoredLog, StoredRun } from '../stored-log.ts';
+import { attempt } from '../../attempt.ts';
+import { GroupMap } from '../../group-map.ts';
+import type { LmdbTable } from '../../lmdb/environment.ts';
+import { unknownReplica } from '../../replica-codec.ts';
+import type { StoredLog, StoredRun } from '../../stored-log.ts';
+import { guardRead, guardWalk } from '../reader/range.ts';
 import {
   decodeHardState,
   decodeReplica,

@@ -1,11 +1,11 @@
 import { CorruptionError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { Commit } from '../btree/commit.ts';
-import { TreeCursor } from '../btree/cursor.ts';
-import type { PageFile } from '../btree/page-file.ts';
-import type { Tree } from '../btree/tree.ts';
-import type { KeyRange } from '../key-range.ts';
-import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
+import { Commit } from '../../btree/commit.ts';
+import { TreeCursor } from '../../btree/cursor.ts';
+import type { PageFile } from '../../btree/page-file.ts';
+import type { Tree } from '../../btree/tree.ts';
+import type { KeyRange } from '../../key-range.ts';
+import { COMMIT_KEY, noteOf } from '../../lmdb/commit-record.ts';
 import { decodeAhead } from './state-format.ts';
 
 export const stateTables = ['meta', 'records', 'tails'] as const;

@@ -1,5 +1,5 @@
 import { compareBytes } from '@flotilla/base';
-import type { KeyRange } from '../key-range.ts';
+import type { KeyRange } from '../../key-range.ts';
 
 /** Calls `walk` for the parts of [from, to) outside `ranges`, in either direction, and yields its results. */
 export function* outside<Pair>(

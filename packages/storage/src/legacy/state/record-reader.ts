@@ -1,9 +1,9 @@
 import { compareBytes, keyAfter, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { type CursorOptions, NO_NODE, type TreeCursor } from '../btree/cursor.ts';
-import type { PageFile } from '../btree/page-file.ts';
-import { SearchKey } from '../btree/search-key.ts';
-import type { Stored } from '../memtable/table-stack.ts';
+import { type CursorOptions, NO_NODE, type TreeCursor } from '../../btree/cursor.ts';
+import type { PageFile } from '../../btree/page-file.ts';
+import { SearchKey } from '../../btree/search-key.ts';
+import type { Stored } from '../../memtable/table-stack.ts';
 import { RecordVerifier } from './record-verifier.ts';
 import { corruptRecord } from './state-format.ts';
 import type { StateVersion } from './state-version.ts';

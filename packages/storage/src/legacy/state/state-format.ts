@@ -1,6 +1,6 @@
 import { CorruptionError, EMPTY_BYTES, hexEncode, Reader } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import type { KeyRange } from '../key-range.ts';
+import type { KeyRange } from '../../key-range.ts';
 
 /**
  * Disk format of a state value: a checksum of key and value (4 bytes, little-endian), then the value.

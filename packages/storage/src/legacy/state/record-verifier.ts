@@ -1,9 +1,9 @@
 import { CorruptionError, isReadError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { attempt } from '../attempt.ts';
-import { correctOneBit } from '../btree/bit-search.ts';
-import { type CursorOptions, TreeCursor } from '../btree/cursor.ts';
-import type { PageFile } from '../btree/page-file.ts';
+import { attempt } from '../../attempt.ts';
+import { type CursorOptions, TreeCursor } from '../../btree/cursor.ts';
+import type { PageFile } from '../../btree/page-file.ts';
+import { correctOneBit } from './bit-search.ts';
 import { keyMatcher, SUM_BYTES, verifiedState } from './state-format.ts';
 import type { StateVersion } from './state-version.ts';
 import { TailJoiner } from './value-tails.ts';

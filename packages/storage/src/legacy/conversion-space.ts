@@ -1,5 +1,5 @@
 import { statfs } from 'node:fs/promises';
-import { availableBytesOf } from './disk-space.ts';
+import { availableBytesOf } from '../datadir/disk-space.ts';
 
 const FREE_BYTES_MIN = 1024 * 1024;
 

@@ -1,13 +1,10 @@
 import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { LmdbEnvironment } from '../lmdb/environment.ts';
-import { writeLmdbLogs } from '../lmdb-log/write-logs.ts';
-import { storedLogs } from '../wal/stored-logs.ts';
-import { requireSpaceForEnvironment } from './conversion-space.ts';
-import { DataLock } from './data-lock.ts';
-import { removeReserve } from './disk-reserve.ts';
-import { DataDirectoryError, notConverted } from './errors.ts';
+import { DataLock } from '../datadir/data-lock.ts';
+import { removeReserve } from '../datadir/disk-reserve.ts';
+import { DataDirectoryError, notConverted } from '../datadir/errors.ts';
 import {
   type IdentityFile,
   INITIAL_STORAGE_FORMAT,
@@ -15,26 +12,22 @@ import {
   readIdentity,
   TABLES_FORMAT,
   writeIdentity,
-} from './identity.ts';
-import {
-  lmdbLogPath,
-  readOwnLog,
-  refuseUsedLog,
-  removeLmdbLog,
-  replicasIn,
-  segmentedLogPath,
-} from './log-directory.ts';
-import { pathExists } from './path-exists.ts';
-import { TABLES, writeSentinel } from './sentinel.ts';
-import {
-  type ConversionProgress,
-  checkState,
-  convertToLmdbState,
-  removeTables,
-  withEnvironment,
-} from './state-directory.ts';
-import { syncDirectory } from './sync-directory.ts';
-import { checkUnnamedTables, type ReachesLog } from './unnamed-tables.ts';
+} from '../datadir/identity.ts';
+import { readOwnLog, refuseUsedLog, replicasIn, segmentedLogPath } from '../datadir/log-directory.ts';
+import { pathExists } from '../datadir/path-exists.ts';
+import { LMDB_STATE, PAGE_BYTES, TABLES, withEnvironment, writeSentinel } from '../datadir/sentinel.ts';
+import { checkState, withStoredTables } from '../datadir/state-directory.ts';
+import { syncDirectory } from '../datadir/sync-directory.ts';
+import { checkUnnamedTables, type ReachesLog } from '../datadir/unnamed-tables.ts';
+import { LmdbEnvironment } from '../lmdb/environment.ts';
+import { storedLogs } from '../wal/stored-logs.ts';
+import { requireSpaceForEnvironment } from './conversion-space.ts';
+import { lmdbLogPath, removeLmdbLog, removeLmdbState, removeTables, switchState } from './files.ts';
+import { writeLmdbLogs } from './log/write-logs.ts';
+import { writeLmdbState } from './state/write-state.ts';
+
+/** Receives the number of converted records. `total` can be an overestimate. */
+type ConversionProgress = (records: number, total: number) => void;
 
 /** The earlier version that introduced each storage format. A directory of any other format cannot be rolled back. */
 const EARLIER_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' };
@@ -111,6 +104,31 @@ async function planRollback(path: string): Promise<{ file: IdentityFile; version
       'It cannot be rolled back: start this version again',
     { directory: path, formatVersion },
   );
+}
+
+/** Converts the sorted tables, and returns the new identity file. `checkState` must have passed. */
+async function convertToLmdbState(
+  path: string,
+  file: IdentityFile,
+  hasher: Hasher,
+  onProgress: ConversionProgress,
+): Promise<IdentityFile> {
+  const former = { ...file, hasLmdbState: true };
+  await removeLmdbState(path);
+  await switchState(path, former, () =>
+    withStoredTables(path, file, async (stored) => {
+      const environment = new LmdbEnvironment(join(path, LMDB_STATE), PAGE_BYTES);
+      try {
+        await writeLmdbState(environment, hasher, stored, (records) =>
+          onProgress(records, stored.recordCount),
+        );
+        await writeSentinel({ environment, meta: environment.table('meta') }, former);
+      } finally {
+        await environment.close();
+      }
+    }),
+  );
+  return former;
 }
 
 async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Hasher): Promise<void> {

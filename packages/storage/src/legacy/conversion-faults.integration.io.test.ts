@@ -4,9 +4,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng } from '@flotilla/base';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { contentsOf, filesOf, fill, withDirectory } from '../datadir/test-harness.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
-import { rollBackDirectory } from './rollback.ts';
-import { contentsOf, filesOf, fill, withDirectory } from './test-harness.ts';
+import { rollBackDirectory } from './roll-back.ts';
 
 const SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 const KILLS = Number(process.env.FLOTILLA_KILLS ?? 5);
@@ -20,8 +20,8 @@ type Direction = 'start' | 'rollback';
 const CHILD = `
   import { createHook } from 'node:async_hooks';
   import { writeSync } from 'node:fs';
-  import { rollBackDirectory } from './rollback.ts';
-  import { withDirectory } from './test-harness.ts';
+  import { rollBackDirectory } from './roll-back.ts';
+  import { withDirectory } from '../datadir/test-harness.ts';
 
   const { path, direction, lastStep, killer } = JSON.parse(process.argv[1]);
   let steps = 0;

@@ -12,7 +12,7 @@ import {
   Writer,
 } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
-import { readHardState, readReplica, writeHardState, writeReplica } from '../replica-codec.ts';
+import { readHardState, readReplica, writeHardState, writeReplica } from '../../replica-codec.ts';
 
 /**
  * The LMDB log of storage format 1. It is read for conversion and inspection, and written only by a rollback.
