@@ -5,6 +5,7 @@ import { join, posix } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkReferences } from './tidy/doc-references.ts';
 import { checkSnippets } from './tidy/doc-snippets.ts';
+import { checkCycles } from './tidy/import-cycles.ts';
 import { layers } from './tidy/layers.ts';
 import {
   checkExports,
@@ -85,6 +86,10 @@ test('every import is allowed by the layer table', () => {
       return checkImports(file, Object.keys(owner?.devDependencies ?? {}));
     }),
   );
+});
+
+test('no package has an import cycle', () => {
+  expectNone(checkCycles(sources.filter(({ path }) => path.startsWith('packages/'))));
 });
 
 test('pure packages use no system clock, unseeded randomness, timers, promises or globals', () => {

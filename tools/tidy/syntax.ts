@@ -3,6 +3,8 @@ import { type Node, parseSync, Visitor } from 'oxc-parser';
 
 export interface ImportOf {
   readonly specifier: string;
+  /** The import is erased, so it loads nothing. */
+  readonly isTypeOnly: boolean;
   readonly line: number;
 }
 
@@ -29,6 +31,11 @@ function dottedName(node: Node): string {
   return object === '' ? '' : `${object}.${node.property.name}`;
 }
 
+function isTypeOnly(node: Node): boolean {
+  if ('importKind' in node) return node.importKind === 'type';
+  return 'exportKind' in node ? node.exportKind === 'type' : node.type === 'TSImportType';
+}
+
 export function parseSyntax(path: string, text: string): Syntax {
   const { program, comments, errors } = parseSync(path, text, { sourceType: 'module' });
   if (errors[0] !== undefined) throw new SyntaxError(`${path}: ${errors[0].message}`);
@@ -41,8 +48,10 @@ export function parseSyntax(path: string, text: string): Syntax {
   const use = (what: string, node: Node): void => {
     usages.push({ what, line: lineOf(node) });
   };
-  const onImport = ({ source }: { readonly source: Node | null }): void => {
-    if (source?.type === 'Literal') imports.push({ specifier: String(source.value), line: lineOf(source) });
+  const onImport = (node: Node & { readonly source: Node | null }): void => {
+    const { source } = node;
+    if (source?.type !== 'Literal') return;
+    imports.push({ specifier: String(source.value), isTypeOnly: isTypeOnly(node), line: lineOf(source) });
   };
   const deprecations = comments.filter(({ value }) => value.includes('@deprecated'));
   const onExport = (node: Node): void => {

@@ -18,6 +18,7 @@ export interface Context {
   readonly io: Io;
   readonly output: Output;
   readonly globals: Globals;
+  readonly commands: Commands;
   /** The command runs in `flotilla shell`, which owns standard input. */
   readonly inShell?: boolean;
   /** Connects to the cluster; released when the command ends. */
@@ -42,6 +43,13 @@ export interface CommandSpec {
 export interface Section {
   readonly heading: string;
   readonly commands: readonly CommandSpec[];
+}
+
+/** The commands of the program. The shell and completion are in the table, so they receive it instead of importing it. */
+export interface Commands {
+  /** The commands that can run without loading the table. */
+  readonly preloaded: readonly CommandSpec[];
+  loadTable(): Promise<readonly Section[]>;
 }
 
 export type Options = Readonly<Record<string, unknown>>;

@@ -1,6 +1,5 @@
 import { Command } from 'commander';
-import type { CommandSpec } from './command-spec.ts';
-import { dataCommands } from './commands/data.ts';
+import type { CommandSpec, Commands } from './command-spec.ts';
 import { addGlobals } from './globals.ts';
 import { version } from './version.ts';
 import { parseWords } from './words.ts';
@@ -19,7 +18,11 @@ export interface CommandTree {
  * Builds what is needed to parse `argv`: the command that it names, or else all commands. `invoked` starts each
  * example.
  */
-export async function commandTree(argv: readonly string[], invoked = 'flotilla'): Promise<CommandTree> {
+export async function commandTree(
+  { preloaded, loadTable }: Commands,
+  argv: readonly string[],
+  invoked = 'flotilla',
+): Promise<CommandTree> {
   const program = new Command('flotilla')
     .description(
       'Flotilla: a sharded multi-Raft key-value store.\n\n' +
@@ -42,13 +45,11 @@ export async function commandTree(argv: readonly string[], invoked = 'flotilla')
 
   const { name } = parseWords(program, argv);
   const isNamed = ({ usage }: CommandSpec): boolean => usage.split(' ')[0] === name;
-  // Scripts run the key-value commands in loops, so these start without loading the others.
-  const table = async () => (await import('./command-table.ts')).commandTable;
   const named =
-    dataCommands.find(isNamed) ?? (await table()).flatMap(({ commands }) => commands).find(isNamed);
+    preloaded.find(isNamed) ?? (await loadTable()).flatMap(({ commands }) => commands).find(isNamed);
   if (named !== undefined) await add(named);
   else {
-    for (const { heading, commands } of await table()) {
+    for (const { heading, commands } of await loadTable()) {
       program.commandsGroup(`${heading}:`);
       for (const spec of commands) await add(spec);
     }

@@ -1,39 +1,22 @@
-import type { Db } from '@flotilla/client';
-import { type Command, CommanderError } from 'commander';
-import type { CommandSpec, Context, Io } from './command-spec.ts';
-import { commandTree } from './command-tree.ts';
-import { type Connections, ownConnections } from './connections.ts';
-import {
-  CommandFailure,
-  ExitCode,
-  type Failure,
-  failureOf,
-  failureText,
-  outputFailure,
-  QuietExit,
-} from './failure.ts';
-import { readGlobals } from './globals.ts';
-import { invokedAs } from './invoked-as.ts';
-import { Output } from './output.ts';
-import { usageMessage } from './suggestions.ts';
+import type { Commands, Io } from './command-spec.ts';
+import { dataCommands } from './commands/data.ts';
+import { ownConnections } from './connections.ts';
+import { dispatch, outputFor, reported, SERVICES } from './dispatch.ts';
 
-/** Command dispatch and error reporting. */
-
-/** Commands that run unattended. Their supervisor may never read stderr, so exit must not block on it. */
-export const SERVICES: readonly (string | undefined)[] = ['store', 'dev', 'gateway'];
 const SERVICE_NOTES_WAIT_MS = 1_000;
 
-/** What a command runs in. */
-export interface Surroundings extends Pick<Context, 'io' | 'output' | 'inShell'> {
-  readonly connections: Connections;
-}
+export const commands: Commands = {
+  // Scripts run the key-value commands in loops, so these start without loading the others.
+  preloaded: dataCommands,
+  loadTable: async () => (await import('./command-table.ts')).commandTable,
+};
 
 /** Runs one command; resolves to its exit code after everything was printed. */
 export async function run(argv: readonly string[], io: Io): Promise<number> {
   const output = outputFor(argv, io);
   let name: string | undefined;
   const exitCode = await reported(output, () =>
-    dispatch(argv, { io, output, connections: ownConnections }, (named) => {
+    dispatch(argv, { io, output, commands, connections: ownConnections }, (named) => {
       name = named;
     }),
   );
@@ -50,81 +33,4 @@ function atMost(ms: number, work: Promise<void>): Promise<void> {
       resolve();
     });
   });
-}
-
-/** Looks for --json before parsing, because parse errors must honour it too. */
-export function outputFor(argv: readonly string[], { stdout, stderr }: Io): Output {
-  const end = argv.indexOf('--');
-  return new Output({ json: (end === -1 ? argv : argv.slice(0, end)).includes('--json'), stdout, stderr });
-}
-
-/** Runs the work, prints its error and flushes its output. Resolves to the exit code. */
-export async function reported(output: Output, work: () => Promise<void>): Promise<number> {
-  let exitCode: number = ExitCode.done;
-  try {
-    await work();
-  } catch (error) {
-    exitCode = error instanceof QuietExit ? error.exitCode : printFailure(failureOf(error), output);
-  }
-  await output.flush();
-  if (output.failure === undefined || exitCode !== ExitCode.done) return exitCode;
-  return printFailure(failureOf(outputFailure(output.failure)), output);
-}
-
-function printFailure(failure: Failure, output: Output): number {
-  output.note(output.json ? JSON.stringify({ error: failure.report }) : failureText(failure));
-  return failure.exitCode;
-}
-
-/** Parses the arguments and runs their command. */
-export async function dispatch(
-  argv: readonly string[],
-  surroundings: Surroundings,
-  onNamed?: (name: string) => void,
-): Promise<void> {
-  const { io, output } = surroundings;
-  // The shell ignores a leading `flotilla`, but no other way to start the command.
-  const invoked = surroundings.inShell ? 'flotilla' : invokedAs(io.environment);
-  const { program, specs } = await commandTree(argv, invoked);
-  for (const command of [program, ...program.commands]) {
-    command.exitOverride().configureOutput({
-      writeOut: (text) => void output.write(text),
-      writeErr: (text) => output.draw(text),
-      // `reported` prints the error in the requested format.
-      outputError: () => {},
-    });
-  }
-  program.hook('preSubcommand', (_, command) => onNamed?.(command.name()));
-  for (const [command, spec] of specs) command.action(() => runSpec(spec, command, surroundings));
-  try {
-    await program.parseAsync([...argv], { from: 'user' });
-  } catch (error) {
-    if (!(error instanceof CommanderError)) throw error;
-    if (error.exitCode === 0) return;
-    if (error.code === 'commander.help') throw new QuietExit(ExitCode.refused);
-    throw new CommandFailure(usageMessage(error, program, argv, invoked));
-  }
-}
-
-async function runSpec(spec: CommandSpec, command: Command, surroundings: Surroundings): Promise<void> {
-  const { connections, ...base } = surroundings;
-  const options = command.optsWithGlobals();
-  const globals = readGlobals(options, base.io.environment);
-  const open: Db[] = [];
-  const context: Context = {
-    ...base,
-    globals,
-    async database(timeoutMs = globals.timeoutMs) {
-      const database = await connections.open(globals, timeoutMs);
-      open.push(database);
-      return database;
-    },
-  };
-  try {
-    // A variadic argument (`<gids...>`) arrives as an array.
-    const args = command.processedArgs.flat().filter((argument) => argument !== undefined);
-    await spec.run(context, args.map(String), options);
-  } finally {
-    for (const database of open) await connections.release(database);
-  }
 }

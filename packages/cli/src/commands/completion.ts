@@ -14,11 +14,11 @@ export const completionCommand: CommandSpec = {
   options: (command) => {
     command.addOption(new Option('--line <text>', 'list what can follow this text').hideHelp());
   },
-  async run({ output }, [shell = ''], { line }) {
+  async run({ output, commands }, [shell = ''], { line }) {
     const script = scripts.get(shell);
     if (script === undefined) throw new CommandFailure(`unknown shell "${shell}": use bash, zsh or fish`);
     if (typeof line !== 'string') return output.write(script);
     const { answerScript } = await import('../completion/answer.ts');
-    for (const text of await answerScript(line)) await output.line(text);
+    for (const text of await answerScript(commands, line)) await output.line(text);
   },
 };

@@ -1,4 +1,5 @@
 import type { Option } from 'commander';
+import type { Commands } from '../command-spec.ts';
 import { commandTree } from '../command-tree.ts';
 import { findOption, parseWords } from '../words.ts';
 
@@ -45,8 +46,12 @@ function valuesOf({ flags, long = '', argChoices }: Option, typed: string, lead:
 }
 
 /** `before` are the words after `flotilla`, and `typed` is the start of the next one. */
-export async function candidatesFor(before: readonly string[], typed: string): Promise<Candidates> {
-  const { program, specs } = await commandTree(before);
+export async function candidatesFor(
+  commands: Commands,
+  before: readonly string[],
+  typed: string,
+): Promise<Candidates> {
+  const { program, specs } = await commandTree(commands, before);
   const { name, command, roles } = parseWords(program, [...before, typed]);
   const role = roles.at(-1);
   const help = program.createHelp();
@@ -64,10 +69,9 @@ export async function candidatesFor(before: readonly string[], typed: string): P
     );
   }
   if (role?.kind !== 'argument' || (name === 'help' && role.position === 0)) {
-    const commands = help.visibleCommands(program);
     return matching(
       typed,
-      commands.map((each) => ({ word: each.name(), description: each.description() })),
+      help.visibleCommands(program).map((each) => ({ word: each.name(), description: each.description() })),
     );
   }
   const argument = role.argument?.name() ?? '';

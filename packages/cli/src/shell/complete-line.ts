@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import type { KeyInfo } from '@flotilla/client';
 import { resolvePath } from '@flotilla/server/texts';
+import type { Context } from '../command-spec.ts';
 import { candidatesFor } from '../completion/candidates.ts';
 import type { Connections } from '../connections.ts';
 import type { Globals } from '../globals.ts';
@@ -14,13 +15,13 @@ const LOOKUP_MS = 1_000;
 /** Completes the last word of a line in the shell. Returns the replacements and the text that they replace. */
 export async function completeLine(
   line: string,
-  globals: Globals,
+  { commands, globals }: Pick<Context, 'commands' | 'globals'>,
   connections: Connections,
 ): Promise<[string[], string]> {
   const { finished, current } = splitLine(line);
   const { text = '', start = line.length, quote } = current ?? {};
   const before = withoutProgram(finished);
-  const candidates = await candidatesFor(before, text);
+  const candidates = await candidatesFor(commands, before, text);
   // A missing directory, an unavailable cluster or a denied prefix only means that there is nothing to offer.
   const none = (): string[] => [];
   let words: readonly string[];

@@ -24,12 +24,12 @@ const UNSAVED = ['value', 'expected', 'new', 'command'];
 
 /** The history file of the shell. Several shells can append to it. A failure to use it only causes a warning. */
 export class History {
-  readonly #context: Pick<Context, 'io' | 'output' | 'globals'>;
+  readonly #context: Pick<Context, 'io' | 'output' | 'globals' | 'commands'>;
   readonly #path: string;
   #isUsable = true;
   #last: string | undefined;
 
-  constructor(context: Pick<Context, 'io' | 'output' | 'globals'>) {
+  constructor(context: Pick<Context, 'io' | 'output' | 'globals' | 'commands'>) {
     const { environment } = context.io;
     const state = variable(environment, 'XDG_STATE_HOME') ?? join(homedir(), '.local', 'state');
     this.#context = context;
@@ -57,7 +57,7 @@ export class History {
 
   /** Saves a command without its data. Pass only commands that were accepted: a mistake may be a pasted secret. */
   async add(words: readonly string[]): Promise<void> {
-    const { command, roles } = parseWords((await commandTree(words)).program, words);
+    const { command, roles } = parseWords((await commandTree(this.#context.commands, words)).program, words);
     if (command === undefined) return;
     const kept = words.filter((_, at) => {
       const role = roles[at];

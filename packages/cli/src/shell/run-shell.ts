@@ -30,7 +30,7 @@ export async function runShell(context: Context, options: Options): Promise<void
     if (isInteractive) {
       const history = options.history === false ? undefined : new History(context);
       prompt = new Prompt(context.io, history?.load() ?? [], (line) =>
-        completeLine(line, context.globals, session.connection),
+        completeLine(line, context, session.connection),
       );
       context.output.note('Type help to list the commands, Tab to complete, and exit or Ctrl-D to leave.');
       await converse(session, prompt, history);

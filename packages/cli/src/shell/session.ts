@@ -4,13 +4,13 @@ import { constants } from 'node:os';
 import { Readable } from 'node:stream';
 import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 import { ownInvocation } from '../child-command.ts';
-import type { Context, Io, Options } from '../command-spec.ts';
+import type { Commands, Context, Io, Options } from '../command-spec.ts';
 import { commandTree } from '../command-tree.ts';
+import { dispatch, outputFor, reported, SERVICES } from '../dispatch.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { globalArguments } from '../globals.ts';
 import { isAwaitingSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
-import { dispatch, outputFor, reported, SERVICES } from '../program.ts';
 import { parseWords } from '../words.ts';
 import { SharedConnection } from './shared-connection.ts';
 import { argumentsOf } from './split-line.ts';
@@ -42,13 +42,15 @@ export function exitCodeAfter(signal: NodeJS.Signals): ExitCode {
 export class Session {
   readonly connection: SharedConnection;
   readonly #io: Io;
+  readonly #commands: Commands;
   /** The shell's global options. They precede each line, which can therefore override them. */
   readonly #inherited: readonly string[];
   #running: RunningCommand | undefined;
 
-  constructor({ io, globals }: Context, options: Options) {
+  constructor({ io, globals, commands }: Context, options: Options) {
     this.connection = new SharedConnection(globals);
     this.#io = io;
+    this.#commands = commands;
     this.#inherited = globalArguments(options);
   }
 
@@ -102,7 +104,7 @@ export class Session {
   }
 
   async #execute(argv: readonly string[], output: Output): Promise<void> {
-    const { name = '' } = parseWords((await commandTree(argv)).program, argv);
+    const { name = '' } = parseWords((await commandTree(this.#commands, argv)).program, argv);
     if (name === 'shell' || SERVICES.includes(name))
       throw new CommandFailure(`${name} cannot run in the shell: start it in another terminal`);
     if (SEPARATE.includes(name)) return this.#runChild(argv, output);
@@ -114,7 +116,8 @@ export class Session {
       },
       release: this.connection.release.bind(this.connection),
     };
-    return dispatch(argv, { io: { ...this.#io, stdin: noInput() }, output, connections, inShell: true });
+    const io = { ...this.#io, stdin: noInput() };
+    return dispatch(argv, { io, output, commands: this.#commands, connections, inShell: true });
   }
 
   async #runChild(argv: readonly string[], output: Output): Promise<void> {

@@ -10,6 +10,7 @@ import { commandTable } from '../command-table.ts';
 import { answerScript } from '../completion/answer.ts';
 import { connector } from '../connect.ts';
 import { readGlobals } from '../globals.ts';
+import { commands } from '../program.ts';
 import { inputOf, runInProcess } from '../testing/run-in-process.ts';
 import { completeLine } from './complete-line.ts';
 import { History } from './history.ts';
@@ -43,7 +44,8 @@ describe('a line', () => {
 });
 
 describe('completion', () => {
-  const words = async (line: string) => (await answerScript(line)).map((each) => each.split('\t')[0]);
+  const words = async (line: string) =>
+    (await answerScript(commands, line)).map((each) => each.split('\t')[0]);
 
   test('offers every command', async () => {
     const names = commandTable.flatMap(({ commands }) => commands.map(({ usage }) => usage.split(' ')[0]));
@@ -71,7 +73,7 @@ describe('completion', () => {
     const keys = ({ limit, reverse }: { limit: number; reverse?: true }) =>
       (reverse ? all.toReversed() : all).slice(0, limit).map((key) => ({ key, keyBytes: Buffer.from(key) }));
     const connections = { open: async () => ({ keys }) as unknown as Db, release: async () => {} };
-    const [found] = await completeLine('get a', readGlobals({}, {}), connections);
+    const [found] = await completeLine('get a', { commands, globals: readGlobals({}, {}) }, connections);
     expect([found.length, found.at(-1)]).toEqual([101, 'a/2']);
   });
 });
@@ -86,7 +88,7 @@ test.each([
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-history-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const io = { environment: { XDG_STATE_HOME: directory } };
-  const history = new History({ io, globals: readGlobals({}, {}) } as unknown as Context);
+  const history = new History({ io, commands, globals: readGlobals({}, {}) } as unknown as Context);
   history.load();
   await history.add(argumentsOf(line));
   expect(history.load()).toEqual([saved]);

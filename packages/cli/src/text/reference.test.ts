@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { commandTree } from '../command-tree.ts';
+import { commands } from '../program.ts';
 import { referencePage } from './reference.ts';
 
 test('docs/reference/cli.md matches the help text', async () => {
-  const { program } = await commandTree(['help', 'store', 'sim']);
+  const { program } = await commandTree(commands, ['help', 'store', 'sim']);
   await expect(referencePage(program)).toMatchFileSnapshot('../../../../docs/reference/cli.md');
 });
