@@ -67,6 +67,7 @@ export { REBUILD_ADVICE } from './rebuild-advice.ts';
 export { Scratch } from './scratch.ts';
 export { shell, shellWord } from './shell.ts';
 export { editDistance, nearest } from './spelling.ts';
+export { resultOf, resultsOf, runTask, type Start, type Task } from './task.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { TransferPart } from './transfer-window.ts';
 export { TransferWindow } from './transfer-window.ts';

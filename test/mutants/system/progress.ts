@@ -20,8 +20,8 @@ export const progress: readonly Sabotage[] = sabotagesOf([
     ['progress'],
     { pairs: [['backup', 'double']] },
     changeOf('client/core/backup/cut-rounds.ts')(
-      'let left = this.markedGroups.size;',
-      'this.markedGroups.clear(); let left = 0;',
+      'yield* resultsOf([...this.markedGroups].map((gid) => this.#unmark(gid)));',
+      'this.markedGroups.clear();',
     ),
   ],
   [

@@ -1,10 +1,10 @@
-import { EMPTY_BYTES, must } from '@flotilla/base';
+import { EMPTY_BYTES, must, resultOf, type Task } from '@flotilla/base';
 import { advanceSweep, beginSweep, isCollectable, type Sweep } from '@flotilla/kv';
 import { isObjectId, objectPrefix } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import type { GroupService } from './group-service.ts';
 import { decodeObjects, readSliceReply } from './messages.ts';
-import { resultOf, sleep, type Task, TaskFailure } from './task.ts';
+import { sleep, TaskFailure } from './task.ts';
 
 const RETRY_MS = 250;
 const WAIT_MS_MIN = 30_000;

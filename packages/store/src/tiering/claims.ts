@@ -1,4 +1,4 @@
-import { must, utf8Encode } from '@flotilla/base';
+import { must, resultOf, resultsOf, type Task, utf8Encode } from '@flotilla/base';
 import type { ClaimCommand } from '@flotilla/controller';
 import type { Random } from '@flotilla/ports';
 import {
@@ -18,7 +18,7 @@ import {
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
 import { confirmOwnership } from './ownership.ts';
-import { resultOf, resultsOf, runTask, sleep, type Task, TaskFailure } from './task.ts';
+import { runTierTask, sleep, TaskFailure } from './task.ts';
 
 /** A listing is not atomic. It could miss both a marker that is being deleted and its successor. */
 const MARKERS_KEPT = 8;
@@ -68,7 +68,7 @@ export class Claims {
     const isDue = this.#context.now() - this.#renewedAtMs >= this.#uploadRenewalMs;
     if (!this.#hasNewReferences || this.#isRenewing || !isDue) return;
     [this.#hasNewReferences, this.#isRenewing] = [false, true];
-    runTask(this.#context, this.renew(), ({ ok }) => {
+    runTierTask(this.#context, this.renew(), ({ ok }) => {
       this.#hasNewReferences ||= !ok;
       this.#context.timers.set(ok ? 0 : this.#uploadRenewalMs, () => {
         this.#isRenewing = false;

@@ -1,4 +1,4 @@
-import { HOUR_MS, must } from '@flotilla/base';
+import { HOUR_MS, must, resultsOf, type Start, type Task } from '@flotilla/base';
 import { isCollectable } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
 import { type CollectionRecord, objectDeadline, objectPrefix, permitsDeletion } from '@flotilla/wire';
@@ -9,7 +9,7 @@ import type { Findings } from './findings.ts';
 import type { GroupService } from './group-service.ts';
 import { encodeObjects, readRelocateReply } from './messages.ts';
 import type { Retention } from './retention.ts';
-import { resultsOf, type Start, sleep, type Task, TaskFailure } from './task.ts';
+import { sleep, TaskFailure } from './task.ts';
 
 /** An idle cluster renews its claim too, so that an older copy cannot act first. Each renewal is a new config. */
 const CLAIM_AGE_MS_MAX = HOUR_MS / 2;

@@ -1,4 +1,4 @@
-import { backoffMs } from '@flotilla/base';
+import { backoffMs, resultOf, type Start, type Task } from '@flotilla/base';
 import type { AdminReply, StatusProblem, TieringConfig, TierStatus } from '@flotilla/wire';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { Claims } from './claims.ts';
@@ -9,7 +9,7 @@ import type { GroupService } from './group-service.ts';
 import { NotOwner } from './ownership.ts';
 import { isRequested } from './pass-driver.ts';
 import { Retention } from './retention.ts';
-import { resultOf, runTask, type Start, type Task, TaskFailure, type TaskResult } from './task.ts';
+import { runTierTask, TaskFailure, type TaskResult } from './task.ts';
 
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 10_000;
@@ -84,7 +84,7 @@ export class Collector {
       this.#retryAtMs = context.now() + backoffMs(this.#failures, RETRY_MS_MIN, RETRY_MS_MAX);
     };
     this.#isRunning = true;
-    runTask(context, this.#collect(tiering), ended, isWanted);
+    runTierTask(context, this.#collect(tiering), ended, isWanted);
   }
 
   get #leads(): boolean {

@@ -2,7 +2,7 @@ import type { ObjectPage, ObjectStore } from '@flotilla/ports';
 import { expect, test, vi } from 'vitest';
 import type { StoreContext } from '../node/context.ts';
 import { Destination } from './destination.ts';
-import { runTask } from './task.ts';
+import { runTierTask } from './task.ts';
 
 /** Lists a store that has these pages, by the token or the name that requests each. */
 function listAll(pages: Readonly<Record<string, ObjectPage>>): unknown {
@@ -13,7 +13,7 @@ function listAll(pages: Readonly<Record<string, ObjectPage>>): unknown {
     isStopped: () => false,
   } as unknown as StoreContext;
   const done = vi.fn();
-  runTask(context, new Destination(context, () => '/cold').listAll('a/'), done);
+  runTierTask(context, new Destination(context, () => '/cold').listAll('a/'), done);
   return done.mock.lastCall?.[0];
 }
 

@@ -1,6 +1,7 @@
+import { resultOf, type Start, type Task } from '@flotilla/base';
 import type { ObjectPage, ObjectResult, ObjectStore } from '@flotilla/ports';
 import type { StoreContext } from '../node/context.ts';
-import { resultOf, type Start, type Task, TaskFailure } from './task.ts';
+import { TaskFailure } from './task.ts';
 
 type Done<T> = (result: ObjectResult<T>) => void;
 

@@ -1,4 +1,4 @@
-import { DecodeError, EMPTY_BYTES, utf8Encode } from '@flotilla/base';
+import { DecodeError, EMPTY_BYTES, type Start, type Task, utf8Encode } from '@flotilla/base';
 import { type Reference, type ReferenceSlice, storedLength } from '@flotilla/kv';
 import type { ControlValue } from '@flotilla/ports';
 import { type AdminParams, type AdminReply, type ColdCheck, TierStep } from '@flotilla/wire';
@@ -17,7 +17,7 @@ import {
   type UsageReply,
 } from './messages.ts';
 import type { PassDriver } from './pass-driver.ts';
-import { runTask, type Start, type Task, TaskFailure, type TaskResult } from './task.ts';
+import { runTierTask, TaskFailure, type TaskResult } from './task.ts';
 import { loadId } from './value-cache.ts';
 import type { ValueReader } from './value-reader.ts';
 
@@ -77,7 +77,7 @@ export class GroupService {
           : request.step === 'usage'
             ? this.#usage(replica, request.shard, cursor, request.config)
             : this.#references(replica, request.shard, cursor, request.time);
-      runTask(this.#context, task, (result) => reply(replyOf(result)));
+      runTierTask(this.#context, task, (result) => reply(replyOf(result)));
     }
   }
 
@@ -87,7 +87,7 @@ export class GroupService {
       return;
     }
     this.#verifications++;
-    runTask(this.#context, this.#verify(replica, shard, new Uint8Array(cursor)), (result) => {
+    runTierTask(this.#context, this.#verify(replica, shard, new Uint8Array(cursor)), (result) => {
       this.#verifications--;
       reply(replyOf(result));
     });

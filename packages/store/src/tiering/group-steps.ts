@@ -1,10 +1,10 @@
-import { Reader } from '@flotilla/base';
+import { Reader, resultOf, type Task } from '@flotilla/base';
 import { tierEntry } from '@flotilla/kv';
 import { isAllowedOnFullDisk, supports, type TierEntry, tierLimits } from '@flotilla/wire';
 import { type ProposalOutcome, propose } from '../calls/propose.ts';
 import type { StoreContext } from '../node/context.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
-import { resultOf, sleep, type Task, TaskFailure } from './task.ts';
+import { sleep, TaskFailure } from './task.ts';
 
 /** The steps that tiering takes on a local replica. */
 

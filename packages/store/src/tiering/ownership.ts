@@ -1,8 +1,8 @@
-import { must, utf8Encode } from '@flotilla/base';
+import { must, type Task, utf8Encode } from '@flotilla/base';
 import { clusterFormat, isRecoveredFrom, lastRecoveredId, supports } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
-import { type Task, TaskFailure } from './task.ts';
+import { TaskFailure } from './task.ts';
 
 /** The cluster may read the destination, but not change it. */
 export class NotOwner extends TaskFailure {}

@@ -8,7 +8,7 @@ import type { Claims } from './claims.ts';
 import type { TierContext } from './context.ts';
 import { commit } from './group-steps.ts';
 import { Pass } from './pass.ts';
-import { runTask, type TaskResult } from './task.ts';
+import { runTierTask, type TaskResult } from './task.ts';
 import type { ValueReader } from './value-reader.ts';
 
 const RETRY_MS_MIN = 100;
@@ -159,7 +159,7 @@ export class PassDriver {
       afterMs === 0 ? [] : Math.max(SAMPLE_INTERVAL_MS_MIN, afterMs / SAMPLES_PER_AGE),
     );
     group.sampleAtMs = now() + Math.min(tuning.sampleIntervalMs, ...intervals);
-    runTask(this.#context, commit(this.#context, replica, { step: TierStep.sample }), ({ ok }) => {
+    runTierTask(this.#context, commit(this.#context, replica, { step: TierStep.sample }), ({ ok }) => {
       if (ok) group.sampledIndex = replica.applied.index;
     });
   }
@@ -222,7 +222,7 @@ export class PassDriver {
     this.#pass = pass;
     this.#groups.delete(replica);
     this.#groups.set(replica, group);
-    runTask(context, pass.run(), ended, isWanted);
+    runTierTask(context, pass.run(), ended, isWanted);
   }
 
   #setProblem(group: LedGroup, problem: string | undefined): void {

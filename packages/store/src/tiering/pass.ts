@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes, groupBy, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, equalBytes, groupBy, type Task, Writer } from '@flotilla/base';
 import { type Candidate, compressColdValue, compressionWork, type Reference, ShardState } from '@flotilla/kv';
 import type { Random } from '@flotilla/ports';
 import {
@@ -16,7 +16,7 @@ import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
 import { commit, inBackground, inEntries, readState } from './group-steps.ts';
 import { changedBytes, recallValues } from './recall.ts';
-import { type Task, TaskFailure } from './task.ts';
+import { TaskFailure } from './task.ts';
 import type { ValueReader } from './value-reader.ts';
 
 /** An entry names the values of this many background steps. Every replica reads them while it applies the entry. */

@@ -1,4 +1,4 @@
-import { equalBytes, utf8Encode } from '@flotilla/base';
+import { equalBytes, resultOf, resultsOf, type Start, type Task, utf8Encode } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
 import { type AdminParams, type AdminReply, probePrefix } from '@flotilla/wire';
 import type { Relay } from '../admin/relay.ts';
@@ -6,7 +6,7 @@ import { failure, type Respond, success } from '../admin/replies.ts';
 import type { StoreContext } from '../node/context.ts';
 import { Destination, succeeded } from './destination.ts';
 import type { ProbeRequest } from './messages.ts';
-import { resultOf, resultsOf, runTask, type Start, type Task, TaskFailure } from './task.ts';
+import { runTierTask, TaskFailure } from './task.ts';
 
 /** Below the timeout of a forwarded request, so that the operator learns the reason. */
 const ANSWER_MS = 4_000;
@@ -75,7 +75,7 @@ function answerInTime(context: StoreContext, url: string, task: Task<AdminReply>
     isLate = true;
     if (!isStopped()) reply(failure('unavailable', `${url} has not answered all stores in time`, 'backoff'));
   });
-  runTask(context, task, (result) => {
+  runTierTask(context, task, (result) => {
     if (isLate) return;
     timers.clear(timer);
     const advice = 'every store needs access to the same destination';

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, formatBytes, type StoreId } from '@flotilla/base';
+import { EMPTY_BYTES, formatBytes, resultOf, type StoreId, type Task } from '@flotilla/base';
 import { hostTuning } from '@flotilla/host';
 import type { AdminFailure, TierStatus } from '@flotilla/wire';
 import { failure } from '../admin/replies.ts';
@@ -6,7 +6,7 @@ import type { StoreReport } from '../admin/status/report.ts';
 import type { TierContext } from './context.ts';
 import type { GroupService } from './group-service.ts';
 import { type MeasureReply, readMeasureReply } from './messages.ts';
-import { resultOf, runTask, sleep, type Task, TaskFailure, type TaskResult } from './task.ts';
+import { runTierTask, sleep, TaskFailure, type TaskResult } from './task.ts';
 
 /** Bytes on disk per recalled byte, allowing for the log and for merges. */
 const STORED_PER_BYTE = 1.25;
@@ -85,7 +85,7 @@ export class RecallCheck {
       measurement.ended = { result, atMs: now() };
     };
     this.#measurement = measurement;
-    runTask(this.#context, this.#measure(prefix), ended, () => this.#measurement === measurement);
+    runTierTask(this.#context, this.#measure(prefix), ended, () => this.#measurement === measurement);
     return measurement;
   }
 

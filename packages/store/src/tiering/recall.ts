@@ -1,11 +1,11 @@
-import { groupBy } from '@flotilla/base';
+import { groupBy, type Task } from '@flotilla/base';
 import type { WantedValue } from '@flotilla/kv';
 import { type RecallEntry, TierStep } from '@flotilla/wire';
 import type { DataReplica } from '../node/data-replicas.ts';
 import type { TierContext } from './context.ts';
 import type { FailedResult } from './failed-results.ts';
 import { commit, inEntries } from './group-steps.ts';
-import { runTask, type Task } from './task.ts';
+import { runTierTask } from './task.ts';
 import { type ColdFailure, type Load, loadId, type ValueCache } from './value-cache.ts';
 
 /** After this time, the values that have arrived are recalled without the others. */
@@ -83,7 +83,7 @@ export class Recalls {
       const values = recalls.flatMap(({ value: { key }, load: { fetched } }) =>
         fetched?.kind === 'value' ? [{ key, value: fetched.bytes }] : [],
       );
-      runTask(this.#context, recallValues(this.#context, replica, shard, values), () => {
+      runTierTask(this.#context, recallValues(this.#context, replica, shard, values), () => {
         for (const { id } of loads) this.#open.delete(id);
         for (const load of arrived) this.#cache.close(load);
       });

@@ -1,9 +1,8 @@
-import { must } from '@flotilla/base';
+import { must, resultOf, type Task } from '@flotilla/base';
 import { sortableNumber } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
 import { decodeObjects, encodeObjects } from './messages.ts';
-import { resultOf, type Task } from './task.ts';
 
 /** In one list of 6 MiB. The ages of further objects are kept only in memory. */
 const SAVED_OBJECTS_MAX = 262_144;

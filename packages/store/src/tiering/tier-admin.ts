@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { resultOf, type Start, type StoreId, type Task } from '@flotilla/base';
 import type { ControlValue, Random } from '@flotilla/ports';
 import {
   type AdminFailure,
@@ -19,7 +19,7 @@ import type { TierContext } from './context.ts';
 import { decodeTierReport, encodeTierReport, readTierRequest, type TierReport } from './messages.ts';
 import { probe, probeAll } from './probe.ts';
 import { RecallCheck } from './recall-check.ts';
-import { resultOf, runTask, type Start, type Task } from './task.ts';
+import { runTierTask } from './task.ts';
 import { UsageCheck, type UsageCheckOptions } from './usage-check.ts';
 
 type CheckedRequest = Extract<ChangeRequest, { method: 'tierInit' | 'tierRecall' }>;
@@ -115,7 +115,7 @@ export class TierAdmin {
       if (!preview.ok) reply(preview);
       else if (!(preview.result as ChangeResult).changed) execute(request, reply);
       else
-        runTask(this.#context, this.#precheck(request, config), (result) => {
+        runTierTask(this.#context, this.#precheck(request, config), (result) => {
           const problem = result.ok ? result.value : failure('unavailable', result.problem, 'backoff');
           if (problem === undefined) execute(request, reply);
           else reply(problem);

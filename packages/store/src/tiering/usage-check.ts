@@ -1,4 +1,4 @@
-import { formatRoundedDuration } from '@flotilla/base';
+import { formatRoundedDuration, resultOf, resultsOf, type Start, type Task } from '@flotilla/base';
 import { advanceSweep, beginSweep } from '@flotilla/kv';
 import { type AdminFailure, type AdminReply, type ClusterConfig, watchPolicyOf } from '@flotilla/wire';
 import type { Relay } from '../admin/relay.ts';
@@ -6,16 +6,7 @@ import { failure, success } from '../admin/replies.ts';
 import type { TierContext } from './context.ts';
 import type { GroupService } from './group-service.ts';
 import { type FenceRequest, readUsageReply } from './messages.ts';
-import {
-  resultOf,
-  resultsOf,
-  runTask,
-  type Start,
-  sleep,
-  type Task,
-  TaskFailure,
-  type TaskResult,
-} from './task.ts';
+import { runTierTask, sleep, TaskFailure, type TaskResult } from './task.ts';
 
 /** How long one request waits for a search. */
 const WAIT_MS = 3_000;
@@ -77,7 +68,7 @@ export class UsageCheck {
       search.result = result;
     };
     this.#search = search;
-    runTask(this.#context, this.#findReference(config, search), ended, () => this.#search === search);
+    runTierTask(this.#context, this.#findReference(config, search), ended, () => this.#search === search);
     return search;
   }
 

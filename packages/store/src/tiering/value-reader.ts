@@ -1,9 +1,8 @@
-import { Fifo, groupBy } from '@flotilla/base';
+import { Fifo, groupBy, resultOf, type Task } from '@flotilla/base';
 import { type ColdValue, compressionWork, decodeColdValue, storedLength } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
 import { objectPrefix } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
-import { resultOf, type Task } from './task.ts';
 
 /** Reading this many unneeded bytes is cheaper than another request. */
 const GAP_BYTES_MAX = 32_768;

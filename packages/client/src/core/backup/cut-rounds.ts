@@ -1,4 +1,4 @@
-import { formatList, type Reader } from '@flotilla/base';
+import { formatList, type Reader, resultOf, resultsOf, runTask, type Start, type Task } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import {
   type BackupRequest,
@@ -33,6 +33,15 @@ export interface CutShard extends ShardMark {
 
 type InGroup<T> = T & { readonly gid: number };
 
+/** What the groups answered to one step. `problem` describes a group that did not answer. */
+interface Answers<T> {
+  readonly shards: readonly InGroup<T>[];
+  readonly problem: string | undefined;
+}
+
+/** The final answer, or the reason for another round. */
+type RoundResult = Answer<readonly CutShard[]> | string;
+
 /**
  * Finds one instant for all shards. Each round has three steps:
  *
@@ -56,7 +65,6 @@ export class CutRounds {
   readonly #ownAttempts = new Set<number>();
   /** By shard, the marks of other clients when they were first seen. */
   readonly #foreignMarks = new Map<number, { readonly expiresAt: number; readonly seenAtMs: number }>();
-  #pauseMs = PAUSE_MS_MIN;
   #timer: TimerId | undefined;
 
   constructor(core: ClientCore, deadlineMs: number, done: (answer: Answer<readonly CutShard[]>) => void) {
@@ -66,68 +74,86 @@ export class CutRounds {
     this.#done = done;
   }
 
-  /** The client must have a config. */
+  /** Starts the first round. The client must have a config. */
   start(): void {
-    const { shards, extensions } = this.#core.routes.config as ClusterConfig;
-    if (extensions?.doubling !== undefined) {
-      this.#awaitDoubling();
-      return;
-    }
-    const gids = new Set(shards.flatMap(({ owner, intent }) => [owner, intent?.target ?? 0]));
-    gids.delete(0);
-    // The other group of a move need not be available.
-    const isEnough = (found: readonly ShardPosition[]): boolean => this.#missing(found).length === 0;
-    const survey = { step: BackupStep.confirm, attempt: 0 };
-    this.#ask(gids, survey, readShardPositions, isEnough, (positions, problem) => {
-      if (this.#hasSplit(positions)) this.#awaitDoubling();
-      else if (isEnough(positions)) this.#onSurvey(positions);
-      else this.#again(problem ?? this.#notServed(positions));
-    });
+    runTask(this.#rounds(), { done: (answer) => this.#end(answer) });
   }
 
+  /** Abandons the rounds, by cancelling what they wait for. */
   stop(): void {
     this.#calls.cancel();
     if (this.#timer !== undefined) this.#core.ports.timers.clear(this.#timer);
   }
 
-  #onSurvey(positions: readonly InGroup<ShardPosition>[]): void {
+  *#rounds(): Task<Answer<readonly CutShard[]>> {
+    const { clock, timers, random } = this.#core.ports;
+    for (let limitMs = PAUSE_MS_MIN; ; limitMs = Math.min(PAUSE_MS_MAX, 2 * limitMs)) {
+      const result = yield* this.#round();
+      if (typeof result !== 'string') return result;
+      // A marked shard cannot split.
+      if (result === DOUBLING) yield* resultsOf([...this.markedGroups].map((gid) => this.#unmark(gid)));
+      const pauseMs = limitMs / 2 + random.below(limitMs / 2);
+      if (this.#ownAttempts.size >= MARKINGS_MAX || clock.monoMs() + pauseMs >= this.#deadlineMs)
+        return { failure: noCut(result) };
+      yield* resultOf((done) => {
+        this.#timer = timers.set(pauseMs, done);
+      });
+    }
+  }
+
+  *#round(): Task<RoundResult> {
+    const config = this.#core.routes.config as ClusterConfig;
+    if (config.extensions?.doubling !== undefined) return DOUBLING;
+    const { shards, problem } = yield* this.#survey(config);
+    if (this.#hasSplit(shards)) return DOUBLING;
+    if (this.#missing(shards).length > 0) return problem ?? this.#notServed(shards);
+    const obstacle = this.#checkForeignMarks(shards);
+    if (obstacle !== undefined) return obstacle;
+
+    const attempt = this.#newAttempt(shards);
+    const gids = new Set(shards.map(({ gid }) => gid));
+    for (const gid of gids) this.markedGroups.add(gid);
+    const marked = yield* this.#ask(gids, { step: BackupStep.mark, attempt }, readMarkedShards);
+    // Confirm even after a failed mark, because this step lets the writes of the other groups continue.
+    const confirmed = yield* this.#ask(gids, { step: BackupStep.confirm, attempt }, readShardPositions);
+    return this.#compare(marked.shards, confirmed.shards, marked.problem ?? confirmed.problem);
+  }
+
+  #survey({ shards }: ClusterConfig): Task<Answers<ShardPosition>> {
+    const gids = new Set(shards.flatMap(({ owner, intent }) => [owner, intent?.target ?? 0]));
+    gids.delete(0);
+    // The other group of a move need not be available.
+    const isEnough = (found: readonly ShardPosition[]): boolean => this.#missing(found).length === 0;
+    return this.#ask(gids, { step: BackupStep.confirm, attempt: 0 }, readShardPositions, isEnough);
+  }
+
+  /** Ends the round if another client renews its marks, or may still do so. */
+  #checkForeignMarks(positions: readonly ShardPosition[]): RoundResult | undefined {
     const nowMs = this.#core.ports.clock.monoMs();
     let mayBeRunning = false;
     for (const { shard, attempt, markExpiresAt } of positions) {
       if (markExpiresAt === 0 || this.#ownAttempts.has(attempt)) continue;
       const first = this.#foreignMarks.get(shard) ?? { expiresAt: markExpiresAt, seenAtMs: nowMs };
       this.#foreignMarks.set(shard, first);
-      if (markExpiresAt > first.expiresAt) {
-        this.#end({ failure: backupRunning() });
-        return;
-      }
+      if (markExpiresAt > first.expiresAt) return { failure: backupRunning() };
       mayBeRunning ||= nowMs - first.seenAtMs < backupLimits.abandonedAfter;
     }
-    if (mayBeRunning) this.#again('another backup may still be running');
-    else this.#mark(positions);
+    return mayBeRunning ? 'another backup may still be running' : undefined;
   }
 
-  #mark(positions: readonly InGroup<ShardPosition>[]): void {
+  #newAttempt(positions: readonly ShardPosition[]): number {
     const highest = positions.reduce((most, { attempt }) => Math.max(most, attempt), this.attempt);
-    const attempt = highest + 1 + this.#core.ports.random.below(ATTEMPT_SPREAD);
-    const gids = new Set(positions.map(({ gid }) => gid));
-    this.attempt = attempt;
-    this.#ownAttempts.add(attempt);
-    for (const gid of gids) this.markedGroups.add(gid);
-    this.#ask(gids, { step: BackupStep.mark, attempt }, readMarkedShards, undefined, (marks, problem) => {
-      // Also after a failed mark, because this step lets the writes of the other groups continue.
-      const confirm = { step: BackupStep.confirm, attempt };
-      this.#ask(gids, confirm, readShardPositions, undefined, (confirmed, laterProblem) =>
-        this.#onConfirm(marks, confirmed, problem ?? laterProblem),
-      );
-    });
+    this.attempt = highest + 1 + this.#core.ports.random.below(ATTEMPT_SPREAD);
+    this.#ownAttempts.add(this.attempt);
+    return this.attempt;
   }
 
-  #onConfirm(
+  /** Returns the cut if every shard was still at its mark. */
+  #compare(
     marks: readonly InGroup<MarkedShard>[],
     positions: readonly InGroup<ShardPosition>[],
     problem: string | undefined,
-  ): void {
+  ): RoundResult {
     const positionOf = new Map(positions.map((position) => [position.shard, position]));
     const shards: CutShard[] = [];
     for (const mark of marks) {
@@ -135,61 +161,57 @@ export class CutRounds {
       if (position?.gid !== mark.gid) continue;
       if (position.revision !== mark.revision) {
         const limit = `a group delays its writes for at most ${backupLimits.hold} ms and two round trips`;
-        this.#again(problem ?? `shard ${mark.shard} was written before all groups had answered (${limit})`);
-        return;
+        return problem ?? `shard ${mark.shard} was written before all groups had answered (${limit})`;
       }
       shards[mark.shard] = { ...mark, time: position.time };
     }
     const found = shards.filter(() => true);
-    if (this.#hasSplit(marks)) this.#awaitDoubling();
-    else if (this.#missing(found).length === 0) this.#end({ value: shards });
-    else this.#again(problem ?? this.#notServed(found));
+    if (this.#hasSplit(marks)) return DOUBLING;
+    return this.#missing(found).length === 0 ? { value: shards } : (problem ?? this.#notServed(found));
   }
 
-  /** The client's config may not show the doubling yet. */
+  /** Whether a group reports a shard of a doubling that the client's config does not show yet. */
   #hasSplit(found: readonly { readonly shard: number }[]): boolean {
     return found.some(({ shard }) => shard >= this.#core.routes.shardCount);
   }
 
-  /** A marked shard cannot split, so the marks go first. A group that does not answer is asked again after the pause. */
-  #awaitDoubling(): void {
+  /** Removes the marks of a group. One that does not answer is asked again after the pause. */
+  #unmark(gid: number): Start<void> {
     const request = { step: BackupStep.unmark, attempt: this.attempt, shard: undefined };
-    let left = this.markedGroups.size;
-    if (left === 0) this.#again(DOUBLING);
-    for (const gid of this.markedGroups) {
+    return (done) =>
       this.#calls.start({ gid, request, timeoutMs: STEP_MS, decode: () => undefined }, (answer) => {
         if (answer.failure === undefined) this.markedGroups.delete(gid);
-        if (--left === 0) this.#again(DOUBLING);
+        done();
       });
-    }
   }
 
-  /** Sends a step to all groups, and collects their shards. `problem` describes a group that did not answer. */
+  /** Sends a step to all groups, and collects their shards. A permanent failure ends the rounds. */
   #ask<T>(
     gids: ReadonlySet<number>,
     request: BackupRequest,
     decode: (from: Reader) => readonly T[],
-    isEnough: ((shards: readonly T[]) => boolean) | undefined,
-    done: (shards: readonly InGroup<T>[], problem: string | undefined) => void,
-  ): void {
-    const shards: InGroup<T>[] = [];
-    let left = gids.size;
-    let problem: string | undefined;
-    if (left === 0) done(shards, problem);
-    for (const gid of gids) {
-      this.#calls.start({ gid, request, timeoutMs: STEP_MS, decode }, (answer) => {
-        if (answer.failure?.retry === 'never') {
-          this.#end({ failure: answer.failure });
-          return;
-        }
-        if (answer.failure !== undefined) problem = answer.failure.message;
-        else shards.push(...answer.value.map((shard) => ({ ...shard, gid })));
-        const mayBeEnough = shards.length >= this.#core.routes.shardCount;
-        if (--left > 0 && !(mayBeEnough && isEnough?.(shards) === true)) return;
-        this.#calls.cancel();
-        done(shards, problem);
-      });
-    }
+    isEnough?: (shards: readonly T[]) => boolean,
+  ): Task<Answers<T>> {
+    return resultOf((done) => {
+      const shards: InGroup<T>[] = [];
+      let left = gids.size;
+      let problem: string | undefined;
+      if (left === 0) done({ shards, problem });
+      for (const gid of gids) {
+        this.#calls.start({ gid, request, timeoutMs: STEP_MS, decode }, (answer) => {
+          if (answer.failure?.retry === 'never') {
+            this.#end({ failure: answer.failure });
+            return;
+          }
+          if (answer.failure !== undefined) problem = answer.failure.message;
+          else shards.push(...answer.value.map((shard) => ({ ...shard, gid })));
+          const mayBeEnough = shards.length >= this.#core.routes.shardCount;
+          if (--left > 0 && !(mayBeEnough && isEnough?.(shards) === true)) return;
+          this.#calls.cancel();
+          done({ shards, problem });
+        });
+      }
+    });
   }
 
   #missing(found: readonly { readonly shard: number }[]): readonly number[] {
@@ -203,15 +225,6 @@ export class CutRounds {
     const missing = this.#missing(found);
     const shards = `${missing.length === 1 ? 'shard' : 'shards'} ${formatList(missing)}`;
     return `no group serves ${shards}; see \`flotilla status\` and \`flotilla moves\``;
-  }
-
-  #again(problem: string): void {
-    const { clock, timers, random } = this.#core.ports;
-    const pauseMs = this.#pauseMs / 2 + random.below(this.#pauseMs / 2);
-    this.#pauseMs = Math.min(PAUSE_MS_MAX, 2 * this.#pauseMs);
-    if (this.#ownAttempts.size < MARKINGS_MAX && clock.monoMs() + pauseMs < this.#deadlineMs)
-      this.#timer = timers.set(pauseMs, () => this.start());
-    else this.#end({ failure: noCut(problem) });
   }
 
   #end(answer: Answer<readonly CutShard[]>): void {

@@ -1,5 +1,5 @@
+import type { Task } from '@flotilla/base';
 import type { Caller } from './caller.ts';
-import type { Task } from './task.ts';
 
 /** One use of transactions or watches, with the checks of its guarantees. Its state survives client crashes. */
 export interface Activity {

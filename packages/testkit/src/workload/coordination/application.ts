@@ -1,9 +1,8 @@
-import type { Prng } from '@flotilla/base';
+import { type Prng, runTask, type Task } from '@flotilla/base';
 import type { SimCluster } from '../../sim-cluster.ts';
 import type { SimClient } from '../../world/sim-client.ts';
 import type { Activity } from './activity.ts';
 import { Caller, type CallerContext, ReadFailed } from './caller.ts';
-import { runTask, type Task } from './task.ts';
 
 /** Mean time between two faults of one client. */
 const FAULT_INTERVAL_MS = 2_000;
@@ -64,7 +63,7 @@ export class Application {
     for (let at = 1; at <= callers; at++) {
       const caller = new Caller(`${name}.${at}`, this.#client, random.fork(`${this.#runs} ${at}`), context);
       caller.onCommit = () => this.#commitStarts();
-      runTask(this.#work(caller), (step) => timers.soon(step));
+      runTask(this.#work(caller), { schedule: (step) => timers.soon(step) });
     }
     this.#running = callers;
     this.#planFault();

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type Prng, utf8Decode } from '@flotilla/base';
+import { EMPTY_BYTES, type Prng, resultOf, type Task, utf8Decode } from '@flotilla/base';
 import { type Answer, type ClientFailure, Cut } from '@flotilla/client/core';
 import {
   type BackupPageResult,
@@ -14,7 +14,6 @@ import type { SimWorld } from '../../world/sim-world.ts';
 import type { Activity } from './activity.ts';
 import { checkBranches } from './bank.ts';
 import type { Caller } from './caller.ts';
-import { type Task, wait } from './task.ts';
 
 /** The longest outlasts the wait for the marks of a crashed client. */
 const TIMEOUTS_MS = [1_000, 3_000, 12_000] as const;
@@ -66,7 +65,7 @@ export class Backups implements Activity {
     const invokedAt = this.#history.length;
     let openedAt = invokedAt;
     if (caller.random.chance(FAULT_CHANCE)) caller.onCommit();
-    const cut = yield* wait<Cut>((done) => {
+    const cut = yield* resultOf<Cut>((done) => {
       const opened = (): void => {
         openedAt = this.#history.length;
         done(opening);
@@ -94,7 +93,7 @@ export class Backups implements Activity {
       if (failure.code !== 'unsupported') counts.failedBackups++;
     }
     const id = failure === undefined ? caller.uniqueId() : undefined;
-    yield* wait<unknown>((done) => cut.close(id, done));
+    yield* resultOf<unknown>((done) => cut.close(id, done));
     return failure;
   }
 }
@@ -118,7 +117,7 @@ function* copyShard(
   for (let next: Uint8Array | undefined = EMPTY_BYTES; next !== undefined; ) {
     const cursor: Uint8Array = next;
     if (caller.random.chance(0.2)) yield* caller.sleep(60 * caller.random.unit());
-    const answer = yield* wait<Answer<BackupPageResult>>((done) =>
+    const answer = yield* resultOf<Answer<BackupPageResult>>((done) =>
       cut.page(shard, valuesAbove, cursor, done),
     );
     if (answer.failure !== undefined) return answer.failure;

@@ -1,8 +1,8 @@
+import type { Task } from '@flotilla/base';
 import type { CutRecord } from '../../checkers/backup-cut.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
 import type { Activity } from './activity.ts';
 import { type Caller, type Found, formatFound } from './caller.ts';
-import type { Task } from './task.ts';
 import { atomic, type SimTransaction, transact } from './transaction.ts';
 
 const ACCOUNTS = 5;

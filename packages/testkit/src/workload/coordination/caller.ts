@@ -1,4 +1,4 @@
-import { type Prng, utf8Decode, utf8Encode } from '@flotilla/base';
+import { type Prng, resultOf, type Task, utf8Decode, utf8Encode } from '@flotilla/base';
 import {
   type ClientCore,
   type ClientFailure,
@@ -14,7 +14,6 @@ import type { SimClient } from '../../world/sim-client.ts';
 import { failureOutcome, SimWrite } from '../calls.ts';
 import type { Recorder } from '../recorder.ts';
 import type { CoordinationCounts } from './counts.ts';
-import { type Task, wait } from './task.ts';
 
 /** Short timeouts produce unknown outcomes; long ones outlast an election and an abandoned intent. */
 const TIMEOUTS_MS = [150, 600, 2_500, 2_500, 6_000] as const;
@@ -97,7 +96,7 @@ export class Caller {
   }
 
   sleep(ms: number): Task {
-    return wait((done) => this.core.ports.timers.set(ms, done));
+    return resultOf((done) => this.core.ports.timers.set(ms, done));
   }
 
   /** Counts a completed call, and adds it to the event hash and the trace. */
@@ -125,7 +124,7 @@ export class Caller {
     const { core } = this;
     const level = this.random.chance(0.2) ? ReadLevel.follower : ReadLevel.linearizable;
     const deadlineMs = core.deadlineMs(this.timeoutMs());
-    const { failure, results } = yield* wait<GetMany>((done) =>
+    const { failure, results } = yield* resultOf<GetMany>((done) =>
       new GetMany(core, keys.map(utf8Encode), { level, maxAgeMs: 0 }, deadlineMs, done).start(),
     );
     if (failure !== undefined) this.failRead(failure);
@@ -140,7 +139,7 @@ export class Caller {
 
   *write(key: string, call: Exclude<Call, { kind: 'get' }>, ttlMs?: number): Task<Outcome> {
     const deadlineMs = this.core.deadlineMs(this.timeoutMs());
-    const outcome = yield* wait<Outcome>((done) => {
+    const outcome = yield* resultOf<Outcome>((done) => {
       const write = new SimWrite(key, call, deadlineMs, done);
       if (ttlMs !== undefined) write.expireAfter(ttlMs);
       this.core.submit(write);
@@ -151,7 +150,7 @@ export class Caller {
 
   *deletePrefix(prefix: string): Task {
     const range = prefixRange(utf8Encode(prefix));
-    const { failure } = yield* wait<DeleteRange>((done) =>
+    const { failure } = yield* resultOf<DeleteRange>((done) =>
       new DeleteRange(this.core, range, this.timeoutMs(), done).start(),
     );
     const outcome = failure === undefined ? 'ok' : this.outcomeOf(failure);

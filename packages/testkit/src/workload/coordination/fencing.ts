@@ -1,8 +1,8 @@
+import type { Task } from '@flotilla/base';
 import { CheckFailure } from '../../checkers/failure.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Activity } from './activity.ts';
 import type { Caller, Found } from './caller.ts';
-import type { Task } from './task.ts';
 import { atomic, transact } from './transaction.ts';
 
 const RESOURCES = 3;

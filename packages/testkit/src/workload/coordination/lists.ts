@@ -1,7 +1,7 @@
+import type { Task } from '@flotilla/base';
 import { checkTransactions, type ListTransaction } from '../../checkers/transactions/check.ts';
 import type { Activity } from './activity.ts';
 import type { Caller, Found } from './caller.ts';
-import type { Task } from './task.ts';
 import { type SimTransaction, transact } from './transaction.ts';
 
 const ACTIVE_LISTS = 10;

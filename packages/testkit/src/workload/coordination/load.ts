@@ -1,4 +1,4 @@
-import type { Prng } from '@flotilla/base';
+import { type Prng, runTask, type Task } from '@flotilla/base';
 import type { SimCluster } from '../../sim-cluster.ts';
 import type { SimClient } from '../../world/sim-client.ts';
 import type { Recorder } from '../recorder.ts';
@@ -12,7 +12,6 @@ import { Fencing } from './fencing.ts';
 import { Lists } from './lists.ts';
 import { Locks } from './locks.ts';
 import { Shifts } from './shifts.ts';
-import { runTask, type Task } from './task.ts';
 import { Watches } from './watches.ts';
 import type { Workload } from './workloads.ts';
 
@@ -128,7 +127,7 @@ export class CoordinationLoad {
         FINAL_TIMEOUTS_MS,
       );
       // A call can fail at once, so time must pass between the steps.
-      runTask(finish(activity, caller), (step) => timers.set(1, step));
+      runTask(finish(activity, caller), { schedule: (step) => timers.set(1, step) });
     }
     return () => left;
   }

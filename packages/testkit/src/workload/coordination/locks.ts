@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, utf8Encode } from '@flotilla/base';
+import { EMPTY_BYTES, resultOf, runTask, type Task, utf8Encode } from '@flotilla/base';
 import { hasLockQueues, LockWaiter } from '@flotilla/client/core';
 import { lockLimits, Op } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
@@ -9,7 +9,6 @@ import { SimWrite } from '../calls.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Activity } from './activity.ts';
 import type { Caller } from './caller.ts';
-import { runTask, type Task, wait } from './task.ts';
 
 const LOCKS = 2;
 /** What crashed clients leave must expire within a run. Only the longer ones exceed the skew of clocks, as the order check needs. */
@@ -62,7 +61,9 @@ class Lock {
     if (first === undefined)
       this.#fail('bounded waiting', `it stayed taken for ${Math.round(limitMs)} ms after its last use`);
     const release = (): void =>
-      runTask(this.#releaseSurely(caller, first), (step) => caller.core.ports.timers.set(1, step));
+      runTask(this.#releaseSurely(caller, first), {
+        schedule: (step) => caller.core.ports.timers.set(1, step),
+      });
     const second = yield* this.#queue(caller, ttlMs, FINAL_SLACK_MS, release);
     if (second === undefined) this.#fail('bounded waiting', 'a release did not wake its only waiter');
     yield* this.#releaseSurely(caller, second);
@@ -80,7 +81,7 @@ class Lock {
       mayHaveExpired ||= context.recorder.nowMs >= untilMs;
       untilMs = safeUntilMs(caller, clock.monoMs() - sentAtMs, ttl);
     };
-    const token = yield* wait<number | undefined>((done) => {
+    const token = yield* resultOf<number | undefined>((done) => {
       const timer = timers.set(timeoutMs, () => waiter.withdraw(() => done(undefined)));
       const waiter = new LockWaiter(
         core,
@@ -128,7 +129,7 @@ class Lock {
   *#release(caller: Caller, { token, untilMs }: Held, op: Op): Task<boolean> {
     const { core } = caller;
     const call = { kind: 'delete', condition: { kind: 'version', version: token } } as const;
-    const { kind } = yield* wait<Outcome>((done) => {
+    const { kind } = yield* resultOf<Outcome>((done) => {
       const write = new SimWrite(this.#key, call, core.deadlineMs(caller.timeoutMs()), done);
       write.op = op;
       core.submit(write);

@@ -1,7 +1,7 @@
+import type { Task } from '@flotilla/base';
 import { CheckFailure } from '../../checkers/failure.ts';
 import type { Activity } from './activity.ts';
 import { type Caller, type Found, formatFound } from './caller.ts';
-import type { Task } from './task.ts';
 import { type SimTransaction, transact } from './transaction.ts';
 
 const SHIFTS = ['shift/0/', 'shift/1/', 'shift/2/'] as const;

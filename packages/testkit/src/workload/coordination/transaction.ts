@@ -1,4 +1,4 @@
-import { keyAfter, utf8Decode, utf8Encode } from '@flotilla/base';
+import { keyAfter, resultOf, type Task, utf8Decode, utf8Encode } from '@flotilla/base';
 import {
   type ClientFailure,
   Contender,
@@ -13,7 +13,6 @@ import {
 } from '@flotilla/client/core';
 import { CheckKind, hasUpdates, ReadLevel, shardOf, type TransactionWrite } from '@flotilla/wire';
 import { type Caller, type Found, formatFound } from './caller.ts';
-import { type Task, wait } from './task.ts';
 
 /** One run of a transaction's body, on the client core. A body reads each key once, and before it writes it. */
 export class SimTransaction {
@@ -74,7 +73,7 @@ export class SimTransaction {
     while (!cursor.isDone) {
       const record = cursor.take();
       if (record === undefined) {
-        yield* wait((done) => cursor.fill(done));
+        yield* resultOf((done) => cursor.fill(done));
         continue;
       }
       const { key, value } = record;
@@ -134,7 +133,7 @@ export class SimTransaction {
   *#awaitTurns(keys: readonly string[]): Task {
     const { turns } = this.#contender;
     if (!turns.wantHot(keys.map(utf8Encode))) return;
-    const failure = yield* wait<ClientFailure | undefined>((done) => turns.acquire(done));
+    const failure = yield* resultOf<ClientFailure | undefined>((done) => turns.acquire(done));
     if (failure !== undefined) this.#caller.failRead(failure);
   }
 
@@ -153,7 +152,7 @@ export class SimTransaction {
     const request = { ...this.footprint, priority, turns };
     this.outcome = 'unknown';
     caller.onCommit();
-    const { failure, conflict, failedUpdate } = yield* wait<TransactionCommit>((done) =>
+    const { failure, conflict, failedUpdate } = yield* resultOf<TransactionCommit>((done) =>
       new TransactionCommit(core, request, deadlineMs, done).start(),
     );
     if (failure !== undefined) this.outcome = caller.outcomeOf(failure, hasUpdates(request.writes));
@@ -181,7 +180,7 @@ export function* transact<T>(caller: Caller, body: (tx: SimTransaction) => Task<
       const stale = yield* tx.commit(deadlineMs);
       if (tx.outcome === 'committed') committed = tx.footprint;
       if (stale === undefined) return committed && result;
-      const failure = yield* wait<ClientFailure | undefined>((done) =>
+      const failure = yield* resultOf<ClientFailure | undefined>((done) =>
         contender.afterConflict(tx.footprint, stale, done),
       );
       if (failure !== undefined) caller.failRead(failure);

@@ -1,10 +1,9 @@
-import { utf8Encode } from '@flotilla/base';
+import { resultOf, type Task, utf8Encode } from '@flotilla/base';
 import { type StreamEvent, WatchStream, type WatchStreamOptions } from '@flotilla/client/core';
 import { FilterKind } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
 import { SAME_POLICY } from '../admin-requests.ts';
 import type { Caller } from './caller.ts';
-import { type Task, wait } from './task.ts';
 
 /** More than the workload's prefixes, so only the feeds of keys are evicted. */
 const FEEDS = 8;
@@ -45,7 +44,7 @@ export class TaskWatch {
   }
 
   #change(): Task {
-    return wait((done) => {
+    return resultOf((done) => {
       this.#wake = () => {
         this.#wake = () => {};
         done();
@@ -78,7 +77,7 @@ export class WatchLimits {
       watchFeeds: FEEDS,
       watchRetentionBytes: HISTORY_BYTES,
     };
-    const isSet = yield* wait<boolean>((done) =>
+    const isSet = yield* resultOf<boolean>((done) =>
       core.admin('policy', params, core.deadlineMs(1_000), ({ failure }) => done(failure === undefined)),
     );
     this.#isSet ||= isSet;

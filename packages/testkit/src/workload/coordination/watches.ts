@@ -1,4 +1,4 @@
-import { utf8Decode, utf8Encode } from '@flotilla/base';
+import { runTask, type Task, utf8Decode, utf8Encode } from '@flotilla/base';
 import { FilterKind, shardOf } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
 import { type AppliedChange, type AppliedHistory, WatchOrder } from '../../checkers/watch-order.ts';
@@ -7,7 +7,6 @@ import type { SimWorld } from '../../world/sim-world.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Activity } from './activity.ts';
 import type { Caller } from './caller.ts';
-import { runTask, type Task } from './task.ts';
 import { atomic } from './transaction.ts';
 import { TaskWatch, WatchLimits } from './watch-limits.ts';
 
@@ -77,7 +76,7 @@ class Subscription {
   attend(caller: Caller): void {
     if (this.consumer !== undefined) return;
     this.#consumer = caller;
-    runTask(this.#consume(caller), (step) => caller.client.timers.soon(step));
+    runTask(this.#consume(caller), { schedule: (step) => caller.client.timers.soon(step) });
   }
 
   /** Ends the current watch, if its process is alive. The next one resumes its cursor. */
