@@ -103,9 +103,16 @@ function inputOptions(input: Entries, { dependencies }: Bundle): InputOptions {
 /** One set of declarations serves both formats, because TypeScript treats two copies of a class as different types. */
 async function writeDeclarations(bundle: Bundle): Promise<void> {
   const dir = join(bundle.directory, 'cjs');
+  // The types of control messages are inferred from their layouts, which takes the compiler.
+  const tsconfig = join(root, 'tsconfig.pack.json');
+  // Standard output is for the paths of the tarballs.
+  const logger = new console.Console(process.stderr);
   await build({
     ...inputOptions(bundle.libraries, bundle),
-    plugins: [declarationsFromSources, dts({ cwd: root, generator: 'oxc', tsconfig: false, dtsOnly: true })],
+    plugins: [
+      declarationsFromSources,
+      dts({ cwd: root, generator: 'tsgo', tsconfig, logger, dtsOnly: true }),
+    ],
     output: {
       dir,
       entryFileNames: '[name].cjs',

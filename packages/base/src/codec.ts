@@ -217,7 +217,11 @@ export class Reader {
 
   /** Reads a list length, checking it against `max` and, at `bytesMin` per item, the remaining input. */
   count(max: number, bytesMin: number): number {
-    const count = this.u32();
+    return this.checkCount(this.u32(), max, bytesMin);
+  }
+
+  /** Like {@link count}, for a length that has been read. */
+  checkCount(count: number, max: number, bytesMin: number): number {
     if (count > max || count * bytesMin > this.remaining) {
       throw new DecodeError(`a list of ${count} does not fit (limit ${max}, ${this.remaining} bytes left)`, {
         count,

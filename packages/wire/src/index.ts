@@ -72,8 +72,35 @@ export {
   writeReplicas,
 } from './config/replica-place.ts';
 export * from './connection/frames.ts';
-export * from './connection/handshake.ts';
-export * from './connection/lineage.ts';
+export {
+  type AddressEntry,
+  type ClientWelcome,
+  type Hello,
+  type Refusal,
+  Role,
+  readAddressBook,
+  readClientWelcome,
+  readHello,
+  readRefusal,
+  type Welcome,
+  writeAddressBook,
+  writeClientWelcome,
+  writeHello,
+  writeRefusal,
+} from './connection/handshake.ts';
+export {
+  LINEAGE_CONFLICT,
+  type Lineage,
+  type LineagePeer,
+  type LineagePosition,
+  lineageLimits,
+  lineageRemedy,
+  readLineage,
+  readLineagePosition,
+  writeLineage,
+  writeLineagePosition,
+} from './connection/lineage.ts';
+export * from './connection/ping.ts';
 export * from './connection/relay.ts';
 export * as controlFields from './control-fields.ts';
 export * from './data/commands.ts';
@@ -94,7 +121,35 @@ export * from './evidence/proofs.ts';
 export * from './evidence/statements.ts';
 export * from './limits.ts';
 export * from './moves/digest-sum.ts';
-export * from './moves/move-entries.ts';
+export {
+  type Abort,
+  type Activate,
+  type ActivateEmpty,
+  type BeginExport,
+  type BeginImport,
+  type Cancel,
+  CURSOR_BYTES_MAX,
+  type Digest,
+  type Forget,
+  type Freeze,
+  type FrozenState,
+  type ImportChunk,
+  type ImportDelta,
+  MoveAnswer,
+  type MoveEntry,
+  type MoveOutcome,
+  MoveStep,
+  readDigests,
+  readFrozenState,
+  readMoveEntry,
+  readMoveOutcome,
+  type ShardDigests,
+  type TrimExport,
+  writeDigests,
+  writeFrozenState,
+  writeMoveEntry,
+  writeMoveOutcome,
+} from './moves/move-entries.ts';
 export * from './moves/move-messages.ts';
 export * from './replication/raft-frames.ts';
 export * from './replication/snapshot-frames.ts';

@@ -1,6 +1,6 @@
 import type { StatusProblem } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { collectConditions, decodeConditions, encodeConditions } from './conditions.ts';
+import { collectConditions, conditionList } from './conditions.ts';
 
 test('the most severe conditions are kept, and the largest list can be decoded', () => {
   const advice: StatusProblem = {
@@ -16,7 +16,7 @@ test('the most severe conditions are kept, and the largest list can be decoded',
   ]);
   expect(conditions).toHaveLength(16);
   expect(conditions[0]).toEqual({ ...advice, severity: 'critical', evidence: '€'.repeat(500) });
-  expect(decodeConditions(encodeConditions(conditions))).toEqual(conditions);
+  expect(conditionList.decode(conditionList.encode(conditions))).toEqual(conditions);
 });
 
 test('a command that is too long is omitted, not truncated', () => {

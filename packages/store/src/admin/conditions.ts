@@ -1,5 +1,5 @@
-import { Reader, Writer } from '@flotilla/base';
 import { type StatusProblem, severities } from '@flotilla/wire';
+import { enumeration, type Layout, list, message, struct, text32 } from '@flotilla/wire/layout';
 
 /**
  * Returns the problems that one part of a store currently has. It is called for every status request, so it must be
@@ -9,9 +9,6 @@ export type ConditionSource = () => readonly StatusProblem[];
 
 const CONDITIONS_MAX = 16;
 const TEXT_LENGTH_MAX = 500;
-const TEXT_BYTES_MAX = 3 * TEXT_LENGTH_MAX;
-/** A severity and four empty strings. */
-const CONDITION_BYTES_MIN = 17;
 
 /** The most severe conditions of all sources, bounded in number and length. */
 export function collectConditions(sources: readonly ConditionSource[]): StatusProblem[] {
@@ -29,28 +26,13 @@ export function collectConditions(sources: readonly ConditionSource[]): StatusPr
     }));
 }
 
-export function encodeConditions(conditions: readonly StatusProblem[]): Uint8Array {
-  const out = new Writer(256);
-  out.u32(conditions.length);
-  for (const { severity, what, evidence, next, command } of conditions) {
-    out.u8(severities.indexOf(severity));
-    for (const text of [what, evidence, next, command]) out.text(text);
-  }
-  return out.take();
-}
-
-export function decodeConditions(bytes: Uint8Array): StatusProblem[] {
-  const from = new Reader(bytes);
-  const conditions: StatusProblem[] = [];
-  for (let left = from.count(CONDITIONS_MAX, CONDITION_BYTES_MIN); left > 0; left--) {
-    conditions.push({
-      severity: severities[from.u8()] ?? 'warning',
-      what: from.text(TEXT_BYTES_MAX),
-      evidence: from.text(TEXT_BYTES_MAX),
-      next: from.text(TEXT_BYTES_MAX),
-      command: from.text(TEXT_BYTES_MAX),
-    });
-  }
-  from.expectEnd();
-  return conditions;
-}
+const text = text32(3 * TEXT_LENGTH_MAX);
+const severity = enumeration(severities, 'warning');
+const condition: Layout<StatusProblem> = struct({
+  severity,
+  what: text,
+  evidence: text,
+  next: text,
+  command: text,
+});
+export const conditionList = message(list(condition, CONDITIONS_MAX));

@@ -1,6 +1,7 @@
-import { EMPTY_BYTES, Reader, type StoreId, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, type StoreId } from '@flotilla/base';
 import { type Failpoints, Lane, type Random } from '@flotilla/ports';
 import { FrameKind, limits } from '@flotilla/wire';
+import { message, remainingBytes, struct, u8, u53, type ValueOf } from '@flotilla/wire/layout';
 import { PeerCall, type PeerCallContext, type PeerHandler, type PeerMethod } from '../calls/peer-call.ts';
 
 /** Maximum number of hops per request, which allows for a stale leader hint. */
@@ -14,40 +15,20 @@ export type ForwardOutcome =
   /** No response arrived; the request may have been executed. */
   | { readonly kind: 'no-answer' };
 
-export interface ForwardedRequest {
-  readonly payload: Uint8Array;
-  readonly hops: number;
-}
+/** The payloads of both frames are control values. */
+export const forwardedRequest = message(struct({ id: u53, hops: u8, payload: remainingBytes }));
+export const forwardedReply = message(struct({ id: u53, reply: remainingBytes }));
+export type ForwardedRequest = Omit<ValueOf<typeof forwardedRequest>, 'id'>;
 
-/**
- *   adminForward:       id u53 · hops u8 · control value
- *   adminForwardReply:  id u53 · control value
- */
 const method: PeerMethod<ForwardedRequest, Uint8Array> = {
   lane: Lane.consensus,
   requestKind: FrameKind.adminForward,
   replyKind: FrameKind.adminForwardReply,
-  encodeRequest({ id, hops, payload }) {
-    const out = new Writer(16 + payload.length);
-    out.u53(id);
-    out.u8(hops);
-    out.raw(payload);
-    return out.take();
-  },
-  decodeRequest(body) {
-    const from = new Reader(body);
-    return { id: from.u53(), hops: from.u8(), payload: from.raw(from.remaining) };
-  },
-  encodeReply(id, reply) {
-    const out = new Writer(16 + reply.length);
-    out.u53(id);
-    out.raw(reply.length > limits.clientFrameBytes ? EMPTY_BYTES : reply);
-    return out.take();
-  },
-  decodeReply(body) {
-    const from = new Reader(body);
-    return { id: from.u53(), reply: from.raw(from.remaining) };
-  },
+  encodeRequest: forwardedRequest.encode,
+  decodeRequest: forwardedRequest.decode,
+  encodeReply: (id, reply) =>
+    forwardedReply.encode({ id, reply: reply.length > limits.clientFrameBytes ? EMPTY_BYTES : reply }),
+  decodeReply: forwardedReply.decode,
   deduplication: { bytesOf: ({ payload }) => payload.length },
 };
 

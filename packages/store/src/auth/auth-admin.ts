@@ -1,4 +1,4 @@
-import { formatList, Reader, type StoreId, Writer } from '@flotilla/base';
+import { formatList, type StoreId } from '@flotilla/base';
 import { changeAuth } from '@flotilla/controller';
 import {
   ADMIN_ROLE,
@@ -10,6 +10,7 @@ import {
   parseAdminResult,
   supports,
 } from '@flotilla/wire';
+import { extensibleMessage, u53 } from '@flotilla/wire/layout';
 import { type Changes, notFinalized } from '../admin/changes.ts';
 import { latestConfig } from '../admin/configs.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
@@ -30,14 +31,8 @@ export interface AuthAdminOptions extends FeatureContext {
   readonly changes: Changes;
 }
 
-const authReport = {
-  encode(configNumber: number): Uint8Array {
-    const out = new Writer(8);
-    out.u53(configNumber);
-    return out.take();
-  },
-  decode: (report: Uint8Array): number => new Reader(report).u53(),
-};
+/** The number of the config that a store enforces. */
+const authReport = extensibleMessage(u53);
 
 /** Serves the requests about users and roles. */
 export function serveAuth(options: AuthAdminOptions): void {

@@ -1,13 +1,14 @@
-import { DecodeError, hexEncode, Reader, type StoreId, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
+import { DecodeError, hexEncode, type StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import { Lane, type LogSink, type PeerLinks, type Random } from '@flotilla/ports';
 import { FrameKind, type ReplicaPlace, readReplicas, writeReplicas } from '@flotilla/wire';
+import { message, struct, text16, type ValueOf } from '@flotilla/wire/layout';
 
 /** The controller's initial membership. It is announced until the first config supersedes it. */
-interface Announcement {
-  readonly clusterId: string;
-  readonly members: readonly ReplicaPlace[];
-}
+export const announcementMessage = message(
+  struct({ clusterId: text16(64), members: { bytesMin: 1, write: writeReplicas, read: readReplicas } }),
+);
+type Announcement = ValueOf<typeof announcementMessage>;
 
 export interface BootstrapperOptions {
   readonly storeId: StoreId;
@@ -75,10 +76,7 @@ export class Bootstrapper {
 
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
     if (kind !== FrameKind.founding) return false;
-    const reader = new Reader(body);
-    const clusterId = utf8Decode(reader.bytes16(64));
-    const members = readReplicas(reader);
-    reader.expectEnd();
+    const { clusterId, members } = announcementMessage.decode(body);
     if (clusterId === '' || !members.some((member) => member.storeId === from)) {
       throw new DecodeError('a bootstrap announcement does not name its sender');
     }
@@ -157,10 +155,7 @@ export class Bootstrapper {
       return cluster === '' || cluster === announcement.clusterId;
     });
     if (recipients.length === 0) return;
-    const out = new Writer(256);
-    out.bytes16(utf8Encode(announcement.clusterId));
-    writeReplicas(out, announcement.members);
-    const body = out.take();
+    const body = announcementMessage.encode(announcement);
     for (const { storeId: to } of recipients)
       links.send(to, Lane.consensus, FrameKind.founding, body, 'normal');
   }

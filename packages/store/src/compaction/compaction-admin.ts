@@ -17,8 +17,7 @@ import {
   type CompactionReport,
   type CompactionReports,
   compactingStore,
-  decodeCompactionReport,
-  encodeCompactionReport,
+  compactionReport,
 } from './compaction-report.ts';
 
 export interface CompactionAdminOptions extends FeatureContext {
@@ -42,11 +41,7 @@ class CompactionAdmin {
 
   constructor(options: CompactionAdminOptions) {
     this.#options = options;
-    this.#survey = options.surveys.define(
-      'compaction',
-      { encode: encodeCompactionReport, decode: decodeCompactionReport },
-      () => options.compaction.report(),
-    );
+    this.#survey = options.surveys.define('compaction', compactionReport, () => options.compaction.report());
   }
 
   start(store: StoreId, author: string, hops: number, reply: Respond): void {

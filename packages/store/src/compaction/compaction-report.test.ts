@@ -1,12 +1,7 @@
 import { Writer } from '@flotilla/base';
 import { EMPTY_CONFIG } from '@flotilla/controller';
 import { expect, test } from 'vitest';
-import {
-  type CompactionReport,
-  compactingStore,
-  decodeCompactionReport,
-  encodeCompactionReport,
-} from './compaction-report.ts';
+import { type CompactionReport, compactingStore, compactionReport } from './compaction-report.ts';
 
 const report: CompactionReport = { addressVersion: 3, isRunning: false, endedId: 2 };
 
@@ -30,6 +25,6 @@ test('reports have the layout of version 0.2.0, and give its leader no reason to
     return out.take();
   };
   const running = { ...report, isRunning: true };
-  expect(decodeCompactionReport(former(500, 400, 900, true))).toEqual(running);
-  expect(encodeCompactionReport(running)).toEqual(former(0, 0, 0, false));
+  expect(compactionReport.decode(former(500, 400, 900, true))).toEqual(running);
+  expect(compactionReport.encode(running)).toEqual(former(0, 0, 0, false));
 });

@@ -1,8 +1,12 @@
-import { Reader, type StoreId, Writer } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import { type Failpoints, Lane, noFailpoints, type PeerLinks } from '@flotilla/ports';
 import { FrameKind, limits } from '@flotilla/wire';
+import { extensibleMessage, u53 } from '@flotilla/wire/layout';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ConfigHolder } from './holder.ts';
+
+/** The number of the sender's config. */
+const configRequest = extensibleMessage(u53);
 
 const POLL_MS = 1_000;
 
@@ -58,7 +62,8 @@ export class ConfigSubscriber {
     const holder = this.#holder;
     switch (kind) {
       case FrameKind.configAsk:
-        if (new Reader(body).u53() < holder.config.number) this.#push(from, FrameKind.config, holder.encoded);
+        if (configRequest.decode(body) < holder.config.number)
+          this.#push(from, FrameKind.config, holder.encoded);
         return true;
       case FrameKind.config:
         if (body.length <= limits.clientFrameBytes) holder.offerEncoded(body.slice());
@@ -73,9 +78,8 @@ export class ConfigSubscriber {
 
   /** Sends the local config number. The peer responds if it has a newer config. */
   #poll(storeId: StoreId): void {
-    const out = new Writer(8);
-    out.u53(this.#holder.config.number);
-    this.#links.send(storeId, Lane.consensus, FrameKind.configAsk, out.take(), 'normal');
+    const body = configRequest.encode(this.#holder.config.number);
+    this.#links.send(storeId, Lane.consensus, FrameKind.configAsk, body, 'normal');
   }
 
   #push(storeId: StoreId, kind: FrameKind, body: Uint8Array): void {

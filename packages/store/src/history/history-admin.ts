@@ -4,7 +4,7 @@ import { success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
 import type { FeatureContext } from '../node/context.ts';
 import type { LoadRecorder } from './load-recorder.ts';
-import { decodeTrafficHistory, type TrafficRecorder } from './traffic-recorder.ts';
+import { type TrafficRecorder, trafficHistory } from './traffic-recorder.ts';
 
 type Histories = ReadonlyMap<StoreId, TrafficHistory>;
 
@@ -15,8 +15,7 @@ export class HistoryAdmin {
 
   constructor({ admin, surveys, config }: FeatureContext, loads: LoadRecorder, traffic: TrafficRecorder) {
     this.#config = config;
-    const codec = { encode: () => traffic.encode(), decode: decodeTrafficHistory };
-    this.#survey = surveys.define('traffic', codec, () => decodeTrafficHistory(traffic.encode()));
+    this.#survey = surveys.define('traffic', trafficHistory, () => traffic.history());
     admin.serveAtStore('loadHistory', ({ reply }) =>
       reply(success({ history: encodeLoadHistory(loads.history()) })),
     );

@@ -1,6 +1,6 @@
 import { encodeBands } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { decodeTrafficHistory, TrafficRecorder } from './traffic-recorder.ts';
+import { TrafficRecorder, trafficHistory } from './traffic-recorder.ts';
 
 test('keeps one hour of samples, with the highest latency and the mean load of each', () => {
   let nowMs = 0;
@@ -14,7 +14,7 @@ test('keeps one hour of samples, with the highest latency and the mean load of e
         : { readMs: 50, writeMs: 0, operations: [0, 30, 0] },
   });
   for (; nowMs <= 7_200_000; nowMs += 1_000) recorder.tick();
-  const history = decodeTrafficHistory(recorder.encode());
+  const history = trafficHistory.decode(trafficHistory.encode(recorder.history()));
   expect([history.nowMs, history.samples.length]).toEqual([nowMs, 361]);
   expect(history.samples[0]).toEqual({
     counters: { ...zero, atMs: 3_600_000, reads: 3_600_000 },

@@ -1,4 +1,3 @@
-import { Reader, Writer } from '@flotilla/base';
 import {
   encodeBands,
   loadBands,
@@ -7,13 +6,35 @@ import {
   type TrafficHistory,
   type TrafficSample,
 } from '@flotilla/wire';
-import { readCounters, writeCounters } from '../admin/status/usage.ts';
+import {
+  bytes16,
+  converted,
+  extensibleMessage,
+  f64,
+  list,
+  type Message,
+  struct,
+  u16,
+} from '@flotilla/wire/layout';
+import { storeCounters } from '../admin/status/usage.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 
 /** Latency and load are measured over half a sample's interval, so a sample combines two measurements. */
 const MEASUREMENTS = 2;
 /** One hour, and the baseline of its first sample. */
 const SAMPLES_MAX = 3_600_000 / TRAFFIC_SAMPLE_MS + 1;
+
+const sample: Message<TrafficSample> = extensibleMessage(
+  struct({ counters: storeCounters, readMs: f64, writeMs: f64, bandCount: u16, loads: bytes16(0xffff) }),
+);
+
+/** Each sample has a length, so that a later version can append figures to it. */
+export const trafficHistory: Message<TrafficHistory> = extensibleMessage(
+  struct({
+    nowMs: f64,
+    samples: list(converted(bytes16(0xffff), sample.decode, sample.encode), SAMPLES_MAX),
+  }),
+);
 
 export interface TrafficMeasurement {
   readonly readMs: number;
@@ -50,45 +71,19 @@ export class TrafficRecorder {
     if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
   }
 
-  /** See {@link decodeTrafficHistory}. */
-  encode(): Uint8Array {
-    const out = new Writer(1024);
-    out.f64(this.#options.now());
-    out.u32(this.#samples.length);
-    for (const sample of this.#samples) out.bytes16(sample);
-    return out.take();
+  history(): TrafficHistory {
+    return { nowMs: this.#options.now(), samples: this.#samples.map(sample.decode) };
   }
 }
 
 function encodeSample(counters: StoreCounters, measurements: readonly TrafficMeasurement[]): Uint8Array {
-  const out = new Writer(128);
-  writeCounters(out, counters);
-  out.f64(Math.max(...measurements.map(({ readMs }) => readMs)));
-  out.f64(Math.max(...measurements.map(({ writeMs }) => writeMs)));
   const measured = measurements.map(({ operations }) => loadBands(operations));
   const bandCount = measured.at(-1)?.length ?? 0;
-  out.u16(bandCount);
   const means = Array.from({ length: bandCount }, (_, band) => {
     const sum = measured.reduce((total, bands) => total + (bands[band] ?? 0), 0);
     return Math.round(sum / measured.length);
   });
-  out.bytes16(encodeBands(means));
-  return out.take().slice();
-}
-
-/** Ignores trailing bytes of each sample, so that a later version can append figures. */
-export function decodeTrafficHistory(bytes: Uint8Array): TrafficHistory {
-  const whole = new Reader(bytes);
-  const nowMs = whole.f64();
-  const samples = Array.from({ length: whole.count(SAMPLES_MAX, 2) }, (): TrafficSample => {
-    const from = new Reader(whole.bytes16(0xffff));
-    return {
-      counters: readCounters(from),
-      readMs: from.f64(),
-      writeMs: from.f64(),
-      bandCount: from.u16(),
-      loads: from.bytes16(0xffff),
-    };
-  });
-  return { nowMs, samples };
+  const readMs = Math.max(...measurements.map((each) => each.readMs));
+  const writeMs = Math.max(...measurements.map((each) => each.writeMs));
+  return sample.encode({ counters, readMs, writeMs, bandCount, loads: encodeBands(means) }).slice();
 }

@@ -3,7 +3,7 @@ import { advanceSweep, beginSweep, isCollectable, type Sweep } from '@flotilla/k
 import { isObjectId, objectPrefix } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import type { GroupService } from './group-service.ts';
-import { decodeObjects, readSliceReply } from './messages.ts';
+import { objectNumbers, readSliceReply } from './messages.ts';
 import { sleep, TaskFailure } from './task.ts';
 
 const RETRY_MS = 250;
@@ -96,12 +96,12 @@ export class CensusTaker {
             );
       const next = slice.ok ? advanceSweep(sweep, slice.value) : 'repeat';
       if (slice.ok && typeof next !== 'string') {
-        const ofEvents = decodeObjects(slice.value.ofEvents ?? EMPTY_BYTES);
-        for (const [object, bytes] of decodeObjects(slice.value.objects)) {
+        const ofEvents = objectNumbers.decode(slice.value.ofEvents ?? EMPTY_BYTES);
+        for (const [object, bytes] of objectNumbers.decode(slice.value.objects)) {
           referenced.set(object, (referenced.get(object) ?? 0) + bytes);
           if (!ofEvents.has(object)) ofRecords.add(object);
         }
-        for (const [object, bytes] of decodeObjects(slice.value.savings ?? EMPTY_BYTES))
+        for (const [object, bytes] of objectNumbers.decode(slice.value.savings ?? EMPTY_BYTES))
           savings.set(object, (savings.get(object) ?? 0) + bytes);
         sweep = next;
         advancedAtMs = now();

@@ -7,7 +7,7 @@ import type { Claims } from './claims.ts';
 import type { TierContext } from './context.ts';
 import type { Findings } from './findings.ts';
 import type { GroupService } from './group-service.ts';
-import { encodeObjects, readRelocateReply } from './messages.ts';
+import { objectNumbers, readRelocateReply } from './messages.ts';
 import type { Retention } from './retention.ts';
 import { sleep, TaskFailure } from './task.ts';
 
@@ -169,7 +169,7 @@ export class Collection {
   /** After moves and splits, any group may refer to an object. */
   *#relocate(sparse: ReadonlyMap<string, number>): Task {
     const { config, logTime } = this.#context;
-    const request = { step: 'relocate', id: logTime(), objects: encodeObjects(sparse) } as const;
+    const request = { step: 'relocate', id: logTime(), objects: objectNumbers.encode(sparse) } as const;
     const ended = new Set<number>();
     for (;;) {
       const left = config().groups.flatMap(({ gid }) => (ended.has(gid) ? [] : [gid]));

@@ -8,10 +8,9 @@ import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
 import type { TierContext } from './context.ts';
 import { commit, readState } from './group-steps.ts';
 import {
-  decodeObjects,
-  encodeObjects,
   type GroupRequest,
   type MeasureReply,
+  objectNumbers,
   type RelocateReply,
   type SliceReply,
   type UsageReply,
@@ -65,7 +64,7 @@ export class GroupService {
     if (!isLedGroup(replica)) {
       this.#relay.toLeader(request.gid, { internal: 'tier', ...request }, hops, reply);
     } else if (request.step === 'relocate') {
-      const objects = new Set(decodeObjects(request.objects).keys());
+      const objects = new Set(objectNumbers.decode(request.objects).keys());
       const hasEnded = this.#passes.relocate(replica, { id: request.id, objects });
       reply(success({ hasEnded } satisfies RelocateReply));
     } else {
@@ -110,9 +109,9 @@ export class GroupService {
     for (const { object, isEvent } of references) if (!isEvent) ofEvents.delete(object);
     return {
       ...slice,
-      objects: encodeObjects(sizes),
-      ofEvents: encodeObjects(ofEvents),
-      savings: encodeObjects(savings),
+      objects: objectNumbers.encode(sizes),
+      ofEvents: objectNumbers.encode(ofEvents),
+      savings: objectNumbers.encode(savings),
     };
   }
 

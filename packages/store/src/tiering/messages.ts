@@ -1,13 +1,28 @@
-import { hexDecode, hexEncode, must, Reader, Writer } from '@flotilla/base';
 import type { ReferenceSlice } from '@flotilla/kv';
 import type { ControlValue } from '@flotilla/ports';
 import {
   controlFields,
   type GroupTierStatus,
+  limits,
   OBJECT_ID_BYTES,
   readGroupTiers,
   writeGroupTiers,
 } from '@flotilla/wire';
+import {
+  appended,
+  extensibleMessage,
+  hex,
+  type Layout,
+  map,
+  message,
+  repeated,
+  struct,
+  text32,
+  u32,
+  u53,
+  type ValueOf,
+  withSentinel,
+} from '@flotilla/wire/layout';
 import type { Findings } from './findings.ts';
 
 /** What stores ask each other about tiering. Lists are binary, because a control value has few elements. */
@@ -119,49 +134,29 @@ export const readRelocateReply: (value: ControlValue) => RelocateReply = resultO
   hasEnded: flag,
 });
 
-/** (object ID · number u53)… */
-export function encodeObjects(sizes: ReadonlyMap<string, number>): Uint8Array {
-  const out = new Writer(256);
-  for (const [object, size] of sizes) {
-    out.raw(must(hexDecode(object), 'an object ID'));
-    out.u53(size);
-  }
-  return out.take();
-}
+/** A number for each object ID. */
+export const objectNumbers = message(map(repeated(struct({ key: hex(OBJECT_ID_BYTES), value: u53 }))));
 
-export function decodeObjects(encoded: Uint8Array): Map<string, number> {
-  const sizes = new Map<string, number>();
-  for (const from = new Reader(encoded); from.remaining > 0; )
-    sizes.set(hexEncode(from.raw(OBJECT_ID_BYTES)), from.u53());
-  return sizes;
-}
+/** The statuses of groups, followed by the term of each. */
+const groupsWithTerms: Layout<readonly { readonly term: number; readonly status: GroupTierStatus }[]> = {
+  bytesMin: u32.bytesMin,
+  write(out, groups) {
+    writeGroupTiers(
+      out,
+      groups.map(({ status }) => status),
+    );
+    for (const { term } of groups) out.u53(term);
+  },
+  read: (from) => readGroupTiers(from).map((status) => ({ status, term: from.u53() })),
+};
 
 /** A store's part of the status. */
-export interface TierReport {
-  /** Those that it leads. */
-  readonly groups: readonly { readonly term: number; readonly status: GroupTierStatus }[];
-  readonly collectionProblem: string | undefined;
-  readonly findings: Findings | undefined;
-}
-
-export function encodeTierReport({ groups, collectionProblem = '', findings }: TierReport): Uint8Array {
-  const out = new Writer(256);
-  out.text(collectionProblem);
-  writeGroupTiers(
-    out,
-    groups.map(({ status }) => status),
-  );
-  for (const { term } of groups) out.u53(term);
-  if (findings !== undefined)
-    for (const number of [findings.retainedBytes, findings.missingObjects]) out.u53(number);
-  return out.take();
-}
-
-export function decodeTierReport(encoded: Uint8Array): TierReport {
-  const from = new Reader(encoded);
-  return {
-    collectionProblem: from.text(from.remaining) || undefined,
-    groups: readGroupTiers(from).map((status) => ({ status, term: from.u53() })),
-    findings: from.remaining > 0 ? { retainedBytes: from.u53(), missingObjects: from.u53() } : undefined,
-  };
-}
+export const tierReport = extensibleMessage(
+  struct({
+    collectionProblem: withSentinel(text32(limits.peerFrameBytes), ''),
+    /** Those that it leads. */
+    groups: groupsWithTerms,
+    findings: appended<Findings>(struct({ retainedBytes: u53, missingObjects: u53 })),
+  }),
+);
+export type TierReport = ValueOf<typeof tierReport>;

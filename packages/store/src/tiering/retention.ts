@@ -2,7 +2,7 @@ import { must, resultOf, type Task } from '@flotilla/base';
 import { sortableNumber } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
-import { decodeObjects, encodeObjects } from './messages.ts';
+import { objectNumbers } from './messages.ts';
 
 /** In one list of 6 MiB. The ages of further objects are kept only in memory. */
 const SAVED_OBJECTS_MAX = 262_144;
@@ -44,7 +44,7 @@ export class Retention {
       );
       if (hasher.hash(bytes) !== Number(checksum)) continue;
       const nowMs = now();
-      for (const [object, ageMs] of decodeObjects(bytes))
+      for (const [object, ageMs] of objectNumbers.decode(bytes))
         this.#sinceMs.set(object, Math.min(nowMs - ageMs, this.#sinceMs.get(object) ?? nowMs));
       return;
     }
@@ -76,7 +76,7 @@ export class Retention {
       const ages = [...this.#sinceMs]
         .map(([object, sinceMs]) => [object, Math.floor(nowMs - sinceMs)] as const)
         .sort((left, right) => right[1] - left[1]);
-      const bytes = encodeObjects(new Map(ages.slice(0, SAVED_OBJECTS_MAX)));
+      const bytes = objectNumbers.encode(new Map(ages.slice(0, SAVED_OBJECTS_MAX)));
       const list = `${sortableNumber(this.epoch)}-${sortableNumber(++this.#serial)}-${hasher.hash(bytes)}`;
       const name = this.#prefix + list;
       yield* succeeded<void>(`write ${name}`, (done) => destination.put(name, bytes, done));

@@ -16,7 +16,7 @@ import type { StoreReport } from '../admin/status/report.ts';
 import type { Survey } from '../admin/survey.ts';
 import type { FeatureContext } from '../node/context.ts';
 import type { TierContext } from './context.ts';
-import { decodeTierReport, encodeTierReport, readTierRequest, type TierReport } from './messages.ts';
+import { readTierRequest, type TierReport, tierReport } from './messages.ts';
 import { probe, probeAll } from './probe.ts';
 import { RecallCheck } from './recall-check.ts';
 import { runTierTask } from './task.ts';
@@ -47,11 +47,7 @@ export class TierAdmin {
     this.#recallCheck = new RecallCheck(context, groups);
     this.#usageCheck = new UsageCheck(context, options);
     this.#random = context.ports.random.fork('probes');
-    this.#survey = surveys.define(
-      'tiering',
-      { encode: encodeTierReport, decode: decodeTierReport },
-      ownReport,
-    );
+    this.#survey = surveys.define('tiering', tierReport, ownReport);
     admin.serveInternal('tier', ({ request, hops, reply }) => this.#fromStore(request, hops, reply));
     admin.serve('tierStatus', ({ reply }) =>
       this.status((status) => reply(success(encodeTierStatus(status)))),

@@ -7,7 +7,7 @@ import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { isDataReplica } from '../node/data-replicas.ts';
-import { decodeFormatReport, encodeFormatReport, type FormatReport } from './format-report.ts';
+import { type FormatReport, formatReport } from './format-report.ts';
 import type { StoreFormat } from './store-format.ts';
 import { makeUpgradeStatus } from './upgrade-status.ts';
 
@@ -35,11 +35,7 @@ class UpgradeAdmin {
 
   constructor(options: UpgradeAdminOptions) {
     this.#options = options;
-    this.#survey = options.surveys.define(
-      'formats',
-      { encode: encodeFormatReport, decode: decodeFormatReport },
-      ({ raiseTo }) => this.#ownReport(raiseTo),
-    );
+    this.#survey = options.surveys.define('formats', formatReport, ({ raiseTo }) => this.#ownReport(raiseTo));
   }
 
   status(reply: Respond): void {

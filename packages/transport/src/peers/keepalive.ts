@@ -1,8 +1,7 @@
 import type { Clock, Failpoints, TimerId, Timers } from '@flotilla/ports';
-import { FrameKind } from '@flotilla/wire';
+import { FrameKind, writePing } from '@flotilla/wire';
 import type { AddressBook } from './discovery/address-book.ts';
 import type { Link } from './link.ts';
-import { writePing } from './ping.ts';
 import type { PeerMeshTuning } from './tuning.ts';
 
 /** Pings every link periodically and closes unresponsive ones. All links share one timer. */

@@ -19,10 +19,14 @@ import {
   protocol,
   type Refusal,
   readHello,
+  readPing,
+  readPong,
   readRefusal,
+  writePong,
 } from '@flotilla/wire';
 import { LineageGuard } from '../lineage/guard.ts';
 import { Backoff } from './backoff.ts';
+import { ClockEstimate } from './clock-estimate.ts';
 import { Dialler, FATAL_PREFIX } from './dialler.ts';
 import { PeerDirectory } from './discovery/directory.ts';
 import { DuplicateStoreDetector, duplicateStoreReason } from './handshake/duplicate-store.ts';
@@ -47,7 +51,6 @@ import { Keepalive } from './keepalive.ts';
 import { Link, type LinkOwner } from './link.ts';
 import type { PeerMeshOptions } from './options.ts';
 import { laneStatus, PeerMap, type Slot } from './peer.ts';
-import { ClockEstimate, readPing, readPong, writePong } from './ping.ts';
 import { RateLimitedLog } from './rate-limited-log.ts';
 import { Traffic } from './traffic.ts';
 import { type PeerMeshTuning, peerMeshTuning } from './tuning.ts';

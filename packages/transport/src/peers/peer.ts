@@ -2,8 +2,8 @@ import type { StoreId } from '@flotilla/base';
 import { Lane, type LineageConflict, type PeerStatus, type TimerId } from '@flotilla/ports';
 import { LINEAGE_CONFLICT } from '@flotilla/wire';
 import type { Backoff } from './backoff.ts';
+import { ClockEstimate } from './clock-estimate.ts';
 import type { Link } from './link.ts';
-import { ClockEstimate } from './ping.ts';
 
 /** One lane to one peer: at most one established link and one outgoing dial. */
 export interface Slot {

@@ -1,16 +1,19 @@
-import { DecodeError, Reader, Writer } from '@flotilla/base';
+import {
+  checked,
+  extensibleMessage,
+  f64,
+  type Layout,
+  list,
+  type Message,
+  struct,
+  u32,
+  u53,
+} from '../layout.ts';
 
-/**
- * A store's record of its own load and size.
- *
- *   sample:   hour u32 · disk bytes u53 · state bytes u53 · work f64 · utilization f64
- *   samples:  count u32 · sample repeated
- *   history:  disk limit u53 · current sample · samples
- */
+/** A store's record of its own load and size. */
 
 /** Four weeks. */
 export const LOAD_HISTORY_HOURS = 672;
-const SAMPLE_BYTES = 36;
 
 /** Sizes at the end of an hour, and mean rates during it. */
 export interface LoadSample {
@@ -35,49 +38,28 @@ export interface LoadHistory {
   readonly samples: readonly LoadSample[];
 }
 
-function writeSample(out: Writer, sample: LoadSample): void {
-  out.u32(sample.hour);
-  out.u53(sample.diskBytes);
-  out.u53(sample.stateBytes);
-  out.f64(sample.work);
-  out.f64(sample.utilization);
-}
+const sample: Layout<LoadSample> = struct({
+  hour: u32,
+  diskBytes: u53,
+  stateBytes: u53,
+  work: f64,
+  utilization: f64,
+});
+const samples = list(sample, LOAD_HISTORY_HOURS);
+export const writeLoadSamples = samples.write;
+export const readLoadSamples = samples.read;
 
-function readSample(from: Reader): LoadSample {
-  return {
-    hour: from.u32(),
-    diskBytes: from.u53(),
-    stateBytes: from.u53(),
-    work: from.f64(),
-    utilization: from.f64(),
-  };
-}
+const history: Message<LoadHistory> = extensibleMessage(
+  checked(struct({ diskLimitBytes: u53, current: sample, samples }), orderProblem),
+);
+export const encodeLoadHistory = history.encode;
+export const decodeLoadHistory = history.decode;
 
-export function writeLoadSamples(out: Writer, samples: readonly LoadSample[]): void {
-  out.u32(samples.length);
-  for (const sample of samples) writeSample(out, sample);
-}
-
-export function readLoadSamples(from: Reader): LoadSample[] {
-  return Array.from({ length: from.count(LOAD_HISTORY_HOURS, SAMPLE_BYTES) }, () => readSample(from));
-}
-
-export function encodeLoadHistory({ diskLimitBytes, current, samples }: LoadHistory): Uint8Array {
-  const out = new Writer();
-  out.u53(diskLimitBytes);
-  writeSample(out, current);
-  writeLoadSamples(out, samples);
-  return out.finish();
-}
-
-/** Ignores trailing bytes, so that a later version can append figures. */
-export function decodeLoadHistory(bytes: Uint8Array): LoadHistory {
-  const from = new Reader(bytes);
-  const history = { diskLimitBytes: from.u53(), current: readSample(from), samples: readLoadSamples(from) };
-  let earliest = history.current.hour - LOAD_HISTORY_HOURS;
-  for (const { hour } of [...history.samples, history.current]) {
-    if (hour < earliest) throw new DecodeError(`hour ${hour} of a load history is too old or out of order`);
+function orderProblem({ current, samples }: LoadHistory): string | false {
+  let earliest = current.hour - LOAD_HISTORY_HOURS;
+  for (const { hour } of [...samples, current]) {
+    if (hour < earliest) return `hour ${hour} of a load history is too old or out of order`;
     earliest = hour + 1;
   }
-  return history;
+  return false;
 }

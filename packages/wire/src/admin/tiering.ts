@@ -1,6 +1,16 @@
-import { Reader, Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { bytes, count, enumOf, flag, listOf, optionalOf, record, resultOf, text } from '../control-fields.ts';
+import {
+  extensibleMessage,
+  type Layout,
+  list,
+  struct,
+  text32,
+  truncated,
+  u32,
+  u53,
+  withSentinel,
+} from '../layout.ts';
 import { limits } from '../limits.ts';
 import { type CollectionRecord, type TierRule, tierLimits } from '../tiering/tiering.ts';
 
@@ -42,49 +52,42 @@ const PROBLEM_LENGTH_MAX = 1_000;
 /** The problems of many groups are shortened to this total, so that they fit a frame. */
 const PROBLEMS_LENGTH_MAX = 262_144;
 
-export function writeGroupTiers(out: Writer, groups: readonly GroupTierStatus[]): void {
+const groupTier: Layout<GroupTierStatus> = struct({
+  gid: u53,
+  localBytes: u53,
+  coldBytes: u53,
+  finishedRun: u53,
+  shardsDone: u53,
+  shardsTotal: u53,
+  problem: withSentinel(text32(3 * PROBLEM_LENGTH_MAX), ''),
+});
+const groupList = list(groupTier, limits.groupsMax);
+const groupTiers = truncated(groupList, (groups) => {
   const problems = groups.filter(({ problem }) => problem !== undefined).length;
   const lengthMax = Math.min(PROBLEM_LENGTH_MAX, PROBLEMS_LENGTH_MAX / problems);
-  out.u32(groups.length);
-  for (const { gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal, problem = '' } of groups) {
-    for (const number of [gid, localBytes, coldBytes, finishedRun, shardsDone, shardsTotal]) out.u53(number);
-    out.text(problem.slice(0, lengthMax));
-  }
-}
+  return groups.map((group) => ({ ...group, problem: group.problem?.slice(0, lengthMax) }));
+});
+export const writeGroupTiers = groupTiers.write;
+export const readGroupTiers = groupList.read;
 
-export function readGroupTiers(from: Reader): GroupTierStatus[] {
-  return Array.from({ length: from.count(limits.groupsMax, 50) }, () => ({
-    gid: from.u53(),
-    localBytes: from.u53(),
-    coldBytes: from.u53(),
-    finishedRun: from.u53(),
-    shardsDone: from.u53(),
-    shardsTotal: from.u53(),
-    problem: from.text(3 * PROBLEM_LENGTH_MAX) || undefined,
-  }));
-}
+const groupLists = extensibleMessage(
+  struct({ groups: groupTiers, unreachable: list(u32, limits.groupsMax) }),
+);
 
 /** The lists of groups are binary, because a control value has few elements. */
 type EncodedTierStatus = Omit<TierStatus, 'groups' | 'unreachable'> & { readonly groups: Uint8Array };
 
 export function encodeTierStatus({ groups, unreachable, ...rest }: TierStatus): EncodedTierStatus {
-  const out = new Writer();
-  writeGroupTiers(out, groups);
-  out.u32(unreachable.length);
-  for (const gid of unreachable) out.u32(gid);
   return {
     ...rest,
     collectionProblem: rest.collectionProblem?.slice(0, PROBLEM_LENGTH_MAX),
-    groups: out.take(),
+    groups: groupLists.encode({ groups, unreachable }),
   };
 }
 
 export function readTierStatus(value: ControlValue): TierStatus {
   const encoded = readEncodedStatus(value);
-  const from = new Reader(encoded.groups);
-  const groups = readGroupTiers(from);
-  const unreachable = Array.from({ length: from.count(limits.groupsMax, 4) }, () => from.u32());
-  return { ...encoded, groups, unreachable };
+  return { ...encoded, ...groupLists.decode(encoded.groups) };
 }
 
 const readEncodedStatus = resultOf<EncodedTierStatus>({

@@ -1,6 +1,7 @@
-import { Reader, type StoreId, Writer } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import { bytes, count, fields, list, oneOf, text } from '../control-fields.ts';
+import { bytes, count, fields, listOf, oneOf, text } from '../control-fields.ts';
+import { converted, extensibleMessage, type Layout, list, struct, text32, u8, u32 } from '../layout.ts';
 import { limits } from '../limits.ts';
 
 const upgradeStates = [
@@ -40,36 +41,31 @@ export type UpgradeStatus = {
   readonly blockers: readonly string[];
 };
 
+const store: Layout<StoreUpgradeStatus> = struct({
+  storeId: text32(64),
+  state: converted(text32(64), (state) => oneOf(state, 'the state of a store', storeStates), String),
+  formatMax: u8,
+  storageFormat: u8,
+});
+const lists = extensibleMessage(
+  struct({ stores: list(store, limits.storesMax), pendingGroups: list(u32, limits.groupsMax) }),
+);
+
 /** Stores and groups are packed into bytes: a large cluster would exceed the element limit of admin replies. */
 export function encodeUpgradeStatus({ stores, pendingGroups, ...summary }: UpgradeStatus): ControlValue {
-  const out = new Writer(256);
-  out.u32(stores.length);
-  for (const store of stores) {
-    out.text(store.storeId);
-    out.text(store.state);
-    out.u8(store.formatMax);
-    out.u8(store.storageFormat);
-  }
-  out.u32(pendingGroups.length);
-  for (const gid of pendingGroups) out.u32(gid);
-  return { ...summary, lists: out.take() };
+  return { ...summary, lists: lists.encode({ stores, pendingGroups }) };
 }
 
 export function readUpgradeStatus(value: ControlValue): UpgradeStatus {
   const result = fields(value, 'result');
-  const from = new Reader(bytes(result.lists, 'result.lists'));
+  const { stores, pendingGroups } = lists.decode(bytes(result.lists, 'result.lists'));
   return {
     state: oneOf(result.state, 'result.state', upgradeStates),
     format: count(result.format, 'result.format'),
     targetFormat: count(result.targetFormat, 'result.targetFormat'),
-    stores: Array.from({ length: from.count(limits.storesMax, 6) }, () => ({
-      storeId: from.text(64),
-      state: oneOf(from.text(64), 'the state of a store', storeStates),
-      formatMax: from.u8(),
-      storageFormat: from.u8(),
-    })),
+    stores,
     groups: count(result.groups, 'result.groups'),
-    pendingGroups: Array.from({ length: from.count(limits.groupsMax, 4) }, () => from.u32()),
-    blockers: list(result.blockers, 'result.blockers', BLOCKERS_MAX, text),
+    pendingGroups,
+    blockers: listOf(BLOCKERS_MAX, text)(result.blockers, 'result.blockers'),
   };
 }

@@ -1,7 +1,19 @@
-import { DecodeError, type Reader, type Writer } from '@flotilla/base';
+import type { Reader } from '@flotilla/base';
+import {
+  bytes16,
+  code,
+  list,
+  message,
+  struct,
+  u16,
+  u53,
+  type ValueOf,
+  variants,
+  withSentinel,
+} from '../layout.ts';
 import { limits } from '../limits.ts';
-import { CURSOR_BYTES_MAX } from '../moves/move-entries.ts';
-import { type BackupPage, readBackupPage, type ShardMark } from './backup-items.ts';
+import { CURSOR_BYTES_MAX, digest } from '../moves/move-entries.ts';
+import { type BackupPage, readBackupPage } from './backup-items.ts';
 
 /**
  * What a backup asks of a data group. Since format 2.
@@ -34,29 +46,43 @@ export const backupLimits = {
 export const BackupStep = { mark: 1, renew: 2, unmark: 3, confirm: 4, page: 5 } as const;
 export type BackupStep = (typeof BackupStep)[keyof typeof BackupStep];
 
-interface Step<S extends BackupStep> {
-  readonly step: S;
-  readonly attempt: number;
-}
+const ALL_SHARDS = 0xffff;
 
-export interface Unmark extends Step<typeof BackupStep.unmark> {
-  /** Undefined for all shards of the group. */
-  readonly shard: number | undefined;
-}
+const step = code(BackupStep, (step) => `backup step ${step} is not known here`);
+const backupRequest = message(
+  variants('step', step, {
+    [BackupStep.mark]: { attempt: u53 },
+    [BackupStep.renew]: { attempt: u53 },
+    [BackupStep.unmark]: {
+      attempt: u53,
+      /** Undefined for all shards of the group. */
+      shard: withSentinel(u16, ALL_SHARDS),
+    },
+    [BackupStep.confirm]: { attempt: u53 },
+    [BackupStep.page]: {
+      attempt: u53,
+      shard: u16,
+      /** The revision of the mark. */
+      revision: u53,
+      /** Only records with a higher version are sent with their value. */
+      valuesAbove: u53,
+      /** Empty for the first page. */
+      cursor: bytes16(CURSOR_BYTES_MAX),
+    },
+  }),
+);
+export type BackupRequest = ValueOf<typeof backupRequest>;
+export const writeBackupRequest = backupRequest.write;
+export const readBackupRequest = backupRequest.read;
 
-export interface BackupPageRead extends Step<typeof BackupStep.page> {
-  readonly shard: number;
-  /** The revision of the mark. */
-  readonly revision: number;
-  /** Only records with a higher version are sent with their value. */
-  readonly valuesAbove: number;
-  /** Empty for the first page. */
-  readonly cursor: Uint8Array;
-}
-
-export type BackupEntry = Step<typeof BackupStep.mark> | Step<typeof BackupStep.renew> | Unmark;
-export type BackupRead = Step<typeof BackupStep.confirm> | BackupPageRead;
-export type BackupRequest = BackupEntry | BackupRead;
+type RequestOf<Step extends keyof typeof BackupStep> = Extract<
+  BackupRequest,
+  { step: (typeof BackupStep)[Step] }
+>;
+export type Unmark = RequestOf<'unmark'>;
+export type BackupPageRead = RequestOf<'page'>;
+export type BackupEntry = RequestOf<'mark' | 'renew' | 'unmark'>;
+export type BackupRead = RequestOf<'confirm' | 'page'>;
 
 export const BackupStatus = {
   ok: 80,
@@ -68,20 +94,34 @@ export const BackupStatus = {
   restoring: 83,
 } as const;
 export type BackupStatus = (typeof BackupStatus)[keyof typeof BackupStatus];
+export const readBackupStatus = code(
+  BackupStatus,
+  (status) => `backup status ${status} is not known here`,
+).read;
 
 /** A serving shard in the result of `confirm`. */
-export interface ShardPosition {
-  readonly shard: number;
-  readonly revision: number;
-  readonly time: number;
+const shardPosition = struct({
+  shard: u16,
+  revision: u53,
+  time: u53,
   /** The highest attempt that has reached the shard. */
-  readonly attempt: number;
+  attempt: u53,
   /** The log time at which its mark is dropped; 0 if it has none. */
-  readonly markExpiresAt: number;
-}
+  markExpiresAt: u53,
+});
+export type ShardPosition = ValueOf<typeof shardPosition>;
+
+const shardPositions = list(shardPosition, limits.shardCountMax);
+export const writeShardPositions = shardPositions.write;
+export const readShardPositions = shardPositions.read;
 
 /** A shard in the result of `mark`. */
-export type MarkedShard = Omit<ShardMark, 'time'>;
+const markedShard = struct({ shard: u16, revision: u53, recordDigest: digest, records: u53, bytes: u53 });
+export type MarkedShard = ValueOf<typeof markedShard>;
+
+const markedShards = list(markedShard, limits.shardCountMax);
+export const writeMarkedShards = markedShards.write;
+export const readMarkedShards = markedShards.read;
 
 /** The result of `page`: the page, then the cursor of the next one as bytes16, which is empty after the last. */
 export interface BackupPageResult {
@@ -89,102 +129,8 @@ export interface BackupPageResult {
   readonly next: Uint8Array | undefined;
 }
 
-const ALL_SHARDS = 0xffff;
-
 export function isBackupRead(request: BackupRequest): request is BackupRead {
   return request.step === BackupStep.confirm || request.step === BackupStep.page;
-}
-
-export function writeBackupRequest(out: Writer, request: BackupRequest): void {
-  out.u8(request.step);
-  out.u53(request.attempt);
-  if (request.step === BackupStep.unmark) out.u16(request.shard ?? ALL_SHARDS);
-  if (request.step !== BackupStep.page) return;
-  out.u16(request.shard);
-  out.u53(request.revision);
-  out.u53(request.valuesAbove);
-  out.bytes16(request.cursor);
-}
-
-/** Reads to the end of the input. Throws `DecodeError`. */
-export function readBackupRequest(from: Reader): BackupRequest {
-  const request = readFields(from, from.u8(), from.u53());
-  from.expectEnd();
-  return request;
-}
-
-function readFields(from: Reader, step: number, attempt: number): BackupRequest {
-  switch (step) {
-    case BackupStep.mark:
-    case BackupStep.renew:
-    case BackupStep.confirm:
-      return { step, attempt };
-    case BackupStep.unmark: {
-      const shard = from.u16();
-      return { step, attempt, shard: shard === ALL_SHARDS ? undefined : shard };
-    }
-    case BackupStep.page:
-      return {
-        step,
-        attempt,
-        shard: from.u16(),
-        revision: from.u53(),
-        valuesAbove: from.u53(),
-        cursor: from.bytes16(CURSOR_BYTES_MAX),
-      };
-    default:
-      throw new DecodeError(`backup step ${step} is not known here`, { step });
-  }
-}
-
-export function readBackupStatus(from: Reader): BackupStatus {
-  const status = from.u8();
-  const known = Object.values(BackupStatus).find((each) => each === status);
-  if (known === undefined) throw new DecodeError(`backup status ${status} is not known here`, { status });
-  return known;
-}
-
-export function writeMarkedShards(out: Writer, shards: readonly MarkedShard[]): void {
-  out.u32(shards.length);
-  for (const { shard, revision, recordDigest, records, bytes } of shards) {
-    out.u16(shard);
-    out.u53(revision);
-    out.u32(recordDigest.hi);
-    out.u32(recordDigest.lo);
-    out.u53(records);
-    out.u53(bytes);
-  }
-}
-
-export function readMarkedShards(from: Reader): MarkedShard[] {
-  return Array.from({ length: from.count(limits.shardCountMax, 34) }, () => ({
-    shard: from.u16(),
-    revision: from.u53(),
-    recordDigest: { hi: from.u32(), lo: from.u32() },
-    records: from.u53(),
-    bytes: from.u53(),
-  }));
-}
-
-export function writeShardPositions(out: Writer, shards: readonly ShardPosition[]): void {
-  out.u32(shards.length);
-  for (const { shard, revision, time, attempt, markExpiresAt } of shards) {
-    out.u16(shard);
-    out.u53(revision);
-    out.u53(time);
-    out.u53(attempt);
-    out.u53(markExpiresAt);
-  }
-}
-
-export function readShardPositions(from: Reader): ShardPosition[] {
-  return Array.from({ length: from.count(limits.shardCountMax, 34) }, () => ({
-    shard: from.u16(),
-    revision: from.u53(),
-    time: from.u53(),
-    attempt: from.u53(),
-    markExpiresAt: from.u53(),
-  }));
 }
 
 export function readBackupPageResult(from: Reader): BackupPageResult {

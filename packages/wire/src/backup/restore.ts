@@ -1,4 +1,5 @@
 import { DecodeError, Reader, utf8Encode, Writer } from '@flotilla/base';
+import { bool, code, extensibleMessage, struct, text32, u53, type ValueOf } from '../layout.ts';
 import { restoreLimits } from '../limits.ts';
 import type { Digest } from '../moves/move-entries.ts';
 import { type BackupRecord, readBackupPage, writeBackupPage } from './backup-items.ts';
@@ -54,17 +55,22 @@ export type RestoreCommand = RestoreRequest & { readonly backupId: string };
 export const RestorePhase = { none: 0, loading: 1, sealed: 2, finished: 3 } as const;
 export type RestorePhase = (typeof RestorePhase)[keyof typeof RestorePhase];
 
-export interface RestoreState {
-  readonly phase: RestorePhase;
-  /** Empty in phase `none`. */
-  readonly backupId: string;
-  readonly records: number;
-  /**
-   * Whether the shard holds data that no restore wrote: in phase `none` any record or open transaction, in phase
-   * `finished` any change to its records.
-   */
-  readonly isWritten: boolean;
-}
+const restoreState = extensibleMessage(
+  struct({
+    phase: code(RestorePhase, (phase) => `unknown restore phase ${phase}`),
+    /** Empty in phase `none`. */
+    backupId: text32(restoreLimits.backupIdBytes),
+    records: u53,
+    /**
+     * Whether the shard holds data that no restore wrote: in phase `none` any record or open transaction, in phase
+     * `finished` any change to its records.
+     */
+    isWritten: bool,
+  }),
+);
+export type RestoreState = ValueOf<typeof restoreState>;
+export const encodeRestoreState = restoreState.encode;
+export const decodeRestoreState = restoreState.decode;
 
 export function isRestorableId(backupId: string): boolean {
   return backupId !== '' && utf8Encode(backupId).length <= restoreLimits.backupIdBytes;
@@ -136,21 +142,4 @@ export function decodeRestoreCommand(body: Uint8Array): RestoreCommand {
   const request = readRequest(step, from);
   from.expectEnd();
   return { ...request, backupId };
-}
-
-export function encodeRestoreState({ phase, backupId, records, isWritten }: RestoreState): Uint8Array {
-  const out = new Writer(64);
-  out.u8(phase);
-  out.text(backupId);
-  out.u53(records);
-  out.bool(isWritten);
-  return out.take();
-}
-
-export function decodeRestoreState(bytes: Uint8Array): RestoreState {
-  const from = new Reader(bytes);
-  const phase = from.u8();
-  if (phase > RestorePhase.finished) throw new DecodeError(`unknown restore phase ${phase}`, { phase });
-  const backupId = from.text(restoreLimits.backupIdBytes);
-  return { phase: phase as RestorePhase, backupId, records: from.u53(), isWritten: from.bool() };
 }

@@ -1,6 +1,7 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
 import type { Credential } from '@flotilla/ports';
 import { oneOf } from '../control-fields.ts';
+import { bool, converted, extensibleMessage, type Layout, struct, text32, type ValueOf } from '../layout.ts';
 
 /**
  * Body of the `relayRequest` and `relayReply` frames, which carry one client connection between two stores:
@@ -48,26 +49,19 @@ export function decodeRelayFrame(body: Uint8Array): RelayFrame {
   return { ...head, message: from.raw(from.remaining) };
 }
 
+const text = text32(256);
+const credential: Layout<Credential> = struct({
+  kind: converted(
+    text,
+    (kind) => oneOf(kind, 'kind', ['none', 'certificate', 'token', 'operator'] as const),
+    String,
+  ),
+  id: text,
+  isTrusted: bool,
+});
+
 /** The client as the relaying store authenticated it. The serving store decides what it may do. */
-export interface RelayedCaller {
-  readonly credential: Credential;
-  readonly address: string;
-}
-
-const TEXT_BYTES_MAX = 256;
-
-export function encodeRelayedCaller({ credential, address }: RelayedCaller): Uint8Array {
-  const out = new Writer(128);
-  out.text(credential.kind);
-  out.text(credential.id);
-  out.bool(credential.isTrusted);
-  out.text(address);
-  return out.take();
-}
-
-export function decodeRelayedCaller(message: Uint8Array): RelayedCaller {
-  const from = new Reader(message);
-  const kind = oneOf(from.text(TEXT_BYTES_MAX), 'kind', ['none', 'certificate', 'token', 'operator']);
-  const credential = { kind, id: from.text(TEXT_BYTES_MAX), isTrusted: from.bool() };
-  return { credential, address: from.text(TEXT_BYTES_MAX) };
-}
+const relayedCaller = extensibleMessage(struct({ credential, address: text }));
+export type RelayedCaller = ValueOf<typeof relayedCaller>;
+export const encodeRelayedCaller = relayedCaller.encode;
+export const decodeRelayedCaller = relayedCaller.decode;

@@ -1,11 +1,9 @@
-import type { Reader, Writer } from '@flotilla/base';
 import type { ClusterConfig } from '../config/config.ts';
+import { type Layout, struct, u53 } from '../layout.ts';
 
 /**
  * The limits that a group applies to watches, since format 3. Its leader derives them from the config and from its disk, and
  * replicates them as an entry, so that apply reads neither.
- *
- *   retention ms u53 · retention bytes u53 · key feeds u53 · prefix feeds u53
  */
 export interface WatchPolicy {
   /** How long events are kept. */
@@ -40,18 +38,11 @@ export function watchPolicyOf({ policy, shards }: Pick<ClusterConfig, 'policy' |
   };
 }
 
-export function writeWatchPolicy(out: Writer, policy: WatchPolicy): void {
-  out.u53(policy.retentionMs);
-  out.u53(policy.retentionBytes);
-  out.u53(policy.keyFeeds);
-  out.u53(policy.prefixFeeds);
-}
-
-export function readWatchPolicy(from: Reader): WatchPolicy {
-  return {
-    retentionMs: from.u53(),
-    retentionBytes: from.u53(),
-    keyFeeds: from.u53(),
-    prefixFeeds: from.u53(),
-  };
-}
+const watchPolicy: Layout<WatchPolicy> = struct({
+  retentionMs: u53,
+  retentionBytes: u53,
+  keyFeeds: u53,
+  prefixFeeds: u53,
+});
+export const writeWatchPolicy = watchPolicy.write;
+export const readWatchPolicy = watchPolicy.read;

@@ -1,9 +1,12 @@
-import { DecodeError, equalBytes, hexDecode, hexEncode, must, Reader, Writer } from '@flotilla/base';
+import { DecodeError, equalBytes, hexDecode, hexEncode, must } from '@flotilla/base';
 import type { Signing } from '@flotilla/ports';
 import type { ClusterConfig, StoreRecord } from '../config/config.ts';
+import { bytes16, message, struct } from '../layout.ts';
 import { evidenceLimits, openBatch, type SignedBatch, type Statement } from './statements.ts';
 
-/** A proof is two batches, each after its length u16, that one key signed and that contain conflicting statements. */
+const batch = bytes16(evidenceLimits.batchBytes);
+/** A proof is two batches that one key signed and that contain conflicting statements. */
+const proof = message(struct({ left: batch, right: batch }));
 
 export interface OpenedProof {
   /** Either batch; they have the same author. */
@@ -53,18 +56,14 @@ export function isProof({ kind }: Statement, left: SignedBatch, right: SignedBat
 }
 
 export function encodeProof(left: Uint8Array, right: Uint8Array): Uint8Array {
-  const out = new Writer(evidenceLimits.proofBytes);
-  out.bytes16(left);
-  out.bytes16(right);
-  return out.finish();
+  return proof.encode({ left, right });
 }
 
 /** Throws `DecodeError` unless the bytes are a valid proof. */
 export function openProof(bytes: Uint8Array, signing: Pick<Signing, 'verify'>): OpenedProof {
-  const from = new Reader(bytes);
-  const left = openBatch(from.bytes16(evidenceLimits.batchBytes), signing);
-  const right = openBatch(from.bytes16(evidenceLimits.batchBytes), signing);
-  from.expectEnd();
+  const batches = proof.decode(bytes);
+  const left = openBatch(batches.left, signing);
+  const right = openBatch(batches.right, signing);
   const conflicts = left.statements.filter((each) =>
     right.statements.some((other) => isConflict(each, other)),
   );

@@ -1,28 +1,28 @@
-import { DecodeError, type GroupName, Reader, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
+import { Reader, Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { limits } from '../limits.ts';
 import {
-  CURSOR_BYTES_MAX,
-  type FrozenState,
-  type MoveEntry,
-  type MoveOutcome,
-  readFrozenState,
-  readMoveEntry,
-  readMoveOutcome,
-  writeFrozenState,
-  writeMoveEntry,
-  writeMoveOutcome,
-} from './move-entries.ts';
+  bytes16,
+  code,
+  converted,
+  copied,
+  groupName,
+  message,
+  optional,
+  struct,
+  text16,
+  u16,
+  u32,
+  u53,
+  type ValueOf,
+  variants,
+} from '../layout.ts';
+import { limits } from '../limits.ts';
+import { CURSOR_BYTES_MAX, frozenState, moveEntry, moveName, moveOutcome, sealed } from './move-entries.ts';
 
 /**
  * Peer messages for shard moves. Copy requests go to any replica of the source, on the bulk lane. Steps for
  * the source's log go to its leader, on the consensus lane. Responses may be stale: each describes committed
  * state, and the target applies it only if it matches the target's own state.
- *
- *   moveAsk:        id u53 · gid u32 · incarnation u53 · kind u8 · moveId u53 · shard u16 · fields by kind
- *   moveReply:      id u53 · `MoveReplyStatus` u8 · fields by status
- *   moveStep:       id u53 · gid u32 · incarnation u53 · step (see `move-entries.ts`)
- *   moveStepReply:  id u53 · `MoveStepStatus` u8 · fields by status
  */
 
 /**
@@ -195,34 +195,48 @@ export type CopyRequestKind = (typeof CopyRequestKind)[keyof typeof CopyRequestK
 /** The kind on the wire of a page request with `isNext`. */
 const NEXT_PAGE_KIND = 4;
 
-interface MoveRef {
-  readonly moveId: number;
-  readonly shard: number;
-}
+const pageRequest = {
+  ...moveName,
+  cursor: copied(bytes16(CURSOR_BYTES_MAX)),
+  minView: u53,
+  /** Small pages delay other work less; large ones are more efficient. The source may use a lower limit. */
+  bytesMax: u32,
+};
+const requestKind = code(
+  { ...CopyRequestKind, NEXT_PAGE_KIND },
+  (kind) => `unknown move request kind ${kind}`,
+);
+const encodedBody = variants('kind', requestKind, {
+  [CopyRequestKind.page]: pageRequest,
+  [CopyRequestKind.changes]: { ...moveName, from: u53, bytesMax: u32 },
+  /** Asks the source's leader to limit writes to the shard to this rate for the next few seconds. */
+  [CopyRequestKind.throttle]: { ...moveName, bytesPerSecond: u53 },
+  [NEXT_PAGE_KIND]: pageRequest,
+});
+type EncodedBody = ValueOf<typeof encodedBody>;
+type BodyOf<Kind extends keyof typeof CopyRequestKind> = Extract<
+  EncodedBody,
+  { kind: (typeof CopyRequestKind)[Kind] }
+>;
 
-export type CopyRequestBody = MoveRef &
-  (
-    | {
-        readonly kind: typeof CopyRequestKind.page;
-        readonly cursor: Uint8Array;
-        readonly minView: number;
-        /**
-         * Small pages delay other work less; large ones are more efficient. The source may use a lower limit.
-         */
-        readonly bytesMax: number;
-        /** Since format 3: the page starts where the source's previous page for this store ended, not at `cursor`. */
-        readonly isNext?: true;
-      }
-    | { readonly kind: typeof CopyRequestKind.changes; readonly from: number; readonly bytesMax: number }
-    /** Asks the source's leader to limit writes to the shard to this rate for the next few seconds. */
-    | { readonly kind: typeof CopyRequestKind.throttle; readonly bytesPerSecond: number }
-  );
+export type CopyRequestBody =
+  | BodyOf<'changes' | 'throttle'>
+  | (BodyOf<'page'> & {
+      /** Since format 3: the page starts where the source's previous page for this store ended, not at `cursor`. */
+      readonly isNext?: true;
+    });
 
-export interface CopyRequest {
-  readonly id: number;
-  readonly group: GroupName;
-  readonly question: CopyRequestBody;
-}
+const requestBody = converted<EncodedBody, CopyRequestBody>(
+  encodedBody,
+  (body) => (body.kind === NEXT_PAGE_KIND ? { ...body, kind: CopyRequestKind.page, isNext: true } : body),
+  (body) => (body.kind === CopyRequestKind.page && body.isNext ? { ...body, kind: NEXT_PAGE_KIND } : body),
+);
+
+/** The body of a `moveAsk` frame. */
+const copyRequest = message(struct({ id: u53, group: groupName, question: requestBody }));
+export type CopyRequest = ValueOf<typeof copyRequest>;
+export const encodeCopyRequest = copyRequest.encode;
+export const decodeCopyRequest = copyRequest.decode;
 
 export const MoveReplyStatus = {
   page: 1,
@@ -241,178 +255,44 @@ export const MoveReplyStatus = {
 } as const;
 export type MoveReplyStatus = (typeof MoveReplyStatus)[keyof typeof MoveReplyStatus];
 
-export type MoveReply =
-  | {
-      readonly verdict: typeof MoveReplyStatus.page;
-      readonly openBytes: number;
-      /** Total size of the shard's records, for progress reporting. */
-      readonly totalBytes: number;
-      /** Sealed; used unchanged in an `importChunk`. */
-      readonly page: Uint8Array;
-    }
-  | {
-      readonly verdict: typeof MoveReplyStatus.changes;
-      readonly openBytes: number;
-      readonly frozen: FrozenState | undefined;
-      /** Sealed; used unchanged in an `importDelta`. Empty if nothing changed. */
-      readonly delta: Uint8Array;
-    }
-  | { readonly verdict: typeof MoveReplyStatus.behind; readonly revision: number }
-  | { readonly verdict: typeof MoveReplyStatus.gone; readonly r0: number }
-  | { readonly verdict: typeof MoveReplyStatus.busy; readonly retryAfterMs: number }
-  | {
-      readonly verdict:
-        | typeof MoveReplyStatus.noted
-        | typeof MoveReplyStatus.notSource
-        | typeof MoveReplyStatus.noReplica;
-    };
+const replyStatus = code(MoveReplyStatus, (status) => `unknown move reply status ${status}`);
+const moveReply = variants('verdict', replyStatus, {
+  [MoveReplyStatus.page]: {
+    openBytes: u53,
+    /** Total size of the shard's records, for progress reporting. */
+    totalBytes: u53,
+    /** Used unchanged in an `importChunk`. */
+    page: sealed,
+  },
+  [MoveReplyStatus.changes]: {
+    openBytes: u53,
+    frozen: optional(frozenState),
+    /** Used unchanged in an `importDelta`. Empty if nothing changed. */
+    delta: sealed,
+  },
+  [MoveReplyStatus.noted]: {},
+  [MoveReplyStatus.notSource]: {},
+  [MoveReplyStatus.behind]: { revision: u53 },
+  [MoveReplyStatus.gone]: { r0: u53 },
+  [MoveReplyStatus.busy]: { retryAfterMs: u16 },
+  [MoveReplyStatus.noReplica]: {},
+});
+export type MoveReply = ValueOf<typeof moveReply>;
 
-function writeGroupName(out: Writer, group: GroupName): void {
-  out.u32(group.gid);
-  out.u53(group.incarnation);
-}
-
-function readGroupName(from: Reader): GroupName {
-  return { gid: from.u32(), incarnation: from.u53() };
-}
-
-export function encodeCopyRequest(request: CopyRequest): Uint8Array {
-  const { question } = request;
-  const out = new Writer(64);
-  out.u53(request.id);
-  writeGroupName(out, request.group);
-  out.u8(question.kind === CopyRequestKind.page && question.isNext ? NEXT_PAGE_KIND : question.kind);
-  out.u53(question.moveId);
-  out.u16(question.shard);
-  switch (question.kind) {
-    case CopyRequestKind.page:
-      out.bytes16(question.cursor);
-      out.u53(question.minView);
-      out.u32(question.bytesMax);
-      break;
-    case CopyRequestKind.changes:
-      out.u53(question.from);
-      out.u32(question.bytesMax);
-      break;
-    case CopyRequestKind.throttle:
-      out.u53(question.bytesPerSecond);
-  }
-  return out.take();
-}
-
-export function decodeCopyRequest(body: Uint8Array): CopyRequest {
-  const from = new Reader(body);
-  const id = from.u53();
-  const group = readGroupName(from);
-  const question = readRequestBody(from);
-  from.expectEnd();
-  return { id, group, question };
-}
-
-function readRequestBody(from: Reader): CopyRequestBody {
-  const kind = from.u8() as CopyRequestKind | typeof NEXT_PAGE_KIND;
-  const moveId = from.u53();
-  const shard = from.u16();
-  switch (kind) {
-    case CopyRequestKind.page:
-    case NEXT_PAGE_KIND:
-      return {
-        kind: CopyRequestKind.page,
-        ...(kind === NEXT_PAGE_KIND ? { isNext: true } : {}),
-        moveId,
-        shard,
-        cursor: from.bytes16(CURSOR_BYTES_MAX).slice(),
-        minView: from.u53(),
-        bytesMax: from.u32(),
-      };
-    case CopyRequestKind.changes:
-      return { kind, moveId, shard, from: from.u53(), bytesMax: from.u32() };
-    case CopyRequestKind.throttle:
-      return { kind, moveId, shard, bytesPerSecond: from.u53() };
-    default:
-      throw new DecodeError(`unknown move request kind ${kind}`, { kind });
-  }
-}
+const moveReplyFrame = message(struct({ id: u53, reply: moveReply }));
+export const decodeMoveReply = moveReplyFrame.decode;
 
 export function encodeMoveReply(id: number, reply: MoveReply): Uint8Array {
-  const bytes = reply.verdict === MoveReplyStatus.page ? reply.page.length : 64;
-  const out = new Writer(bytes + 64);
-  out.u53(id);
-  out.u8(reply.verdict);
-  switch (reply.verdict) {
-    case MoveReplyStatus.page:
-      out.u53(reply.openBytes);
-      out.u53(reply.totalBytes);
-      out.bytes32(reply.page);
-      break;
-    case MoveReplyStatus.changes:
-      out.u53(reply.openBytes);
-      out.bool(reply.frozen !== undefined);
-      if (reply.frozen !== undefined) writeFrozenState(out, reply.frozen);
-      out.bytes32(reply.delta);
-      break;
-    case MoveReplyStatus.behind:
-      out.u53(reply.revision);
-      break;
-    case MoveReplyStatus.gone:
-      out.u53(reply.r0);
-      break;
-    case MoveReplyStatus.busy:
-      out.u16(reply.retryAfterMs);
-      break;
-    default:
-  }
-  return out.take();
-}
-
-/** Page and delta are views into the body. */
-export function decodeMoveReply(body: Uint8Array): { readonly id: number; readonly reply: MoveReply } {
-  const from = new Reader(body);
-  const id = from.u53();
-  const reply = readReply(from);
-  from.expectEnd();
-  return { id, reply };
-}
-
-function readReply(from: Reader): MoveReply {
-  const verdict = from.u8() as MoveReplyStatus;
-  switch (verdict) {
-    case MoveReplyStatus.page:
-      return {
-        verdict,
-        openBytes: from.u53(),
-        totalBytes: from.u53(),
-        page: from.bytes32(limits.importBytes),
-      };
-    case MoveReplyStatus.changes:
-      return {
-        verdict,
-        openBytes: from.u53(),
-        frozen: from.bool() ? readFrozenState(from) : undefined,
-        delta: from.bytes32(limits.importBytes),
-      };
-    case MoveReplyStatus.behind:
-      return { verdict, revision: from.u53() };
-    case MoveReplyStatus.gone:
-      return { verdict, r0: from.u53() };
-    case MoveReplyStatus.busy:
-      return { verdict, retryAfterMs: from.u16() };
-    case MoveReplyStatus.noted:
-    case MoveReplyStatus.notSource:
-    case MoveReplyStatus.noReplica:
-      return { verdict };
-    default:
-      throw new DecodeError(`unknown move reply status ${verdict}`, { verdict });
-  }
+  return moveReplyFrame.encode({ id, reply });
 }
 
 // Steps for another group's log
 
-export interface MoveStepRequest {
-  readonly id: number;
-  readonly group: GroupName;
-  readonly step: MoveEntry;
-}
+/** The body of a `moveStep` frame. */
+const stepRequest = message(struct({ id: u53, group: groupName, step: moveEntry }));
+export type MoveStepRequest = ValueOf<typeof stepRequest>;
+export const encodeMoveStepRequest = stepRequest.encode;
+export const decodeMoveStepRequest = stepRequest.decode;
 
 export const MoveStepStatus = {
   /** Committed and applied. */
@@ -426,70 +306,19 @@ export const MoveStepStatus = {
 } as const;
 export type MoveStepStatus = (typeof MoveStepStatus)[keyof typeof MoveStepStatus];
 
-export type MoveStepResult =
-  | { readonly status: typeof MoveStepStatus.answered; readonly outcome: MoveOutcome }
+const stepStatus = code(MoveStepStatus, (status) => `unknown move step status ${status}`);
+const stepResult = variants('status', stepStatus, {
+  [MoveStepStatus.answered]: { outcome: moveOutcome },
   /** `leader` is the last known leader's store, or empty. */
-  | { readonly status: typeof MoveStepStatus.notLeader; readonly leader: string }
-  | { readonly status: typeof MoveStepStatus.overloaded; readonly retryAfterMs: number }
-  | { readonly status: typeof MoveStepStatus.unknown };
+  [MoveStepStatus.notLeader]: { leader: text16(64) },
+  [MoveStepStatus.overloaded]: { retryAfterMs: u16 },
+  [MoveStepStatus.unknown]: {},
+});
+export type MoveStepResult = ValueOf<typeof stepResult>;
 
-export function encodeMoveStepRequest(request: MoveStepRequest): Uint8Array {
-  const out = new Writer(96);
-  out.u53(request.id);
-  writeGroupName(out, request.group);
-  writeMoveEntry(out, request.step);
-  return out.take();
-}
-
-export function decodeMoveStepRequest(body: Uint8Array): MoveStepRequest {
-  const from = new Reader(body);
-  const request = { id: from.u53(), group: readGroupName(from), step: readMoveEntry(from) };
-  from.expectEnd();
-  return request;
-}
+const moveStepResultFrame = message(struct({ id: u53, reply: stepResult }));
+export const decodeMoveStepResult = moveStepResultFrame.decode;
 
 export function encodeMoveStepResult(id: number, reply: MoveStepResult): Uint8Array {
-  const out = new Writer(128);
-  out.u53(id);
-  out.u8(reply.status);
-  switch (reply.status) {
-    case MoveStepStatus.answered:
-      writeMoveOutcome(out, reply.outcome);
-      break;
-    case MoveStepStatus.notLeader:
-      out.bytes16(utf8Encode(reply.leader));
-      break;
-    case MoveStepStatus.overloaded:
-      out.u16(reply.retryAfterMs);
-      break;
-    case MoveStepStatus.unknown:
-  }
-  return out.take();
-}
-
-export function decodeMoveStepResult(body: Uint8Array): {
-  readonly id: number;
-  readonly reply: MoveStepResult;
-} {
-  const from = new Reader(body);
-  const id = from.u53();
-  const reply = readStepResult(from);
-  from.expectEnd();
-  return { id, reply };
-}
-
-function readStepResult(from: Reader): MoveStepResult {
-  const status = from.u8() as MoveStepStatus;
-  switch (status) {
-    case MoveStepStatus.answered:
-      return { status, outcome: readMoveOutcome(from) };
-    case MoveStepStatus.notLeader:
-      return { status, leader: utf8Decode(from.bytes16(64)) };
-    case MoveStepStatus.overloaded:
-      return { status, retryAfterMs: from.u16() };
-    case MoveStepStatus.unknown:
-      return { status };
-    default:
-      throw new DecodeError(`unknown move step status ${status}`, { status });
-  }
+  return moveStepResultFrame.encode({ id, reply });
 }

@@ -1,4 +1,18 @@
-import { type GroupName, type RaftId, Reader, type Writer } from '@flotilla/base';
+import {
+  appended,
+  bool,
+  bytes32,
+  converted,
+  extensibleMessage,
+  groupName,
+  type Layout,
+  omittable,
+  struct,
+  u8,
+  u32,
+  u53,
+  type ValueOf,
+} from '../layout.ts';
 import { limits } from '../limits.ts';
 
 /**
@@ -6,89 +20,44 @@ import { limits } from '../limits.ts';
  * (without the replica's prefix) and values in key order, and the receiver's acknowledgement of each chunk.
  */
 
-export interface SnapshotOffer {
-  readonly group: GroupName;
-  readonly from: RaftId;
-  readonly to: RaftId;
-  /** Names the stream between these two stores. */
-  readonly stream: number;
-  readonly term: number;
-  /** `writeSnapshotMeta` bytes. */
-  readonly meta: Uint8Array;
-  /** The digests of this stream hash whole chunks instead of items. Only for receivers that support `chunkDigests`. */
-  readonly hashesChunks?: true;
-}
+const offer = extensibleMessage(
+  struct({
+    group: groupName,
+    from: u53,
+    to: u53,
+    /** Names the stream between these two stores. */
+    stream: u53,
+    term: u53,
+    /** `writeSnapshotMeta` bytes. */
+    meta: bytes32(limits.snapshotChunkBytes),
+    /** The digests of this stream hash whole chunks instead of items. Only for receivers that support `chunkDigests`. */
+    hashesChunks: omittable(appended(converted(bool, (isSet) => isSet || undefined, Boolean))),
+  }),
+);
+export type SnapshotOffer = ValueOf<typeof offer>;
+export const writeSnapshotOffer = offer.write;
+export const readSnapshotOffer = offer.decode;
 
-export function writeSnapshotOffer(out: Writer, offer: SnapshotOffer): void {
-  out.u32(offer.group.gid);
-  out.u53(offer.group.incarnation);
-  out.u53(offer.from);
-  out.u53(offer.to);
-  out.u53(offer.stream);
-  out.u53(offer.term);
-  out.bytes32(offer.meta);
-  if (offer.hashesChunks === true) out.bool(true);
-}
-
-export function readSnapshotOffer(body: Uint8Array): SnapshotOffer {
-  const from = new Reader(body);
-  return {
-    group: { gid: from.u32(), incarnation: from.u53() },
-    from: from.u53(),
-    to: from.u53(),
-    stream: from.u53(),
-    term: from.u53(),
-    meta: from.bytes32(limits.snapshotChunkBytes),
-    ...(from.remaining > 0 && from.bool() ? { hashesChunks: true } : {}),
-  };
-}
-
-export interface SnapshotChunk {
-  readonly stream: number;
-  /** 0, 1, 2 … */
-  readonly number: number;
-  readonly last: boolean;
-  /** Covers all items so far, this chunk included. */
-  readonly digest: number;
-  /** (key bytes16 · value bytes32)… */
-  readonly items: Uint8Array;
-}
-
-export function writeSnapshotChunk(out: Writer, chunk: SnapshotChunk): void {
-  out.u53(chunk.stream);
-  out.u32(chunk.number);
-  out.bool(chunk.last);
-  out.u32(chunk.digest);
-  out.bytes32(chunk.items);
-}
-
-export function readSnapshotChunk(body: Uint8Array): SnapshotChunk {
-  const from = new Reader(body);
-  return {
-    stream: from.u53(),
-    number: from.u32(),
-    last: from.bool(),
-    digest: from.u32(),
-    items: from.bytes32(limits.peerFrameBytes),
-  };
-}
+const chunk = extensibleMessage(
+  struct({
+    stream: u53,
+    /** 0, 1, 2 … */
+    number: u32,
+    last: bool,
+    /** Covers all items so far, this chunk included. */
+    digest: u32,
+    /** (key bytes16 · value bytes32)… */
+    items: bytes32(limits.peerFrameBytes),
+  }),
+);
+export type SnapshotChunk = ValueOf<typeof chunk>;
+export const writeSnapshotChunk = chunk.write;
+export const readSnapshotChunk = chunk.decode;
 
 export const SnapshotVerdict = { next: 0, done: 1, refused: 2 } as const;
 export type SnapshotVerdict = (typeof SnapshotVerdict)[keyof typeof SnapshotVerdict];
 
-export interface SnapshotAck {
-  readonly stream: number;
-  readonly number: number;
-  readonly verdict: SnapshotVerdict;
-}
-
-export function writeSnapshotAck(out: Writer, ack: SnapshotAck): void {
-  out.u53(ack.stream);
-  out.u32(ack.number);
-  out.u8(ack.verdict);
-}
-
-export function readSnapshotAck(body: Uint8Array): SnapshotAck {
-  const from = new Reader(body);
-  return { stream: from.u53(), number: from.u32(), verdict: from.u8() as SnapshotVerdict };
-}
+const ack = extensibleMessage(struct({ stream: u53, number: u32, verdict: u8 as Layout<SnapshotVerdict> }));
+export type SnapshotAck = ValueOf<typeof ack>;
+export const writeSnapshotAck = ack.write;
+export const readSnapshotAck = ack.decode;

@@ -1,18 +1,28 @@
-import { DecodeError, hexDecode, hexEncode, must, type Reader, type Writer } from '@flotilla/base';
+import type { Reader, Writer } from '@flotilla/base';
+import {
+  bytes16,
+  bytes32,
+  code,
+  hex,
+  type Layout,
+  list,
+  message,
+  omittable,
+  struct,
+  u16,
+  u32,
+  type ValueOf,
+  variants,
+  withSentinel,
+} from '../layout.ts';
 import { limits } from '../limits.ts';
-import type { Digest } from '../moves/move-entries.ts';
+import { digest } from '../moves/move-entries.ts';
 import { features, supports } from '../versions.ts';
 import { OBJECT_ID_BYTES, tierLimits } from './tiering.ts';
 
 /**
  * The entries of tiered storage, since format 3. Each may be delayed or repeated. The result is the number of shards sampled or
  * of records changed, as a u32.
- *
- *   sample:             step u8
- *   offload, relocate:  step u8 · shard u16 · object 16 bytes · count u32 · (key bytes16 · item hash u64 · offset u32)…
- *   recall:             step u8 · shard u16 · count u32 · (key bytes16 · value bytes32)…
- *
- * From format 4, each offset is followed by the compressed length as a u32, which is 0 for a raw value.
  */
 export const TierStep = {
   /** Advances log time, and notes the revision of each shard that has changed since its last sample. */
@@ -25,29 +35,42 @@ export const TierStep = {
   recall: 4,
 } as const;
 
-interface UploadedValue {
-  readonly key: Uint8Array;
+const step = code(TierStep, (step) => `tier step ${step} is not known`);
+const key = bytes16(limits.keyBytes);
+const recalledValue = struct({ key, value: bytes32(limits.valueBytes) });
+const rawValue = {
+  key,
   /** The item hash of the record. It covers the key, the versions, the expiry and the value. */
-  readonly hash: Digest;
-  readonly offset: number;
-  /** Undefined if the value is stored raw. */
-  readonly compressedLength?: number | undefined;
+  hash: digest,
+  offset: u32,
+};
+const compressibleValue = {
+  ...rawValue,
+  /** Since format 4. Absent if the value is stored raw. */
+  compressedLength: omittable(withSentinel(u32, 0)),
+};
+
+function entryWith<Value>(value: Layout<Value>) {
+  const upload = { shard: u16, object: hex(OBJECT_ID_BYTES), values: list(value, tierLimits.entryValues) };
+  return message(
+    variants('step', step, {
+      [TierStep.sample]: {},
+      [TierStep.offload]: upload,
+      [TierStep.relocate]: upload,
+      [TierStep.recall]: { shard: u16, values: list(recalledValue, tierLimits.entryValues) },
+    }),
+  );
 }
 
-export interface UploadEntry {
-  readonly step: typeof TierStep.offload | typeof TierStep.relocate;
-  readonly shard: number;
-  readonly object: string;
-  readonly values: readonly UploadedValue[];
-}
+const rawEntry = entryWith(struct(rawValue));
+const compressibleEntry = entryWith(struct(compressibleValue));
+export type TierEntry = ValueOf<typeof compressibleEntry>;
+export type UploadEntry = Extract<TierEntry, { object: string }>;
+export type RecallEntry = Extract<TierEntry, { step: typeof TierStep.recall }>;
 
-export interface RecallEntry {
-  readonly step: typeof TierStep.recall;
-  readonly shard: number;
-  readonly values: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
+function layoutIn(format: number): Layout<TierEntry> {
+  return supports(format, 'coldCompression') ? compressibleEntry : rawEntry;
 }
-
-export type TierEntry = { readonly step: typeof TierStep.sample } | UploadEntry | RecallEntry;
 
 /** The oldest format that can express the entry. `writeTierEntry` uses it. */
 export function tierEntryFormat(entry: TierEntry): number {
@@ -57,59 +80,10 @@ export function tierEntryFormat(entry: TierEntry): number {
 }
 
 export function writeTierEntry(out: Writer, entry: TierEntry): void {
-  out.u8(entry.step);
-  if (entry.step === TierStep.sample) return;
-  out.u16(entry.shard);
-  if (entry.step !== TierStep.recall) out.raw(must(hexDecode(entry.object), 'an object ID'));
-  out.u32(entry.values.length);
-  const hasLengths = supports(tierEntryFormat(entry), 'coldCompression');
-  for (const value of entry.values) {
-    out.bytes16(value.key);
-    if ('value' in value) {
-      out.bytes32(value.value);
-    } else {
-      out.u32(value.hash.hi);
-      out.u32(value.hash.lo);
-      out.u32(value.offset);
-      if (hasLengths) out.u32(value.compressedLength ?? 0);
-    }
-  }
+  layoutIn(tierEntryFormat(entry)).write(out, entry);
 }
 
 /** Byte fields are views into the reader's bytes. Throws `DecodeError` if the body is malformed or exceeds a limit. */
 export function readTierEntry(from: Reader, format: number = features.tiering): TierEntry {
-  const entry = readStep(from, format);
-  from.expectEnd();
-  return entry;
-}
-
-function readStep(from: Reader, format: number): TierEntry {
-  const step = from.u8();
-  const list = <T>(read: (key: Uint8Array) => T): T[] =>
-    Array.from({ length: from.count(tierLimits.entryValues, 6) }, () => read(from.bytes16(limits.keyBytes)));
-  switch (step) {
-    case TierStep.sample:
-      return { step };
-    case TierStep.offload:
-    case TierStep.relocate:
-      return {
-        step,
-        shard: from.u16(),
-        object: hexEncode(from.raw(OBJECT_ID_BYTES)),
-        values: list((key) => ({
-          key,
-          hash: { hi: from.u32(), lo: from.u32() },
-          offset: from.u32(),
-          ...(supports(format, 'coldCompression') && { compressedLength: from.u32() || undefined }),
-        })),
-      };
-    case TierStep.recall:
-      return {
-        step,
-        shard: from.u16(),
-        values: list((key) => ({ key, value: from.bytes32(limits.valueBytes) })),
-      };
-    default:
-      throw new DecodeError(`tier step ${step} is not known`, { step });
-  }
+  return layoutIn(format).read(from);
 }

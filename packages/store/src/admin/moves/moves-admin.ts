@@ -3,7 +3,7 @@ import type { FeatureContext } from '../../node/context.ts';
 import { type Respond, success } from '../replies.ts';
 import { PAGING_MS, type Survey } from '../survey.ts';
 import { type MovesSurvey, makeMovesPage } from './moves-page.ts';
-import { decodeMovesReport, encodeMovesReport, type MovesReport } from './moves-report.ts';
+import { type MovesReport, movesReport } from './moves-report.ts';
 
 /** Serves the list of moves, from a survey of the stores that drive them. */
 export class MovesAdmin {
@@ -16,14 +16,10 @@ export class MovesAdmin {
   constructor(context: FeatureContext, progress: () => readonly MoveProgress[]) {
     const { admin, surveys, host } = context;
     this.#context = context;
-    this.survey = surveys.define(
-      'moves',
-      { encode: encodeMovesReport, decode: decodeMovesReport },
-      ({ all }) => ({
-        leads: [...host.replicas()].filter(({ isLeader }) => isLeader).map(({ group }) => group.gid),
-        moves: progress().filter(({ state }) => all === true || (state !== 'done' && state !== 'cancelled')),
-      }),
-    );
+    this.survey = surveys.define('moves', movesReport, ({ all }) => ({
+      leads: [...host.replicas()].filter(({ isLeader }) => isLeader).map(({ group }) => group.gid),
+      moves: progress().filter(({ state }) => all === true || (state !== 'done' && state !== 'cancelled')),
+    }));
     admin.serve('moves', ({ params, reply }) => this.#page(params, reply));
   }
 

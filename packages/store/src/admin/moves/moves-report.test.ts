@@ -1,7 +1,7 @@
 import { DecodeError } from '@flotilla/base';
 import { type MoveProgress, moveStates } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { decodeMovesReport, encodeMovesReport } from './moves-report.ts';
+import { movesReport } from './moves-report.ts';
 
 const plain: MoveProgress = {
   moveId: 7,
@@ -24,28 +24,28 @@ test('moves in every state and the led groups survive a round trip', () => {
     return { ...plain, state, etaMs: odd ? at : undefined, pauseMs: odd ? undefined : at, problem: `${at}` };
   });
   const report = { moves, leads: [0, 1, 4_294_967_294] };
-  expect(decodeMovesReport(encodeMovesReport(report))).toEqual(report);
+  expect(movesReport.decode(movesReport.encode(report))).toEqual(report);
 });
 
 test('a move without optional fields is not mistaken for a truncated one', () => {
   const report = { moves: [plain, { ...plain, shard: 0 }], leads: [] };
-  expect(decodeMovesReport(encodeMovesReport(report))).toEqual(report);
+  expect(movesReport.decode(movesReport.encode(report))).toEqual(report);
 });
 
 test('a long reason is truncated to well-formed text', () => {
   const problem = `${'x'.repeat(299)}\u{1f600}`;
-  const [move] = decodeMovesReport(encodeMovesReport({ moves: [{ ...plain, problem }], leads: [] })).moves;
+  const [move] = movesReport.decode(movesReport.encode({ moves: [{ ...plain, problem }], leads: [] })).moves;
   expect(move?.problem).toBe(`${'x'.repeat(299)}\ufffd`);
 });
 
 test('a truncated or corrupted report throws only DecodeError', () => {
-  const bytes = encodeMovesReport({ moves: [plain, { ...plain, etaMs: 9 }], leads: [1] });
+  const bytes = movesReport.encode({ moves: [plain, { ...plain, etaMs: 9 }], leads: [1] });
   for (let at = 0; at < bytes.length; at++) {
-    expect(() => decodeMovesReport(bytes.subarray(0, at))).toThrow(DecodeError);
+    expect(() => movesReport.decode(bytes.subarray(0, at))).toThrow(DecodeError);
     const flipped = bytes.slice();
     flipped[at] = (flipped[at] as number) ^ 0xff;
     try {
-      decodeMovesReport(flipped);
+      movesReport.decode(flipped);
     } catch (cause) {
       expect(cause).toBeInstanceOf(DecodeError);
     }

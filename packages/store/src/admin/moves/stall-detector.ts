@@ -1,4 +1,5 @@
 import type { MoveProgress, MoveState } from '@flotilla/wire';
+import { bool, struct, text32, u16, u32, u53, type ValueOf } from '@flotilla/wire/layout';
 import { PeriodicTask } from '../../node/periodic-task.ts';
 
 const PERIOD_MS = 5_000;
@@ -8,16 +9,17 @@ const STUCK_MS = 60_000;
 const STUCK_MAX = 50;
 
 /** An open, unpaused move that has made no recent progress. */
-export interface StuckMove {
-  readonly moveId: number;
-  readonly shard: number;
-  readonly source: number;
-  readonly target: number;
-  readonly isPastFreeze: boolean;
-  readonly stillMs: number;
+export const stuckMove = struct({
+  moveId: u53,
+  shard: u16,
+  source: u32,
+  target: u32,
+  isPastFreeze: bool,
+  stillMs: u53,
   /** The cause according to the driver; may be empty. */
-  readonly problem: string;
-}
+  problem: text32(4096),
+});
+export type StuckMove = ValueOf<typeof stuckMove>;
 
 /** The normal sequence of states. */
 const stages: readonly MoveState[] = ['waiting', 'copying', 'catching-up', 'cutting-over', 'serving'];

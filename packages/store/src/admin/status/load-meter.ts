@@ -1,6 +1,7 @@
 import { assert } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import type { DataGroup, ShardLoad } from '@flotilla/kv';
+import { f64, struct, type ValueOf } from '@flotilla/wire/layout';
 import { ledGroups } from '../../node/data-replicas.ts';
 import { PeriodicTask } from '../../node/periodic-task.ts';
 
@@ -12,17 +13,18 @@ const DECAY_MS = 30_000;
 const BYTES_PER_OPERATION = 4_096;
 
 /** The load that one shard puts on its group's leader. */
-export interface ShardRate {
+export const shardRate = struct({
   /**
    * CPU demand in small operations per second, averaged over about 30 s. The planner uses it because it does
    * not depend on the speed of the machine.
    */
-  readonly work: number;
+  work: f64,
   /** Reads and writes per second over the last few seconds, for display. */
-  readonly operations: number;
+  operations: f64,
   /** The shard's share of the group's apply time, in ms per second, apportioned by work. */
-  readonly cpuMs: number;
-}
+  cpuMs: f64,
+});
+export type ShardRate = ValueOf<typeof shardRate>;
 
 /** The load on a group that this store leads. */
 export interface GroupRate {

@@ -1,54 +1,81 @@
-import { Reader, type StoreId, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import { localBytesOf, ShardState } from '@flotilla/kv';
 import type { ReplicaRole } from '@flotilla/wire';
 import { limits, readSlowCopies } from '@flotilla/wire';
+import {
+  enumeration,
+  list,
+  map,
+  message,
+  optional,
+  struct,
+  text16,
+  text32,
+  u8,
+  u16,
+  u32,
+  u53,
+  type ValueOf,
+} from '@flotilla/wire/layout';
 import type { Health } from '../../health.ts';
 import { isDataReplica } from '../../node/data-replicas.ts';
-import { decodeConditions, encodeConditions } from '../conditions.ts';
-import type { StuckMove } from '../moves/stall-detector.ts';
+import { conditionList } from '../conditions.ts';
+import { type StuckMove, stuckMove } from '../moves/stall-detector.ts';
 import type { ControlObject } from '../replies.ts';
-import type { LoadMeter, ShardRate } from './load-meter.ts';
+import { type LoadMeter, shardRate } from './load-meter.ts';
 import { readSnapshotReports, type SnapshotReport, snapshotReports } from './snapshots.ts';
-import { decodeUsage, encodeUsage, type Usage } from './usage.ts';
-import { readVitals, type Vitals, writeVitals } from './vitals.ts';
+import { type Usage, usageReport } from './usage.ts';
+import { baseVitals, type Vitals } from './vitals.ts';
+
+const roles: readonly ReplicaRole[] = ['leader', 'follower', 'candidate', 'learner', 'unknown'];
 
 /** The size and load of a shard, as reported by its leader. */
-export interface ShardReport {
-  readonly shard: number;
+const shardReport = struct({
+  shard: u16,
   /** Size of the keys, and of the values that are not cold. */
-  readonly bytes: number;
+  bytes: u53,
   /** Undefined until measured, which is different from idle. */
-  readonly rate: ShardRate | undefined;
-}
+  rate: optional(shardRate),
+});
+export type ShardReport = ValueOf<typeof shardReport>;
 
 /** A store's report on its replica of one group. */
-export interface ReplicaReport {
-  readonly gid: number;
-  readonly incarnation: number;
-  readonly raftId: number;
-  readonly role: ReplicaRole;
-  readonly term: number;
-  readonly commitIndex: number;
-  readonly appliedIndex: number;
+const replicaReport = struct({
+  gid: u32,
+  incarnation: u53,
+  raftId: u53,
+  role: enumeration(roles, 'unknown'),
+  term: u53,
+  commitIndex: u53,
+  appliedIndex: u53,
   /** Leaders only: match index by raft id. */
-  readonly matches: ReadonlyMap<number, number>;
+  matches: map(list(struct({ key: u53, value: u53 }), 0xff, u8)),
   /** Leaders of data groups only: the shards being served. */
-  readonly serving: readonly ShardReport[];
+  serving: list(shardReport, limits.shardCountMax),
   /** Leaders of data groups only: the shards frozen for a move. */
-  readonly frozen: readonly number[];
+  frozen: list(u16, limits.shardCountMax),
   /** Why the replica stopped; empty while it is healthy. */
-  readonly broken: string;
+  broken: text32(4096),
   /** What the replica is stalled on; empty while it makes progress. */
-  readonly stuck: string;
-}
+  stuck: text32(4096),
+});
+export type ReplicaReport = ValueOf<typeof replicaReport>;
 
-export interface StoreReport {
-  readonly storeId: StoreId;
+/** The binary part of a report. A thousand groups would exceed the element limit of control values. */
+const baseReport = message(
+  struct({
+    storeId: text16(64),
+    vitals: baseVitals,
+    replicas: list(replicaReport, limits.groupsMax + 1),
+    /** Stalled moves that this store drives. */
+    stuck: list(stuckMove, limits.shardCountMax),
+  }),
+);
+export const encodeReport = baseReport.encode;
+
+export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly vitals: Vitals;
-  readonly replicas: readonly ReplicaReport[];
-  /** Stalled moves that this store drives. */
-  readonly stuck: readonly StuckMove[];
   /** Present only on request, and never in protocol format 1. Encoded separately: see `reportReply`. */
   readonly usage?: Usage;
   /** The store's load has recently risen above its forecast. Also encoded separately. */
@@ -60,8 +87,6 @@ export interface StoreReport {
   /** The snapshots that its leaders are sending. Also encoded separately. */
   readonly snapshots?: readonly SnapshotReport[];
 }
-
-const roles: readonly ReplicaRole[] = ['leader', 'follower', 'candidate', 'learner', 'unknown'];
 
 function roleOf(replica: Replica): ReplicaRole {
   if (replica.broken !== undefined) return 'unknown';
@@ -153,11 +178,11 @@ export function makeReport(inputs: ReportInputs): StoreReport {
 export function reportReply(report: StoreReport): ControlObject {
   return {
     report: encodeReport(report),
-    conditions: encodeConditions(report.vitals.conditions),
+    conditions: conditionList.encode(report.vitals.conditions),
     incarnation: report.vitals.incarnation,
     node: report.vitals.node,
     slowCopies: report.vitals.slowCopies,
-    ...(report.usage === undefined ? {} : { usage: encodeUsage(report.usage) }),
+    ...(report.usage === undefined ? {} : { usage: usageReport.encode(report.usage) }),
     ...(report.hasSpike === true ? { hasSpike: true } : {}),
     hasBackup: report.hasBackup,
     oldClients: report.oldClients,
@@ -165,125 +190,21 @@ export function reportReply(report: StoreReport): ControlObject {
   };
 }
 
-/** Uses a binary encoding, because a thousand groups would exceed the control codec's element limit. */
-export function encodeReport(report: StoreReport): Uint8Array {
-  const out = new Writer(1024);
-  out.bytes16(utf8Encode(report.storeId));
-  writeVitals(out, report.vitals);
-  out.u32(report.replicas.length);
-  for (const replica of report.replicas) {
-    out.u32(replica.gid);
-    out.u53(replica.incarnation);
-    out.u53(replica.raftId);
-    out.u8(roles.indexOf(replica.role));
-    out.u53(replica.term);
-    out.u53(replica.commitIndex);
-    out.u53(replica.appliedIndex);
-    out.u8(replica.matches.size);
-    for (const [id, match] of replica.matches) {
-      out.u53(id);
-      out.u53(match);
-    }
-    out.u32(replica.serving.length);
-    for (const { shard, bytes, rate } of replica.serving) {
-      out.u16(shard);
-      out.u53(bytes);
-      out.bool(rate !== undefined);
-      if (rate === undefined) continue;
-      out.f64(rate.work);
-      out.f64(rate.operations);
-      out.f64(rate.cpuMs);
-    }
-    out.u32(replica.frozen.length);
-    for (const shard of replica.frozen) out.u16(shard);
-    out.text(replica.broken);
-    out.text(replica.stuck);
-  }
-  out.u32(report.stuck.length);
-  for (const move of report.stuck) {
-    out.u53(move.moveId);
-    out.u16(move.shard);
-    out.u32(move.source);
-    out.u32(move.target);
-    out.bool(move.isPastFreeze);
-    out.u53(move.stillMs);
-    out.text(move.problem);
-  }
-  return out.take();
-}
-
-export function decodeReport(
-  bytes: Uint8Array,
-  {
-    conditions,
-    incarnation,
-    node,
-    slowCopies,
-    usage,
-    hasSpike,
-    hasBackup,
-    oldClients,
-    snapshots,
-  }: ControlObject = {},
-): StoreReport {
-  const from = new Reader(bytes);
-  const storeId = utf8Decode(from.bytes16(64));
+export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): StoreReport {
+  const { conditions, incarnation, node, slowCopies, usage, hasSpike, hasBackup, oldClients, snapshots } =
+    fields;
+  const report = baseReport.decode(bytes);
   const vitals = {
-    ...readVitals(from, conditions instanceof Uint8Array ? decodeConditions(conditions) : []),
+    ...report.vitals,
+    conditions: conditions instanceof Uint8Array ? conditionList.decode(conditions) : [],
     ...(typeof incarnation === 'string' ? { incarnation } : {}),
     ...(typeof node === 'string' ? { node } : {}),
     ...(slowCopies === undefined ? {} : { slowCopies: readSlowCopies(slowCopies) }),
   };
-  const count = from.count(limits.groupsMax + 1, 58);
-  const replicas: ReplicaReport[] = [];
-  for (let at = 0; at < count; at++) {
-    const head = {
-      gid: from.u32(),
-      incarnation: from.u53(),
-      raftId: from.u53(),
-      role: roles[from.u8()] ?? 'unknown',
-    };
-    const where = { term: from.u53(), commitIndex: from.u53(), appliedIndex: from.u53() };
-    const matches = new Map<number, number>();
-    for (let left = from.u8(); left > 0; left--) matches.set(from.u53(), from.u53());
-    const serving: ShardReport[] = [];
-    for (let left = from.count(limits.shardCountMax, 11); left > 0; left--) {
-      const shard = from.u16();
-      const bytes = from.u53();
-      const rate = from.bool() ? { work: from.f64(), operations: from.f64(), cpuMs: from.f64() } : undefined;
-      serving.push({ shard, bytes, rate });
-    }
-    const frozen: number[] = [];
-    for (let left = from.count(limits.shardCountMax, 2); left > 0; left--) frozen.push(from.u16());
-    replicas.push({
-      ...head,
-      ...where,
-      matches,
-      serving,
-      frozen,
-      broken: from.text(4096),
-      stuck: from.text(4096),
-    });
-  }
-  const stuck: StuckMove[] = [];
-  for (let left = from.count(limits.shardCountMax, 31); left > 0; left--) {
-    stuck.push({
-      moveId: from.u53(),
-      shard: from.u16(),
-      source: from.u32(),
-      target: from.u32(),
-      isPastFreeze: from.bool(),
-      stillMs: from.u53(),
-      problem: from.text(4096),
-    });
-  }
-  from.expectEnd();
   return {
-    storeId,
+    ...report,
     vitals,
-    replicas,
-    stuck,
-    ...(usage instanceof Uint8Array ? { usage: decodeUsage(usage) } : {}),
+    ...(usage instanceof Uint8Array ? { usage: usageReport.decode(usage) } : {}),
     ...(hasSpike === true ? { hasSpike } : {}),
     ...(hasBackup === true ? { hasBackup } : {}),
     ...(snapshots === undefined ? {} : { snapshots: readSnapshotReports(snapshots) }),

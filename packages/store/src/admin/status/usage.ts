@@ -1,11 +1,23 @@
-import { Reader, Writer } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import { localBytesOf, ShardState } from '@flotilla/kv';
 import { limits, type StoreCounters } from '@flotilla/wire';
+import {
+  extensibleMessage,
+  f64,
+  type Layout,
+  list,
+  struct,
+  u16,
+  u53,
+  type ValueOf,
+} from '@flotilla/wire/layout';
 import { isDataReplica } from '../../node/data-replicas.ts';
 import type { ServiceStats } from '../../rpc/service-stats.ts';
 
 /** Stats that only the console shows. A store collects them only when a survey asks for them. */
+
+/** A deposed leader may still list a shard that another local group has received. */
+const SHARDS_MAX = 2 * limits.shardCountMax;
 
 export interface ProcessUsage {
   /** User and system time of all threads since the process started. */
@@ -14,17 +26,28 @@ export interface ProcessUsage {
   readonly memoryBytes: number;
 }
 
-interface ShardSize {
-  readonly shard: number;
-  readonly keys: number;
-  readonly bytes: number;
-}
+const shardSize = struct({ shard: u16, keys: u53, bytes: u53 });
+type ShardSize = ValueOf<typeof shardSize>;
 
-export interface Usage {
-  readonly counters: StoreCounters;
-  /** The shards of the groups that the store leads, including those frozen for a move. */
-  readonly shards: readonly ShardSize[];
-}
+export const storeCounters: Layout<StoreCounters> = struct({
+  atMs: f64,
+  reads: u53,
+  writes: u53,
+  notLeader: u53,
+  overloaded: u53,
+  expired: u53,
+  cpuMs: f64,
+  memoryBytes: u53,
+});
+
+export const usageReport = extensibleMessage(
+  struct({
+    counters: storeCounters,
+    /** The shards of the groups that the store leads, including those frozen for a move. */
+    shards: list(shardSize, SHARDS_MAX),
+  }),
+);
+export type Usage = ValueOf<typeof usageReport>;
 
 interface CounterSources {
   readonly stats: Pick<ServiceStats, 'reads' | 'writes' | 'refused'>;
@@ -58,54 +81,4 @@ export function collectCounters({ stats, nowMs, process }: CounterSources): Stor
     cpuMs: process?.cpuMs ?? 0,
     memoryBytes: process?.memoryBytes ?? 0,
   };
-}
-
-const SHARD_BYTES = 18;
-/** A deposed leader may still list a shard that another local group has received. */
-const SHARDS_MAX = 2 * limits.shardCountMax;
-
-export function writeCounters(out: Writer, counters: StoreCounters): void {
-  out.f64(counters.atMs);
-  out.u53(counters.reads);
-  out.u53(counters.writes);
-  out.u53(counters.notLeader);
-  out.u53(counters.overloaded);
-  out.u53(counters.expired);
-  out.f64(counters.cpuMs);
-  out.u53(counters.memoryBytes);
-}
-
-export function encodeUsage({ counters, shards }: Usage): Uint8Array {
-  const out = new Writer(1024);
-  writeCounters(out, counters);
-  out.u32(shards.length);
-  for (const { shard, keys, bytes } of shards) {
-    out.u16(shard);
-    out.u53(keys);
-    out.u53(bytes);
-  }
-  return out.take();
-}
-
-export function readCounters(from: Reader): StoreCounters {
-  return {
-    atMs: from.f64(),
-    reads: from.u53(),
-    writes: from.u53(),
-    notLeader: from.u53(),
-    overloaded: from.u53(),
-    expired: from.u53(),
-    cpuMs: from.f64(),
-    memoryBytes: from.u53(),
-  };
-}
-
-/** Ignores trailing bytes, so that a later version can append stats. */
-export function decodeUsage(bytes: Uint8Array): Usage {
-  const from = new Reader(bytes);
-  const counters = readCounters(from);
-  const shards: ShardSize[] = [];
-  for (let left = from.count(SHARDS_MAX, SHARD_BYTES); left > 0; left--)
-    shards.push({ shard: from.u16(), keys: from.u53(), bytes: from.u53() });
-  return { counters, shards };
 }

@@ -1,46 +1,4 @@
-import { Reader, utf8Decode, utf8Encode, type Writer } from '@flotilla/base';
-import { type AddressEntry, readAddressBook, writeAddressBook } from '@flotilla/wire';
-
-/** A ping serves as a keepalive, starts a clock measurement, and carries address book updates. */
-export interface Ping {
-  /** The sender's monotonic time, echoed in the pong and opaque to the receiver. */
-  readonly sentMonoMs: number;
-  readonly clusterId: string;
-  /** Entries that changed since the last ping on this link. */
-  readonly addressBook: readonly AddressEntry[];
-}
-
-export interface Pong {
-  readonly sentMonoMs: number;
-  /** The responder's wall clock. */
-  readonly wallMs: number;
-}
-
-export function writePing(out: Writer, ping: Ping): void {
-  out.f64(ping.sentMonoMs);
-  out.bytes16(utf8Encode(ping.clusterId));
-  writeAddressBook(out, ping.addressBook);
-}
-
-/** Allows trailing bytes, so that a later protocol version can add fields. */
-export function readPing(body: Uint8Array): Ping {
-  const from = new Reader(body);
-  return {
-    sentMonoMs: from.f64(),
-    clusterId: utf8Decode(from.bytes16(1024)),
-    addressBook: readAddressBook(from),
-  };
-}
-
-export function writePong(out: Writer, pong: Pong): void {
-  out.f64(pong.sentMonoMs);
-  out.f64(pong.wallMs);
-}
-
-export function readPong(body: Uint8Array): Pong {
-  const from = new Reader(body);
-  return { sentMonoMs: from.f64(), wallMs: from.f64() };
-}
+import type { Pong } from '@flotilla/wire';
 
 interface Sample {
   readonly atMs: number;
