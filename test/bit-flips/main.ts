@@ -30,7 +30,7 @@ async function createStore(): Promise<string> {
   for (const round of [0, 1]) {
     const place = former === undefined ? {} : { directory: former.directory, port: former.port };
     const cluster = await Cluster.start({ ...place, stores: 1, args: ['--shards', '8'] });
-    const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+    const db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     const write = (at: number): Promise<unknown> => {
       if (round === 1 && at % 7 === 3) return db.delete(`account-${at}`);
       // Some values exceed a block.

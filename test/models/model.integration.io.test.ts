@@ -81,7 +81,7 @@ test('every faulty move variant produces its expected violation', {
 });
 
 test('a faulty Raft variant prints a trace with the initial node IDs', { timeout: 120_000 }, async () => {
-  const { code, output } = await model('raft', '--variant', 'votes-twice');
+  const { code, output } = await model('raft', '--variant', 'vote-twice');
   expect(code).toBe(0);
   expect(output).toContain('campaigns in term 1');
   expect(output).toMatch(/receives vote of term 1 from \d, log ends at 0 of term 0/);

@@ -1,7 +1,7 @@
 import { allBounds as moveBounds } from './move/bounds.ts';
 import { variants as moveVariants } from './move/variants/index.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
-import { variants as raftVariants } from './raft/variants/index.ts';
+import { variants as raftVariants } from './raft/variants.ts';
 import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 import { allBounds as splitBounds } from './split/bounds.ts';
 import { variants as splitVariants } from './split/variants.ts';

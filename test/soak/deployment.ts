@@ -4,11 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type * as Client from '@flotilla/client';
 import { writeTarballs } from '../../tools/pack/packages.ts';
-import { Application, outputOf } from '../support/process/application.ts';
+import { Application, FLOTILLA, outputOf } from '../support/process/application.ts';
+import { Cluster } from '../support/process/cluster.ts';
 import { freePorts, temporaryDirectory } from '../support/process/resources.ts';
-import { type Environment, type Running, root } from '../support/process/running.ts';
+import { type Environment, root } from '../support/process/running.ts';
+import { Server } from '../support/process/server.ts';
 
-const FLOTILLA = 'node_modules/.bin/flotilla';
 const HOST = '127.0.0.1';
 /** Apart from the ports of the integration tests, which may run at the same time. */
 const PORTS = { first: 30_000, count: 2_000 };
@@ -41,29 +42,27 @@ export interface DeploymentSettings {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/** Four stores and a gateway, run from packages that are installed outside the checkout. */
+/** Packages that are installed outside the checkout, with the cluster and the gateway that run from them. */
 export class Deployment {
   /** The installed client library. */
   readonly clientModule: typeof Client;
   readonly #application: Application;
-  readonly #firstPort: number;
+  readonly #cluster: Cluster;
+  readonly #gateway: Server;
   readonly #settings: DeploymentSettings;
-  readonly #running = new Map<ServerName, Running>();
-  readonly #started: { readonly name: ServerName; readonly running: Running }[] = [];
-  readonly #onFailure: (error: Error) => void;
 
   private constructor(
     application: Application,
     library: typeof Client,
-    firstPort: number,
+    cluster: Cluster,
+    gateway: Server,
     settings: DeploymentSettings,
-    onFailure: (error: Error) => void,
   ) {
     this.#application = application;
     this.clientModule = library;
-    this.#firstPort = firstPort;
+    this.#cluster = cluster;
+    this.#gateway = gateway;
     this.#settings = settings;
-    this.#onFailure = onFailure;
   }
 
   /** `onFailure` is called when a server exits without being asked to. */
@@ -82,20 +81,30 @@ export class Deployment {
       cpSync(join(root, 'examples', `${name}.ts`), join(application.directory, `${name}.mts`));
     application.write('library.mjs', "export * from 'flotilla/client';");
     const library = await import(pathToFileURL(join(application.directory, 'library.mjs')).href);
-    return new Deployment(application, library, port, settings, onFailure);
+    const binary = application.binary(settings.nodeArguments);
+    const cluster = await Cluster.allocate({
+      binary,
+      directory: application.directory,
+      port,
+      stores: STORES.length,
+      envOf: (id) => ({ ...settings.environment, ...(id === 's1' && DISK_FAULTS) }),
+      onFailure,
+    });
+    const args = ['gateway', '--listen', `${HOST}:${port + SERVERS.indexOf('gateway')}`];
+    const gateway = new Server({ id: 'gateway', binary, args, env: settings.environment, onFailure });
+    return new Deployment(application, library, cluster, gateway, settings);
   }
 
   portOf(name: ServerName): number {
-    return this.#firstPort + SERVERS.indexOf(name);
+    return this.#cluster.port + SERVERS.indexOf(name);
   }
 
   addressOf(name: ServerName): string {
     return `${HOST}:${this.portOf(name)}`;
   }
 
-  /** Undefined while the server is stopped. */
-  processOf(name: ServerName): Running | undefined {
-    return this.#running.get(name);
+  server(name: ServerName): Server {
+    return name === 'gateway' ? this.#gateway : this.#cluster.store(name);
   }
 
   pathOf(name: string): string {
@@ -113,25 +122,26 @@ export class Deployment {
 
   flotillaWith(environment: Environment, ...args: readonly string[]): Promise<string> {
     if (this.#settings.skipsOlderNode === true)
-      return outputOf(this.#application.start(process.execPath, [FLOTILLA, ...args], environment));
+      return outputOf(this.#application.binary().spawn(args, environment));
     return outputOf(this.#application.start(FLOTILLA, args, environment));
   }
 
   /** Runs the work on a new cluster of one store, and then removes its directory. Its log is not checked. */
   async withSeparateCluster(work: (db: Client.Db, directory: string) => Promise<void>): Promise<void> {
-    const directory = temporaryDirectory();
-    const address = `${HOST}:${this.#firstPort + SERVERS.length}`;
-    const identity = ['--id', 'single', '--bootstrap', 'single', '--shards', '1'];
-    const args = [FLOTILLA, 'store', ...identity, '--listen', address, '--data', join(directory, 'data')];
-    const running = this.#application.start(process.execPath, args);
+    const port = this.#cluster.port + SERVERS.length;
+    const cluster = await Cluster.bootstrap({
+      binary: this.#application.binary(),
+      port,
+      stores: 1,
+      shards: 1,
+    });
     try {
-      await running.line(/ is ready/);
-      await using db = await this.clientModule.connect({ endpoints: [address] });
-      await db.admin.join({ 1: ['single'] });
-      await work(db, directory);
+      await using db = await this.clientModule.connect({ endpoints: cluster.endpoints });
+      await db.admin.join({ 1: cluster.ids });
+      await work(db, cluster.directory);
     } finally {
-      await running.stop('SIGTERM');
-      rmSync(directory, { recursive: true });
+      await cluster.stop();
+      rmSync(cluster.directory, { recursive: true });
     }
   }
 
@@ -143,33 +153,6 @@ export class Deployment {
 
   runExample(name: (typeof EXAMPLES)[number], ...args: readonly string[]): Promise<string> {
     return outputOf(this.#application.start(process.execPath, [`${name}.mts`, ...args]));
-  }
-
-  /** Resolves when the server is ready. */
-  async start(name: ServerName): Promise<void> {
-    const { nodeArguments = [], environment } = this.#settings;
-    const args = [...nodeArguments, FLOTILLA, ...this.#argumentsOf(name)];
-    // On an older Node.js the command would start a second process, and the samples would describe only the first.
-    const running = this.#application.start(process.execPath, args, {
-      ...environment,
-      ...(name === 's1' && DISK_FAULTS),
-    });
-    this.#running.set(name, running);
-    this.#started.push({ name, running });
-    void running.exit.then(({ code, signal }) => {
-      if (this.#running.get(name) !== running) return;
-      const log = running.err.slice(-10).join('\n');
-      this.#onFailure(new Error(`${name} exited with ${code ?? signal}. Its log ends with:\n${log}`));
-    });
-    await running.line(/ is ready/);
-  }
-
-  async stop(name: ServerName, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-    const running = this.#running.get(name);
-    this.#running.delete(name);
-    const exit = await running?.stop(signal);
-    if (signal === 'SIGTERM' && exit?.code !== 0)
-      throw new Error(`${name} exited with ${exit?.code ?? exit?.signal} after SIGTERM`);
   }
 
   /** Resolves once `doctor` finds no problem. */
@@ -187,25 +170,8 @@ export class Deployment {
 
   /** The standard error of every server process so far. */
   logs(): { readonly name: ServerName; readonly lines: readonly string[] }[] {
-    return this.#started.map(({ name, running }) => ({ name, lines: running.err }));
-  }
-
-  #argumentsOf(name: ServerName): string[] {
-    const listen = ['--listen', this.addressOf(name)];
-    if (name === 'gateway') return ['gateway', ...listen];
-    const founders = STORES.slice(0, 3);
-    const seeds = founders.map((id) => this.addressOf(id)).join(',');
-    return [
-      'store',
-      '--id',
-      name,
-      ...listen,
-      '--data',
-      name,
-      '--join',
-      seeds,
-      '--bootstrap',
-      founders.join(','),
-    ];
+    return SERVERS.flatMap((name) =>
+      this.server(name).processes.map(({ running }) => ({ name, lines: running.err })),
+    );
   }
 }

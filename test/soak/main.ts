@@ -80,10 +80,10 @@ async function step<T>(name: string, work: (signal: AbortSignal) => Promise<T>):
 }
 
 async function startCluster(deployment: Deployment): Promise<void> {
-  await Promise.all(STORES.map((id) => deployment.start(id)));
+  await Promise.all(STORES.map((id) => deployment.server(id).start()));
   await deployment.flotilla('join', '1', '--stores', 's1,s2,s3', '--wait');
   await deployment.flotilla('policy', ...(options.steady ? STEADY_POLICY : ['--evidence', 'on']));
-  await deployment.start('gateway');
+  await deployment.server('gateway').start();
 }
 
 function allActivities(): [string, Activity][] {
@@ -205,7 +205,7 @@ async function soak(deployment: Deployment): Promise<void> {
   }
   report(deployment, samples);
   await step('stop', async () => {
-    for (const name of SERVERS.toReversed()) await deployment.stop(name, 'SIGTERM');
+    for (const name of SERVERS.toReversed()) await deployment.server(name).stop('SIGTERM');
   });
   checkLogs(deployment);
 }

@@ -99,9 +99,9 @@ function joinAndLeave(context: Context): Promise<void> {
 function restart(context: Context, signal: AbortSignal): Promise<void> {
   const { deployment, random } = context;
   return duringWrites(context, async () => {
-    await deployment.stop('s3', random.below(2) === 0 ? 'SIGTERM' : 'SIGKILL');
+    await deployment.server('s3').stop(random.below(2) === 0 ? 'SIGTERM' : 'SIGKILL');
     await sleep(random.below(3_000));
-    await deployment.start('s3');
+    await deployment.server('s3').start();
     await deployment.untilHealthy(signal);
   });
 }

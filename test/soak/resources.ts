@@ -58,7 +58,7 @@ export class ResourceSamples {
       const heap = isStore
         ? await heapOf(this.#deployment.addressOf(server)).catch(() => undefined)
         : { youngMiB: 0, liveMiB: 0 };
-      const pid = this.#deployment.processOf(server)?.pid;
+      const pid = this.#deployment.server(server).running?.pid;
       if (pid === undefined || heap === undefined) continue;
       const diskMiB = (...names: string[]): number =>
         isStore ? Math.round(allocatedBytes(join(this.#deployment.pathOf(server), ...names)) / MIB) : 0;

@@ -43,7 +43,7 @@ interface Shape {
 
 async function withDb<T>(groups: number, run: (db: Db) => Promise<T>): Promise<T> {
   const cluster = await Cluster.start({ args: ['--groups', String(groups)] });
-  const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+  const db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   try {
     for (const kind of ['put', 'get'] as const) {
       const plan = { callers: CALLERS, rate: undefined, seconds: COMPILING_SECONDS[kind], warmupSeconds: 0 };

@@ -92,7 +92,7 @@ async function addGroups(db: Db, count: number): Promise<void> {
 
 await withCleanUp(async () => {
   const cluster = await Cluster.start();
-  await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   await puts(db, 512, WARMUP_SECONDS);
   const busy = await pairs(cluster, db, rounds * BUSY_PAIRS, async () => {
     const rate = Math.round((await puts(db, 512)).opsPerSecond);

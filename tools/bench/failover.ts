@@ -7,7 +7,7 @@
 import { Xxh64 } from '../../packages/base/src/index.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { shardOf } from '../../packages/wire/src/index.ts';
-import { Fleet } from '../../test/support/process/fleet.ts';
+import { Cluster } from '../../test/support/process/cluster.ts';
 import { removeDirectories } from '../../test/support/process/resources.ts';
 import { endAll } from '../../test/support/process/running.ts';
 import { pause } from '../../test/support/process/waits.ts';
@@ -92,12 +92,12 @@ interface RunResult {
 }
 
 class Failover {
-  readonly #fleet: Fleet;
+  readonly #cluster: Cluster;
   readonly #db: Db;
   readonly #loads: readonly GroupLoad[];
 
-  constructor(fleet: Fleet, db: Db, loads: readonly GroupLoad[]) {
-    this.#fleet = fleet;
+  constructor(cluster: Cluster, db: Db, loads: readonly GroupLoad[]) {
+    this.#cluster = cluster;
     this.#db = db;
     this.#loads = loads;
   }
@@ -107,7 +107,7 @@ class Failover {
     await pause(WARM_MS);
     for (const load of this.#loads) load.reset();
     const killedMs = performance.now();
-    await this.#fleet.kill(store);
+    await this.#cluster.kill(store);
     await this.#settled(killedMs);
     const gapMs = Object.fromEntries(this.#loads.map((load) => [load.gid, Math.round(load.longestGapMs)]));
     const errors = this.#loads.reduce((sum, load) => sum + load.errors, 0);
@@ -138,7 +138,7 @@ class Failover {
   }
 
   async #startAgain(id: string): Promise<void> {
-    await this.#fleet.revive(id);
+    await this.#cluster.revive(id);
     for (;;) {
       const { problems } = await this.#db.admin.status();
       if (problems.length === 0) return;
@@ -160,12 +160,12 @@ function resultLine(number: number, { store, led, gapMs, errors }: RunResult): s
 }
 
 async function main(): Promise<void> {
-  const fleet = await Fleet.around({ more: 0 });
-  const db = await connect({ endpoints: fleet.endpoints, timeoutMs: 30_000 });
+  const cluster = await Cluster.start();
+  const db = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const loads = [...(await keysOf(db))].map(
     ([gid, keys]) => new GroupLoad(gid, db, keys, Number(options.callers)),
   );
-  const failover = new Failover(fleet, db, loads);
+  const failover = new Failover(cluster, db, loads);
   const longest: number[] = [];
   for (let number = 1; number <= Number(options.runs); number++) {
     const result = await failover.run();

@@ -2,9 +2,10 @@
 //
 //   node tools/bootstrap.mjs tools/bench/idle.ts [--groups 2,1000] [--seconds 30]
 import { connect, type Db } from '../../packages/client/src/index.ts';
-import { Cluster, type DevStore } from '../../test/support/process/cluster.ts';
+import { Cluster } from '../../test/support/process/cluster.ts';
 import { removeDirectories } from '../../test/support/process/resources.ts';
 import { endAll } from '../../test/support/process/running.ts';
+import type { Store } from '../../test/support/process/server.ts';
 import { settled } from '../../test/support/process/shards.ts';
 import { pause } from '../../test/support/process/waits.ts';
 import { printLine, readOptions } from './lib/program.ts';
@@ -27,7 +28,7 @@ async function growTo(db: Db, count: number): Promise<void> {
   }
 }
 
-async function costOf(store: DevStore): Promise<string> {
+async function costOf(store: Store): Promise<string> {
   const before = await metricsOf(store);
   const usedMs = processorMs(store.pid);
   await pause(periodMs);
@@ -43,7 +44,7 @@ async function costOf(store: DevStore): Promise<string> {
 
 try {
   const cluster = await Cluster.start();
-  await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   for (const count of options.groups.split(',').map(Number)) {
     await growTo(db, count);
     await pause(periodMs);

@@ -11,7 +11,7 @@ import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import type { Cluster } from '../../test/support/process/cluster.ts';
 import { tagOf } from '../../test/support/process/shards.ts';
 import { pause } from '../../test/support/process/waits.ts';
-import { fill, moveShard, OpenLoop, percentile, SHARD, SHARDS, spreadOf, withCluster } from './lib/moves.ts';
+import { fill, measureMoves, moveShard, OpenLoop, percentile, SHARD, SHARDS, spreadOf } from './lib/moves.ts';
 import { bytesOf, printLine, readOptions } from './lib/program.ts';
 import { metricsOf } from './lib/vitals.ts';
 
@@ -38,7 +38,7 @@ async function moveCounters({
   };
 }
 
-await withCluster(async (db, cluster) => {
+await measureMoves(async (db, cluster) => {
   const tag = tagOf(SHARD, SHARDS);
   const valueBytes = bytesOf(options['write-bytes']);
   const keys = Number(options.keys);

@@ -18,6 +18,7 @@ import {
   empty,
   fill,
   type MoveResult,
+  measureMoves,
   moveShard,
   type Observed,
   OpenLoop,
@@ -25,7 +26,6 @@ import {
   SHARD,
   SHARDS,
   spreadOf,
-  withCluster,
 } from './lib/moves.ts';
 import { bytesOf, printLine, readOptions } from './lib/program.ts';
 
@@ -159,7 +159,7 @@ async function measure(db: Db, load: Load, size: string, count: number) {
   };
 }
 
-await withCluster(async (db) => {
+await measureMoves(async (db) => {
   if (options.pace !== '') await db.admin.policy({ moveBytesPerSecond: bytesOf(options.pace) });
   const load = startLoad(db);
   await pause(WARM_MS);

@@ -4,7 +4,7 @@ import type { Db, ReadName } from '@flotilla/client';
 import { type Call, checkHistory, type Operation, type Outcome } from '@flotilla/testkit';
 import { tagOf } from '../../support/process/shards.ts';
 import { pause, until } from '../../support/process/waits.ts';
-import { SHARDS } from './mixed-cluster.ts';
+import { SHARDS } from './mixed-versions.ts';
 
 const WRITES = ['put', 'append', 'increment'] as const;
 const THINK_MS_MAX = 60;

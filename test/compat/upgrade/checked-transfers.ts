@@ -3,7 +3,7 @@ import { must, Prng } from '@flotilla/base';
 import type { Db, Watch } from '@flotilla/client';
 import { tagOf } from '../../support/process/shards.ts';
 import { pause, until } from '../../support/process/waits.ts';
-import { SHARDS } from './mixed-cluster.ts';
+import { SHARDS } from './mixed-versions.ts';
 
 const PREFIX = 'account/';
 const ACCOUNTS = Array.from({ length: SHARDS }, (_, shard) => PREFIX + tagOf(shard, SHARDS));

@@ -1,26 +1,27 @@
 import assert from 'node:assert/strict';
 import type { Db } from '@flotilla/client';
 import type { Checkout } from '../../support/process/checkout.ts';
+import type { Cluster } from '../../support/process/cluster.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import { coldBytesOf } from '../fixture/tiered.ts';
-import type { MixedCluster } from './mixed-cluster.ts';
+import { command } from './mixed-versions.ts';
 
 const KEYS_PER_PASS = 100;
 const VALUE_BYTES = 4_096;
 
 /** Offloads all large values, including those of the dataset, under whichever versions lead at each pass. */
 export class ColdValues {
-  readonly #cluster: MixedCluster;
+  readonly #cluster: Cluster;
   readonly #db: Db;
   readonly #values = new Map<string, string>();
   #passes = 0;
 
-  private constructor(cluster: MixedCluster, db: Db) {
+  private constructor(cluster: Cluster, db: Db) {
     this.#cluster = cluster;
     this.#db = db;
   }
 
-  static async start(cluster: MixedCluster, db: Db, cli: Checkout): Promise<ColdValues> {
+  static async start(cluster: Cluster, db: Db, cli: Checkout): Promise<ColdValues> {
     await db.admin.tierInit(temporaryDirectory());
     await db.admin.tierSet('', 0);
     const values = new ColdValues(cluster, db);
@@ -38,10 +39,10 @@ export class ColdValues {
     await this.#db.putMany(written);
     for (const [key, value] of written) this.#values.set(key, value);
     const before = await coldBytesOf(this.#db);
-    await cli.output(this.#cluster.command('tier run --wait'));
+    await cli.output(command(this.#cluster, 'tier run --wait'));
     const offloaded = (await coldBytesOf(this.#db)) - before;
     assert(offloaded >= KEYS_PER_PASS * VALUE_BYTES, `the pass offloaded only ${offloaded} bytes`);
-    await cli.output(this.#cluster.command('verify --cold'));
+    await cli.output(command(this.#cluster, 'verify --cold'));
     const found = await this.#db.getMany([...this.#values.keys()]);
     assert.deepEqual(
       found.map((record) => record?.text()),

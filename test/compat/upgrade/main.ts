@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { entryFormats, supports } from '@flotilla/wire';
 import { type Checkout, workingTree } from '../../support/process/checkout.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { describeRelease, installRelease, recordedReleases } from '../releases.ts';
@@ -13,7 +14,17 @@ import { CheckedLocks } from './checked-locks.ts';
 import { CheckedTransfers } from './checked-transfers.ts';
 import { ColdValues } from './cold-values.ts';
 import { openDataset, verifyDataset } from './dataset.ts';
-import { MixedCluster, STORES } from './mixed-cluster.ts';
+import {
+  bootstrap,
+  clientOf,
+  command,
+  loggedErrors,
+  logTails,
+  SHARDS,
+  STORES,
+  storeBinary,
+  untilHealthy,
+} from './mixed-versions.ts';
 import {
   changeGroups,
   exerciseCommands,
@@ -37,20 +48,20 @@ function progress(message: string): void {
   console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${message}`);
 }
 
-async function expectUpgradeState(cluster: MixedCluster, state: string, stores = STORES): Promise<void> {
-  const status = await workingTree.output(cluster.command('upgrade status --json', stores));
+async function expectUpgradeState(cluster: Cluster, state: string, stores = STORES): Promise<void> {
+  const status = await workingTree.output(command(cluster, 'upgrade status --json', stores));
   assert.equal(JSON.parse(status).state, state, `expected ${state}: ${status}`);
 }
 
-async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise<void> {
+async function rollingUpgrade(cluster: Cluster, release: Checkout): Promise<void> {
   const dataset = openDataset(keys);
   progress(`load ${dataset.file} into a cluster of ${release.name}`);
-  await cluster.bootstrap(release);
-  await release.output([...cluster.command('load'), dataset.file]);
-  await using oldClient = await cluster.connect(release);
-  await using newClient = await cluster.connect(workingTree);
+  await bootstrap(cluster, release);
+  await release.output([...command(cluster, 'load'), dataset.file]);
+  await using oldClient = await clientOf(cluster, release);
+  await using newClient = await clientOf(cluster, workingTree);
   const { format } = describeRelease(release.name);
-  if (supports(format, 'evidence')) await release.output(cluster.command('policy --evidence on'));
+  if (supports(format, 'evidence')) await release.output(command(cluster, 'policy --evidence on'));
   const cold = supports(format, 'tiering') ? await ColdValues.start(cluster, oldClient, release) : undefined;
   const load = new CheckedLoad({ oldClient, newClient }, seed);
   const hasFormat2 = format >= 2;
@@ -60,24 +71,24 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   const step = async (title: string, work: () => Promise<unknown>): Promise<void> => {
     progress(title);
     await work();
-    await cluster.healthy(release);
-    await cluster.healthy(workingTree);
+    await untilHealthy(cluster, release);
+    await untilHealthy(cluster, workingTree);
     await load.round();
     await transfers?.round();
     await locks?.round();
   };
   const restart = (id: string, version: Checkout, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> =>
     step(`restart ${id} after ${signal}: ${version.name}`, async () => {
-      await cluster.stop(id, signal);
+      await cluster.store(id).stop(signal);
       await load.round();
       if (version === release) await rollBack(cluster, id, release, workingTree);
-      await cluster.start(id, version);
+      await cluster.store(id).start(storeBinary(version));
     });
   const offload = async (cli: Checkout): Promise<void> => {
     if (cold !== undefined)
       await step(`offload and collect with the CLI of ${cli.name}`, () => cold.pass(cli));
   };
-  const finalize = cluster.command('upgrade finalize');
+  const finalize = command(cluster, 'upgrade finalize');
 
   await step('use the new CLI on the old cluster', () => exerciseCommands(cluster, workingTree));
   await restart('s1', workingTree);
@@ -99,7 +110,7 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
       // A store of format 2 answers for its own format, and one of format 1 does not know the request.
       for (const stores of hasFormat2 ? [['s1'], ['s3']] : [STORES]) {
         await expectUpgradeState(cluster, 'blocked', stores);
-        const { code, out, err } = await workingTree.run(cluster.command('upgrade finalize', stores));
+        const { code, out, err } = await workingTree.run(command(cluster, 'upgrade finalize', stores));
         assert.equal(code, 1, out + err);
         assert.match(out + err, /\bs3\b/);
       }
@@ -146,12 +157,12 @@ async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise
   progress(`${dataset.records.size} records intact; ${requests} requests, none failed, linearizable`);
 }
 
-async function oldClientOnNewCluster(cluster: MixedCluster, release: Checkout): Promise<void> {
+async function oldClientOnNewCluster(cluster: Cluster, release: Checkout): Promise<void> {
   progress(`use the client and CLI of ${release.name} on a new cluster`);
-  await cluster.bootstrap(workingTree);
+  await bootstrap(cluster, workingTree);
   await expectUpgradeState(cluster, 'finalized');
-  await using oldClient = await cluster.connect(release);
-  await using newClient = await cluster.connect(workingTree);
+  await using oldClient = await clientOf(cluster, release);
+  await using newClient = await clientOf(cluster, workingTree);
   const load = new CheckedLoad({ oldClient, newClient }, seed);
   await load.round();
   await changeGroups(cluster, release, oldClient);
@@ -178,13 +189,13 @@ try {
     }));
   });
   for (const { release, scenario } of runs) {
-    const cluster = await MixedCluster.allocate();
+    const cluster = await Cluster.allocate({ stores: STORES.length, shards: SHARDS });
     try {
       await Promise.race([scenario(cluster, release), timeout()]);
-      assert.deepEqual(cluster.loggedErrors(), []);
+      assert.deepEqual(loggedErrors(cluster), []);
     } catch (error) {
       console.error(
-        `${cluster.logTails()}\n${scenario.name} from ${release.name} failed with FLOTILLA_SEED=${seed}:`,
+        `${logTails(cluster)}\n${scenario.name} from ${release.name} failed with FLOTILLA_SEED=${seed}:`,
         error,
       );
       process.exitCode = 1;

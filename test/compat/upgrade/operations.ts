@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { must } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import type { Checkout } from '../../support/process/checkout.ts';
+import type { Cluster } from '../../support/process/cluster.ts';
 import { settled, shardsOf } from '../../support/process/shards.ts';
 import { until } from '../../support/process/waits.ts';
 import { describeRelease } from '../releases.ts';
-import { type MixedCluster, STORES } from './mixed-cluster.ts';
+import { clientOf, command, STORES, storeBinary, untilHealthy } from './mixed-versions.ts';
 
 /** Transfers the leadership of group N to `stores[N]`. Group 0 is the controller. */
 export async function placeLeaders(db: Db, stores: readonly string[]): Promise<void> {
@@ -18,21 +19,21 @@ export async function placeLeaders(db: Db, stores: readonly string[]): Promise<v
 }
 
 export async function moveShard(
-  cluster: MixedCluster,
+  cluster: Cluster,
   cli: Checkout,
   source: number,
   target: number,
 ): Promise<void> {
-  await using db = await cluster.connect(cli);
+  await using db = await clientOf(cluster, cli);
   const shard = must(shardsOf(await db.admin.config(), source)[0], `a shard of group ${source}`);
-  await cli.output(cluster.command(`move ${shard} ${target}`));
+  await cli.output(command(cluster, `move ${shard} ${target}`));
   assert.equal((await settled(db)).shards[shard]?.owner, target);
 }
 
 /** Runs the data commands and the read-only administrative commands. */
-export async function exerciseCommands(cluster: MixedCluster, cli: Checkout): Promise<void> {
-  const run = (line: string): Promise<string> => cli.output(cluster.command(line));
-  await cluster.healthy(cli);
+export async function exerciseCommands(cluster: Cluster, cli: Checkout): Promise<void> {
+  const run = (line: string): Promise<string> => cli.output(command(cluster, line));
+  await untilHealthy(cluster, cli);
   for (const line of ['put cli/n 1', 'append cli/n 0', 'incr cli/n 5', 'cas cli/n 15 done']) await run(line);
   assert.equal((await run('get cli/n')).trim(), 'done');
   assert.match(await run('scan cli/'), /cli\/n\s+done/);
@@ -40,17 +41,17 @@ export async function exerciseCommands(cluster: MixedCluster, cli: Checkout): Pr
   assert.equal(await run('dump cli/'), '');
   for (const line of ['config', 'where cli/n', 'moves --all', 'policy', 'rebalance --plan']) await run(line);
 
-  await using db = await cluster.connect(cli);
+  await using db = await clientOf(cluster, cli);
   const { configs } = await db.admin.configs();
   for (const { number } of configs) assert.equal((await db.admin.config(number)).number, number);
   for (const store of STORES) assert.notDeepEqual(await db.admin.transitions(store), []);
 }
 
 /** Adds a group and removes it again. `db` stays connected and must follow both changes. */
-export async function changeGroups(cluster: MixedCluster, cli: Checkout, db: Db): Promise<void> {
-  await cli.output(cluster.command(`join 3=${STORES.join(',')}`));
+export async function changeGroups(cluster: Cluster, cli: Checkout, db: Db): Promise<void> {
+  await cli.output(command(cluster, `join 3=${STORES.join(',')}`));
   assert.notDeepEqual(shardsOf(await settled(db, 90_000), 3), []);
-  await cli.output(cluster.command('leave 3'));
+  await cli.output(command(cluster, 'leave 3'));
   assert.deepEqual(
     (await settled(db, 90_000)).groups.map(({ gid }) => gid),
     [1, 2],
@@ -59,35 +60,35 @@ export async function changeGroups(cluster: MixedCluster, cli: Checkout, db: Db)
 
 /** Checks that the release refuses the directory of a store, and that `current` can still open it afterwards. */
 export async function expectRollbackRefused(
-  cluster: MixedCluster,
+  cluster: Cluster,
   id: string,
   release: Checkout,
   current: Checkout,
 ): Promise<void> {
-  await cluster.stop(id);
-  const { code, err } = await current.run(['upgrade', 'rollback', cluster.data(id)]);
+  await cluster.store(id).stop();
+  const { code, err } = await current.run(['upgrade', 'rollback', cluster.store(id).data]);
   assert.equal(code, 1, err);
   assert.match(err, /cannot be rolled back/);
   await expectDirectoryRefused(cluster, id, release);
-  await cluster.start(id, current);
-  await cluster.healthy(current);
+  await cluster.store(id).start(storeBinary(current));
+  await untilHealthy(cluster, current);
 }
 
 /** Prepares a stopped store for the release. One that cannot read sorted tables must refuse the directory until then. */
 export async function rollBack(
-  cluster: MixedCluster,
+  cluster: Cluster,
   id: string,
   release: Checkout,
   current: Checkout,
 ): Promise<void> {
   const converted = describeRelease(release.name).format < 3;
   if (converted) await expectDirectoryRefused(cluster, id, release);
-  const answer = JSON.parse(await current.output(['upgrade', 'rollback', '--json', cluster.data(id)]));
+  const answer = JSON.parse(await current.output(['upgrade', 'rollback', '--json', cluster.store(id).data]));
   assert.partialDeepStrictEqual(answer, { converted, oldestVersion: release.name });
 }
 
-async function expectDirectoryRefused(cluster: MixedCluster, id: string, release: Checkout): Promise<void> {
-  const store = cluster.spawn(id, release);
+async function expectDirectoryRefused(cluster: Cluster, id: string, release: Checkout): Promise<void> {
+  const store = cluster.store(id).spawn(storeBinary(release));
   await assert.rejects(store.event('listening'), `${release.name} opened the directory of ${id}`);
   assert.equal((await store.exit).code, 1);
   assert.match(store.err.join('\n'), /Start the newer version again/);

@@ -103,6 +103,15 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
     leader('if (!message.reject && message.index > core.log.lastIndex) {', 'if (false) {'),
   ],
   [
+    'refusal-is-an-acknowledgement',
+    'a refused append acknowledges nothing',
+    'paper 5.3',
+    leader(
+      'if (message.reject) handleRejection(core, progress, message);',
+      'if (message.reject) handleAck(core, progress, message.index);',
+    ),
+  ],
+  [
     'append-anywhere',
     'a follower accepts entries only if the preceding entry matches',
     'paper 5.3',

@@ -10,6 +10,7 @@ const quorum = changeOf('raft/tracker/quorum.ts');
 const roles = changeOf('raft/election/roles.ts');
 const tracker = changeOf('raft/tracker/tracker.ts');
 
+const UP_TO_DATE = 'return term > lastTerm || (term === lastTerm && index >= this.lastIndex);';
 const VOTE_DECISION = 'const granted = mayVote && core.log.isUpToDate(index, logTerm);';
 
 /** Voting, campaigning and term changes. */
@@ -57,6 +58,18 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
     log('return term > lastTerm || (term === lastTerm && index', 'return term > lastTerm || (index'),
   ],
   [
+    'vote-for-any-log',
+    'a node does not vote for a log that is behind its own',
+    'paper 5.4.1',
+    log(UP_TO_DATE, 'return true;'),
+  ],
+  [
+    'vote-by-length-alone',
+    'the term of the last entry comes before the length of the log',
+    'paper 5.4.1',
+    log(UP_TO_DATE, 'return index >= this.lastIndex;'),
+  ],
+  [
     'vote-refused-to-an-equal-log',
     'a candidate with an equal log is eligible for the vote',
     'paper 5.4.1',
@@ -82,6 +95,18 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
     'a leader needs votes from a quorum',
     'paper 5.2',
     quorum('(count >> 1) + 1', '(count + 1) >> 1'),
+  ],
+  [
+    'minority-is-a-quorum',
+    'a quorum of an odd number of voters is rounded up',
+    'paper 5.2',
+    quorum('(count >> 1) + 1', 'Math.max(1, count >> 1)'),
+  ],
+  [
+    'refusal-is-a-vote',
+    'a refused vote does not count',
+    'paper 5.2',
+    election('core.tracker.recordVote(from, !reject);', 'core.tracker.recordVote(from, true);'),
   ],
   [
     'outgoing-majority-ignored-in-votes',

@@ -1,5 +1,6 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
+const confChange = changeOf('raft/confchange/conf-change.ts');
 const follower = changeOf('raft/replication/follower.ts');
 const leader = changeOf('raft/replication/leader.ts');
 const membershipRules = changeOf('raft/confchange/membership.ts');
@@ -68,6 +69,13 @@ export const membership: readonly Mutant[] = mutantsOf('raft', [
     'a simple change alters one voter at most',
     'thesis 4.1',
     membershipRules('draft.voters) > 1) {', 'draft.voters) > 2) {'),
+  ],
+  [
+    'no-joint-configuration',
+    'a change of more than one voter goes through a joint configuration',
+    'thesis 4.3',
+    confChange("return change.transition !== 'auto' || change.changes.length > 1;", 'return false;'),
+    membershipRules('if (differenceSize(new Set(conf.voters), draft.voters) > 1) {', 'if (false) {'),
   ],
   [
     'group-without-voters',

@@ -5,7 +5,6 @@ import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Bank } from '../../support/process/bank.ts';
 import { Cluster } from '../../support/process/cluster.ts';
-import { Fleet } from '../../support/process/fleet.ts';
 import { call } from '../../support/process/in-process.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll, Running } from '../../support/process/running.ts';
@@ -28,13 +27,13 @@ afterAll(async () => {
 });
 
 /** Adds and removes a group until the signal fires. Returns the number of these changes. */
-async function moveShards(fleet: Fleet, signal: AbortSignal): Promise<number> {
+async function moveShards(cluster: Cluster, signal: AbortSignal): Promise<number> {
   let changes = 0;
   for (; !signal.aborted; changes++) {
     const gid = String(3 + Math.floor(changes / 2));
     // Automatic placement refuses while one of the three stores is down.
-    const change = changes % 2 === 0 ? ['join', gid, '--stores', fleet.ids.join(',')] : ['leave', gid];
-    const { code, err } = await fleet.run([...change, '--wait', '--timeout', '2m']);
+    const change = changes % 2 === 0 ? ['join', gid, '--stores', cluster.ids.join(',')] : ['leave', gid];
+    const { code, err } = await cluster.run([...change, '--wait', '--timeout', '2m']);
     expect(code, err).toBe(0);
   }
   return changes;
@@ -42,13 +41,13 @@ async function moveShards(fleet: Fleet, signal: AbortSignal): Promise<number> {
 
 /** Returns the ID of the backup, unless the kill made it fail. */
 async function backUp(
-  fleet: Fleet,
+  cluster: Cluster,
   directory: string,
   options: readonly string[],
   victim: string | undefined,
 ): Promise<string | undefined> {
   const { length } = readdirSync(directory);
-  const endpoints = fleet.endpoints.join(',');
+  const endpoints = cluster.endpoints.join(',');
   const command = new Running([
     'backup',
     'create',
@@ -65,10 +64,10 @@ async function backUp(
     );
     await pause(random.below(KILL_DELAY_MS_MAX));
     if (victim === COMMAND) command.signal('SIGKILL');
-    else await fleet.kill(victim);
+    else await cluster.kill(victim);
   }
   const { code, signal } = await command.exit;
-  await fleet.revive(...fleet.down);
+  await cluster.revive(...cluster.down);
   if (code === 0) return String((await command.event('created')).id);
   expect(victim, command.err.join('\n')).toBeDefined();
   if (signal === undefined) {
@@ -87,7 +86,7 @@ async function checkRestored(
 ): Promise<void> {
   const restored = await Cluster.start({ stores: 1, args: ['--restore', directory, '--id', id] });
   {
-    await using db = await connect({ endpoints: [...restored.endpoints], timeoutMs: 60_000 });
+    await using db = await connect({ endpoints: restored.endpoints, timeoutMs: 60_000 });
     expect(await bank.total(db), id).toBe(bank.openingTotal);
     expect(await bank.check(db, required), id).toEqual([]);
     expect(await Array.fromAsync(db.scan({ prefix: 'filler/' })), id).toHaveLength(FILLERS);
@@ -99,9 +98,9 @@ test('each backup restores exact balances, or fails clearly after a kill', {
   timeout: 1_200_000,
 }, async () => {
   const directory = temporaryDirectory();
-  const fleet = await Fleet.bootstrap({ stores: 3, shards: 8 });
-  expect(await fleet.run(['join', '1', '2', '--wait'])).toMatchObject({ code: 0 });
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 60_000 });
+  const cluster = await Cluster.bootstrap({ stores: 3, shards: 8 });
+  expect(await cluster.run(['join', '1', '2', '--wait'])).toMatchObject({ code: 0 });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   await db.putMany(Array.from({ length: FILLERS }, (_, at) => [`filler/${at}`, randomBytes(1024)] as const));
   const bank = await Bank.open(db, { accounts: 100 });
   bank.start(8);
@@ -113,21 +112,21 @@ test('each backup restores exact balances, or fails clearly after a kill', {
     for (let round = 0; round < BACKUPS; round++) {
       await bank.more(20);
       const required = bank.acknowledged();
-      const store = fleet.ids[random.below(fleet.ids.length)];
+      const store = cluster.ids[random.below(cluster.ids.length)];
       const victim = round % 2 === 0 ? undefined : round % 10 === 5 ? COMMAND : store;
-      const id = await backUp(fleet, directory, round % 5 === 0 ? [] : ['--incremental'], victim);
+      const id = await backUp(cluster, directory, round % 5 === 0 ? [] : ['--incremental'], victim);
       if (id !== undefined) succeeded.set(id, required);
-      if (victim !== undefined) await health(fleet, 'Healthy');
+      if (victim !== undefined) await health(cluster, 'Healthy');
     }
   };
   const [changes] = await Promise.all([
-    moveShards(fleet, stop.signal),
+    moveShards(cluster, stop.signal),
     takeBackups().finally(() => stop.abort()),
   ]);
   await bank.stop();
   expect(await bank.check()).toEqual([]);
   expect(changes).toBeGreaterThan(1);
-  await fleet.end();
+  await cluster.stop();
 
   // A command that is killed just after writing its manifest leaves a complete backup without reporting it.
   const { out } = await call(['backup', 'list', directory, '--json']);

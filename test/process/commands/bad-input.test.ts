@@ -226,7 +226,7 @@ describe('a raw connection', () => {
 
 describe('an invalid command among valid ones', () => {
   test('fails without affecting the other commands of the same turn', async () => {
-    await using db = await connect({ endpoints: [...cluster.endpoints] });
+    await using db = await connect({ endpoints: cluster.endpoints });
     const results = await Promise.allSettled([
       db.put('good/1', 'x'),
       db.put('', 'x'),

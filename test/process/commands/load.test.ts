@@ -39,7 +39,7 @@ test.skipIf(absent)(
     const lines = readFileSync(file, 'utf8')
       .split('\n')
       .filter((line) => line !== '');
-    await using db = await connect({ endpoints: [...cluster.endpoints] });
+    await using db = await connect({ endpoints: cluster.endpoints });
     for (let sample = 0; sample < 100; sample++) {
       const line = lines[Math.floor((sample / 100) * lines.length)] as string;
       const { key } = JSON.parse(line) as { key: string };

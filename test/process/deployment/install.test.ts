@@ -7,6 +7,7 @@ import { checkReferences } from '../../../tools/tidy/doc-references.ts';
 import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
 import {
   Application,
+  FLOTILLA,
   nodeBinary,
   outputOf,
   workingTreeAsRepository,
@@ -18,7 +19,6 @@ import { RespClient } from '../gateway/resp-client.ts';
 
 // Installs both tarballs and the git repository into empty directories, with npm on Node 20.
 
-const FLOTILLA = 'node_modules/.bin/flotilla';
 const { version, devDependencies } = readManifest(root);
 const zod = [join(root, 'examples', 'node_modules', 'zod', 'index.d.cts')];
 

@@ -1,7 +1,7 @@
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Bank } from '../../support/process/bank.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { leaderOf, openMoves, ownedCounts, settled } from '../../support/process/shards.ts';
@@ -14,14 +14,14 @@ afterAll(async () => {
 });
 
 test('the bank stays exact through kill -9, join and leave', async () => {
-  const fleet = await Fleet.bootstrap({ stores: 3, shards: 12 });
+  const cluster = await Cluster.bootstrap({ stores: 3, shards: 12 });
   const command = async (...args: string[]): Promise<void> => {
-    const { code, err } = await fleet.run(args);
+    const { code, err } = await cluster.run(args);
     expect([args, code, err]).toEqual([args, 0, '']);
   };
   await command('join', '1', '--stores', 's1,s2,s3');
   await command('join', '2', '--stores', 's1,s2,s3');
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 60_000 });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   await settled(db);
   await db.putMany(Array.from({ length: 512 }, (_, at) => [`filler/${at}`, new Uint8Array(4_096)] as const));
   const bank = await Bank.open(db, { accounts: 24 });
@@ -37,11 +37,11 @@ test('the bank stays exact through kill -9, join and leave', async () => {
     await command(...change);
     await bank.more(10);
     const store = await leaderOf(db, gid);
-    await fleet.kill(store);
+    await cluster.kill(store);
     expect(openMoves(await db.admin.config())).toBeGreaterThan(0);
     await command('policy', '--move-rate', 'unlimited', '--moves-per-store', '4');
     await audit();
-    await fleet.revive(store);
+    await cluster.revive(store);
     await settled(db, 120_000);
     await audit();
   };
@@ -53,8 +53,8 @@ test('the bank stays exact through kill -9, join and leave', async () => {
   expect(ownedCounts(await db.admin.config())).toEqual({ 2: 6, 3: 6 });
 
   // Intents and decisions must now be recovered from disk.
-  await fleet.kill(...fleet.ids);
-  await fleet.revive(...fleet.ids);
+  await cluster.kill(...cluster.ids);
+  await cluster.revive(...cluster.ids);
   await audit();
 
   await bank.stop();

@@ -5,7 +5,7 @@ import { Prng } from '@flotilla/base';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, onTestFailed, test } from 'vitest';
 import { Callers } from '../../support/process/callers.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { Proxies } from '../../support/process/proxies.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, flotilla } from '../../support/process/running.ts';
@@ -20,18 +20,18 @@ const SHARDS = 4;
 const SHORT_ROUNDS = 5;
 const rounds = Number(process.env.FLOTILLA_ROUNDS ?? SHORT_ROUNDS);
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
-const doors = new Proxies();
+const proxies = new Proxies();
 
 afterAll(async () => {
-  doors.close();
+  proxies.close();
   await endAll();
   removeDirectories();
 });
 
 /** Faults that target one store. Partitions never affect client connections. */
 const faults = {
-  freeze: (fleet, id) => fleet.signal(id, 'SIGSTOP'),
-  kill: (fleet, id) => fleet.kill(id),
+  freeze: (cluster, id) => process.kill(cluster.store(id).pid, 'SIGSTOP'),
+  kill: (cluster, id) => cluster.kill(id),
   mute: (_, id, others) => hold([id], others),
   deafen: (_, id, others) => hold(others, [id]),
   isolate: (_, id, others) => cut(id, others),
@@ -40,13 +40,13 @@ const faults = {
   // itself the leader for a second.
   abandon: (_, id, others) => {
     cut(id, others);
-    for (const other of others) doors.reset(id, other);
+    for (const other of others) proxies.reset(id, other);
   },
-} satisfies Record<string, (fleet: Fleet, id: string, others: readonly string[]) => unknown>;
+} satisfies Record<string, (cluster: Cluster, id: string, others: readonly string[]) => unknown>;
 type Fault = keyof typeof faults;
 
 function hold(senders: readonly string[], receivers: readonly string[]): void {
-  for (const from of senders) for (const to of receivers) doors.hold(from, to);
+  for (const from of senders) for (const to of receivers) proxies.hold(from, to);
 }
 
 function cut(id: string, others: readonly string[]): void {
@@ -92,7 +92,7 @@ function plan(random: Prng): Round[] {
 /** Injects the first fault into a group leader and the second into another store, then heals all faults. */
 async function runRound(
   { strikes, span, atController }: Round,
-  fleet: Fleet,
+  cluster: Cluster,
   db: Db,
   random: Prng,
   faultLog: string[],
@@ -105,19 +105,19 @@ async function runRound(
   let id = await leaderOf(db, atController ? 0 : owner);
   try {
     for (const fault of strikes) {
-      const others = fleet.ids.filter((other) => other !== id);
+      const others = cluster.ids.filter((other) => other !== id);
       others.push(...others.splice(0, random.below(others.length)));
       log(`${fault} ${id}`);
-      await faults[fault](fleet, id, others);
+      await faults[fault](cluster, id, others);
       await pause(ms / strikes.length);
       id = pick(random, others);
     }
   } finally {
     log('heal');
-    doors.release();
-    for (const each of fleet.ids) fleet.signal(each, 'SIGCONT');
+    proxies.release();
+    for (const each of cluster.ids) process.kill(cluster.store(each).pid, 'SIGCONT');
   }
-  await fleet.revive(...fleet.down);
+  await cluster.revive(...cluster.down);
 }
 
 /** Continuously moves random shards between the two groups, one at a time. */
@@ -134,13 +134,13 @@ function keepMoving(db: Db, random: Prng): { moves: number; isStopping: boolean;
   return mover;
 }
 
-function saveArtifacts(faultLog: readonly string[], history: readonly string[], fleet: Fleet): void {
+function saveArtifacts(faultLog: readonly string[], history: readonly string[], cluster: Cluster): void {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-chaos-'));
   const write = (name: string, lines: readonly string[]) =>
     writeFileSync(join(directory, name), `${lines.join('\n')}\n`, { flag: 'a' });
   write('faults.txt', faultLog);
   write('history.jsonl', history);
-  for (const { id, running } of fleet.lives) write(`${id}.log`, running.err);
+  for (const { id, running } of cluster.processes) write(`${id}.log`, running.err);
   process.stderr.write(
     `FLOTILLA_SEED=${seed} FLOTILLA_ROUNDS=${rounds}: faults, history and logs are kept in ${directory}\n`,
   );
@@ -151,19 +151,19 @@ test(`calls are linearizable during moves, pauses, partitions and crashes (${rou
 }, async () => {
   const random = new Prng(seed);
   const schedule = plan(random.fork('plan'));
-  const fleet = await Fleet.bootstrap({ stores: 4, shards: SHARDS, doors });
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 60_000 });
+  const cluster = await Cluster.bootstrap({ stores: 4, shards: SHARDS, proxies });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   await db.admin.join({ 1: ['s1', 's2', 's3'], 2: ['s2', 's3', 's4'] });
   await settled(db);
-  const callers = new Callers(fleet.endpoints, SHARDS, random.fork('callers'));
+  const callers = new Callers(cluster.endpoints, SHARDS, random.fork('callers'));
   const mover = keepMoving(db, random.fork('moves'));
   const faultLog: string[] = [];
-  onTestFailed(() => saveArtifacts(faultLog, callers.lines, fleet));
+  onTestFailed(() => saveArtifacts(faultLog, callers.lines, cluster));
   const nemesis = async (): Promise<void> => {
     await callers.served();
     for (const round of schedule) {
       if (mover.isStopping) return;
-      await runRound(round, fleet, db, random, faultLog);
+      await runRound(round, cluster, db, random, faultLog);
       const { moves } = mover;
       await callers.served();
       await until('the end of a move', () => mover.moves > moves || undefined);
@@ -180,15 +180,15 @@ test(`calls are linearizable during moves, pauses, partitions and crashes (${rou
   const { out, err } = await flotilla(['check', '-'], { input: callers.lines.join('\n') });
   expect(out + err).toBe(`${callers.lines.length} operations: linearizable`);
   expect(callers.surprises).toEqual([]);
-  await health(fleet, 'Healthy');
-  const logged = fleet.lives.flatMap(({ running }) => running.err);
+  await health(cluster, 'Healthy');
+  const logged = cluster.processes.flatMap(({ running }) => running.err);
   expect(logged.filter((line) => !/^{"level":"(info|warn)"/.test(line))).toEqual([]);
-  await fleet.end();
+  await cluster.stop();
   // No process exited unexpectedly.
-  const exits = await Promise.all(fleet.lives.map(({ running }) => running.exit));
+  const exits = await Promise.all(cluster.processes.map(({ running }) => running.exit));
   const kills = schedule.flatMap(({ strikes }) => strikes).filter((fault) => fault === 'kill').length;
   expect(exits.map(({ code, signal }) => String(signal ?? code)).sort()).toEqual([
-    ...fleet.ids.map(() => '0'),
+    ...cluster.ids.map(() => '0'),
     ...Array<string>(kills).fill('SIGKILL'),
   ]);
   process.stdout.write(`seed ${seed}: ${rounds} rounds, ${mover.moves} moves, ${out}\n`);

@@ -1,7 +1,7 @@
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Appenders } from '../../support/process/appenders.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { health } from '../../support/process/waits.ts';
@@ -14,21 +14,21 @@ afterAll(async () => {
 });
 
 test('every acknowledged append survives kill -9 of each store in turn and of all at once', async () => {
-  const fleet = await Fleet.around({ more: 0 });
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 30_000 });
+  const cluster = await Cluster.start();
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const keys = Array.from({ length: 64 }, (_, at) => `append/${at}`);
   const appenders = new Appenders(db, { writers: 8, keys });
   await appenders.more(500);
 
-  for (const id of fleet.ids) {
-    await fleet.kill(id);
+  for (const id of cluster.ids) {
+    await cluster.kill(id);
     // The other two stores form a quorum.
     await appenders.more(500);
-    await fleet.revive(id);
+    await cluster.revive(id);
     await appenders.more(500);
   }
-  await fleet.kill(...fleet.ids);
-  await fleet.revive(...fleet.ids);
+  await cluster.kill(...cluster.ids);
+  await cluster.revive(...cluster.ids);
   await appenders.more(500);
   await appenders.stop();
 
@@ -36,5 +36,5 @@ test('every acknowledged append survives kill -9 of each store in turn and of al
   // Each outage is shorter than the deadline, so clients see no errors.
   expect([...appenders.refusals]).toEqual([]);
   expect(appenders.acknowledged).toBeGreaterThan(4_000);
-  expect(await health(fleet, 'Healthy')).toMatch(/^Healthy: 3 stores up/);
+  expect(await health(cluster, 'Healthy')).toMatch(/^Healthy: 3 stores up/);
 });

@@ -1,20 +1,19 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Cluster } from '../../support/process/cluster.ts';
 import { Proxies } from '../../support/process/proxies.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { commandLine, endAll, flotilla, type Result, Running } from '../../support/process/running.ts';
 import { until } from '../../support/process/waits.ts';
 
 // The diagnostic commands must report each fault and its fix. The tests share one cluster and restore its
 // health.
 
-const ids = ['s1', 's2', 's3'] as const;
 const proxies = new Proxies();
-const stores = new Map<string, Running>();
-const lines = new Map<string, readonly string[]>();
+let cluster: Cluster;
+/** Also those of stopped stores. */
 let endpoints: readonly string[];
-let data: string;
 
 function run(...args: readonly string[]): Promise<Result> {
   return flotilla([...args, '--endpoints', endpoints.join(',')]);
@@ -44,20 +43,9 @@ async function waitForAllToReport(doctor: RegExp, others: RegExp): Promise<Resul
 }
 
 beforeAll(async () => {
-  const port = await freePorts(ids.length);
-  endpoints = ids.map((_, at) => `127.0.0.1:${port + at}`);
-  data = temporaryDirectory();
-  const addresses = await Promise.all(ids.map((id, at) => proxies.open(id, port + at)));
-  ids.forEach((id, at) => {
-    lines.set(id, [
-      ...['store', '--id', id, '--data', join(data, id), '--listen', endpoints[at] as string],
-      ...['--advertise', addresses[at] as string, '--join', addresses.join(',')],
-      ...['--bootstrap', ids.join(','), '--shards', '8'],
-    ]);
-    stores.set(id, new Running(lines.get(id) ?? []));
-  });
-  await Promise.all(ids.map((id) => stores.get(id)?.line(new RegExp(`^store ${id} is ready`))));
-  expect((await run('join', '1', '--stores', ids.join(','))).code).toBe(0);
+  cluster = await Cluster.bootstrap({ shards: 8, proxies });
+  endpoints = cluster.endpoints;
+  expect((await run('join', '1', '--stores', cluster.ids.join(','))).code).toBe(0);
   await diagnosis(/^Healthy/);
 });
 
@@ -81,13 +69,13 @@ describe('doctor, status and top', () => {
   });
 
   test('distinguish a suspended process from one that has exited', async () => {
-    stores.get('s3')?.signal('SIGSTOP');
+    process.kill(cluster.store('s3').pid, 'SIGSTOP');
     const hanging = await waitForAllToReport(/^Store s3 .* hangs\.$/m, /store s3 \S+ hangs/i);
     expect(hanging.out).toMatch(/it has sent nothing for \d+ s/);
-    stores.get('s3')?.signal('SIGCONT');
+    process.kill(cluster.store('s3').pid, 'SIGCONT');
     await diagnosis(/^Healthy/);
 
-    await stores.get('s3')?.stop('SIGKILL');
+    await cluster.kill('s3');
     const { out, code } = await waitForAllToReport(
       /^Store s3 .* does not answer\.$/m,
       /store s3 \S+ does not answer/i,
@@ -96,9 +84,7 @@ describe('doctor, status and top', () => {
     expect(out).toMatch(
       /^ {4}flotilla store --id s3 --listen \S+ --data "\$\{DATA_OF_s3:\?.+\}" --join \S+,\S+$/m,
     );
-    const again = new Running(lines.get('s3') ?? []);
-    stores.set('s3', again);
-    await again.line(/^store s3 is ready/);
+    await cluster.revive('s3');
     await diagnosis(/^Healthy/);
   });
 });
@@ -121,10 +107,11 @@ const canMount = spawnSync('unshare', onSmallDisk('/mnt', 'true')).status === 0;
 
 // This test must run last, because the store's data is lost with the tmpfs.
 test.skipIf(!canMount)('status, top and doctor report a full disk (requires mounting a tmpfs)', async () => {
-  await stores.get('s3')?.stop();
+  await cluster.terminate('s3');
+  const { args, data } = cluster.store('s3');
   const place = temporaryDirectory();
-  const words = (lines.get('s3') ?? []).map((word) => (word === join(data, 's3') ? join(place, 's3') : word));
-  const copy = `cp -r ${join(data, 's3')} ${place}/ && exec ${commandLine(words)}`;
+  const words = args.map((word) => (word === data ? join(place, 's3') : word));
+  const copy = `cp -r ${data} ${place}/ && exec ${commandLine(words)}`;
   const small = new Running(onSmallDisk(place, copy), { file: 'unshare' });
   await small.line(/^store s3 listens/);
   const full = /disk of store s3 is full: groups that it leads refuse writes/;

@@ -3,7 +3,7 @@ import { connect, type Db, RefusedError } from '@flotilla/client';
 import type { ClusterConfig } from '@flotilla/wire';
 import { afterAll, expect, test } from 'vitest';
 import { Appenders } from '../../support/process/appenders.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, flotilla } from '../../support/process/running.ts';
 import { health, pause, until } from '../../support/process/waits.ts';
@@ -64,9 +64,9 @@ test(`membership changes lose no writes while stores are killed (${rounds} round
   timeout: 60_000 + rounds * 60_000,
 }, async () => {
   const random = new Prng(seed);
-  const fleet = await Fleet.around({ more: 2 });
-  const { ids } = fleet;
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 30_000 });
+  const cluster = await Cluster.start({ standalone: 2 });
+  const { ids } = cluster;
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const appenders = new Appenders(db, { writers: 8, keys });
   await appenders.more(200);
   for (let round = 0; round < rounds; round++) {
@@ -76,9 +76,9 @@ test(`membership changes lose no writes while stores are killed (${rounds} round
     // This delay only randomizes the time of the crash.
     await pause(random.below(500));
     const victim = ids[random.below(ids.length)] as string;
-    await fleet.kill(victim);
+    await cluster.kill(victim);
     await appenders.more(100);
-    await fleet.revive(victim);
+    await cluster.revive(victim);
     await waitForStableMembership(db, drained);
     if (drained !== undefined) await db.admin.undrain(drained);
     await appenders.more(100);
@@ -92,16 +92,16 @@ test(`membership changes lose no writes while stores are killed (${rounds} round
 });
 
 test('replace and drain report progress, wait for completion and reject impossible requests', async () => {
-  const fleet = await Fleet.around({ more: 1 });
-  const replaced = await fleet.run(['replace', '1', '--from', 's1', '--to', 's4']);
+  const cluster = await Cluster.start({ standalone: 1 });
+  const replaced = await cluster.run(['replace', '1', '--from', 's1', '--to', 's4']);
   expect(replaced.code).toBe(0);
   // Only a slow replacement reports its progress.
   expect(replaced.err).toMatch(/^((\d+ %|group 1 {2}s1 -> s4) .*\n?)*$/);
   expect(replaced.out).toMatch(/^group 1 replaces s1 by s4; it serves all the time\n/);
   expect(replaced.out).toMatch(/\ngroup 1 runs on s2, s3, s4$/);
-  const plan = await fleet.run(['drain', 's2', '--plan']);
+  const plan = await cluster.run(['drain', 's2', '--plan']);
   expect(plan.out).toMatch(/^plan: store s2 drains: the controller group goes to s4, group 1 goes to s1/);
-  const drained = await fleet.run(['drain', 's2', '--json']);
+  const drained = await cluster.run(['drain', 's2', '--json']);
   const lines = drained.out
     .trimEnd()
     .split('\n')
@@ -109,15 +109,15 @@ test('replace and drain report progress, wait for completion and reject impossib
   expect(drained.code).toBe(0);
   expect(lines[0]).toMatchObject({ changed: true, replicas: [{ gid: 0, from: 's2', to: 's4' }, {}, {}] });
   expect(lines.at(-1)).toEqual({ store: 's2', replicas: 0 });
-  const refused = await fleet.run(['drain', 's1']);
+  const refused = await cluster.run(['drain', 's1']);
   expect([refused.code, refused.out]).toEqual([1, '']);
   expect(refused.err).toMatch(/^error: store s1 cannot drain: .* need 3 stores, and only 2 would be left/);
-  expect((await fleet.run(['drain', 's2', '--undo'])).out).toMatch(/^store s2 stays/);
-  expect((await fleet.run(['forget', 's2'])).err).toMatch(/^error: store s2 is still connected: stop it/);
-  await fleet.stop('s2');
-  expect(await fleet.run(['put', 'a', 'b'])).toMatchObject({ code: 0 });
-  const forgotten = await flotilla(['forget', 's2', '--endpoints', fleet.endpoints.join(',')]);
+  expect((await cluster.run(['drain', 's2', '--undo'])).out).toMatch(/^store s2 stays/);
+  expect((await cluster.run(['forget', 's2'])).err).toMatch(/^error: store s2 is still connected: stop it/);
+  await cluster.terminate('s2');
+  expect(await cluster.run(['put', 'a', 'b'])).toMatchObject({ code: 0 });
+  const forgotten = await flotilla(['forget', 's2', '--endpoints', cluster.endpoints.join(',')]);
   expect(forgotten.out).toMatch(/^store s2 is forgotten/);
-  expect(await health(fleet, 'Healthy')).toMatch(/^Healthy: 3 stores up/);
-  expect((await fleet.run(['status'])).out).not.toMatch(/\bs2\b/);
+  expect(await health(cluster, 'Healthy')).toMatch(/^Healthy: 3 stores up/);
+  expect((await cluster.run(['status'])).out).not.toMatch(/\bs2\b/);
 });

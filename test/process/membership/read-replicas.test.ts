@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { health } from '../../support/process/waits.ts';
@@ -10,9 +10,9 @@ afterAll(async () => {
 });
 
 test('a read replica is added, serves stale reads without the voters, and is removed', async () => {
-  const fleet = await Fleet.bootstrap({ stores: 4, shards: 4, regions: { s4: 'edge' } });
+  const cluster = await Cluster.bootstrap({ stores: 4, shards: 4, regions: { s4: 'edge' } });
   const run = async (line: string): Promise<string> => {
-    const { code, out, err } = await fleet.run([...line.split(' '), '--timeout', '30s']);
+    const { code, out, err } = await cluster.run([...line.split(' '), '--timeout', '30s']);
     expect(code, err).toBe(0);
     return out;
   };
@@ -20,16 +20,16 @@ test('a read replica is added, serves stale reads without the voters, and is rem
   await run('put a kept');
   expect(await run('replicas 1 --learners s4 --plan')).toMatch(/plan: add s4: .* clients in edge/);
   expect(await run('replicas 1 --learners s4')).toContain('s1, s2, s3, with read replicas on s4');
-  await health(fleet, 'Healthy');
+  await health(cluster, 'Healthy');
   expect(await run('status')).toContain('s4 read replica (');
-  expect((await fleet.run(['get', 'a', '--region', 'a b'])).err).toContain('region must be');
+  expect((await cluster.run(['get', 'a', '--region', 'a b'])).err).toContain('region must be');
 
-  await fleet.kill('s1', 's2', 's3');
+  await cluster.kill('s1', 's2', 's3');
   expect(await run('get a --region edge --read stale=10m')).toBe('kept');
-  const tooOld = await fleet.run('get a --region edge --read stale=1ms --timeout 2s'.split(' '));
+  const tooOld = await cluster.run('get a --region edge --read stale=1ms --timeout 2s'.split(' '));
   expect(tooOld.err).toContain('ms behind');
 
-  await fleet.revive('s1', 's2', 's3');
+  await cluster.revive('s1', 's2', 's3');
   await run('replicas 1 --learners none');
-  await fleet.line('s4', /replica-removed/);
+  await cluster.store('s4').line(/replica-removed/);
 });

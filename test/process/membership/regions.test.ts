@@ -1,7 +1,7 @@
 import { connect } from '@flotilla/client';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Appenders } from '../../support/process/appenders.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { Proxies } from '../../support/process/proxies.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
@@ -23,11 +23,11 @@ test('three distant regions obey a policy, move a shard and lose nothing with th
     for (const [to, there] of Object.entries(regions))
       if (here !== there) proxies.delay(from, to, ROUND_TRIP_MS / 2);
   }
-  const fleet = await Fleet.bootstrap({ stores: 4, shards: 2, doors: proxies, regions });
-  const db = await connect({ endpoints: fleet.endpoints, timeoutMs: 30_000 });
+  const cluster = await Cluster.bootstrap({ stores: 4, shards: 2, proxies, regions });
+  const db = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
   onTestFinished(() => db.close());
   const run = async (line: string): Promise<string> => {
-    const { code, out, err } = await fleet.run(line.split(' '));
+    const { code, out, err } = await cluster.run(line.split(' '));
     expect(code, err).toBe(0);
     return out;
   };
@@ -42,7 +42,7 @@ test('three distant regions obey a policy, move a shard and lose nothing with th
   );
   expect(await run('placement')).toContain('default placement: no constraints');
   await run(policy);
-  expect(await fleet.run(['join', '1=s1,s2,s3'])).toMatchObject({
+  expect(await cluster.run(['join', '1=s1,s2,s3'])).toMatchObject({
     code: 1,
     err: expect.stringContaining('losing region eu'),
   });
@@ -58,9 +58,9 @@ test('three distant regions obey a policy, move a shard and lose nothing with th
     const { groups } = await db.admin.status();
     return groups.every(({ leader }) => leader === 's1' || leader === 's2') || undefined;
   });
-  expect((await fleet.run(['status'])).out).toMatch(/^s4 .* ap$/m);
+  expect((await cluster.run(['status'])).out).toMatch(/^s4 .* ap$/m);
 
-  await fleet.kill('s1', 's2');
+  await cluster.kill('s1', 's2');
   await appenders.more(24);
   await appenders.stop();
   expect([...appenders.refusals]).toEqual([]);

@@ -1,7 +1,7 @@
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Bank } from '../../support/process/bank.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, flotilla } from '../../support/process/running.ts';
 import { leaderOf, settled } from '../../support/process/shards.ts';
@@ -13,14 +13,14 @@ afterAll(async () => {
 });
 
 test('the bank and a watch stay exact through a doubling with kill -9', async () => {
-  const fleet = await Fleet.bootstrap({ stores: 3, shards: 8 });
+  const cluster = await Cluster.bootstrap({ stores: 3, shards: 8 });
   const command = async (line: string): Promise<string> => {
-    const { code, out, err } = await fleet.run(line.split(' '));
+    const { code, out, err } = await cluster.run(line.split(' '));
     expect(code, `${line}: ${err}${out}`).toBe(0);
     return out;
   };
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 60_000 });
-  await db.admin.join({ 1: fleet.ids, 2: fleet.ids });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  await db.admin.join({ 1: cluster.ids, 2: cluster.ids });
   await settled(db);
   await db.putMany(
     Array.from({ length: 1_024 }, (_, at) => [`filler/${at}`, new Uint8Array(4_096)] as const),
@@ -42,10 +42,10 @@ test('the bank and a watch stay exact through a doubling with kill -9', async ()
   await command('shards double --no-wait');
   await until('the first split', async () => (await db.admin.status()).splitShards || undefined);
   await command('policy --move-rate 1KB');
-  for (const victims of [[await leaderOf(db, 1)], fleet.ids]) {
-    expect((await fleet.run(['status'])).out).toContain('doubling to 16 shards');
-    await fleet.kill(...victims);
-    await fleet.revive(...victims);
+  for (const victims of [[await leaderOf(db, 1)], cluster.ids]) {
+    expect((await cluster.run(['status'])).out).toContain('doubling to 16 shards');
+    await cluster.kill(...victims);
+    await cluster.revive(...victims);
     await audit();
   }
   await command('policy --move-rate unlimited');
@@ -53,9 +53,9 @@ test('the bank and a watch stay exact through a doubling with kill -9', async ()
   expect(await command('shards double --from 8')).toBe('the cluster already has 16 shards');
 
   // The stores restart with their original --shards, and the halves go to different groups.
-  await fleet.kill(...fleet.ids);
-  await fleet.revive(...fleet.ids);
-  await db.admin.join({ 3: fleet.ids });
+  await cluster.kill(...cluster.ids);
+  await cluster.revive(...cluster.ids);
+  await db.admin.join({ 3: cluster.ids });
   await settled(db, 120_000);
   await audit();
   await bank.stop();
@@ -67,6 +67,6 @@ test('the bank and a watch stay exact through a doubling with kill -9', async ()
   expect(watched.toSorted()).toEqual(receipts.toSorted());
   expect(await db.count({ prefix: 'filler/' })).toBe(1_024);
   await command('verify');
-  await fleet.stop('s1');
-  expect(await flotilla(['inspect', 'state', fleet.data('s1')])).toMatchObject({ code: 0, err: '' });
+  await cluster.terminate('s1');
+  expect(await flotilla(['inspect', 'state', cluster.store('s1').data])).toMatchObject({ code: 0, err: '' });
 });

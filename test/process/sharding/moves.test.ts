@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Appenders } from '../../support/process/appenders.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { groupOnDisk, tableBytes } from '../../support/process/on-disk.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
@@ -49,7 +49,7 @@ async function waitForMoves(db: Db, count: number): Promise<void> {
  * while a process starts, which on a busy machine can take as long as all of them.
  */
 async function crashDuringMoves(
-  fleet: Fleet,
+  cluster: Cluster,
   db: Db,
   old: readonly string[],
   fresh: readonly string[],
@@ -62,26 +62,26 @@ async function crashDuringMoves(
   for (const victims of [[ofOld, ofFresh], [await leaderOf(db, 0)]]) {
     await db.admin.policy({ moveBytesPerSecond });
     await waitForMoves(db, 1);
-    await fleet.kill(...victims);
+    await cluster.kill(...victims);
     expect(openMoves(await db.admin.config())).toBeGreaterThan(3);
     await waitForMoves(db, 2);
     await db.admin.policy({ moveBytesPerSecond: 1 });
-    await fleet.revive(...victims);
+    await cluster.revive(...victims);
   }
 }
 
 test('groups join and leave under load while source, target and controller stores crash', async () => {
-  const fleet = await Fleet.around({ more: 3 });
+  const cluster = await Cluster.start({ standalone: 3 });
   const old = ['s1', 's2', 's3'];
   const fresh = ['s4', 's5', 's6'];
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 30_000 });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
   await fill(db);
   const appenders = new Appenders(db, { writers: 8, keys });
   await appenders.more(500);
   expect(ownedCounts(await db.admin.config())).toEqual({ 1: 32, 2: 32 });
 
   const command = async (...args: string[]): Promise<string> => {
-    const { code, out, err } = await fleet.run(args);
+    const { code, out, err } = await cluster.run(args);
     expect([args, code, err]).toEqual([args, 0, '']);
     return out;
   };
@@ -92,7 +92,7 @@ test('groups join and leave under load while source, target and controller store
   await hold();
   const beforeJoin = await newest();
   await command('join', '3', '--stores', fresh.join(','));
-  await crashDuringMoves(fleet, db, old, fresh, 150_000);
+  await crashDuringMoves(cluster, db, old, fresh, 150_000);
   await freely();
   const joined = await settled(db);
   expect(await command('moves')).toBe('');
@@ -104,7 +104,7 @@ test('groups join and leave under load while source, target and controller store
   await hold();
   const beforeLeave = await newest();
   await command('leave', '1');
-  await crashDuringMoves(fleet, db, old, fresh, 75_000);
+  await crashDuringMoves(cluster, db, old, fresh, 75_000);
   await freely();
   const left = await settled(db);
   expect(await command('moves')).toBe('');
@@ -120,16 +120,16 @@ test('groups join and leave under load while source, target and controller store
   // Replica data is removed in the background, and the removal must persist after the stores stop.
   for (const id of old) {
     await until(`the end of group 1 on ${id}`, async () => {
-      const { state, logRuns } = await groupOnDisk(fleet.data(id), 1);
+      const { state, logRuns } = await groupOnDisk(cluster.store(id).data, 1);
       return state + logRuns === 0 ? true : undefined;
     });
     // These stores held all of the filler data, and now hold half of it.
     const bytesMax = 0.75 * filler.records * filler.bytes;
-    await until(`${id} to free disk space`, () => tableBytes(fleet.data(id)) < bytesMax || undefined);
+    await until(`${id} to free disk space`, () => tableBytes(cluster.store(id).data) < bytesMax || undefined);
   }
-  await fleet.end();
+  await cluster.stop();
   for (const id of old) {
-    const data = fleet.data(id);
+    const data = cluster.store(id).data;
     expect([id, await groupOnDisk(data, 1)]).toEqual([
       id,
       { state: 0, logRuns: 0, hardStates: 0, replicas: 1 },

@@ -2,7 +2,7 @@ import { Prng } from '@flotilla/base';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Bank } from '../../support/process/bank.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { leaderOf, ownedCounts, settled } from '../../support/process/shards.ts';
@@ -50,15 +50,15 @@ async function expectRecords(db: Db): Promise<void> {
 test('a cluster grows from three stores to six, doubles and shrinks back with kill -9', {
   timeout: 4 * PHASE_TIMEOUT_MS,
 }, async () => {
-  const fleet = await Fleet.bootstrap({ stores: 3, shards: SHARDS });
+  const cluster = await Cluster.bootstrap({ stores: 3, shards: SHARDS });
   const command = async (line: string): Promise<string> => {
-    const { code, out, err } = await fleet.run([...line.split(' '), '--timeout', '2m']);
+    const { code, out, err } = await cluster.run([...line.split(' '), '--timeout', '2m']);
     expect(code, `${line}: ${err}${out}`).toBe(0);
     console.log(`${line}: ${out.split('\n').at(-1)}`);
     return out;
   };
   await command('join 1 2 --wait');
-  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 120_000 });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
   await load(db);
   const bank = await Bank.open(db, { accounts: 100 });
   bank.start(8);
@@ -75,11 +75,11 @@ test('a cluster grows from three stores to six, doubles and shrinks back with ki
     await command(change);
     await pause(random.below(KILL_DELAY_MS_MAX));
     const victim = await leaderOf(db, gids[random.below(gids.length)] as number);
-    await fleet.kill(victim);
+    await cluster.kill(victim);
     expect(await isOpen(), `${change} ended before the kill`).toBe(true);
     await db.admin.policy({ moveBytesPerSecond });
     await bank.more(30);
-    await fleet.revive(victim);
+    await cluster.revive(victim);
   };
   const isMoving = async (): Promise<boolean> => (await db.admin.moves()).length > 0;
   const audit = async (counts: Readonly<Record<number, number>>): Promise<void> => {
@@ -95,7 +95,7 @@ test('a cluster grows from three stores to six, doubles and shrinks back with ki
       PHASE_TIMEOUT_MS,
     );
 
-  await fleet.add(ADDED.length);
+  await cluster.add(ADDED.length);
   await until('the new stores', async () => (await db.admin.config()).stores.length === 6 || undefined);
   await killDuring(`join 3=${ADDED.join()} 4=${ADDED.join()}`, [1, 2, 3, 4], isMoving);
   await audit({ 1: 16, 2: 16, 3: 16, 4: 16 });
@@ -109,16 +109,16 @@ test('a cluster grows from three stores to six, doubles and shrinks back with ki
   await killDuring('leave 3 4', [1, 2, 3, 4], isMoving);
   await audit({ 1: 64, 2: 64 });
   await command(`drain ${ADDED.join(' ')}`);
-  await fleet.stop(...ADDED);
+  await cluster.terminate(...ADDED);
   for (const id of ADDED)
     await until(
       `${id} to be forgotten`,
-      async () => (await fleet.run(['forget', id])).code === 0 || undefined,
+      async () => (await cluster.run(['forget', id])).code === 0 || undefined,
     );
 
   // Everything must now be recovered from the disks of the first stores.
-  await fleet.kill(...FIRST);
-  await fleet.revive(...FIRST);
+  await cluster.kill(...FIRST);
+  await cluster.revive(...FIRST);
   await audit({ 1: 64, 2: 64 });
   await bank.stop();
   expect(await bank.check()).toEqual([]);

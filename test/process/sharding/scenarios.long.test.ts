@@ -2,7 +2,7 @@ import { connect, type Db } from '@flotilla/client';
 import type { ClusterConfig } from '@flotilla/wire';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { Appenders } from '../../support/process/appenders.ts';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { Ledger } from '../../support/process/ledger.ts';
 import { firstLogIndex, keysWith } from '../../support/process/on-disk.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
@@ -29,12 +29,12 @@ const stores: Readonly<Record<number, readonly string[]>> = {
 };
 const controllers = ['s1', 's2', 's3'];
 
-let fleet: Fleet;
+let cluster: Cluster;
 let db: Db;
 
 beforeAll(async () => {
-  fleet = await Fleet.bootstrap({ stores: 12, shards: SHARDS });
-  db = await connect({ endpoints: fleet.endpoints, timeoutMs: 30_000 });
+  cluster = await Cluster.bootstrap({ stores: 12, shards: SHARDS });
+  db = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
 });
 
 afterAll(async () => {
@@ -78,7 +78,7 @@ let ledger: Ledger;
 
 beforeEach(async () => {
   // Restart any stores that a failed scenario left down.
-  await fleet.revive(...fleet.down);
+  await cluster.revive(...cluster.down);
   ledger = new Ledger(db, `n${count++}`, SHARDS, 5);
 });
 
@@ -88,11 +88,11 @@ describe('groups that are down', () => {
     await ledger.append('one;');
     const shards = (...gids: number[]) => gids.flatMap((gid) => shardsOf(config, gid));
     expect([ledger.keys(shards(2)).length, shards(1, 2, 3).length]).toEqual([20, SHARDS]);
-    await fleet.kill(...of(2));
+    await cluster.kill(...of(2));
     expect([await ledger.answering(2_000, shards(2)), await ledger.check(shards(1, 3))]).toEqual([[], []]);
-    await fleet.kill(...of(3));
+    await cluster.kill(...of(3));
     expect([await ledger.answering(2_000, shards(2, 3)), await ledger.check(shards(1))]).toEqual([[], []]);
-    await fleet.revive(...of(2), ...of(3));
+    await cluster.revive(...of(2), ...of(3));
     expect(await ledger.check()).toEqual([]);
     await ledger.append('two;');
     expect(await ledger.check()).toEqual([]);
@@ -107,10 +107,10 @@ describe('groups that are down', () => {
     await db.admin.leave([1]);
     await ledger.append('three;');
     expectBalance(await settled(db), [2]);
-    await fleet.kill(...of(1));
+    await cluster.kill(...of(1));
     expect(await ledger.check()).toEqual([]);
     await ledger.append('four;');
-    await fleet.revive(...of(1));
+    await cluster.revive(...of(1));
     await join(1);
     expectBalance(await settled(db), [1, 2]);
     await ledger.append('five;');
@@ -122,14 +122,14 @@ describe('groups that are down', () => {
     await ledger.append('one;');
     for (const at of [0, 1]) {
       const down = [controllers[at], of(1)[at], of(2)[at], of(3)[at]] as string[];
-      await fleet.kill(...down);
+      await cluster.kill(...down);
       await join(2, 3);
       await ledger.append(`a${at};`);
       expectBalance(await settled(db), [1, 2, 3]);
       await db.admin.leave([1]);
       await ledger.append(`b${at};`);
       expectBalance(await settled(db), [2, 3]);
-      await fleet.revive(...down);
+      await cluster.revive(...down);
       await arrange(1);
       expect(await ledger.check()).toEqual([]);
     }
@@ -138,10 +138,10 @@ describe('groups that are down', () => {
   test('a join waits while the only group is down and completes after it restarts', async () => {
     await arrange(1);
     await ledger.append('one;');
-    await fleet.kill(...of(1));
+    await cluster.kill(...of(1));
     await join(2);
     await during(3_000, (config) => expect(openMoves(config)).toBe(SHARDS / 2));
-    await fleet.revive(...of(1));
+    await cluster.revive(...of(1));
     expectBalance(await settled(db), [1, 2]);
     expect(await ledger.check()).toEqual([]);
   });
@@ -149,10 +149,10 @@ describe('groups that are down', () => {
   test('a leave waits while the target group is down and completes after it restarts', async () => {
     await arrange(1, 2);
     await ledger.append('one;');
-    await fleet.kill(...of(2));
+    await cluster.kill(...of(2));
     await db.admin.leave([1]);
     await during(3_000, (config) => expect(openMoves(config)).toBe(SHARDS / 2));
-    await fleet.revive(...of(2));
+    await cluster.revive(...of(2));
     expectBalance(await settled(db), [2]);
     expect(await ledger.check()).toEqual([]);
   });
@@ -160,7 +160,7 @@ describe('groups that are down', () => {
   test('a healthy group can leave while another leaving group is down', async () => {
     const config = await arrange(1, 2, 3);
     await ledger.append('one;');
-    await fleet.kill(...of(1));
+    await cluster.kill(...of(1));
     await db.admin.leave([1, 3]);
     const from = (gid: number) => shardsOf(config, gid);
     // Group 2 keeps its shards and receives those of group 3. The shards of group 1 cannot move.
@@ -172,7 +172,7 @@ describe('groups that are down', () => {
     expect(shardsOf(moved, 2).sort()).toEqual([...from(2), ...from(3)].sort());
     expect(shardsOf(moved, 1)).toEqual(from(1));
     expect(await ledger.check([...from(2), ...from(3)])).toEqual([]);
-    await fleet.revive(...of(1));
+    await cluster.revive(...of(1));
     expectBalance(await settled(db), [2]);
     expect(await ledger.check()).toEqual([]);
   });
@@ -188,28 +188,28 @@ describe('continuous writes', () => {
     await settled(db);
 
     // Write more than the log retains for a store that is down.
-    await fleet.kill('s12');
+    await cluster.kill('s12');
     const { groups } = await db.admin.status();
     const known = groups.find(({ gid }) => gid === 3)?.commitIndex ?? 0;
     const value = new Uint8Array(1_000_000).fill(1);
     const [shard] = shardsOf(await db.admin.config(), 3);
     await until('logs without what s12 needs next', async () => {
       await db.put(`large${tagOf(shard as number, SHARDS)}`, value);
-      const begins = ['s10', 's11'].map((id) => firstLogIndex(fleet.data(id), 3));
+      const begins = ['s10', 's11'].map((id) => firstLogIndex(cluster.store(id).data, 3));
       return begins.every((index) => index > known + 1) ? true : undefined;
     });
     await db.admin.leave([1]);
     await appenders.more(200);
-    await fleet.revive('s12');
-    await fleet.line('s12', /snapshot-installed/);
+    await cluster.revive('s12');
+    await cluster.store('s12').line(/snapshot-installed/);
 
     // Both source groups crash during these moves.
     await join(1);
-    await fleet.kill(...of(2), ...of(3));
-    await fleet.revive(...of(2), ...of(3));
+    await cluster.kill(...of(2), ...of(3));
+    await cluster.revive(...of(2), ...of(3));
     await appenders.more(200);
-    await fleet.kill(...controllers);
-    await fleet.revive(...controllers);
+    await cluster.kill(...controllers);
+    await cluster.revive(...controllers);
     await db.admin.leave([2]);
     await appenders.more(200);
     expectBalance(await settled(db), [1, 3]);
@@ -250,13 +250,13 @@ describe('the controller', () => {
       const leader = await leaderOf(db, 0);
       const { configNumber } = await (round % 2 === 0 ? join(2) : db.admin.leave([2]));
       const killedAt = Date.now();
-      await fleet.kill(leader);
+      await cluster.kill(leader);
       const config = await settled(db);
       expectBalance(config, round % 2 === 0 ? [1, 2] : [1]);
       // The change completed after the leader was killed.
       expect(config.number).toBeGreaterThan(configNumber);
       expect(config.atMs).toBeGreaterThan(killedAt);
-      await fleet.revive(leader);
+      await cluster.revive(leader);
       await ledger.append(`${round};`);
       expect(await ledger.check()).toEqual([]);
     }
@@ -266,15 +266,15 @@ describe('the controller', () => {
     await arrange(1);
     await ledger.append('one;');
     const leader = await leaderOf(db, 0);
-    await fleet.kill(...of(2));
+    await cluster.kill(...of(2));
     await join(2);
     await during(1_000, (config) => expect(openMoves(config)).toBe(SHARDS / 2));
-    await fleet.kill(leader);
+    await cluster.kill(leader);
     await during(1_000, (config) => expect(openMoves(config)).toBe(SHARDS / 2));
-    await fleet.revive(...of(2));
+    await cluster.revive(...of(2));
     const ended = await settled(db);
     expectBalance(ended, [1, 2]);
-    await fleet.revive(leader);
+    await cluster.revive(leader);
     await during(1_000, (config) => expect(config.shards).toEqual(ended.shards));
     expect(await ledger.check()).toEqual([]);
   });
@@ -285,10 +285,10 @@ describe('the controller', () => {
     const whole = await history(db, 1, newest.number);
     expect(whole.map(({ number }) => number)).toEqual(numbers);
     for (const id of controllers) {
-      await fleet.kill(id);
-      await using other = await connect({ endpoints: fleet.endpoints });
+      await cluster.kill(id);
+      await using other = await connect({ endpoints: cluster.endpoints });
       expect(await history(other, 1, newest.number)).toEqual(whole);
-      await fleet.revive(id);
+      await cluster.revive(id);
     }
   });
 
@@ -298,7 +298,7 @@ describe('the controller', () => {
     const ends = performance.now() + 2_000;
     const refusals = new Set<string>();
     const admins = Array.from({ length: 4 }, async (_, at) => {
-      await using own = await connect({ endpoints: fleet.endpoints });
+      await using own = await connect({ endpoints: cluster.endpoints });
       const gid = 2 + (at % 2);
       for (let turn = at; performance.now() < ends; turn++) {
         const change = turn % 2 === 0 ? own.admin.join({ [gid]: of(gid) }) : own.admin.leave([gid]);
@@ -328,7 +328,7 @@ describe('disks', () => {
     expect(wanted.filter((each) => each === 0)).toHaveLength(SHARDS / 2);
     for (const id of of(1)) {
       await until(`the records on ${id} to be those of its own shards`, async () => {
-        const found = await keysWith(fleet.data(id), 1, texts);
+        const found = await keysWith(cluster.store(id).data, 1, texts);
         return found.every((each, shard) => each === wanted[shard]) ? true : undefined;
       });
     }

@@ -3,18 +3,18 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CompactProgress, connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Fleet } from '../../support/process/fleet.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { health } from '../../support/process/waits.ts';
 
 const VALUE_BYTES = 50_000;
 const KEPT = 320;
-let fleet: Fleet;
+let cluster: Cluster;
 let db: Db;
 /** Acknowledged writes of `whileWriting`. */
 let written = 0;
 
-const tablesPath = (store: string): string => join(fleet.data(store), 'state', 'tables');
+const tablesPath = (store: string): string => join(cluster.store(store).data, 'state', 'tables');
 const diskBytes = (store: string): number =>
   readdirSync(tablesPath(store))
     .filter((name) => name.endsWith('.table'))
@@ -22,7 +22,7 @@ const diskBytes = (store: string): number =>
     .reduce((sum, bytes) => sum + bytes, 0);
 
 async function metric(store: string, name: string): Promise<number> {
-  const page = await (await fetch(`http://${fleet.address(store)}/metrics`)).text();
+  const page = await (await fetch(`http://${cluster.store(store).address}/metrics`)).text();
   return Number(
     page
       .split('\n')
@@ -32,8 +32,8 @@ async function metric(store: string, name: string): Promise<number> {
 }
 
 beforeAll(async () => {
-  fleet = await Fleet.bootstrap({ stores: 3, shards: 4 });
-  db = await connect({ endpoints: fleet.endpoints });
+  cluster = await Cluster.bootstrap({ stores: 3, shards: 4 });
+  db = await connect({ endpoints: cluster.endpoints });
   await db.admin.join({ 1: ['s1', 's2', 's3'] });
   await db.admin.policy({ autoCompact: false });
   const value = randomBytes(VALUE_BYTES);
@@ -50,7 +50,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await db.close();
-  await fleet.end();
+  await cluster.stop();
   removeDirectories();
 });
 
@@ -64,7 +64,7 @@ async function whileWriting<T>(work: Promise<T>): Promise<T> {
 }
 
 async function expectAllRecordsOn(store: string): Promise<void> {
-  await health(fleet, 'Healthy');
+  await health(cluster, 'Healthy');
   expect(await db.admin.verify()).toMatchObject({ result: 'verified', verified: 6 });
   await db.admin.transferLeader(1, store);
   expect([await db.count({ prefix: 'kept/' }), await db.count({ prefix: 'new/' })]).toEqual([KEPT, written]);
@@ -73,7 +73,7 @@ async function expectAllRecordsOn(store: string): Promise<void> {
 test('compact shrinks the state during writes, and a kill afterwards loses nothing', async () => {
   await db.admin.transferLeader(1, 's2');
   const before = diskBytes('s2');
-  const { code, out } = await whileWriting(fleet.run(['compact', 's2', '--json']));
+  const { code, out } = await whileWriting(cluster.run(['compact', 's2', '--json']));
   expect(code).toBe(0);
   const { store, bytesBefore, bytesAfter } = JSON.parse(out);
   expect(store).toBe('s2');
@@ -82,8 +82,8 @@ test('compact shrinks the state during writes, and a kill afterwards loses nothi
   expect(await metric('s2', 'compactions_total{result="done"}')).toBe(2);
   expect(await metric('s2', 'state_merged_bytes_total')).toBeGreaterThan(KEPT * VALUE_BYTES);
   expect(await metric('s2', 'state_job_failures_total{kind="merge"}')).toBe(0);
-  await fleet.kill('s2');
-  await fleet.revive('s2');
+  await cluster.kill('s2');
+  await cluster.revive('s2');
   await expectAllRecordsOn('s2');
 });
 
@@ -91,18 +91,18 @@ test('a kill during the merge loses nothing, and the store can be compacted agai
   let killed: Promise<void> | undefined;
   // A merge that ends between two polls moves the kill to just after it.
   const onProgress = ({ phase }: CompactProgress): void => {
-    if (phase !== 'waiting') killed ??= fleet.kill('s3');
+    if (phase !== 'waiting') killed ??= cluster.kill('s3');
   };
   await whileWriting(Promise.allSettled([db.admin.compact('s3', { onProgress })]));
   expect(killed).toBeDefined();
   await killed;
-  expect(await fleet.run(['compact', 's3'])).toMatchObject({
+  expect(await cluster.run(['compact', 's3'])).toMatchObject({
     code: 1,
     err: expect.stringContaining('store s3 is down'),
   });
-  await fleet.revive('s3');
+  await cluster.revive('s3');
   await expectAllRecordsOn('s3');
-  expect((await fleet.run(['compact', 's3'])).out).toMatch(/^compacted the state of s3 from .+ to .+ MiB/);
+  expect((await cluster.run(['compact', 's3'])).out).toMatch(/^compacted the state of s3 from .+ to .+ MiB/);
   expect(diskBytes('s3')).toBeLessThan(1.05 * KEPT * VALUE_BYTES);
 });
 

@@ -4,14 +4,14 @@ import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { writeTarballs } from '../../../tools/pack/packages.ts';
 import { type Dataset, openDataset, verifyDataset } from '../../compat/upgrade/dataset.ts';
-import { Application } from '../../support/process/application.ts';
+import { Application, FLOTILLA } from '../../support/process/application.ts';
+import { Cluster } from '../../support/process/cluster.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll, type Running } from '../../support/process/running.ts';
 import { pause, until } from '../../support/process/waits.ts';
 
 // An installed cluster keeps every record through read errors on all stores, and beside a clone that has no retention.
 
-const FLOTILLA = 'node_modules/.bin/flotilla';
 const STORES = ['s1', 's2', 's3'];
 const TIERING = ['--tier-interval', '2s', '--tier-upload-timeout', '10s', '--tier-retention', '0s'];
 /** Those of one day, at the default interval. */
@@ -26,20 +26,19 @@ afterAll(async () => {
 
 /** Each start uses new ports, so that a cluster and its clone never meet. */
 async function start(application: Application, name: string, firstPort: number) {
-  const endpoints = STORES.map((_, at) => `127.0.0.1:${firstPort + at}`);
-  const shared = ['--join', endpoints.join(), '--bootstrap', STORES.join(), '--shards', '16', ...TIERING];
-  const stores = STORES.map((id, at) =>
-    application.start(
-      process.execPath,
-      [FLOTILLA, 'store', '--id', id, '--listen', `${endpoints[at]}`, '--data', join(name, id), ...shared],
-      {
-        NODE_OPTIONS: `--import=${new URL('../../support/process/failing-merges.ts', import.meta.url)}`,
-        FAILING_MERGES: `${name}.failing`,
-        FAILED_READS: `${name}-${id}.failed`,
-      },
-    ),
-  );
-  await Promise.all(stores.map((store) => store.line(/ is ready/)));
+  const cluster = await Cluster.bootstrap({
+    binary: application.binary(),
+    directory: join(application.directory, name),
+    port: firstPort,
+    shards: 16,
+    args: TIERING,
+    envOf: (id) => ({
+      NODE_OPTIONS: `--import=${new URL('../../support/process/failing-merges.ts', import.meta.url)}`,
+      FAILING_MERGES: `${name}.failing`,
+      FAILED_READS: `${name}-${id}.failed`,
+    }),
+  });
+  const { endpoints } = cluster;
   const words = (args: readonly string[]): string[] => [
     FLOTILLA,
     ...args,
@@ -53,7 +52,7 @@ async function start(application: Application, name: string, firstPort: number) 
     /** Rejects unless the command exits with 0. */
     run: (...args: string[]): Promise<string> => application.run(process.execPath, ...words(args)),
     begin: (...args: string[]): Running => application.start(process.execPath, words(args)),
-    stop: (): Promise<unknown> => Promise.all(stores.map((store) => store.stop())),
+    stop: (): Promise<void> => cluster.stop(),
     async metric(metric: string): Promise<number> {
       const pages = await Promise.all(
         endpoints.map(async (each) => (await fetch(`http://${each}/metrics`)).text()),

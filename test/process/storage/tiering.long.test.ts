@@ -5,7 +5,6 @@ import { afterAll, expect, test, vi } from 'vitest';
 import { openDataset, verifyDataset } from '../../compat/upgrade/dataset.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { Destination } from '../../support/process/destination.ts';
-import { Fleet } from '../../support/process/fleet.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { hasS3Server, runS3Server } from '../../support/process/s3-server.ts';
@@ -41,9 +40,9 @@ test.skipIf(!hasS3Server)(
     const { server, environment } = await runS3Server('cold');
     for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
     const args = ['--tier-upload-timeout', '10s', '--tier-retention', '0s'];
-    const fleet = await Fleet.bootstrap({ stores: STORES.length, shards: SHARDS, args });
+    const cluster = await Cluster.bootstrap({ stores: STORES.length, shards: SHARDS, args });
     const command = async (...words: readonly string[]): Promise<void> => {
-      const { code, out, err } = await fleet.run([...words, '--timeout', '5m']);
+      const { code, out, err } = await cluster.run([...words, '--timeout', '5m']);
       expect(code, `${words.join(' ')}: ${err}${out}`).toBe(0);
       console.log(`${words.join(' ')}: ${out.split('\n').at(-1)}`);
     };
@@ -56,7 +55,7 @@ test.skipIf(!hasS3Server)(
     };
     await command('join', '1', '2', '--wait');
     await command('load', packages.file);
-    await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 120_000 });
+    await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
     await data.load(db);
 
     const largeBytes = [...packages.records.values()]
@@ -73,8 +72,8 @@ test.skipIf(!hasS3Server)(
       const victim = await leaderOf(db, 1 + random.below(2));
       await command('tier', 'run');
       await until('the pass', async () => (await hasBegun()) || undefined, PHASE_TIMEOUT_MS);
-      await fleet.kill(victim);
-      await fleet.revive(victim);
+      await cluster.kill(victim);
+      await cluster.revive(victim);
       await command('tier', 'run', '--wait');
     };
 
@@ -92,8 +91,8 @@ test.skipIf(!hasS3Server)(
     expect((await db.admin.config()).shards).toHaveLength(2 * SHARDS);
     await audit('a doubling');
 
-    await fleet.kill(...STORES);
-    await fleet.revive(...STORES);
+    await cluster.kill(...STORES);
+    await cluster.revive(...STORES);
     await audit('kill -9 of all stores');
 
     await data.thinOut(db);
@@ -114,10 +113,10 @@ test.skipIf(!hasS3Server)(
     const backups = join(temporaryDirectory(), 'backups');
     await command('backup', 'create', backups);
     await db.close();
-    await fleet.end();
+    await cluster.stop();
     await server.stop('SIGKILL');
     const restored = await Cluster.start({ stores: 1, args: ['--restore', backups] });
-    await using copy = await connect({ endpoints: [...restored.endpoints], timeoutMs: 120_000 });
+    await using copy = await connect({ endpoints: restored.endpoints, timeoutMs: 120_000 });
     await readBack(copy, 'a restore without the destination');
   },
 );

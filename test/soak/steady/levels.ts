@@ -61,7 +61,7 @@ export class Levels {
   }
 
   async #measureServer(server: ServerName): Promise<Measurement> {
-    const running = this.#deployment.processOf(server);
+    const running = this.#deployment.server(server).running;
     assert(running !== undefined, `${server} is not running`);
     const sample = running.out.filter((line) => line.startsWith('{"event":"memory"')).length + 1;
     process.kill(running.pid, 'SIGUSR2');

@@ -2,11 +2,14 @@ import { writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { cachedNode } from '../../../tools/pack/node-cache.ts';
 import { temporaryDirectory } from './resources.ts';
-import { type Environment, Running, root } from './running.ts';
+import { type Binary, type Environment, Running, root } from './running.ts';
 
 /** Applications outside the checkout that install Flotilla with npm. */
 
 const cache = join(root, 'node_modules', '.cache');
+
+/** The installed command, relative to an application. */
+export const FLOTILLA = 'node_modules/.bin/flotilla';
 
 export type NodeMajor = 20 | 22 | 24;
 
@@ -54,6 +57,14 @@ export class Application {
 
   run(file: string, ...args: readonly string[]): Promise<string> {
     return outputOf(this.start(file, args));
+  }
+
+  /** The installed command on the pinned Node.js. On an older one, it would start a second process. */
+  binary(nodeArguments: readonly string[] = []): Binary {
+    return {
+      name: 'installed package',
+      spawn: (args, env) => this.start(process.execPath, [...nodeArguments, FLOTILLA, ...args], env),
+    };
   }
 
   async install(spec: string): Promise<this> {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import type { Io } from '@flotilla/cli';
-import { Running, root } from './running.ts';
+import { type Binary, type Environment, Running, root } from './running.ts';
 
 /** A release is typed as the working tree, so callers may use only what both have. */
 interface Modules {
@@ -24,7 +24,7 @@ export interface CommandResult {
 }
 
 /** An installed source tree, accessed only through its package entry points and its executable. */
-export class Checkout {
+export class Checkout implements Binary {
   readonly name: string;
   readonly root: string;
   /** Source files by import specifier. */
@@ -43,7 +43,7 @@ export class Checkout {
   }
 
   /** Starts `flotilla` as a child process, on the Node version that this checkout pins. */
-  spawn(args: readonly string[], env: Readonly<Record<string, string>> = {}): Running {
+  spawn(args: readonly string[], env: Environment = {}): Running {
     const main = join(this.root, 'packages/cli/src/main.ts');
     const file = join(this.root, 'node_modules/node/bin/node');
     return new Running(['--conditions=flotilla-source', main, ...args], { file, env });

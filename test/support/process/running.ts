@@ -150,6 +150,18 @@ export class Running {
   }
 }
 
+/** A `flotilla` command: that of the working tree, of another checkout or of an installed package. */
+export interface Binary {
+  readonly name: string;
+  spawn(args: readonly string[], env?: Environment): Running;
+}
+
+/** The working tree, from its bundle if the test run has built one. */
+export const testedBinary: Binary = {
+  name: 'working tree',
+  spawn: (args, env = {}) => new Running(args, { env }),
+};
+
 /** Builds a shell command line. The arguments must not need quoting. */
 export function commandLine(args: readonly string[]): string {
   return [node, '--conditions=flotilla-source', main, ...args].join(' ');

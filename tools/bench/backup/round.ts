@@ -74,7 +74,7 @@ export async function measureRound(bytes: number, { rate, seconds }: Settings): 
 
   const { fullId, runs, ...figures } = await withCluster(async (cluster) => {
     const load = await measure(cluster, `load ${file}`);
-    await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+    await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     const alone = async (): Promise<number> =>
       (await underLoad(db, data, rate, () => pause(seconds * 1000))).p99Ms;
     await alone();

@@ -3,8 +3,8 @@ import { formatCount } from '../../../packages/base/src/index.ts';
 import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import type { Checkout } from '../../../test/support/process/checkout.ts';
-import { type DevStore, devArgs } from '../../../test/support/process/cluster.ts';
-import { freePorts } from '../../../test/support/process/resources.ts';
+import { Cluster } from '../../../test/support/process/cluster.ts';
+import type { Store } from '../../../test/support/process/server.ts';
 import { settled } from '../../../test/support/process/shards.ts';
 import { closedLoop, type Step } from '../lib/closed-loop.ts';
 import type { Load, Measurement, Timing } from '../lib/load.ts';
@@ -36,7 +36,7 @@ export interface Layout {
 
 export interface LocalCluster {
   readonly db: Db;
-  readonly stores: readonly DevStore[];
+  readonly stores: readonly Store[];
 }
 
 export interface StoreMeasurement extends Measurement {
@@ -55,15 +55,20 @@ export async function withCluster<T>(
 ): Promise<T> {
   const created = groups === undefined ? devGroups : 0;
   const args = [`--shards=${shards}`, ...(created === undefined ? [] : [`--groups=${created}`])];
-  const dev = checkout.spawn(devArgs(join(directory, 'dev'), await freePorts(stores), stores, args), env);
+  const cluster = await Cluster.start({
+    binary: checkout,
+    directory: join(directory, 'dev'),
+    stores,
+    args,
+    env,
+  });
   try {
-    const ready = await dev.event('ready');
     const { connect } = await checkout.import('@flotilla/client');
-    await using db = await connect({ endpoints: ready.endpoints as string[], timeoutMs: TIMEOUT_MS });
+    await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: TIMEOUT_MS });
     if (groups !== undefined) await spreadGroups(db, stores, groups);
-    return await use({ db, stores: ready.stores as DevStore[] });
+    return await use({ db, stores: cluster.stores });
   } finally {
-    await dev.stop();
+    await cluster.dev.stop();
   }
 }
 

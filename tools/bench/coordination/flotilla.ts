@@ -4,7 +4,7 @@ import { Operations } from '../../../packages/cli/src/bench/operations.ts';
 import type { RandomInt } from '../../../packages/cli/src/bench/random.ts';
 import { needsPreload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
 import type { Db, Watch } from '../../../packages/client/src/index.ts';
-import type { DevStore } from '../../../test/support/process/cluster.ts';
+import type { Store } from '../../../test/support/process/server.ts';
 import { shardOfKey } from '../../../test/support/process/shards.ts';
 import { closedLoop } from '../lib/closed-loop.ts';
 import { targetOf } from '../lib/db-target.ts';
@@ -16,7 +16,7 @@ const WATCH_OPENERS = 64;
 
 export interface Subject {
   readonly db: Db;
-  readonly stores: readonly DevStore[];
+  readonly stores: readonly Store[];
 }
 
 /** A measurement, and the figures that only some cases have. */

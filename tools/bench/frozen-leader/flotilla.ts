@@ -9,7 +9,7 @@ const RECORDS = Array.from({ length: 16 }, (_, at) => [`key${at}`, 'value'] as c
 /** Makes one call with a default client, which has to discover the freeze by itself. */
 export async function flotillaSubject(): Promise<Subject> {
   const cluster = await Cluster.start();
-  const db = await connect({ endpoints: [...cluster.endpoints] });
+  const db = await connect({ endpoints: cluster.endpoints });
   return {
     async findLeader() {
       const { groups } = await db.admin.status();

@@ -5,10 +5,9 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
 import { type ClientEvent, connect, type Db, EVENT_CHANNEL } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/support/process/cluster.ts';
-import { removeDirectories } from '../../../test/support/process/resources.ts';
-import { endAll } from '../../../test/support/process/running.ts';
 import { settled, tagOf } from '../../../test/support/process/shards.ts';
 import { pause } from '../../../test/support/process/waits.ts';
+import { withCleanUp } from './clean-up.ts';
 
 export const SHARDS = 16;
 /** The shard that is moved. */
@@ -17,16 +16,12 @@ const FILL_IN_FLIGHT = 256;
 const TICK_MS = 1;
 
 /** Runs a measurement on a fresh cluster, then stops the cluster and deletes its data. */
-export async function withCluster(run: (db: Db, cluster: Cluster) => Promise<void>): Promise<void> {
-  try {
+export function measureMoves(run: (db: Db, cluster: Cluster) => Promise<void>): Promise<void> {
+  return withCleanUp(async () => {
     const cluster = await Cluster.start({ args: ['--shards', String(SHARDS)] });
-    const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+    await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     await run(db, cluster);
-    await db.close();
-  } finally {
-    await endAll();
-    removeDirectories();
-  }
+  });
 }
 
 const TAG = tagOf(SHARD, SHARDS);

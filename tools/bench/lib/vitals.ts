@@ -2,10 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DevStore } from '../../../test/support/process/cluster.ts';
+import type { Store } from '../../../test/support/process/server.ts';
 
 /** Returns anonymous resident memory, which excludes the reclaimable pages of mapped data files. */
-export function memoryMiB({ pid }: Pick<DevStore, 'pid'>): number {
+export function memoryMiB({ pid }: Pick<Store, 'pid'>): number {
   const kibibytes = Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
   return Math.round(kibibytes / 1024);
 }
@@ -21,7 +21,7 @@ export function processorMs(pid: number): number {
 }
 
 /** Scrapes the metrics once. The returned function sums the samples that start with a given name. */
-export async function metricsOf({ address }: Pick<DevStore, 'address'>): Promise<(name: string) => number> {
+export async function metricsOf({ address }: Pick<Store, 'address'>): Promise<(name: string) => number> {
   const lines = (await (await fetch(`http://${address}/metrics`)).text()).split('\n');
   return (name) =>
     lines.reduce((sum, line) => sum + (line.startsWith(name) ? Number(line.split(' ').at(-1)) : 0), 0);

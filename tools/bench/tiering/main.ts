@@ -50,7 +50,7 @@ function ratiosOf(before: DiskBytes, rounds: readonly Round[]): RatioRow[] {
 }
 
 async function load(cluster: Cluster): Promise<DiskBytes> {
-  await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 300_000 });
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 300_000 });
   await new TierData(bytes).load(db);
   return await compactedDisk(cluster, db);
 }

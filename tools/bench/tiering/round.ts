@@ -141,7 +141,7 @@ export async function measureRound(place: ClusterOptions, data: TierData, second
   Object.assign(process.env, environment);
   const env = { FLOTILLA_TIER_UPLOAD_TIMEOUT: `${UPLOAD_TIMEOUT_MS}ms`, FLOTILLA_TIER_RETENTION: '0s' };
   const cluster = await Cluster.start({ ...place, env });
-  const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+  const db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   await until('health', async () => (await db.admin.status()).health === 'healthy' || undefined);
   // The first measurement also warms up the stores' code and caches.
   await hotRates(db, data, seconds);
