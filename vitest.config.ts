@@ -1,3 +1,5 @@
+import { randomUUID } from 'node:crypto';
+import { globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
@@ -14,59 +16,87 @@ import { SlowFirst } from './tools/slow-first.ts';
 //   npm run test:long          x.long.test.ts
 //   npm test                   everything else, and test/process/smoke.test.ts
 
+type Options = TestProjectInlineConfiguration['test'];
+
 const conditions = ['flotilla-source'];
 const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
-// Process tests often wait, and tests without I/O use the time. `freePorts` has a range for each of these workers.
-const mixed = { maxWorkers: 4, sequence: { groupOrder: 1 } };
+// Process tests often wait, but their idle stores use processor time too. `freePorts` has a range for each worker.
+const clusters = { maxWorkers: 3, sequence: { groupOrder: 1 } };
 const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
-// Native imports avoid the module runner's transform of each module and its overhead on each access.
-const native = {
-  experimental: { viteModuleRunner: false },
-  execArgv: conditions.map((name) => `--conditions=${name}`),
-};
-// Files without I/O share workers, because loading and optimizing the code takes longer than most of their
-// tests.
-const pure = { ...native, isolate: false };
 // Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
-const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
+const quick = { testTimeout: 180_000, hookTimeout: 180_000 };
+const slow = { testTimeout: 360_000, hookTimeout: 240_000 };
+/** Makes a project start the bundled command. It is built below node_modules, so that it finds lmdb. */
+const bundled = {
+  globalSetup: 'test/support/process/bundle.ts',
+  env: {
+    FLOTILLA_TEST_PACKAGE: join(import.meta.dirname, `node_modules/.cache/flotilla/package-${randomUUID()}`),
+  },
+};
 const timed = 'test/process/{commands/start,faults/kill,faults/trouble,security/attacks}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
 const long = 'test/**/*.long.test.ts';
 
-/** Makes a project start the bundled command. It is built below node_modules, so that it finds lmdb. */
-function bundled(name: string): TestProjectInlineConfiguration['test'] {
-  const directory = join(import.meta.dirname, `node_modules/.cache/flotilla/package-${name}-${process.pid}`);
-  return { globalSetup: 'test/support/process/bundle.ts', env: { FLOTILLA_TEST_PACKAGE: directory } };
-}
+/** Calls that replace modules, name resolution or the environment, which libraries may cache. */
+const NEEDS_OWN_WORKER = /\b(?:vi\.(?:mock|resetModules|stubEnv|stubGlobal)|resolveFrom)\(/;
 
+/** The files of a project share workers, because loading and optimizing the code takes longer than most tests. */
 function project(
   name: string,
-  include: string,
+  include: string[],
   exclude: readonly string[],
-  options: TestProjectInlineConfiguration['test'],
+  options: Options,
 ): TestProjectInlineConfiguration {
   return {
     extends: true,
-    test: { ...options, name, include: [include], exclude: [...alwaysExcluded, ...exclude] },
+    test: {
+      isolate: false,
+      // Native imports avoid the module runner's transform of each module and its overhead on each access.
+      experimental: { viteModuleRunner: false },
+      execArgv: conditions.map((condition) => `--conditions=${condition}`),
+      ...options,
+      name,
+      include,
+      exclude: [...alwaysExcluded, ...exclude],
+    },
   };
 }
 
-/** The projects of one suite outside test/process. Timeouts are generous: only a hung test should reach them. */
+/** Returns a project for the files that need a worker of their own, and one for the others. */
+function projectsWithIo(
+  name: string,
+  include: string,
+  exclude: readonly string[],
+  options: Options,
+): TestProjectInlineConfiguration[] {
+  const cwd = import.meta.dirname;
+  const isolated = globSync(include, { cwd, exclude: (path) => /(?:node_modules|dist)$/.test(path) }).filter(
+    (path) => NEEDS_OWN_WORKER.test(readFileSync(join(cwd, path), 'utf8')),
+  );
+  return [
+    project(`${name}:isolated`, isolated, exclude, { ...options, isolate: true }),
+    project(`${name}:shared`, [include], [...exclude, ...isolated], options),
+  ];
+}
+
+/** The projects of one suite outside test/process. */
 function projectsOf(
   suite: string,
   stem: string,
   exclude: readonly string[],
-  withoutIo: TestProjectInlineConfiguration['test'] = {},
+  options: Options,
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
-  const io = { ...parallel, testTimeout: 180_000, hookTimeout: 180_000 };
-  const shared = { ...io, ...pure, ...withoutIo };
   return [
-    project(`${suite}:unit`, `${files}.test.ts`, [...others, '**/*.{io,sim}.test.ts'], shared),
-    project(`${suite}:io`, `${files}.io.test.ts`, others, { ...io, ...native }),
-    project(`${suite}:sim`, `${files}.sim.test.ts`, others, shared),
+    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, options),
+    project(
+      `${suite}:virtual`,
+      [`${files}.test.ts`, `${files}.sim.test.ts`],
+      [...others, '**/*.io.test.ts'],
+      options,
+    ),
   ];
 }
 
@@ -79,17 +109,17 @@ export default defineConfig({
     deps: { interopDefault: false },
     setupFiles: ['tools/test-setup.ts'],
     projects: [
-      ...projectsOf('quick', '*', ['**/*.integration.*']),
-      project('quick:smoke', smoke, [], { ...parallel, ...processes }),
-      ...projectsOf('integration', '*.integration', [], { ...mixed, ...processes }),
-      project('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
-        ...mixed,
-        ...processes,
-        ...bundled('process'),
+      ...projectsOf('quick', '*', ['**/*.integration.*'], { ...parallel, ...quick }),
+      project('quick:smoke', [smoke], [], { ...parallel, ...slow }),
+      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }),
+      ...projectsWithIo('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
+        ...clusters,
+        ...slow,
+        ...bundled,
       }),
       // Tests that measure real time run last, one at a time.
-      project('integration:timed', timed, [], { ...serial, ...processes, ...bundled('timed') }),
-      project('long', long, [], { ...serial, ...processes }),
+      project('integration:timed', [timed], [], { ...serial, ...slow, ...bundled }),
+      project('long', [long], [], { ...serial, ...slow, isolate: true }),
     ],
   },
 });

@@ -1,23 +1,33 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /**
- * Files that take about a minute or more, slowest first. Without cached timings, vitest orders files by size, and
+ * Files that take longest, slowest first. Without cached timings, vitest orders files by size, and
  * one of these could run last while the other workers are idle.
  */
 const slow = [
   'src/cluster.integration.sim',
-  'process/deployment/install',
-  'process/commands/dev',
-  'process/deployment/kubernetes',
-  'process/backup/restore',
-  'process/backup/recover',
-  'process/commands/commands',
-  'process/membership/members',
-  'process/sharding/moves',
+  'src/simulation.integration.sim',
   'src/shrink.integration.sim',
+  'sim/coordination.integration.sim',
   'models/model.integration.io',
   'mutants/system.integration.io',
   'crash-images/crash-images.integration.io',
+  'process/deployment/kubernetes',
+  'process/deployment/install',
+  'process/commands/dev',
+  'process/sharding/moves',
+  'process/sharding/doubling',
+  'process/guides/examples',
+  'process/faults/bank',
+  'process/backup/recover',
+  'process/gateway/differential',
+  'process/membership/members',
+  'process/guides/guides',
+  'process/deployment/image',
+  'process/membership/regions',
+  'process/guides/security',
+  'process/commands/sim',
+  'process/commands/load',
 ];
 
 function rank({ moduleId }: TestSpecification): number {
@@ -28,7 +38,9 @@ function rank({ moduleId }: TestSpecification): number {
 export class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    // vitest then splits the list by `groupOrder`, keeping this order within each group.
-    return sorted.sort((left, right) => rank(left) - rank(right));
+    // The files of a project stay together, because a worker is reused only for the next file in this list.
+    return [...Map.groupBy(sorted, ({ project }) => project).values()].flatMap((group) =>
+      group.sort((left, right) => rank(left) - rank(right)),
+    );
   }
 }

@@ -1,68 +1,106 @@
 import { failpointDescriptions } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
-import { FIRST, MOVING, run } from './simulation.fixture.ts';
+import { drawSchedule, type Schedule } from './schedule.ts';
+import { FIRST, MOVING, RUNS_ALL_SEEDS, run } from './simulation.fixture.ts';
+import type { SimulationResult } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
 
-// Runs whole clusters under load and faults with all checkers. This file takes longest in the integration suite, so
-// other simulations belong in other files.
+// Runs whole clusters under load and faults with all checkers. Of a hundred seeds, those whose schedules add the most
+// coverage run first, and the test ends once every requirement is met. The long suite runs all of them.
 
 const SEEDS = 100;
-const PER_TEST = 5;
+const RUNS_MIN = RUNS_ALL_SEEDS ? SEEDS : 10;
 const SECONDS = 30;
 const STRIKES_MIN = 8;
 /** Some failpoints need conditions so specific that a hundred short runs may miss them. */
 const FAILPOINTS_MISSING_MAX = 6;
+const TIMEOUT_MS = SEEDS * 72_000;
 
-describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, () => {
-  const sum = {
-    operations: 0,
-    crashes: 0,
-    powerCuts: 0,
-    elections: 0,
-    snapshots: 0,
-    faults: 0,
-    strikes: 0,
-    echoes: 0,
-  };
-  const moves = { begun: 0, done: 0, cancelled: 0, restarted: 0, hit: 0 };
-  const kinds = new Map<string, number>();
-  const triggered = new Set<string>();
+type Count = (result: SimulationResult) => number;
 
-  for (let first = FIRST; first < FIRST + SEEDS; first += PER_TEST) {
-    test(`seeds ${first} to ${first + PER_TEST - 1}`, () => {
-      for (let seed = first; seed < first + PER_TEST; seed++) {
-        const result = run({ seed, ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) });
-        for (const key of Object.keys(sum) as (keyof typeof sum)[]) sum[key] += result[key];
-        for (const key of Object.keys(moves) as (keyof typeof moves)[]) moves[key] += result.moves[key];
-        for (const [kind, count] of Object.entries(result.faultCounts)) {
-          kinds.set(kind, (kinds.get(kind) ?? 0) + count);
-        }
-        for (const point of Object.keys(result.rare)) triggered.add(point);
-      }
-    });
-  }
+/** The mean per run must be greater than the number. */
+const MEANS_MIN: Readonly<Record<string, readonly [Count, number]>> = {
+  operations: [({ operations }) => operations, 1_000],
+  crashes: [({ crashes }) => crashes, 1],
+  powerCuts: [({ powerCuts }) => powerCuts, 1],
+  elections: [({ elections }) => elections, 6],
+  snapshots: [({ snapshots }) => snapshots, 1],
+  faults: [({ faults }) => faults, 20],
+  echoes: [({ echoes }) => echoes, 5],
+  strikes: [({ strikes }) => strikes, 0.5],
+  movesDone: [({ moves }) => moves.done, 10],
+  movesCancelled: [({ moves }) => moves.cancelled, 0.5],
+  movesRestarted: [({ moves }) => moves.restarted, 0.1],
+  movesHit: [({ moves }) => moves.hit, 2],
+};
+
+const results: SimulationResult[] = [];
+
+function sum<T>(items: readonly T[], count: (item: T) => number): number {
+  return items.reduce((total, item) => total + count(item), 0);
+}
+
+function lowMeans(): string[] {
+  return Object.entries(MEANS_MIN).flatMap(([name, [count, least]]) =>
+    sum(results, count) > least * results.length ? [] : [name],
+  );
+}
+
+function missingStrikes(kind: string): number {
+  return Math.max(0, STRIKES_MIN - sum(results, ({ faultCounts }) => faultCounts[kind] ?? 0));
+}
+
+function missingKinds(): string[] {
+  return faultKinds.filter((kind) => missingStrikes(kind) > 0);
+}
+
+function missingFailpoints(): string[] {
+  return Object.keys(failpointDescriptions).filter((point) => !results.some(({ rare }) => point in rare));
+}
+
+function isCovered(): boolean {
+  return (
+    lowMeans().length + missingKinds().length === 0 && missingFailpoints().length <= FAILPOINTS_MISSING_MAX
+  );
+}
+
+/** Estimates how much of the missing coverage a schedule adds. A failpoint counts less after each run that enabled it in vain. */
+function gainOf({ faults, rare }: Schedule): number {
+  const strikes = [...new Set(faults.map(({ strike }) => strike))];
+  const planned = (kind: string): number => strikes.filter((name) => name?.startsWith(`${kind} `)).length;
+  const attempts = (point: string): number => results.filter(({ schedule }) => point in schedule.rare).length;
+  return (
+    sum(missingKinds(), (kind) => Math.min(planned(kind), missingStrikes(kind)) / 2) +
+    sum(missingFailpoints(), (point) => (point in rare ? 1 / (1 + attempts(point)) : 0))
+  );
+}
+
+describe('clusters, half of them with shard moves, tolerate faults', () => {
+  test(`among seeds ${FIRST} to ${FIRST + SEEDS - 1}`, { timeout: TIMEOUT_MS }, () => {
+    const left = new Set(
+      Array.from({ length: SEEDS }, (_, at) => FIRST + at)
+        .map((seed) => ({ seed, ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) }))
+        .map((options) => ({ options, schedule: drawSchedule(options) })),
+    );
+    while (left.size > 0 && (results.length < RUNS_MIN || !isCovered())) {
+      const next = [...left]
+        .filter(({ options }) => options.seed % 2 === results.length % 2)
+        .reduce((best, each) => (gainOf(each.schedule) > gainOf(best.schedule) ? each : best));
+      left.delete(next);
+      results.push(run(next.options));
+    }
+  });
 
   test('the runs exercise enough operations, faults and moves', () => {
-    expect(sum.operations).toBeGreaterThan(SEEDS * 1_000);
-    expect(sum.crashes).toBeGreaterThan(SEEDS);
-    expect(sum.powerCuts).toBeGreaterThan(SEEDS);
-    expect(sum.elections).toBeGreaterThan(SEEDS * 6);
-    expect(sum.snapshots).toBeGreaterThan(SEEDS);
-    expect(sum.faults).toBeGreaterThan(SEEDS * 20);
-    expect(sum.echoes).toBeGreaterThan(SEEDS * 5);
-    expect(sum.strikes).toBeGreaterThan(SEEDS / 2);
-    expect(moves.done).toBeGreaterThan(SEEDS * 10);
-    expect(moves.cancelled).toBeGreaterThan(SEEDS / 2);
-    expect(moves.restarted).toBeGreaterThan(SEEDS / 10);
-    expect(moves.hit).toBeGreaterThan(SEEDS * 2);
+    expect(lowMeans()).toEqual([]);
   });
 
   test('the runs inject every kind of fault', () => {
-    for (const kind of faultKinds) expect(kinds.get(kind) ?? 0, kind).toBeGreaterThanOrEqual(STRIKES_MIN);
+    expect(missingKinds()).toEqual([]);
   });
 
   test('the runs trigger nearly all failpoints', () => {
-    const missing = Object.keys(failpointDescriptions).filter((point) => !triggered.has(point));
+    const missing = missingFailpoints();
     expect(missing.length, `never taken: ${missing.join(', ')}`).toBeLessThanOrEqual(FAILPOINTS_MISSING_MAX);
   });
 });

@@ -19,6 +19,7 @@ test('dev is ready within five seconds and immediately accepts writes to every s
     ['s1', 's2', 's3'].map((id, at) => [id, endpoints[at]]),
   );
   const ready = dev.out.map((line) => JSON.parse(line)).find(({ event }) => event === 'ready');
+  expect(ready.endpoints).toEqual(endpoints);
   expect(ready.console).toBe(`http://${endpoints[0]}/console`);
   expect((await fetch(ready.console)).status).toBe(200);
   const lines = Array.from({ length: 500 }, (_, at) => JSON.stringify({ key: `k${at}`, value: `v${at}` }));

@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
 import type { TestProject } from 'vitest/node';
@@ -9,8 +9,10 @@ import { bundleFlotilla } from '../../../tools/pack/packages.ts';
  * Bundles the command once for the process tests. They start it hundreds of times, and it starts faster from
  * the bundle than from its sources. The smoke test still starts the sources.
  */
-export async function setup({ config }: TestProject): Promise<() => void> {
+export async function setup({ config }: TestProject): Promise<(() => void) | undefined> {
   const directory = must(config.env.FLOTILLA_TEST_PACKAGE, 'a directory for the package');
+  // Several projects share the bundle. The first one builds and removes it.
+  if (existsSync(directory)) return undefined;
   await bundleFlotilla(directory);
   writeFileSync(join(directory, 'package.json'), JSON.stringify(flotillaManifest()));
   return () => rmSync(directory, { recursive: true, force: true });
