@@ -3,6 +3,7 @@
 //
 // FLOTILLA_ALLOWED_SKIPS, if set, lists the paths (space-separated) whose tests may skip; any other skip is a failure.
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { finish, step } from './steps.mjs';
 import { countTests } from './test-report.ts';
@@ -28,11 +29,15 @@ const suite = process.argv.includes('--integration') ? 'integration' : 'quick';
 const filters = process.argv.slice(2).filter((word) => word !== '--check' && word !== '--integration');
 
 if (suite === 'quick') {
-  await step('types of packages', [tsc, '-b']);
-  await step('types of the libraries on Node.js 20', [tsc, '-p', 'tools/oldest-runtime']);
-  await step('types of tests', [tsc, '-p', 'tsconfig.test.json']);
+  // The compiler and the type-aware linter are Go programs, which otherwise spend much of their time collecting garbage.
+  const go = { environment: { GOGC: '400' } };
+  // Each of the default four checkers repeats work of the others, which pays only if it has a core.
+  const checkers = ['--checkers', `${Math.min(4, availableParallelism())}`];
+  await step('types of packages', [tsc, '-b', ...checkers], go);
+  await step('types of the libraries on Node.js 20', [tsc, '-p', 'tools/oldest-runtime', ...checkers], go);
+  await step('types of tests', [tsc, '-p', 'tsconfig.test.json', ...checkers], go);
   await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
-  await step('promises, switches and import cycles', [oxlint, '--type-aware']);
+  await step('promises, switches and import cycles', [oxlint, '--type-aware'], go);
   await step('unused dependencies and exports', [knip, '--no-progress']);
   await step('source patches', ['--conditions=flotilla-source', 'test/mutants/main.ts', 'check']);
 }

@@ -58,14 +58,15 @@ function missingFailpoints(): string[] {
   return Object.keys(failpointDescriptions).filter((point) => !results.some(({ rare }) => point in rare));
 }
 
-function isCovered(): boolean {
-  return (
-    lowMeans().length + missingKinds().length === 0 && missingFailpoints().length <= FAILPOINTS_MISSING_MAX
-  );
+function hasAllFaults(): boolean {
+  return missingKinds().length === 0 && missingFailpoints().length <= FAILPOINTS_MISSING_MAX;
 }
 
 /** Estimates how much of the missing coverage a schedule adds. A failpoint counts less after each run that enabled it in vain. */
-function gainOf({ faults, rare }: Schedule): number {
+function gainOf({ faults, rare, shape }: Schedule): number {
+  // The last requirement is usually that moves restart, which they do when heavy writes overflow a small change index.
+  if (hasAllFaults())
+    return 1 / (shape.thinkMs * (shape.moveTuning.indexBytesMax ?? Number.POSITIVE_INFINITY));
   const strikes = [...new Set(faults.map(({ strike }) => strike))];
   const planned = (kind: string): number => strikes.filter((name) => name?.startsWith(`${kind} `)).length;
   const attempts = (point: string): number => results.filter(({ schedule }) => point in schedule.rare).length;
@@ -82,7 +83,7 @@ describe('clusters, half of them with shard moves, tolerate faults', () => {
         .map((seed) => ({ seed, ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) }))
         .map((options) => ({ options, schedule: drawSchedule(options) })),
     );
-    while (left.size > 0 && (results.length < RUNS_MIN || !isCovered())) {
+    while (left.size > 0 && (results.length < RUNS_MIN || !hasAllFaults() || lowMeans().length > 0)) {
       const next = [...left]
         .filter(({ options }) => options.seed % 2 === results.length % 2)
         .reduce((best, each) => (gainOf(each.schedule) > gainOf(best.schedule) ? each : best));

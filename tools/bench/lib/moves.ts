@@ -27,7 +27,7 @@ export function measureMoves(run: (db: Db, cluster: Cluster) => Promise<void>): 
 const TAG = tagOf(SHARD, SHARDS);
 
 /** Returns the key of the record that `fill` writes at position `at`. */
-export function keyOf(name: string, at: number): string {
+function keyOf(name: string, at: number): string {
   return `${name}${TAG}${String(at).padStart(8, '0')}`;
 }
 
