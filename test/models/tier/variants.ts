@@ -8,7 +8,11 @@ const sweep = 'kv/src/tiering/sweep.ts';
 const claim = 'wire/src/tiering/claim.ts';
 const commands = 'controller/src/commands/tier-claim.ts';
 /** The order of the stores' requests is part of the model. */
-const tasks = 'testkit/src/model/tier/fork-model.ts';
+const patchTasks = (find: string, replace: string): Patch => ({
+  file: 'test/models/tier/fork-model.ts',
+  find,
+  replace,
+});
 
 function variant(
   name: string,
@@ -131,24 +135,24 @@ export const variants: readonly FaultyVariant[] = [
     'upload-without-renewal',
     'a renewal precedes an upload',
     'fork',
-    patch(tasks, "[compare('renew')]", "[compare('upload')]"),
+    patchTasks("[compare('renew')]", "[compare('upload')]"),
   ),
   variant(
     'retain-without-renewal',
     'a renewal precedes the retention',
     'fork-retention',
-    patch(tasks, "compare('renew', own.claim", "compare('retain', own.claim"),
+    patchTasks("compare('renew', own.claim", "compare('retain', own.claim"),
   ),
   variant(
     'delete-without-retention',
     'an unreferenced object is retained',
     'fork-retention',
-    patch(tasks, 'return isRetained', 'return false'),
+    patchTasks('return isRetained', 'return false'),
   ),
   variant(
     'delete-without-comparison',
     'a comparison follows the retention',
     'fork-retention',
-    patch(tasks, "compare('delete')", "to(permitsDeletion(claim) ? 'delete' : 'end')"),
+    patchTasks("compare('delete')", "to(permitsDeletion(claim) ? 'delete' : 'end')"),
   ),
 ];
