@@ -88,7 +88,7 @@ test('every import is allowed by the layer table', () => {
   );
 });
 
-test('no package has an import cycle', () => {
+test('no package has an import cycle, even through a dynamic import', () => {
   expectNone(checkCycles(sources.filter(({ path }) => path.startsWith('packages/'))));
 });
 

@@ -1,7 +1,7 @@
 import { resolveImport, type SourceFile } from './source-rules.ts';
 import type { Violation } from './violation.ts';
 
-/** Finds files that load each other, directly or through others. Dynamic imports count, and type imports do not. */
+/** Finds files that load each other. Unlike the rule `no-cycle` of oxlint, it follows dynamic imports. */
 export function checkCycles(files: readonly SourceFile[]): readonly Violation[] {
   const unvisited = new Map(files.map((file) => [file.path, file]));
   const violations: Violation[] = [];

@@ -169,7 +169,7 @@ export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** One character per byte, so that the text compares like the bytes. For keys, not for large values. */
+/** Converts bytes to a text of one character per byte, which compares like the bytes. For keys, not for large values. */
 export function binaryText(bytes: Uint8Array): string {
   return Reflect.apply(String.fromCharCode, undefined, bytes);
 }

@@ -72,20 +72,20 @@ export class Writer {
     this.bytes.set(bytes, at);
   }
 
-  /** u16 length and bytes, for keys and ids. */
+  /** Writes a u16 length and the bytes, for keys and IDs. */
   bytes16(bytes: Uint8Array): void {
     assert(bytes.length <= 0xffff, () => `${bytes.length} bytes do not fit a 16-bit length`);
     this.u16(bytes.length);
     this.raw(bytes);
   }
 
-  /** u32 length and bytes. */
+  /** Writes a u32 length and the bytes. */
   bytes32(bytes: Uint8Array): void {
     this.u32(bytes.length);
     this.raw(bytes);
   }
 
-  /** u32 length and UTF-8. */
+  /** Writes a u32 length and the text as UTF-8. */
   text(text: string): void {
     const lengthAt = this.reserve(4);
     const begin = this.length;

@@ -8,7 +8,7 @@ export interface StoreLocation {
   readonly zone: string;
   /** Empty or absent if unknown. */
   readonly node?: string | undefined;
-  /** Only a placement policy takes it into account. */
+  /** The region of the store. Only a placement policy takes it into account. */
   readonly region?: string | undefined;
 }
 
@@ -46,7 +46,7 @@ export function quorumDomain(members: readonly StoreLocation[]): FailureDomain |
 export interface PlacementCandidate extends StoreLocation {
   /** The number of replicas that the store holds. */
   readonly replicas: number;
-  /** Such a store is probably remote, so it is the last choice for a voter. */
+  /** Whether the store holds read replicas. Such a store is probably remote, so it is the last choice for a voter. */
   readonly hasReadReplicas?: boolean;
 }
 

@@ -36,7 +36,10 @@ export interface Forecast {
 type Predictor = (ahead: number) => number;
 type Model = (observations: readonly Observation[], kind: SeriesKind) => Predictor;
 
-/** Observations must have distinct, ascending hours. Returns undefined if there are fewer than three. */
+/**
+ * Forecasts a series. Observations must have distinct, ascending hours. Returns undefined if there are fewer than
+ * three.
+ */
 export function forecast(observations: readonly Observation[], kind: SeriesKind): Forecast | undefined {
   if (observations.length < HOURS_MIN) return undefined;
   const errors = heldOutErrors(observations, kind);
@@ -65,7 +68,10 @@ function recentHours(observations: readonly Observation[], kind: SeriesKind): Pr
   return (ahead) => level + slope * ahead;
 }
 
-/** A rate repeats the last day. A size repeats the last day's growth, or no disk would ever be expected to fill. */
+/**
+ * Predicts from the last day alone. A rate repeats the last day. A size repeats the last day's growth, or no disk
+ * would ever be expected to fill.
+ */
 function sameAsYesterday(observations: readonly Observation[], kind: SeriesKind): Predictor {
   const values = hourlyValues(observations, kind);
   const day = values.slice(-DAY);

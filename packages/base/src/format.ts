@@ -12,7 +12,7 @@ function shortNumber(value: number): string {
   return Number(text) < 10 ? text : value.toFixed(0);
 }
 
-/** `512 B`, `1.5 KiB`, `20 GiB`. */
+/** Formats a size: `512 B`, `1.5 KiB`, `20 GiB`. */
 export function formatBytes(bytes: number): string {
   let value = bytes;
   let unit = 0;
@@ -23,7 +23,7 @@ export function formatBytes(bytes: number): string {
   return `${unit === 0 ? Math.round(value) : shortNumber(value)} ${SIZE_UNITS[unit]}`;
 }
 
-/** For elapsed and remaining time: `1.2 s`, `2 min 5 s`, `1 h 5 min`. */
+/** Formats an elapsed or remaining time: `1.2 s`, `2 min 5 s`, `1 h 5 min`. */
 export function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1_000);
   if (seconds < 60) return `${shortNumber(ms / 1_000)} s`;
@@ -43,23 +43,23 @@ export function formatRoundedDuration(ms: number): string {
   return hours < 48 ? `${hours} h` : `${Math.round(ms / 86_400_000)} days`;
 }
 
-/** `12,345,678`. */
+/** Formats a count: `12,345,678`. */
 export function formatCount(count: number): string {
   return String(Math.round(count)).replace(/\B(?=(?:\d{3})+$)/g, ',');
 }
 
-/** `1 shard`, `2 shards`. Pass `nouns` for an irregular plural. */
+/** Formats a count with its noun: `1 shard`, `2 shards`. Pass `nouns` for an irregular plural. */
 export function plural(count: number, noun: string, nouns = `${noun}s`): string {
   return `${formatCount(count)} ${Math.round(count) === 1 ? noun : nouns}`;
 }
 
-/** `a, b and c`. A long list ends in `and 5 more`. */
+/** Formats a list: `a, b and c`. A long list ends in `and 5 more`. */
 export function formatList(items: readonly (string | number)[]): string {
   const omitted = items.length - LIST_ITEMS_MAX;
   return joinWith('and', omitted > 0 ? [...items.slice(0, LIST_ITEMS_MAX), `${omitted} more`] : items);
 }
 
-/** `a, b or c`, never truncated. */
+/** Formats alternatives, without truncation: `a, b or c`. */
 export function formatChoices(items: readonly string[]): string {
   return joinWith('or', items);
 }

@@ -5,7 +5,7 @@
 
 const TWO_32 = 0x1_0000_0000;
 
-/** Little-endian, like all integers on the wire. */
+/** Reads a little-endian u32, the byte order of the wire. */
 export function u32At(bytes: Uint8Array, at: number): number {
   return i32At(bytes, at) >>> 0;
 }
@@ -38,7 +38,7 @@ export function u53At(bytes: Uint8Array, at: number): number {
   return u32At(bytes, at) + u32At(bytes, at + 4) * TWO_32;
 }
 
-/** Big-endian, so that keys sort in numeric order. */
+/** Reads a big-endian u32, the byte order in which keys sort numerically. */
 export function u32BigAt(bytes: Uint8Array, at: number): number {
   return (
     (((bytes[at] as number) << 24) |

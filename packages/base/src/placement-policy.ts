@@ -36,7 +36,7 @@ export function placementOf(policies: PlacementPolicies | undefined, gid: Placem
   return policies?.[gid] ?? policies?.default ?? {};
 }
 
-/** An undefined policy removes that of the scope. */
+/** Returns the policies with that of one scope replaced. An undefined policy removes that of the scope. */
 export function withPlacement(
   policies: PlacementPolicies | undefined,
   scope: PlacementScope,

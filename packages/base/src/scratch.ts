@@ -9,7 +9,7 @@ export class Scratch {
   #memory: Uint8Array = EMPTY_BYTES;
   #view: Uint8Array = EMPTY_BYTES;
 
-  /** Valid until the next call. The bytes are not cleared: fill all of them. */
+  /** Returns a buffer of this length, which is valid until the next call. The bytes are not cleared: fill all of them. */
   take(length: number): Uint8Array {
     if (length === this.#view.length) return this.#view;
     if (length > this.#memory.length) this.#memory = new Uint8Array(2 * length);

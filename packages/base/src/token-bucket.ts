@@ -11,7 +11,7 @@ export class TokenBucket {
   #left: number;
   #atMs: number;
 
-  /** With a rate of 0, `allows` admits every request. */
+  /** Creates a full bucket. With a rate of 0, `allows` admits every request. */
   constructor(bytesPerSecond: number, nowMs: number, capacity?: number) {
     this.#capacity = capacity;
     this.#bytesPerMs = bytesPerSecond / 1_000;
@@ -19,7 +19,7 @@ export class TokenBucket {
     this.#atMs = nowMs;
   }
 
-  /** Any debt is kept and repaid at the new rate. */
+  /** Changes the rate. Any debt is kept and repaid at the new rate. */
   setRate(bytesPerSecond: number, nowMs: number): void {
     if (this.#bytesPerMs === bytesPerSecond / 1_000) return;
     this.refill(nowMs);

@@ -32,7 +32,7 @@ export class TransferWindow {
     return this.bytes === this.#bytesMax;
   }
 
-  /** A single part always fits. */
+  /** Whether a part fits the window. A single part always fits. */
   fits(bytes: number): boolean {
     return this.inFlightBytes === 0 || this.inFlightBytes + bytes <= this.bytes;
   }
@@ -42,7 +42,10 @@ export class TransferWindow {
     return { bytes, sentAtMs: nowMs };
   }
 
-  /** `queueMs` is the queueing delay that is acceptable even on the shortest path. */
+  /**
+   * Adapts the window to the latency of a part. `queueMs` is the queueing delay that is acceptable even on the
+   * shortest path.
+   */
   acknowledge(part: TransferPart, nowMs: number, queueMs: number): void {
     this.latestMs = nowMs - part.sentAtMs;
     const isStuck = this.bytes === BYTES_MIN && nowMs - this.#aboveMinAtMs > REBASE_MS;

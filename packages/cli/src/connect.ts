@@ -20,7 +20,7 @@ function readCredentials(access: Access): Partial<ConnectOptions> {
   return tokenFile === undefined ? tls : { ...tls, token: readTokens(tokenFile)[0] as string };
 }
 
-/** Omit `access` for a loopback cluster without authentication. */
+/** Connects to a cluster. Omit `access` for a loopback cluster without authentication. */
 async function open(
   endpoints: readonly string[],
   timeoutMs: number,

@@ -23,7 +23,10 @@ export function findOption(program: Command, command: Command | undefined, word:
   return [...program.options, ...(command?.options ?? [])].find(({ long }) => long === flag);
 }
 
-/** An unknown option counts as an argument, as a negative number does. */
+/**
+ * Finds the command of a line, and the role of each word. An unknown option counts as an argument, as a negative
+ * number does.
+ */
 export function parseWords(program: Command, words: readonly string[]): ParsedWords {
   let name: string | undefined;
   let command: Command | undefined;

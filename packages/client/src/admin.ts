@@ -72,7 +72,7 @@ export interface MovesOptions extends CallOptions {
   readonly all?: boolean;
 }
 
-/** The backup is either named, and then verified first, or the result of `openBackup`. */
+/** The options of a restore. The backup is either named, and then verified first, or the result of `openBackup`. */
 export type RestoreOptions = RestoreClusterOptions &
   ({ readonly from: BackupStore; readonly id: string } | { readonly from: RestoreSource });
 

@@ -80,7 +80,7 @@ function serverAttributes(address: string): Attributes {
     : { 'server.address': host, 'server.port': Number(port) };
 }
 
-/** A transaction also fails with whatever its body throws. */
+/** Returns the attributes that describe an error. A transaction also fails with whatever its body throws. */
 function errorAttributes(error: unknown): Attributes {
   if (error === undefined) return {};
   if (!(error instanceof Error)) return { 'error.type': '_OTHER' };
@@ -89,7 +89,10 @@ function errorAttributes(error: unknown): Attributes {
   return { 'error.type': code, 'db.response.status_code': code, 'flotilla.outcome': outcome };
 }
 
-/** The message is published in the asynchronous context of the caller, whose active span becomes the parent. */
+/**
+ * Records a finished call as a span. The message is published in the asynchronous context of the caller, whose
+ * active span becomes the parent.
+ */
 function recordSpan(tracer: Tracer, call: OperationMessage, common: Attributes, recordKeys: boolean): void {
   const { operation, endpoint, key, batchSize = 0, durationMs, error } = call;
   const attributes = { ...common };

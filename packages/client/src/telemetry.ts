@@ -121,7 +121,10 @@ function begin(scope: Scope, operation: Operation, subject: unknown): (error: un
     } satisfies OperationMessage);
 }
 
-/** The subject has not been validated, and an iterator must not be consumed. */
+/**
+ * Returns the key or the batch size of a call. The subject has not been validated, and an iterator must not be
+ * consumed.
+ */
 function describe({ keys }: Scope, subject: unknown): Pick<OperationMessage, 'key' | 'batchSize'> {
   if (typeof subject === 'string' || subject instanceof Uint8Array) return { key: keys.describe(subject) };
   if (Array.isArray(subject)) return { batchSize: subject.length };

@@ -2,8 +2,8 @@ import { formatList } from '@flotilla/base';
 import type { UpgradeStatus } from '@flotilla/wire';
 
 /**
- * A store takes its own newest format as the target, so one that awaits its upgrade reports a finalized cluster. This
- * returns the status for the newest format that any store supports.
+ * Returns the status for the newest format that any store supports. A store takes its own newest format as the
+ * target, so one that awaits its upgrade reports a finalized cluster.
  */
 export function forNewestStore(status: UpgradeStatus): UpgradeStatus {
   const targetFormat = status.stores.reduce((newest, { formatMax }) => Math.max(newest, formatMax), 0);

@@ -43,7 +43,7 @@ export function bytesOf(given: Bytes, what: string, advice = ''): Uint8Array {
   throw new InvalidArgumentError(`${what} must be a string or a Uint8Array, not ${typeof given}${advice}`);
 }
 
-/** Short ASCII bypasses the decoder, which would first move the array off the V8 heap. */
+/** Decodes UTF-8. Short ASCII bypasses the decoder, which would first move the array off the V8 heap. */
 export function textOf(bytes: Uint8Array): string {
   const isPlain = bytes.length <= SHORT_BYTES_MAX && isAscii(bytes);
   return isPlain ? Reflect.apply(String.fromCharCode, undefined, bytes) : decoder.decode(bytes);

@@ -111,7 +111,7 @@ export class ControllerGroup {
     return this.#config;
   }
 
-  /** Empty before bootstrap. */
+  /** The ID of the cluster; empty before bootstrap. */
   get clusterId(): string {
     return this.#clusterId;
   }
@@ -318,7 +318,10 @@ function malformedEntry(error: unknown): ControllerResponse {
   return refusal('bad-request', `this entry is not a command of the controller: ${why}`);
 }
 
-/** The public error is a `DecodeError`. Its cause tells the host that the replica is intact. */
+/**
+ * Returns the error for data of a newer format. The public error is a `DecodeError`. Its cause tells the host that
+ * the replica is intact.
+ */
 function unsupportedFormat(what: string, format: number): DecodeError {
   const message = `${what} of format ${format} needs a newer version of Flotilla`;
   return new DecodeError(message, { format }, { cause: new NewerFormatError(message, { format }) });

@@ -37,7 +37,7 @@ export class ConfigHistory {
     return storedConfig(this.#store, this.#prefix);
   }
 
-  /** `former` must be the latest stored config. */
+  /** Stores the next config. `former` must be the latest stored config. */
   put(former: ClusterConfig, config: ClusterConfig): void {
     assert(
       config.number === former.number + 1,

@@ -7,7 +7,10 @@ import { ReplyError } from './resp/reply.ts';
  */
 const ROOT = '~redis-db.5f0c2e9a71d4/';
 
-/** Also a key of database 0 gets a prefix if it would otherwise name a key of another database. */
+/**
+ * Returns the prefix under which a key is stored. A key of database 0 has none, unless it would collide with another
+ * database.
+ */
 function prefixOf(database: number, key: string): string {
   const isPlain = database === 0 && !(key.startsWith(ROOT) && /\d/.test(key.charAt(ROOT.length)));
   return isPlain ? '' : `${ROOT}${database}/`;

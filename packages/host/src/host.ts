@@ -40,7 +40,7 @@ export class Host {
     return this.#components.registry.all();
   }
 
-  /** For drivers that poll replicas and can skip the quiesced ones. */
+  /** Returns a watch, with which a driver can poll the replicas and skip the quiesced ones. */
   watch(): ReplicaWatch {
     return this.#components.registry.watch();
   }

@@ -1,7 +1,7 @@
 import type { ObjectResult, ObjectStore } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 
-/** Also checks that the result arrives in a later turn. */
+/** Resolves to the result of a request, and checks that it arrives in a later turn. */
 function resultOf<T>(request: (done: (result: ObjectResult<T>) => void) => void): Promise<ObjectResult<T>> {
   return new Promise((resolve, reject) => {
     let hasReturned = false;

@@ -3,8 +3,8 @@
  * arrays, whose `slice` copies.
  */
 export interface Compressor {
-  /** Use level 1 for latency-sensitive traffic and 3 for bulk data. */
+  /** Compresses bytes. Use level 1 for latency-sensitive traffic and 3 for bulk data. */
   compress(bytes: Uint8Array, level: number): Uint8Array;
-  /** Exactly `rawLength` bytes, or `DecodeError`; never allocates more than that. */
+  /** Returns exactly `rawLength` bytes, or throws `DecodeError`. It never allocates more than that. */
   decompress(bytes: Uint8Array, rawLength: number): Uint8Array;
 }

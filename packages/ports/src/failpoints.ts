@@ -112,5 +112,5 @@ export interface Failpoints {
   take(point: Failpoint): boolean;
 }
 
-/** Never triggers. The default, and the only implementation used in production. */
+/** Failpoints that never trigger. The default, and the only implementation used in production. */
 export const noFailpoints: Failpoints = Object.freeze({ take: () => false });

@@ -43,9 +43,12 @@ export interface LogStore {
   damaged(): readonly GroupName[];
   /** Entries that keep failing with an I/O error. The log frees no space until they are readable or no longer needed. */
   readFault?(): LogReadFault | undefined;
-  /** Undefined for a replica without one. */
+  /** Returns the hard state of a replica, if it has one. */
   hardState(group: GroupName): HardState | undefined;
-  /** First index present is `start.index + 1`; an empty log has `last = first - 1`. Includes pending commits. */
+  /**
+   * Returns the first and last index of a log. First index present is `start.index + 1`; an empty log has `last =
+   * first - 1`. Includes pending commits.
+   */
   span(group: GroupName): { readonly first: number; readonly last: number };
   /** Term of a present entry or of `start`; undefined outside. Throws `CorruptionError`. */
   term(group: GroupName, index: number): number | undefined;

@@ -18,9 +18,9 @@ export interface SocketHandler {
    */
   onMessage(bytes: Uint8Array): void;
   /**
-   * The last event. Called once, even if the socket never opened or this end closed it, and never from inside
-   * `dial`, `send`, `close` or `terminate`. If the remote end rejected the connection before it opened,
-   * `refusal` is a stable code such as `unauthenticated`.
+   * Reports that the socket has closed, as its last event. Called once, even if the socket never opened or this end
+   * closed it, and never from inside `dial`, `send`, `close` or `terminate`. If the remote end rejected the
+   * connection before it opened, `refusal` is a stable code such as `unauthenticated`.
    */
   onClose(reason: string, refusal?: string | undefined): void;
 }

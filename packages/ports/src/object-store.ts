@@ -2,7 +2,7 @@
 interface ObjectFailure {
   /** `missing`: the object does not exist, or ends before the requested range does. `denied`: a retry will not help. */
   readonly kind: 'missing' | 'denied' | 'unavailable';
-  /** Never contains credentials. */
+  /** Describes the failure. It never contains credentials. */
   readonly message: string;
 }
 
@@ -23,7 +23,10 @@ export interface ObjectPage {
  * `done` exactly once, in a later turn and within a bounded time. None throws.
  */
 export interface ObjectStore {
-  /** On success the object is durable and visible to every store. A partial object is never visible. Retains `bytes` until `done`. */
+  /**
+   * Uploads an object. On success the object is durable and visible to every store. A partial object is never
+   * visible. Retains `bytes` until `done`.
+   */
   put(name: string, bytes: Uint8Array, done: (result: ObjectResult<void>) => void): void;
   /** Reads exactly `length` bytes with one request. The caller owns them, and must verify them. */
   read(name: string, offset: number, length: number, done: (result: ObjectResult<Uint8Array>) => void): void;

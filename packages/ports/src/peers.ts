@@ -19,11 +19,14 @@ export interface PeerIdentity {
 }
 
 export interface PeerHandler {
-  /** The consensus lane works in both directions. */
+  /** Called when the consensus lane works in both directions. */
   onUp(peer: PeerIdentity): void;
-  /** The consensus lane is down; frames in flight may be lost. */
+  /** Called when the consensus lane is down; frames in flight may be lost. */
   onDown(storeId: StoreId): void;
-  /** The bulk lane went down, possibly alone, so its streams lost frames. It may already have reconnected. */
+  /**
+   * Called when the bulk lane went down, possibly alone, so that its streams lost frames. It may already have
+   * reconnected.
+   */
   onBulkDown(storeId: StoreId): void;
   onFrame(storeId: StoreId, lane: Lane, kind: number, body: Uint8Array): void;
 }

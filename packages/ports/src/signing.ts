@@ -7,9 +7,9 @@ export interface Signer {
 
 /** Ed25519 and SHA-256. */
 export interface Signing {
-  /** `privateKey` is 32 random bytes. */
+  /** Returns a signer for `privateKey`, which is 32 random bytes. */
   signer(privateKey: Uint8Array): Signer;
-  /** Never throws, whatever the bytes. */
+  /** Whether a signature is valid. It never throws, whatever the bytes. */
   verify(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean;
   sha256(bytes: Uint8Array): Uint8Array;
 }

@@ -58,7 +58,7 @@ export interface StateCompactor {
   /** Whether an idle store compacts itself, which it does by default. Merges that writes and scans need always run. */
   setAutomatic?(isOn: boolean): void;
   stats?(): MergeStats;
-  /** Without a scheduler, merges run as soon as they are due. */
+  /** Sets the scheduler that paces merges. Without a scheduler, merges run as soon as they are due. */
   setScheduler?(scheduler: MergeScheduler): void;
 }
 

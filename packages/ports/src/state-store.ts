@@ -64,8 +64,9 @@ export interface StateSnapshot extends StateView {
 }
 
 /**
- * `relaxed` (the default) may be deferred for a minute or more, so that one flush covers many writes. `timely` is
- * deferred for seconds at most, because background work depends on it. `soon` has a waiting caller.
+ * How soon a commit must become durable. `relaxed` (the default) may be deferred for a minute or more, so that one
+ * flush covers many writes. `timely` is deferred for seconds at most, because background work depends on it. `soon`
+ * has a waiting caller.
  */
 export type CommitUrgency = 'soon' | 'timely' | 'relaxed';
 
@@ -78,11 +79,12 @@ export interface LostRange {
 
 export interface StateStore extends StateView {
   /**
-   * At most `keyBytesMax` bytes of key. Key and value are copied. `formerLength` is the length of the key's current value, if
-   * the caller knows it. It saves a lookup, and serves only to count obsolete bytes.
+   * Stores a value under a key of at most `keyBytesMax` bytes. Key and value are copied. `formerLength` is the
+   * length of the key's current value, if the caller knows it. It saves a lookup, and serves only to count obsolete
+   * bytes.
    */
   put(key: Uint8Array, value: Uint8Array, formerLength?: number): void;
-  /** The key is copied. */
+  /** Deletes a key, which it copies. */
   delete(key: Uint8Array, formerLength?: number): void;
   /** Removes [from, to) as one write. For bounded ranges; unbounded ones go through `release`. */
   deleteRange(from: Uint8Array, to: Uint8Array): void;

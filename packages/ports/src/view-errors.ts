@@ -7,8 +7,9 @@ export class ViewUnavailableError extends FlotillaError {
 }
 
 /**
- * Also true for a plain `Error`. A failed system call throws one, such as opening a table without a free descriptor. So
- * does an expired snapshot of an adapter that was written for 0.2.0.
+ * Whether an error means that a view is unavailable. It is also true for a plain `Error`. A failed system call
+ * throws one, such as opening a table without a free descriptor. So does an expired snapshot of an adapter that was
+ * written for 0.2.0.
  */
 export function isViewUnavailable(cause: unknown): cause is Error {
   return cause instanceof ViewUnavailableError || (cause instanceof Error && cause.constructor === Error);

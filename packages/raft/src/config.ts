@@ -60,7 +60,7 @@ export interface RaftConfig {
   readonly inflightMessagesMax: number;
   /** Payload bytes in flight to one follower; at least `messageBytesMax`. */
   readonly inflightBytesMax: number;
-  /** Without a gate, only each follower's in-flight window limits appends. */
+  /** Lets the host delay appends. Without a gate, only each follower's in-flight window limits appends. */
   readonly gate?: AppendGate | undefined;
   /** A uniform random number in [0, limit), for election timeouts only. */
   readonly random: (limit: number) => number;

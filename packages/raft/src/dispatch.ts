@@ -182,7 +182,10 @@ function isSafe(count: number): boolean {
   return Number.isSafeInteger(count) && count >= 0;
 }
 
-/** A node receives its own votes and acknowledgements from storage, and its own requests by forwarding. */
+/**
+ * Whether a node may receive this kind of message from itself. A node receives its own votes and acknowledgements
+ * from storage, and its own requests by forwarding.
+ */
 function mayBeFromSelf(kind: MessageKind): boolean {
   return (
     waitsForDurability(kind) ||

@@ -76,7 +76,7 @@ export function isLocalKind(kind: MessageKind): boolean {
   return kind > MessageKind.timeoutNow;
 }
 
-/** Responses are accepted only from members. */
+/** Whether a message is a response. Responses are accepted only from members. */
 export function isResponseKind(kind: MessageKind): boolean {
   switch (kind) {
     case MessageKind.appResp:

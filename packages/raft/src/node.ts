@@ -174,7 +174,7 @@ export class RaftNode {
     return this.#core.vote;
   }
 
-  /** 0 while unknown. */
+  /** The Raft ID of the leader; 0 while unknown. */
   get leaderId(): RaftId {
     return this.#core.leaderId;
   }

@@ -66,14 +66,14 @@ function json(value: unknown): Reply {
   return { code: 200, contentType: JSON_TYPE, body: JSON.stringify(value) };
 }
 
-/** The status code is for probes, and the body is for operators. */
+/** Builds the response to a health probe. The status code is for probes, and the body is for operators. */
 function probe(good: string, bad: string, reasons: readonly string[]): Reply {
   const isGood = reasons.length === 0;
   const lines = reasons.map((reason) => `- ${reason}\n`).join('');
   return { code: isGood ? 200 : 503, contentType: TEXT, body: `${isGood ? good : bad}\n${lines}` };
 }
 
-/** Always responds and never throws. */
+/** Serves one HTTP request. It always responds and never throws. */
 export function serveHttp(
   handlers: HttpHandlers,
   authenticator: Pick<Authenticator, 'refusal'>,

@@ -66,7 +66,7 @@ export interface RunningStore {
   stopNow(): Promise<void>;
 }
 
-/** If the store cannot start, closes the data directory and rejects. */
+/** Opens the data directory and starts a store. If the store cannot start, closes the data directory and rejects. */
 export async function startStore(config: StoreConfig, hooks: StartHooks): Promise<RunningStore> {
   const { id: storeId } = config;
   const log = hooks.log ?? new PinoSink({ level: config.logLevel, storeId });

@@ -8,7 +8,7 @@ export class Arena {
   #chunk: Uint8Array = new Uint8Array(0);
   #at = 0;
 
-  /** The bytes are not cleared: fill all of them. */
+  /** Allocates a slice. The bytes are not cleared: fill all of them. */
   take(bytes: number): Uint8Array {
     if (bytes > ownBytes) return new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer);
     if (this.#at + bytes > this.#chunk.length) {

@@ -14,7 +14,7 @@ export class GroupMap<T> {
     return undefined;
   }
 
-  /** The group must not be present yet. */
+  /** Adds a group, which must not be present yet. */
   add(group: GroupName, value: T): void {
     const slots = this.#byGid.get(group.gid);
     const slot = { incarnation: group.incarnation, value };

@@ -64,7 +64,10 @@ export const storageTuning: StorageTuning = {
 /** A rollback needs keys that LMDB takes, of up to 1,978 bytes. A user key of 1 KiB and its prefix stay well below. */
 export const keyBytesMax = 1_900;
 
-/** Live runs are moved out of the oldest segment while the log exceeds this multiple of them and the spare segments. */
+/**
+ * The space that the log may use. Live runs are moved out of the oldest segment while the log exceeds this multiple
+ * of them and the spare segments.
+ */
 interface LogSpace {
   readonly liveFactor: number;
   readonly spareSegments: number;

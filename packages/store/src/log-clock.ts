@@ -99,7 +99,7 @@ export class LogClock {
     return Math.abs(this.#aheadMs) <= AHEAD_MAX_MS;
   }
 
-  /** The store has just started and has not compared its clock with a peer's yet. */
+  /** Whether the store has just started and has not compared its clock with a peer's yet. */
   get isUncompared(): boolean {
     return this.#compareUntilMs === undefined || this.#clock.monoMs() < this.#compareUntilMs;
   }

@@ -14,11 +14,14 @@ export interface StorePorts extends HostPorts {
   readonly codec: ControlCodec;
   /** Absent if the state has no file. */
   readonly stateCompactor?: StateCompactor | undefined;
-  /** Without it, the store neither signs nor checks evidence. Keys are drawn from `random`. */
+  /**
+   * Creates and verifies signatures. Without it, the store neither signs nor checks evidence. Keys are drawn from
+   * `random`.
+   */
   readonly signing?: Signing;
-  /** Without it, the load history starts empty. */
+  /** Keeps the load history across restarts. Without it, the load history starts empty. */
   readonly loadHistory?: LoadHistoryStorage;
-  /** Without it, the store can neither offload values nor read cold ones. */
+  /** Opens the destination of tiered storage. Without it, the store can neither offload values nor read cold ones. */
   readonly openObjectStore?: OpenObjectStore | undefined;
   /** For cold values. All stores need the same codec. Without it, the store offloads raw values and cannot read compressed ones. */
   readonly compressor?: Compressor | undefined;
@@ -58,7 +61,10 @@ export interface StoreOptions {
   readonly onTiering?: () => void;
   /** Called when an empty store bootstraps or joins a cluster. Must persist the ID, then call `done`. */
   readonly onClusterId: (clusterId: string, done: () => void) => void;
-  /** Without it, nothing keeps an older binary from opening the data after an upgrade. */
+  /**
+   * Reads and raises the storage format of the data directory. Without it, nothing keeps an older binary from
+   * opening the data after an upgrade.
+   */
   readonly storageFormat?: StorageFormat;
   /** The newest format that the store agrees to. Simulations lower it to model an older binary. */
   readonly formatMax?: number;

@@ -134,7 +134,10 @@ export class StoreNode {
     this.host.stop();
   }
 
-  /** A ready store is registered and not shutting down, and all its voters are caught up and making progress. */
+  /**
+   * Returns whether the store is ready, and why not. A ready store is registered and not shutting down, and all its
+   * voters are caught up and making progress.
+   */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] } {
     const reasons = readinessFailures(this.#context, this.#components.health, this.#drain.hasStarted);
     const staleness = this.#components.authorizer.staleness();

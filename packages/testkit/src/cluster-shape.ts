@@ -145,7 +145,10 @@ export function sequentialKeySpace({ registers, lists, counters, bursts }: Shape
   return keySpace(few(registers), few(lists), few(counters));
 }
 
-/** Every third seed upgrades. An upgrade restarts stores, so runs with a chosen set of faults have none. */
+/**
+ * Draws the time of the finalization. Every third seed upgrades. An upgrade restarts stores, so runs with a chosen
+ * set of faults have none.
+ */
 function drawFinalizeAtMs(options: ScheduleOptions): number | undefined {
   const { seed, seconds, faults, sabotage, workload = 'plain' } = options;
   if (seed % 3 !== 2 || faults !== undefined || sabotage !== undefined) return undefined;
@@ -160,7 +163,10 @@ function drawUpgradeFrom(options: ScheduleOptions): number | undefined {
   return min + new Prng(options.seed).fork('upgrade from').below(max - min);
 }
 
-/** The delays are shorter than many faults, so that stores return before, during and after their replacement. */
+/**
+ * Draws the self-repair delay of a seed. The delays are shorter than many faults, so that stores return before,
+ * during and after their replacement.
+ */
 function drawReplaceAfterMs({ seed, repairPercent = 0 }: ScheduleOptions): number | undefined {
   const random = new Prng(seed).fork('repair');
   return random.below(100) < repairPercent ? limits.replaceAfterMsMin + random.below(500) : undefined;

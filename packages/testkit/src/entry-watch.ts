@@ -80,7 +80,10 @@ export class EntryWatch {
     if (isActivation || data[1] === EntryBody.split) references.switched();
   }
 
-  /** No store applies an entry that its binary lacks, and no data group is ahead of the cluster format. */
+  /**
+   * Checks that no store applies an entry that its binary lacks, and that no data group is ahead of the cluster
+   * format.
+   */
   #checkFormat(store: SimStore, { machine, name }: Replica, data: Uint8Array): void {
     const format = data[0] ?? 0;
     const clusterFormat = machine instanceof DataGroup ? this.#world.configs.newest?.format : undefined;
@@ -92,7 +95,10 @@ export class EntryWatch {
     );
   }
 
-  /** A lease holder serves reads locally, so its commit index must cover every entry applied anywhere. */
+  /**
+   * Checks the lease holders of a group. A lease holder serves reads locally, so its commit index must cover every
+   * entry applied anywhere.
+   */
   #checkLeases(store: SimStore, replica: Replica, index: number): void {
     for (const other of this.#stores()) {
       const rival = other === store ? undefined : other.node?.host.replica(replica.group.gid);

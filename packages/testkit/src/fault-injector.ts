@@ -11,7 +11,7 @@ type LeaderHarm = Harm | 'drop' | 'suspend';
 /** Delay between a suspended machine resuming and its network recovering. */
 const NETWORK_LATER_MS = 40;
 
-/** These faults wait for a trigger and are counted only when it fires. */
+/** The faults that wait for a trigger, and are counted only when it fires. */
 const delayedKinds: readonly string[] = ['move-step', 'old-disk', 'cloned-disks'];
 
 /** Applies scheduled faults to a cluster. */

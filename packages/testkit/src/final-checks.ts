@@ -171,7 +171,7 @@ export class FinalChecks {
     }
   }
 
-  /** Finalization succeeds, and every store and replica reaches the newest format. */
+  /** Checks that finalization succeeds, and that every store and replica reaches the newest format. */
   endUpgrade(): void {
     this.#begin();
     if (clusterFormat(this.#config) < entryFormats.max) this.#request('finalizeUpgrade', {});
@@ -304,7 +304,7 @@ export class FinalChecks {
     );
   }
 
-  /** A group joins, and then all groups are balanced. */
+  /** Joins a group, and then balances all groups. */
   balance(): void {
     this.#begin();
     const stores = this.#cluster.stores.map((store) => store.id).slice(0, 3);
@@ -365,7 +365,7 @@ export class FinalChecks {
     );
   }
 
-  /** By the name of the group. */
+  /** Returns the highest applied index, by the name of the group. */
   #highestApplied(): ReadonlyMap<string, number> {
     const highest = new Map<string, number>();
     for (const { node } of this.#cluster.stores)

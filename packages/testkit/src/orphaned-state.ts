@@ -22,8 +22,8 @@ export function findLeftovers(store: SimStore, config: ClusterConfig): string {
 }
 
 /**
- * A group must serve its own shards at their current epoch, keep at most a fence for the others, and have no open
- * transactions or marks.
+ * Yields the shard state that a store should no longer have. A group must serve its own shards at their current
+ * epoch, keep at most a fence for the others, and have no open transactions or marks.
  */
 function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Generator<string> {
   for (const { machine, group, raftId } of node?.host.replicas() ?? []) {

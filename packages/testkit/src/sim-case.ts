@@ -155,7 +155,10 @@ function readPoints(value: unknown, place: string): EnabledFailpoints {
   return Object.fromEntries(fields.map(([name, each]) => [name, chanceOf(each, `${place}.${name}`)]));
 }
 
-/** The probability is capped because work that a failpoint always defers would never run. */
+/**
+ * Reads the probability of a failpoint. The probability is capped because work that a failpoint always defers would
+ * never run.
+ */
 function chanceOf(value: unknown, place: string): number {
   if (probabilityOf(value, place) <= CHANCE_MAX) return value as number;
   throw new InputError(place, `a failpoint probability must be at most ${CHANCE_MAX}, not ${value}`);

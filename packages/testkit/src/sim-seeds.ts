@@ -12,7 +12,7 @@ export interface SeedRun {
   /** True if the run was repeated to compare event hashes. */
   readonly twice: boolean;
   readonly realMs: number;
-  /** Only the seed if the run with faults was left out. */
+  /** The result, which has only the seed if the run with faults was left out. */
   readonly result: Partial<Omit<SimulationResult, 'failure' | 'story' | 'schedule'>>;
   readonly progress?: ProgressCounts;
   /** The check that failed, if one did. */

@@ -335,7 +335,10 @@ class Simulation {
     if (trouble !== undefined) throw new CheckFailure('liveness', `no policy could be set: ${trouble}`);
   }
 
-  /** In a run with an upgrade, the operator initializes tiering once it is allowed. */
+  /**
+   * Starts tiering, if the seed has it. In a run with an upgrade, the operator initializes tiering once it is
+   * allowed.
+   */
   #startTiering(): TierRun | undefined {
     const { tiering, finalizeAtMs } = this.#schedule.shape;
     if (tiering === undefined) return undefined;

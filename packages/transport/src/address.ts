@@ -1,7 +1,7 @@
 import { UsageError } from '@flotilla/base';
 
 export interface HostPort {
-  /** Without the brackets of an IPv6 address. */
+  /** The host, without the brackets of an IPv6 address. */
   readonly host: string;
   readonly port: number;
 }

@@ -77,7 +77,7 @@ export function storeId(value: ControlValue, where: string): StoreId {
 
 // Building blocks of schemas
 
-/** `prefix` precedes the name of a field in errors. */
+/** Reads the fields that a schema lists. `prefix` precedes the name of a field in errors. */
 export function readFields<T>(schema: Schema<T>, from: Fields, prefix: string): T {
   const result: Record<string, unknown> = {};
   for (const name in schema) result[name] = schema[name](from[name], prefix + name);

@@ -68,7 +68,7 @@ function withLimit({ outlook, values }: Projection, limit: number): ResourceOutl
   return { ...outlook, limit, daysUntilFull: hours === -1 ? null : hours / 24 };
 }
 
-/** `days` is the planning period. */
+/** Projects a store's use of resources over the next `days`. */
 export function outlookOf(storeId: string, history: LoadHistory, days: number): StoreOutlook {
   return {
     storeId,

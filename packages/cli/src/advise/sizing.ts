@@ -44,7 +44,7 @@ export interface Step {
   readonly arithmetic: string;
 }
 
-/** The field names are a public interface. Memory and disk are per store. */
+/** The recommended size of a cluster. The field names are a public interface. Memory and disk are per store. */
 export interface Sizing {
   readonly stores: number;
   readonly groups: number;
@@ -105,13 +105,19 @@ function writeCapacity(run: Measurement | undefined, replicas: number): Step {
   return { name: 'writes per group', value, unit: 'per-second', arithmetic };
 }
 
-/** Any run gives a lower bound, because a read costs no more than a write. */
+/**
+ * Estimates the read rate of one group from a benchmark. Any run gives a lower bound, because a read costs no more
+ * than a write.
+ */
 function readCapacity(run: Measurement | undefined): Step {
   if (run === undefined) throw benchmarkNeeded('--reads', 'get');
   return { name: 'reads per group', unit: 'per-second', ...groupRate(run) };
 }
 
-/** A group has stores of its own and one leader, so it gets no more than one leader's share of the measured rate. */
+/**
+ * Estimates the rate of one group. A group has stores of its own and one leader, so it gets no more than one
+ * leader's share of the measured rate.
+ */
 function groupRate({
   path,
   opsPerSecond,

@@ -12,7 +12,10 @@ export function repeated(value: string, earlier: readonly string[] = []): string
   return [...earlier, value];
 }
 
-/** `grants` names the options that say what to grant or revoke. The name is empty for `list`. */
+/**
+ * Parses the action and the name of a user or role command. `grants` names the options that say what to grant or
+ * revoke. The name is empty for `list`.
+ */
 export function actionOf(
   noun: 'user' | 'role',
   [given, name]: readonly string[],

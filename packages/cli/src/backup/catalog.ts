@@ -13,7 +13,7 @@ import type { Destination } from './destination.ts';
 export type Listed =
   /** `broken`: a backup that it depends on is missing or unreadable. */
   | ({ readonly state: 'complete' | 'broken' } & BackupInfo)
-  /** Without a manifest: in progress, or failed. */
+  /** A backup without a manifest, which is in progress or has failed. */
   | {
       readonly state: 'incomplete';
       readonly id: string;
@@ -24,7 +24,7 @@ export type Listed =
     }
   | { readonly state: 'unreadable'; readonly id: string; readonly problem: string };
 
-/** Oldest first. Other directories in the destination are ignored. */
+/** Returns the IDs of the backups, oldest first. Other directories in the destination are ignored. */
 async function backupIds(store: Destination): Promise<string[]> {
   return (await store.directories()).filter(isBackupId).sort();
 }
@@ -79,7 +79,7 @@ export function chainOf(backup: Listed, backups: readonly Listed[]): Listed[] {
   return chain;
 }
 
-/** Oldest first. */
+/** Describes the backups, oldest first. */
 export async function listBackups(store: Destination): Promise<Listed[]> {
   const backups: Listed[] = [];
   for (const id of await backupIds(store)) backups.push(await describe(store, id));

@@ -36,7 +36,10 @@ async function attempt(
   }
 }
 
-/** An incremental backup without a usable base becomes a full one, so that a schedule needs no intervention. */
+/**
+ * Takes a backup. An incremental backup without a usable base becomes a full one, so that a schedule needs no
+ * intervention.
+ */
 export async function createBackup(task: Task, incremental: boolean): Promise<BackupInfo> {
   if (!incremental) return attempt(task);
   const { database, store, output } = task;

@@ -1,7 +1,7 @@
 import type { BackupStore } from '@flotilla/client';
 import type { Output } from '../output.ts';
 
-/** These apply only to S3. */
+/** The options of a destination in S3. */
 export interface StoreOptions {
   /** Receives the progress of long retries. */
   readonly output?: Output;
@@ -25,7 +25,7 @@ export interface Destination extends BackupStore {
   directories(): Promise<string[]>;
   /** Includes the temporary files of unfinished writes. */
   files(directory: string): Promise<StoredFile[]>;
-  /** Durable. An absent file is not an error. */
+  /** Deletes a file durably. An absent file is not an error. */
   delete(name: string): Promise<void>;
   /** Deletes the directory and its files, in any order. */
   deleteDirectory(directory: string): Promise<void>;

@@ -33,8 +33,9 @@ export async function readRevisions(store: Destination, backups: readonly Listed
 }
 
 /**
- * IDs follow a clock, and a clone shares the cluster ID, so neither shows that one backup continues another. After a
- * doubling, the lower half of a shard has its number and its revision.
+ * Whether a backup has all revisions of an earlier one. IDs follow a clock, and a clone shares the cluster ID, so
+ * neither shows that one backup continues another. After a doubling, the lower half of a shard has its number and
+ * its revision.
  */
 function continues(later: readonly number[] = [], earlier: readonly number[] = []): boolean {
   return earlier.every((revision, shard) => (later[shard] ?? -1) >= revision);
@@ -94,7 +95,7 @@ export function planPrune(
   };
 }
 
-/** A manifest does not show that the files of its backup are still intact. */
+/** Verifies the backup that remains. A manifest does not show that the files of its backup are still intact. */
 export async function verifySuccessor(store: Destination, id: string, output: Output): Promise<void> {
   const progress = new LoggedProgress(output, 'verifying');
   try {

@@ -2,7 +2,7 @@ import { Latencies } from './latencies.ts';
 import type { LoadResult } from './load.ts';
 import { type BenchSetup, checkSetup } from './setup.ts';
 
-/** The field names and their order are a public interface. */
+/** The result of a benchmark. The field names and their order are a public interface. */
 export interface BenchResult {
   readonly workload: string;
   readonly callers: number;

@@ -6,7 +6,7 @@ import type { OperationsPlan } from './operations.ts';
 export interface BenchSetup {
   /** Stores with a voter of a data group. */
   readonly stores: number;
-  /** Of the smallest data group. */
+  /** The replicas of the smallest data group. */
   readonly replicas: number;
   /** Stores that lead a data group. */
   readonly leaders: number;
@@ -17,7 +17,10 @@ export interface BenchSetup {
   readonly rate?: number | undefined;
 }
 
-/** Without a status, which not every user may read, the leaders are assumed to be spread. */
+/**
+ * Describes the cluster and the load of a benchmark. Without a status, which not every user may read, the leaders
+ * are assumed to be spread.
+ */
 export function setupOf(
   { groups }: ClusterConfig,
   status: ClusterStatus | undefined,

@@ -14,7 +14,7 @@ import {
 
 /** The actions of `flotilla cert`. Each checks all of its input before it writes a file. */
 
-/** The field names are a public interface. */
+/** An issued certificate. The field names are a public interface. */
 export interface Issued {
   readonly subject: string;
   /** The files that were written. */

@@ -12,7 +12,7 @@ import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { integerOption } from './arguments.ts';
 
-/** Not passed to commander, because the flags that are present select the mode. */
+/** The defaults of the options. Commander does not get them, because the flags that are present select the mode. */
 const defaults = { days: '90', writes: '0', reads: '0', survive: '1', storeData: '32GiB' };
 const SIZING_OPTIONS = ['data', 'writes', 'reads', 'survive', 'storeData', 'bench'];
 const RATE_MAX = 1_000_000_000;

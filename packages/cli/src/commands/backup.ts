@@ -10,7 +10,10 @@ const optionsByAction = {
 } as const;
 type Action = keyof typeof optionsByAction;
 
-/** An ignored option would be harmful: `create --plan` would write, and `prune --id` would remove other backups. */
+/**
+ * Parses the action, and rejects the options of others. An ignored option would be harmful: `create --plan` would
+ * write, and `prune --id` would remove other backups.
+ */
 function actionOf(text: string, options: Options): Action {
   if (!Object.hasOwn(optionsByAction, text))
     throw new CommandFailure(`unknown action "${text}": use backup create, list, verify or prune`);

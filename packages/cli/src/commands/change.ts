@@ -9,7 +9,7 @@ export function planOption(command: Command): void {
   command.option('--plan', 'dry run: show which shards would move');
 }
 
-/** `details` are additional JSON fields. */
+/** Prints the result or the plan of a change. `details` are additional JSON fields. */
 export async function printChange(
   context: Context,
   result: ChangeResult,

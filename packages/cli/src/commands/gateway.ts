@@ -28,7 +28,7 @@ function listenAddress(options: Options): HostPort {
   );
 }
 
-/** A script runs inside a transaction, which `--timeout` limits. */
+/** Parses `--script-timeout`. A script runs inside a transaction, which `--timeout` limits. */
 function scriptTimeout(options: Options, timeoutMs: number): number | undefined {
   if (options.scriptTimeout === undefined) return undefined;
   const text = String(options.scriptTimeout);
@@ -53,7 +53,10 @@ function listenerTls(options: Options, access: Access, secrets: GatewaySecrets):
   return () => ({ ...latest(), postQuantum: access.tlsPostQuantum });
 }
 
-/** The process's own credentials may come from its environment, so they are used only on request. */
+/**
+ * Returns the function that connects the gateway to the cluster. The process's own credentials may come from its
+ * environment, so they are used only on request.
+ */
 function connector(
   { globals, output }: Context,
   shares: boolean,

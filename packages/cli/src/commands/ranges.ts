@@ -64,7 +64,7 @@ export const count: CommandSpec = {
   },
 };
 
-/** On a terminal, throws unless the user agrees. */
+/** Asks before a range delete. On a terminal, throws unless the user agrees. */
 async function confirmDeletion(
   context: Context,
   database: Db,

@@ -25,7 +25,10 @@ async function readReports(file: string, { io }: Context): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-/** A store that still runs has data that the recovery would discard. One that cannot be reached counts as lost. */
+/**
+ * Throws if an excluded store still answers. A store that still runs has data that the recovery would discard. One
+ * that cannot be reached counts as lost.
+ */
 async function refuseRunningStores(
   { excluded, formerClusterId }: RecoveryPlan,
   { globals }: Context,

@@ -21,7 +21,10 @@ const syntaxes = {
 } as const satisfies Record<string, Syntax>;
 type Action = keyof typeof syntaxes;
 
-/** An ignored argument would mislead: `run logs/` would offload under every rule. */
+/**
+ * Parses the action, and rejects arguments that it does not take. An ignored argument would mislead: `run logs/`
+ * would offload under every rule.
+ */
 function actionOf(text: string, given: string | undefined, options: Options): Action {
   if (!Object.hasOwn(syntaxes, text))
     throw new CommandFailure(`unknown action "${text}": use tier ${formatChoices(Object.keys(syntaxes))}`);

@@ -20,7 +20,10 @@ const SHAPE =
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** An ignored field could turn a conditional write into an unconditional one. */
+/**
+ * Returns the fields of an object, and rejects unknown ones. An ignored field could turn a conditional write into an
+ * unconditional one.
+ */
 function fieldsOf(given: unknown, names: readonly string[]): Fields {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw new CommandFailure(`expected an object, as in ${SHAPE}`);

@@ -45,7 +45,10 @@ function valuesOf({ flags, long = '', argChoices }: Option, typed: string, lead:
   );
 }
 
-/** `before` are the words after `flotilla`, and `typed` is the start of the next one. */
+/**
+ * Returns what can follow on a command line. `before` are the words after `flotilla`, and `typed` is the start of
+ * the next one.
+ */
 export async function candidatesFor(
   commands: Commands,
   before: readonly string[],

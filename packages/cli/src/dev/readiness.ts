@@ -119,7 +119,10 @@ async function createInitialGroups(database: Db, plan: DevPlan): Promise<void> {
   await database.admin.join(plan.groups);
 }
 
-/** All stores run this binary. Throws a failure before the deadline, and returns its message afterwards. */
+/**
+ * Finalizes the upgrade of the local cluster, whose stores all run this binary. Throws a failure before the
+ * deadline, and returns its message afterwards.
+ */
 async function finalize(database: Db, deadlineMs: number): Promise<string | undefined> {
   try {
     await database.admin.finalizeUpgrade();

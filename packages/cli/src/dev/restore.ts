@@ -14,7 +14,7 @@ export function shapeFor({ shardCount }: RestoreSource, defaults: Options, given
   return { groups: Math.min(Number(defaults.groups), shardCount), shards: shardCount };
 }
 
-/** The same command line also starts a cluster whose restore has finished. */
+/** Restores a backup into a local cluster. The same command line also starts a cluster whose restore has finished. */
 export async function restoreIntoDev(
   database: Db,
   output: Output,

@@ -57,7 +57,10 @@ export function activeReplacements(
   });
 }
 
-/** A leader sends snapshots to one read replica at a time, so only the first unfinished one is shown. */
+/**
+ * Returns the progress of a group's new read replicas. A leader sends snapshots to one read replica at a time, so
+ * only the first unfinished one is shown.
+ */
 function learnerSteps(
   config: ClusterConfig,
   status: ClusterStatus,

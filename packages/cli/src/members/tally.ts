@@ -5,7 +5,7 @@ import type { ReplicaProgress } from './progress.ts';
 const SNAPSHOT_SHARE = 0.95;
 
 interface GroupTally {
-  /** Of the snapshot in progress. */
+  /** The bytes sent of the snapshot in progress. */
   sentBytes: number;
   share: number;
 }

@@ -15,7 +15,10 @@ import { parseWords } from '../words.ts';
 import { SharedConnection } from './shared-connection.ts';
 import { argumentsOf } from './split-line.ts';
 
-/** These work on files for a long time. Closing the connection would not stop them, so each runs as a child process. */
+/**
+ * The commands that work on files for a long time. Closing the connection would not stop them, so each runs as a
+ * child process.
+ */
 const SEPARATE = ['backup', 'restore', 'dump', 'check', 'inspect', 'recover', 'sim'];
 
 export interface LineResult {
@@ -54,7 +57,7 @@ export class Session {
     this.#inherited = globalArguments(options);
   }
 
-  /** `read` returns the line, and may throw. */
+  /** Runs one line. `read` returns the line, and may throw. */
   async run(read: () => string): Promise<LineResult> {
     let words: readonly string[] = [];
     let failure: unknown;

@@ -4,7 +4,7 @@ import { CommandFailure } from '../failure.ts';
 
 interface OpenWord {
   readonly text: string;
-  /** Its offset in the line. */
+  /** The offset of the word in the line. */
   readonly start: number;
   /** The quote that is still open, if any. */
   readonly quote: string | undefined;
@@ -56,7 +56,7 @@ export function splitLine(line: string): SplitLine {
   return { finished, current: start === undefined ? undefined : { text, start, quote }, problem };
 }
 
-/** Within double quotes, a backslash before any other character is literal. */
+/** Whether a backslash escapes this character within double quotes. Before any other, it is literal. */
 function isEscapable(character: string | undefined): boolean {
   return character !== undefined && '"\\$`'.includes(character);
 }

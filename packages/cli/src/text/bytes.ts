@@ -22,7 +22,7 @@ export function hexOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex');
 }
 
-/** `00ff`, `0x00ff`, `00 ff`; throws for anything else. */
+/** Parses `00ff`, `0x00ff` or `00 ff`, and throws for anything else. */
 export function bytesOfHex(text: string, what: string): Uint8Array {
   const digits = text.replace(/^0x/i, '').replace(/\s+/g, '');
   if (!/^(?:[0-9a-f]{2})*$/i.test(digits)) {

@@ -62,7 +62,7 @@ export function timestampText(atMs: number): string {
         .replace(/\.\d+Z$/, 'Z');
 }
 
-/** The bootstrap config has no author. */
+/** Formats the cause and the author of a config. The bootstrap config has no author. */
 function causeText({ cause, author }: { readonly cause: string; readonly author: string }): string {
   return author === '' ? cause : `${cause}, by ${author}`;
 }

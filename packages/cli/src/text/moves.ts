@@ -145,7 +145,10 @@ function meanSize(moves: readonly MoveInput[]): number {
   return known.reduce((sum, { totalBytes }) => sum + totalBytes, 0) / Math.max(1, known.length);
 }
 
-/** The size of a waiting shard may be unknown, in which case the mean is assumed. */
+/**
+ * Returns the bytes that a move copies. The size of a waiting shard may be unknown, in which case the mean is
+ * assumed.
+ */
 function sizeOf(move: MoveInput, meanBytes: number): number {
   return move.state !== 'waiting' || move.totalBytes > 0 ? move.totalBytes : meanBytes;
 }
@@ -188,7 +191,7 @@ export function outcomeText(moves: readonly MoveInput[]): string {
   return `${cancelled === 0 ? '' : `; ${plural(cancelled, 'move')} cancelled`}${longestPauseText(moves)}`;
 }
 
-/** Queued moves wait for the others, so their problems come last. */
+/** Returns the problem that delays the open moves. Queued moves wait for the others, so their problems come last. */
 function obstacleOf(open: readonly MoveInput[]): string | undefined {
   const troubled = open.filter(({ problem }) => problem !== '');
   const move = troubled.find((each) => !isIdle(each)) ?? troubled[0];

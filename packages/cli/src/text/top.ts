@@ -57,7 +57,7 @@ export function latencyText(ms: number): string {
   return ms < 10 ? `${ms.toFixed(ms < 1 ? 2 : 1)} ms` : `${Math.round(ms)} ms`;
 }
 
-/** READS and WRITES are p99 latencies over the last few seconds. */
+/** Builds the table of stores. READS and WRITES are p99 latencies over the last few seconds. */
 function storeSection({ stores, groups }: StatusInput): Section {
   const load = (storeId: string): number =>
     groups.reduce((sum, group) => sum + (group.leader === storeId ? group.operations : 0), 0);

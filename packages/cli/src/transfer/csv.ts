@@ -47,7 +47,7 @@ interface Header {
   readonly labels: readonly string[] | undefined;
 }
 
-/** Header names match whatever their case and word separators. */
+/** Normalizes a header name, so that case and word separators do not matter. */
 function fold(name: string): string {
   return name.toLowerCase().replace(/[\s_-]/g, '');
 }
@@ -242,7 +242,10 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Table
   yield entriesOf(await parse());
 }
 
-/** Concatenated files repeat their header. After a byte order mark, the parser keeps the quotes of a cell. */
+/**
+ * Whether a row repeats the header, as in concatenated files. After a byte order mark, the parser keeps the quotes
+ * of a cell.
+ */
 function isHeader(cells: readonly string[], { names }: Header): boolean {
   const unquoted = (cell = ''): string => cell.replace(/^\ufeff"(.*)"$/, '$1');
   return names.every((name, column) => fold(unquoted(cells[column])) === fold(name));

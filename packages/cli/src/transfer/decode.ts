@@ -21,7 +21,10 @@ async function signatureOf(chunks: Chunks): Promise<[string, (offset: number) =>
   return [head.toString('hex', 0, SIGNATURE_BYTES), from];
 }
 
-/** Without a byte order mark, UTF-16 is recognized by the zero bytes of two ASCII characters. */
+/**
+ * Returns the variant of UTF-16 that the input starts with, if any. Without a byte order mark, UTF-16 is recognized
+ * by the zero bytes of two ASCII characters.
+ */
 function utf16Of(signature: string): string | undefined {
   if (/^(fffe|((?!00)..00){2})/.test(signature)) return 'utf-16le';
   return /^(feff|(00(?!00)..){2})/.test(signature) ? 'utf-16be' : undefined;

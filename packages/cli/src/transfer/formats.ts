@@ -35,7 +35,10 @@ const LIST_IN_MAP =
   'this object is read as a map, so a list of objects is stored as one value: --format map confirms this. ' +
   'To load each object as a record, extract the list first, for example with jq';
 
-/** The first line must suffice, because a pipe may stay idle after it. */
+/**
+ * Whether enough input has arrived to detect its format. The first line must suffice, because a pipe may stay idle
+ * after it.
+ */
 function hasFirstLine(head: Buffer): boolean {
   const text = head.toString('latin1', 0, HEAD_BYTES_MAX);
   const rest = text.replace(NPM_BANNER, '');

@@ -7,8 +7,8 @@ import { type Chunks, peek } from './source.ts';
 /** Recognizes a JSON map and a Consul export by reading ahead, at most as far as one record can reach. */
 
 /**
- * `maybe-map` may also be an object that wraps a list of records. `maybe-consul` has Consul's fields, but its values
- * may be meant as they are written.
+ * What a JSON document appears to be. `maybe-map` may also be an object that wraps a list of records. `maybe-consul`
+ * has Consul's fields, but its values may be meant as they are written.
  */
 export type Finding = 'map' | 'maybe-map' | 'consul' | 'maybe-consul' | 'records';
 

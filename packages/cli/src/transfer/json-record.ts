@@ -10,7 +10,7 @@ import { type FieldOptions, type Fields, type LoadRecord, recordOf, wholeRecordO
  * without whitespace.
  */
 
-/** `unknown` is `plain`, except that it rejects a record that may also be from etcd. */
+/** How a JSON record is interpreted. `unknown` is `plain`, except that it rejects a record that may also be from etcd. */
 export type Dialect = 'plain' | 'etcd' | 'consul' | 'map' | 'unknown';
 
 /** Throws {@link CommandFailure} for an invalid record. The caller adds the line number. */

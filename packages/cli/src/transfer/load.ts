@@ -46,7 +46,7 @@ export interface LoadSummary {
   readonly interruption: Failure | undefined;
 }
 
-/** An unknown outcome outranks an outage, which outranks a rejection. */
+/** Ranks a failure. An unknown outcome outranks an outage, which outranks a rejection. */
 function severity({ exitCode, report }: Failure): number {
   return (exitCode === ExitCode.unavailable ? 1 : 0) + (report.outcome === 'unknown' ? 2 : 0);
 }
@@ -112,7 +112,7 @@ export async function loadEntries(
       };
     });
 
-  /** Never rejects. */
+  /** Writes one record. It never rejects. */
   const write = async (name: string, line: number, record: LoadRecord): Promise<void> => {
     const { key, value, ifAbsent } = record;
     const size = key.length + value.length;

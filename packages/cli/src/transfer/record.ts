@@ -92,7 +92,10 @@ function bytesOf(
   return bytesOfText(sourceOf(name), `the ${what}`);
 }
 
-/** The value is a JSON object of `members`. All of them are data, whatever their names. */
+/**
+ * Builds a record from a whole row. The value is a JSON object of `members`. All of them are data, whatever their
+ * names.
+ */
 export function wholeRecordOf(
   fields: Fields,
   members: readonly Child[],

@@ -60,7 +60,7 @@ export interface RoleInfo {
 export interface AuthInfo {
   readonly enabled: boolean;
   readonly users: readonly UserInfo[];
-  /** Without the built-in roles. */
+  /** The roles, without the built-in ones. */
   readonly roles: readonly RoleInfo[];
 }
 
@@ -165,7 +165,10 @@ export class AuthAdmin {
 
 const userLists = ['roles', 'certificates', 'tokens'];
 
-/** A misspelled field would otherwise turn a revocation into a success that changes nothing. */
+/**
+ * Rejects unknown or malformed lists of grants. A misspelled field would otherwise turn a revocation into a success
+ * that changes nothing.
+ */
 function checkLists(grants: object, names: readonly string[]): void {
   const isValid =
     typeName(grants) === 'an object' &&

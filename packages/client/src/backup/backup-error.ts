@@ -37,7 +37,7 @@ export function isNotFound(error: unknown): boolean {
   return error instanceof BackupError && error.reason === 'not-found';
 }
 
-/** `name` is the corrupt file. */
+/** Returns the error for the corrupt file `name`. */
 export function corruptFile(name: string, problem: string): BackupError {
   return new BackupError(
     'damaged',

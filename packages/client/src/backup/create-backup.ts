@@ -36,7 +36,7 @@ export interface BackupCluster {
   openCut(): Promise<BackupCut>;
   /** Shards with open moves. Each move waits until its shard has been copied. */
   movingShards(): Promise<ReadonlySet<number>>;
-  /** Read from the controller. */
+  /** Reads the shard count from the controller. */
   shardCount(): Promise<number>;
   /** The encoded users and roles, if there are any. */
   authPolicy(): Promise<string | undefined>;
@@ -111,8 +111,9 @@ async function copyShard(
 }
 
 /**
- * Without this check, a corrupt base would be noticed only by a restore. So would a record that returned to an older
- * version when its group lost data, because the backup takes it for unchanged.
+ * Verifies a new incremental backup together with its bases. Without this check, a corrupt base would be noticed
+ * only by a restore. So would a record that returned to an older version when its group lost data, because the
+ * backup takes it for unchanged.
  */
 async function verifyIncrement(
   contents: ManifestContents,

@@ -11,7 +11,7 @@ export interface CutOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Each page is requested while the caller processes the one before it. */
+/** Yields the pages of a shard. Each page is requested while the caller processes the one before it. */
 async function* pagesOf(cut: Cut, shard: number, valuesAbove: number): AsyncGenerator<BackupPage> {
   const read = (cursor: Uint8Array): Promise<Answer<BackupPageResult>> =>
     new Promise((resolve) => cut.page(shard, valuesAbove, cursor, resolve));

@@ -14,8 +14,8 @@ type Batch = readonly BackupRecord[];
 const BATCH_BYTES = 256 * 1024;
 
 /**
- * An incremental backup stores only the key of an unchanged record. Its other fields are constant, so that
- * compression removes them.
+ * Returns a record as its file stores it. An incremental backup stores only the key of an unchanged record. Its
+ * other fields are constant, so that compression removes them.
  */
 export function storedRecord(record: BackupRecord): BackupRecord {
   if (record.value !== undefined) return record;

@@ -120,7 +120,7 @@ async function decodeBlock(block: Uint8Array): Promise<Uint8Array> {
   }
 }
 
-/** The file's checksum is checked after its last page. */
+/** Yields the pages of a backup file. The file's checksum is checked after its last page. */
 export async function* readPageFile(
   store: BackupStore,
   name: string,

@@ -40,6 +40,6 @@ export interface RestoreSource {
   /** Indexed by shard number. */
   readonly shards: readonly ShardMark[];
   systemItems(shard: number): AsyncIterable<BackupSystemItem>;
-  /** In key order, all with values. */
+  /** Yields the records of a shard in key order, all with values. */
   records(shard: number): AsyncIterable<readonly BackupRecord[]>;
 }

@@ -130,8 +130,9 @@ export async function restoreCluster(
 }
 
 /**
- * A shard changes less than once per microsecond, so the clock stays ahead of the revisions of every earlier restore.
- * The margin puts revisions ahead of the clock, and two restores of one backup would then issue the same tokens.
+ * Returns the floors above which the restored shards continue. A shard changes less than once per microsecond, so
+ * the clock stays ahead of the revisions of every earlier restore. The margin puts revisions ahead of the clock, and
+ * two restores of one backup would then issue the same tokens.
  */
 function floorsOf({ shards }: RestoreSource, given: number | undefined, wallMs: number): Floors {
   const highest = Math.max(...shards.map(({ revision }) => revision));
@@ -164,7 +165,10 @@ async function restoreAuth(core: ClientCore, policy: string, options: CallOption
   }
 }
 
-/** An intent takes effect exactly if its decision is in the backup. */
+/**
+ * Returns the transactions that the backup records as committed. An intent takes effect exactly if its decision is
+ * in the backup.
+ */
 async function committedTransactions(steps: RestoreSteps, source: RestoreSource): Promise<Set<string>> {
   const committed = new Set<string>();
   await steps.each(source.shards, SHARDS_AT_ONCE, async ({ shard }) => {
@@ -187,7 +191,10 @@ function alternateGroups(states: readonly ShardState[], { shards }: ClusterConfi
   return states.toSorted((left, right) => (turns[left.shard] ?? 0) - (turns[right.shard] ?? 0));
 }
 
-/** The error of a step would describe a single write, and that of the source would claim that nothing has changed. */
+/**
+ * Rewrites an error to say how to resume the restore. The error of a step would describe a single write, and that of
+ * the source would claim that nothing has changed.
+ */
 function withResumeAdvice(error: unknown, id: string): unknown {
   if (!(error instanceof FlotillaError)) return error;
   const kinds = [AbortedError, DeadlineError, OverloadedError, UnavailableError];

@@ -66,7 +66,7 @@ export class RestoreSteps {
     );
   }
 
-  /** `bytes` is the approximate size of the request. */
+  /** Sends one step to a shard, and returns the shard's state. `bytes` is the approximate size of the request. */
   async send(shard: number, request: RestoreRequest, bytes = 0): Promise<ShardState> {
     this.throwIfStopped();
     const step = new Step();

@@ -97,7 +97,7 @@ export class RestoreTarget {
     await this.#checkEmpty();
   }
 
-  /** Shard 0 is closed first, so it decides between restores of different backups. */
+  /** Closes all shards for the restore. Shard 0 is closed first, so it decides between restores of different backups. */
   async close(floors: Floors): Promise<void> {
     for (const states of [this.states.slice(0, 1), this.states.slice(1)]) {
       await this.#steps.each(states, SMALL_STEPS_MAX, (state) => this.#begin(state, floors));
@@ -118,8 +118,8 @@ export class RestoreTarget {
   }
 
   /**
-   * A client may write, or a shard may split, while the shards are being closed. They then reopen, so that the keys can be
-   * examined or the doubling can finish.
+   * Throws if a shard has data or has split. A client may write, or a shard may split, while the shards are being
+   * closed. They then reopen, so that the keys can be examined or the doubling can finish.
    */
   async #checkEmpty(): Promise<void> {
     const occupied = this.states.filter(isOccupied);

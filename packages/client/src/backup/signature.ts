@@ -29,7 +29,7 @@ export function signerOf(pem: Pem): (text: string) => string {
   return (text) => sign(null, Buffer.from(PREFIX + text), key).toString('base64');
 }
 
-/** `pem` is the public key or the private key. */
+/** Verifies the signature of `text`. `pem` is the public key or the private key. */
 export function isValidSignature(pem: Pem, text: string, signature: string): boolean {
   const key = readKey(pem, 'the verification key is not an ML-DSA key', createPublicKey);
   return verify(null, Buffer.from(PREFIX + text), key, Buffer.from(signature, 'base64'));

@@ -32,7 +32,10 @@ export async function deleteRange(scope: Scope, options: DeleteRangeOptions): Pr
   return keepLocks ? deleteExceptLocks(scope, range) : deleted;
 }
 
-/** Range deletes between the locks that a scan has found would remove a lock that is acquired after the scan. */
+/**
+ * Deletes the keys of a range that are not locks. Range deletes between the locks that a scan has found would remove
+ * a lock that is acquired after the scan.
+ */
 async function deleteExceptLocks(scope: Scope, options: RangeOptions & CallOptions): Promise<number> {
   const { prefix: _prefix, from: _from, to: _to, ...limits } = options;
   const names: Uint8Array[] = [];

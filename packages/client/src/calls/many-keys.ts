@@ -33,7 +33,10 @@ function isIterable(given: unknown): boolean {
   return Array.isArray(given) || (typeName(given) === 'an object' && Symbol.iterator in (given as object));
 }
 
-/** A string is iterable too, but its characters are not the keys that the caller meant. */
+/**
+ * Returns the keys as an array, and rejects a string. A string is iterable too, but its characters are not the keys
+ * that the caller meant.
+ */
 export function listOf(call: string, keys: Iterable<Bytes>): Bytes[] {
   if (isIterable(keys)) return [...keys];
   throw new InvalidArgumentError(

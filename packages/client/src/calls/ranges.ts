@@ -57,7 +57,10 @@ function openCursor({ core, keys }: Scope, options: ScanRange, keysOnly: boolean
   return new ScanCursor(core, range, scanOptions(options, keysOnly));
 }
 
-/** `open` runs at the first iteration, so that an invalid argument rejects like any other failure. */
+/**
+ * Yields the converted records of a cursor. `open` runs at the first iteration, so that an invalid argument rejects
+ * like any other failure.
+ */
 export async function* iterate<T>(
   open: () => ScanCursor,
   options: CallOptions,

@@ -238,7 +238,7 @@ export class ClientCore implements LinkOwner {
     if (this.routes.takeBytes(bytes)) this.#onRoutes();
   }
 
-  /** Several stores push the same delta. After a gap, the client fetches the full config. */
+  /** Applies a config delta. Several stores push the same delta. After a gap, the client fetches the full config. */
   onConfigDelta(bytes: Uint8Array): void {
     if (this.ports.failpoints?.take('config-missed') === true) return;
     const outcome = this.routes.takeDelta(bytes);

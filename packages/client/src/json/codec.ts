@@ -92,8 +92,8 @@ export class JsonCodec<T> {
   }
 
   /**
-   * Never throws, and is synchronous if the schema is. `version` is that of the stored record, or undefined for a value
-   * that is about to be written.
+   * Parses and validates a value. It never throws, and is synchronous if the schema is. `version` is that of the
+   * stored record, or undefined for a value that is about to be written.
    */
   parse(key: string, text: string, version: number | undefined): Parsed<T> | Promise<Parsed<T>> {
     let value: unknown;
@@ -122,7 +122,7 @@ export class JsonCodec<T> {
     }
   }
 
-  /** Never throws. `keyBytes` is the record's key within the view. */
+  /** Decodes a stored record. It never throws. `keyBytes` is the record's key within the view. */
   async decode(
     record: KeyRecord,
     keyBytes: Uint8Array = record.keyBytes,

@@ -85,7 +85,7 @@ export class JsonMirror<T>
     });
   }
 
-  /** The mirror has every change that is older than this many ms. */
+  /** How far the mirror may be behind, in ms. It has every older change. */
   get age(): number {
     return this.#mirror.age;
   }

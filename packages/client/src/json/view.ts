@@ -39,7 +39,7 @@ function splitHandler<O extends { readonly onInvalid?: OnInvalid }>(
   throw new InvalidArgumentError(`onInvalid must be a function, not ${typeName(onInvalid)}`);
 }
 
-/** A `key` or `prefix` that is undefined stays an error. */
+/** Makes options without a filter cover the whole view. A `key` or `prefix` that is undefined stays an error. */
 function orWholeView<O extends object>(options: O): O & { readonly prefix: Bytes } {
   const isWhole = typeName(options) === 'an object' && !('key' in options);
   return (isWhole ? { prefix: '', ...options } : options) as O & { readonly prefix: Bytes };
@@ -142,7 +142,7 @@ export class JsonView<T, Input = T> {
     return await JsonMirror.open(this.#scope, this.#codec, orWholeView(rest), onInvalid);
   }
 
-  /** The write was applied, so an invalid previous record must not look like a failure. */
+  /** Decodes the result of a write. The write was applied, so an invalid previous record must not look like a failure. */
   async #resultOf({ version, previous }: WriteResult): Promise<JsonWriteResult<T>> {
     if (previous === undefined) return { version };
     const decoded = await this.#codec.decode(previous);

@@ -56,7 +56,7 @@ async function typedEvent<T>(event: WatchEvent, codec: JsonCodec<T>): Promise<Js
   });
 }
 
-/** Not a generator, whose `return` could not interrupt a pending `next`. */
+/** Wraps a watch, and decodes its events. It is not a generator, whose `return` could not interrupt a pending `next`. */
 export function typedWatch<T>(watch: Watch, codec: JsonCodec<T>): JsonWatch<T> {
   const events = watch[Symbol.asyncIterator]();
   const typed: JsonWatch<T> & AsyncIterator<JsonEvent<T>, undefined> = {

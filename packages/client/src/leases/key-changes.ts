@@ -29,7 +29,7 @@ export class KeyChanges {
     this.#key = key;
   }
 
-  /** Also resolves when the signal aborts or the client closes. */
+  /** Resolves when the key may have changed. It also resolves when the signal aborts or the client closes. */
   next(interest: Interest, withinMs: number): Promise<void> {
     const { core } = this.#scope;
     const { timers, random } = core.ports;

@@ -123,7 +123,7 @@ class HeldLease implements Lease {
     this.#ended.abort(new LeaseLostError(message, { details: { token: this.token } }));
   }
 
-  /** After a failed renewal the version is uncertain, so `mustRead` finds it first. */
+  /** Renews the lease once. After a failed renewal the version is uncertain, so `mustRead` finds it first. */
   async #renew(mustRead: boolean): Promise<void> {
     const { key, value, ttl } = this.#terms;
     const options = { signal: this.signal, timeout: ttl };
@@ -143,7 +143,10 @@ class HeldLease implements Lease {
     }
   }
 
-  /** A record of a successor has another `createVersion`, and must be neither renewed nor deleted. */
+  /**
+   * Whether the stored record still belongs to this lease. A record of a successor has another `createVersion`, and
+   * must be neither renewed nor deleted.
+   */
   async #isOwn(options: CallOptions): Promise<boolean> {
     const record = await get(this.#scope, this.#terms.key, options);
     if (record?.createVersion !== this.token) return false;

@@ -53,7 +53,10 @@ export class NamedLock {
     }
   }
 
-  /** A store's denial names no key. Outside a namespace, a role covers a lock by its name. */
+  /**
+   * Adds the key to a permission error. A store's denial names no key. Outside a namespace, a role covers a lock by
+   * its name.
+   */
   #explain(error: unknown, access: string): unknown {
     if (!(error instanceof PermissionDeniedError)) return error;
     const stored = this.#scope.keys.stored(this.key);

@@ -38,7 +38,7 @@ const rulesByOp: Partial<Record<Op, OptionRules>> = {
 /** The options of any write. */
 export type AnyWriteOptions = WriteOptions & UpdateOptions & IncrementBounds;
 
-/** A misspelled or undefined condition must not turn into an unconditional write. */
+/** Rejects invalid options of a write. A misspelled or undefined condition must not turn into an unconditional write. */
 export function checkWriteOptions(options: WriteOptions, op: Op = Op.put): void {
   const known = rulesByOp[op] ?? rules;
   for (const name in typeof options === 'object' && !Array.isArray(options) ? options : {}) {

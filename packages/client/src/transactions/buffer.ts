@@ -40,7 +40,10 @@ import type { Check, ListingTx, TxPutOptions, TxRange } from './types.ts';
 
 const CONDITIONS = ['version', 'createVersion', 'value'];
 
-/** The caller may reuse its bytes before the commit. A `Buffer`'s own `slice` would not copy. */
+/**
+ * Copies bytes that belong to the caller. The caller may reuse its bytes before the commit. A `Buffer`'s own `slice`
+ * would not copy.
+ */
 function copyOf(bytes: Uint8Array, given: Bytes): Uint8Array {
   return bytes === given ? new Uint8Array(bytes) : bytes;
 }
@@ -62,7 +65,7 @@ export class TransactionBuffer implements ListingTx {
   readonly #scope: Scope;
   /** Returns the signal and the timeout for the next read. */
   readonly #callOptions: () => CallOptions;
-  /** Only a transaction that can run again queues before its reads. */
+  /** The transaction's state across runs. Only a transaction that can run again queues before its reads. */
   readonly #contender: Contender | undefined;
 
   constructor(scope: Scope, callOptions: () => CallOptions, contender?: Contender) {
@@ -162,7 +165,7 @@ export class TransactionBuffer implements ListingTx {
       yield printable({ key, keyBytes, version, createVersion });
   }
 
-  /** With `keysOnly`, the values of the records are meaningless. */
+  /** Scans a range as the transaction sees it. With `keysOnly`, the values of the records are meaningless. */
   async *#scan(
     range: KeyRange,
     options: TxRange,
@@ -315,7 +318,7 @@ export class TransactionBuffer implements ListingTx {
     this.#write({ key, value, ttl, update, isTtlInitial: initialTtl > 0 });
   }
 
-  /** An update is never replaced, because it can fail the transaction. */
+  /** Buffers a write. An update is never replaced, because it can fail the transaction. */
   #write(write: TransactionWrite): void {
     const name = binaryText(write.key);
     const earlier = this.#writes.get(name);

@@ -18,7 +18,7 @@ export interface Known {
 /** The pages of one scan, and the part of its range that the caller has seen. */
 export interface ScanLog {
   readonly start: Uint8Array;
-  /** It leaves no records, so it does not answer later reads. */
+  /** Whether the scan read only keys. It leaves no records, so it does not answer later reads. */
   readonly keysOnly: boolean;
   readonly pages: ScannedPage[];
   consumed: Bounds | undefined;

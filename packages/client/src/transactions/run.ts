@@ -14,7 +14,10 @@ import type { AtomicRequest, ListingTx, OpenTx, Tx, Write } from './types.ts';
 
 /** The three ways to run a transaction. */
 
-/** Explicit checks come first, so that a part reports them before a stale read. */
+/**
+ * Returns the checks and writes of a transaction. Explicit checks come first, so that a part reports them before a
+ * stale read.
+ */
 function footprintOf(tx: TransactionBuffer): Footprint {
   return { checks: [...tx.explicit, ...tx.reads.checks()], writes: tx.writes };
 }
@@ -142,7 +145,7 @@ export class OpenTransaction extends TransactionBuffer implements OpenTx {
     }
   }
 
-  /** Nothing is sent before the commit, so there is nothing to undo. */
+  /** Ends the transaction without a commit. Nothing is sent before the commit, so there is nothing to undo. */
   rollback(): Promise<void> {
     this.isOpen = false;
     return Promise.resolve();

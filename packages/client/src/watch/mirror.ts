@@ -111,8 +111,8 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
   }
 
   /**
-   * The mirror has every change that is older than this many ms. It stays below about 10 seconds while the cluster is
-   * reachable, and grows while any of the mirror's shards is not.
+   * How far the mirror may be behind, in ms: it has every older change. It stays below about 10 seconds while the
+   * cluster is reachable, and grows while any of the mirror's shards is not.
    */
   get age(): number {
     return Math.max(0, this.#scope.core.ports.clock.monoMs() - this.#confirmedAtMs);

@@ -74,7 +74,10 @@ export function takeVisible(stream: WatchStream, keys: KeySpace): StreamEvent | 
   return undefined;
 }
 
-/** Not enumerable, so that an event remains plain data for comparisons and `structuredClone`. */
+/**
+ * The methods of an event. They are not enumerable, so that it remains plain data for comparisons and
+ * `structuredClone`.
+ */
 const eventMethods: PropertyDescriptorMap = {
   text: {
     value(this: WatchEvent) {
@@ -108,7 +111,10 @@ function eventOf(
   return printable(Object.defineProperties(event, eventMethods)) as WatchEvent;
 }
 
-/** Not a generator, whose `return` could neither interrupt a pending `next` nor clean up before the first one. */
+/**
+ * The iterator of a watch. It is not a generator, whose `return` could neither interrupt a pending `next` nor clean
+ * up before the first one.
+ */
 class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
   readonly ready: Promise<string>;
   readonly #keys: KeySpace;

@@ -51,7 +51,10 @@ export function changeAuth(config: ClusterConfig, change: AuthChange): Decision 
   return { kind: 'changed', cause, message: cause, extensions: { auth } };
 }
 
-/** Every client receives the cause of a config, so it names no prefix or credential. */
+/**
+ * Describes a change of access control. Every client receives the cause of a config, so it names no prefix or
+ * credential.
+ */
 function causeOf(change: AuthChange): string {
   switch (change.action) {
     case 'enable':

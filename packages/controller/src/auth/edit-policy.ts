@@ -70,7 +70,10 @@ function unknown(noun: Noun, { name }: Named): Refused {
   return refused(`unknown-${noun}`, `there is no ${noun} ${name}: see flotilla ${noun} list`);
 }
 
-/** Existing users and roles take precedence over new ones of the same name. */
+/**
+ * Returns the policy with further users and roles. Existing users and roles take precedence over new ones of the
+ * same name.
+ */
 function withAdded(
   policy: AuthPolicy,
   users: readonly UserFields[],

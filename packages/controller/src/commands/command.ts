@@ -109,7 +109,10 @@ function specOf(kind: ControlValue): CommandSpec<ControllerCommand> | undefined 
   return isCommandKind(kind) ? specs[kind] : undefined;
 }
 
-/** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */
+/**
+ * Returns the format of a command's entry. A command's `format` is encoded as the format of its entry, so a binary
+ * that lacks the format cannot apply it.
+ */
 export function entryFormatOf(command: ControllerCommand): number {
   const spec = specOf(command.kind);
   const stated = 'format' in command ? command.format : undefined;

@@ -84,7 +84,10 @@ function groupSplit(config: ClusterConfig, { id, gid }: GroupSplitCommand): Deci
   };
 }
 
-/** A shard that moved during a doubling could reach a group that has already reported, and never split. */
+/**
+ * Refuses a decision that would move shards during a doubling. A shard that moved during a doubling could reach a
+ * group that has already reported, and never split.
+ */
 export function refuseWhileDoubling({ extensions }: ClusterConfig, decision: Decision): Decision {
   if (extensions?.doubling === undefined || decision.kind !== 'changed') return decision;
   const what = `shards cannot move until doubling ${extensions.doubling.id} has finished`;

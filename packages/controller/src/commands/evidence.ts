@@ -70,7 +70,10 @@ function find(
   return stores.find((store) => store.storeId === storeId && store.incarnation === incarnation);
 }
 
-/** A key cannot be replaced while evidence is on. Otherwise a store could disown a proof before it is recorded. */
+/**
+ * Records the public key of a store. A key cannot be replaced while evidence is on. Otherwise a store could disown a
+ * proof before it is recorded.
+ */
 function registerKey(config: ClusterConfig, command: RegisterKeyCommand): Decision {
   const known = find(config.stores, command);
   if (config.policy.evidence !== true || known === undefined || known.publicKey !== undefined)

@@ -130,7 +130,7 @@ function checkStoresUsable(config: ClusterConfig, { gid, stores }: JoinGroup): R
   );
 }
 
-/** `what` names the group that cannot be placed. */
+/** Returns the refusal for stores that are not registered. `what` names the group that cannot be placed. */
 export function unknownStores(config: ClusterConfig, unknown: readonly StoreId[], what: string): Refused {
   const known = config.stores.map((store) => store.storeId);
   const are = unknown.length === 1 ? `store ${unknown[0]} is` : `stores ${formatList(unknown)} are`;

@@ -15,7 +15,7 @@ import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
 
-/** Undefined fields keep their current value. */
+/** Changes the cluster policy. Undefined fields keep their current value. */
 export interface PolicyCommand {
   readonly kind: 'policy';
   readonly auto: boolean | undefined;
@@ -140,7 +140,10 @@ function extensionsText({ extensions = {} }: PolicyCommand): string {
   return text;
 }
 
-/** The text is stored, so it must match that of older binaries while the cluster uses format 1. */
+/**
+ * Describes a policy in the words of format 1. The text is stored, so it must match that of older binaries while the
+ * cluster uses format 1.
+ */
 function format1PolicyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy): string {
   const pace = moveBytesPerSecond === 0 ? 'as fast as it goes' : `up to ${moveBytesPerSecond} bytes/s`;
   return `balancing by load ${auto ? 'by itself' : 'on request'}; moves ${pace} into a store, ${movesPerStore} at a time`;

@@ -113,7 +113,10 @@ export function decodeControllerResponse(codec: ControlCodec, bytes: Uint8Array)
   throw new DecodeError('invalid controller response');
 }
 
-/** Stored responses have their own encoding, because the control codec's output is not canonical. */
+/**
+ * Encodes a response for storage. Stored responses have their own encoding, because the control codec's output is
+ * not canonical.
+ */
 export function writeResponse(out: Writer, response: ControllerResponse): void {
   out.bool(response.ok);
   out.text(response.message);

@@ -41,7 +41,10 @@ export function openMovesBlocker({ shards }: ClusterConfig): string | undefined 
   return `moves are open (${formatList(moves, 8)}): let them finish or cancel them; see flotilla moves`;
 }
 
-/** Both preconditions are checked at apply, because a store may register or a move may open after the proposal. */
+/**
+ * Raises the cluster format. Both preconditions are checked at apply, because a store may register or a move may
+ * open after the proposal.
+ */
 function setFormat(config: ClusterConfig, { format, incarnations }: SetFormatCommand): Decision {
   if (clusterFormat(config) >= format)
     return unchanged(`the cluster already uses format ${clusterFormat(config)}`);

@@ -86,7 +86,10 @@ function undrain(config: ClusterConfig, storeId: StoreId): Decision {
   };
 }
 
-/** Read replicas serve their own site, so a drain does not move them. */
+/**
+ * Describes the read replicas that stay on a drained store. Read replicas serve their own site, so a drain does not
+ * move them.
+ */
 function learnerNotes(config: ClusterConfig, storeId: StoreId): string[] {
   const stores = storesOf(config);
   const held = config.groups.filter((group) => learnerStores(group).includes(storeId));
@@ -119,7 +122,7 @@ function groupsOn(config: ClusterConfig, stores: readonly StoreId[]): readonly G
   );
 }
 
-/** An open addition counts, unless the drain cancels it. */
+/** Returns how many stores a group needs. An open addition counts, unless the drain cancels it. */
 function storesNeeded({ replicas, change }: GroupRecord, stay: readonly StoreRecord[]): number {
   const isGrowing =
     change?.remove === 0 && !change.cancelling && stay.some(({ storeId }) => storeId === change.add.storeId);

@@ -46,7 +46,7 @@ function forget(config: ClusterConfig, storeId: StoreId): Decision {
   };
 }
 
-/** Also true if the store is the target of the group's open replacement. */
+/** Whether the store holds a replica of the group, or is the target of its open replacement. */
 function hasReplicaOn(group: GroupRecord, storeId: StoreId): boolean {
   return namedReplicas(group).some((place) => place.storeId === storeId);
 }

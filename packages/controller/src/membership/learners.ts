@@ -34,7 +34,10 @@ export function withoutLearner(group: GroupRecord, storeId: StoreId): GroupRecor
   );
 }
 
-/** A store with read replicas is probably remote, so it receives a voter only if there is no other candidate. */
+/**
+ * Prefers the candidates without read replicas. A store with read replicas is probably remote, so it receives a
+ * voter only if there is no other candidate.
+ */
 export function avoidLearnerStores<T extends { readonly storeId: StoreId }>(
   { groups }: ClusterConfig,
   candidates: readonly T[],

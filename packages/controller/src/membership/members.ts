@@ -66,7 +66,10 @@ function cancelReplace(config: ClusterConfig, gid: number): Decision {
   return { kind: 'changed', cause, message: `${cause}; ${decision.message}`, extensions };
 }
 
-/** A change caused by a drain or a lost disk is not cancelled, because it would only be scheduled again. */
+/**
+ * Cancels a group's membership change. A change caused by a drain or a lost disk is not cancelled, because it would
+ * only be scheduled again.
+ */
 function cancelChange(config: ClusterConfig, gid: number): Decision {
   const group = groupOf(config, gid);
   if (group === undefined) return unknownGroups(config, [gid]);

@@ -89,7 +89,10 @@ export function maintainLearners(config: ClusterConfig): ClusterConfig {
   };
 }
 
-/** Lost replicas reduce fault tolerance, so they are rebuilt first if they stay, and otherwise removed first. */
+/**
+ * Returns the next membership change towards a group's target. Lost replicas reduce fault tolerance, so they are
+ * rebuilt first if they stay, and otherwise removed first.
+ */
 function nextTargetStep(
   stores: ReadonlyMap<StoreId, StoreRecord>,
   group: GroupRecord,
@@ -168,7 +171,7 @@ export function storesOf(config: ClusterConfig): ReadonlyMap<StoreId, StoreRecor
   return new Map(config.stores.map((store) => [store.storeId, store]));
 }
 
-/** A replica must be replaced if its store is draining or has lost its disk. */
+/** Whether a replica must be replaced, because its store is draining or has lost its disk. */
 function needsReplacement(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace): boolean {
   return isLost(stores, place) || stores.get(place.storeId)?.draining === true;
 }
@@ -185,7 +188,7 @@ export function hasQuorum(stores: ReadonlyMap<StoreId, StoreRecord>, { replicas 
   return replicas.filter((place) => !isLost(stores, place)).length * 2 > replicas.length;
 }
 
-/** Lost replicas come first, because they reduce fault tolerance. */
+/** Returns the replica to replace next. Lost replicas come first, because they reduce fault tolerance. */
 function nextToReplace(
   stores: ReadonlyMap<StoreId, StoreRecord>,
   { replicas }: GroupRecord,

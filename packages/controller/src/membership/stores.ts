@@ -33,6 +33,8 @@ export const storeCommands: CommandSpecs<RegisterStoreCommand> = {
 };
 
 /**
+ * Adds or updates the record of a store.
+ *
  * A store registers each time it starts. The higher address version wins, so a delayed or duplicate
  * registration from an earlier run has no effect.
  *
@@ -122,7 +124,10 @@ function newIncarnation(view: ControllerView, known: StoreRecord, store: StoreIn
   };
 }
 
-/** A store that reports no region keeps its last one, because the lookup of its node's labels can fail. */
+/**
+ * Returns the stores with one record updated. A store that reports no region keeps its last one, because the lookup
+ * of its node's labels can fail.
+ */
 function replaced(stores: readonly StoreRecord[], store: StoreInfo): readonly StoreRecord[] {
   return stores.map((each) => {
     if (each.storeId !== store.storeId) return each;

@@ -3,7 +3,10 @@ import type { ClusterConfig, GroupRecord, ReplicaPlace, ReplicaTarget } from '@f
 
 /** A target names the stores on which a group is to run. The group reaches it by one membership change at a time. */
 
-/** With both fields it is a replacement; with one, an addition or a removal. */
+/**
+ * One membership change towards a group's target. With both fields it is a replacement; with one, an addition or a
+ * removal.
+ */
 export interface TargetStep {
   readonly add: StoreId | undefined;
   readonly remove: ReplicaPlace | undefined;
@@ -57,7 +60,7 @@ export function openTargets(config: ClusterConfig): readonly ReplicaTarget[] | u
   return open?.length === 0 ? undefined : open;
 }
 
-/** ID 0 returns the controller group. */
+/** Returns the record of a group. ID 0 returns the controller group. */
 export function groupOf(config: ClusterConfig, gid: number): GroupRecord | undefined {
   return gid === 0 ? config.controller : config.groups.find((group) => group.gid === gid);
 }

@@ -4,9 +4,9 @@ import { type ClusterConfig, MovePhase, type ShardRecord } from '@flotilla/wire'
 /** A shard whose home changes. */
 export interface PlannedMove {
   readonly shard: number;
-  /** Its owner; 0 for none. */
+  /** The shard's owner; 0 for none. */
   readonly from: number;
-  /** Its new home. If that is the owner, an earlier move is cancelled. */
+  /** The shard's new group. If that is the owner, an earlier move is cancelled. */
   readonly to: number;
 }
 

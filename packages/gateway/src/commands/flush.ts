@@ -6,7 +6,7 @@ import { syntaxError } from './arguments.ts';
 import type { Args, Commands } from './command.ts';
 import { bytesOf } from './listing.ts';
 
-/** Without a database, it flushes all of them. */
+/** Deletes the keys of one database, or of all if none is given. */
 async function flush({ db, login, address, shared }: Session, args: Args, database?: number): Promise<Reply> {
   if (args.length > 1 || !args.every((mode) => /^a?sync$/i.test(mode))) throw syntaxError();
   const isAll = database === undefined;

@@ -41,7 +41,7 @@ function copy(data: WorkingSet, [source, target, ...words]: Args): Reply {
   return 1;
 }
 
-/** An invalid option is left to `copy`. */
+/** Returns the database that the `DB` option of `COPY` names. An invalid option is left to `copy`. */
 function copyTarget(args: Args): number | undefined {
   const at = args.findLastIndex((word, index) => index > 1 && /^db$/i.test(word));
   const index = at < 0 ? '' : (args[at + 1] ?? '');

@@ -17,7 +17,10 @@ function checkLength(length: number): void {
     throw new ReplyError(`ERR string exceeds maximum allowed size (${limits.valueBytes} bytes)`);
 }
 
-/** An option may be repeated, but not combined with one of its alternatives. */
+/**
+ * Returns the chosen one of several exclusive options. An option may be repeated, but not combined with one of its
+ * alternatives.
+ */
 function choose<T>(earlier: T | undefined, option: T): T {
   if (earlier !== undefined && earlier !== option) throw syntaxError();
   return option;

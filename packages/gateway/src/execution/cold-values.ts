@@ -27,7 +27,7 @@ export class NeedsColdValues extends Error {
 export interface Fetch {
   readonly id: string;
   readonly bytes: number;
-  /** Never rejects. Resolves with the error if the fetch has failed. */
+  /** Resolves when the fetch has ended, with the error if it has failed. It never rejects. */
   readonly ended: Promise<unknown>;
   /** Stays undefined if the key has changed. */
   value: string | undefined;

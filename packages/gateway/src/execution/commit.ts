@@ -101,7 +101,10 @@ function setExpiry(entry: Entry, expiry: Expiry | undefined, askedAt: number): v
     entry.exactAt = expiry.at;
 }
 
-/** An expiry is a separate read. It belongs to the value only if the version is validated afterwards. */
+/**
+ * Reads the expiry times of the entries. An expiry is a separate read. It belongs to the value only if the version
+ * is validated afterwards.
+ */
 async function loadExpiries(db: Db, entries: Iterable<[string, Entry]>): Promise<void> {
   const now = Date.now();
   await Promise.all(
@@ -191,7 +194,7 @@ async function validate(db: Db, key: string, entry: Entry | undefined): Promise<
   if (version !== entry.version) throw new ConflictError(key, entry.version, version);
 }
 
-/** `uses` has the access bits of each key. */
+/** Runs the operations in one transaction. `uses` has the access bits of each key. */
 async function runInTransaction(
   db: Db,
   cold: ColdValues,

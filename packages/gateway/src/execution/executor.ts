@@ -12,7 +12,7 @@ interface Task {
   operations: readonly Operation[];
   readonly hasScripts: boolean;
   readonly keys: readonly string[];
-  /** Its keys, and possibly `OVERWRITES`. Tasks with a common link form a group. */
+  /** The task's keys, and possibly `OVERWRITES`. Tasks with a common link form a group. */
   readonly links: readonly string[];
   readonly replies: Reply[];
   /** Counted only with scripts. The keys of a batch limit the replies of other commands. */
@@ -223,7 +223,7 @@ export class Executor {
     task.wait = undefined;
   }
 
-  /** A task ends with its last reply, so that its group does not accumulate replies. */
+  /** Adds a reply to a task. A task ends with its last reply, so that its group does not accumulate replies. */
   #answer(task: Task, reply: Reply): void {
     if (task.hasScripts) task.replyBytes += sizeOf(reply);
     if (task.replies.push(reply) < task.operations.length) return;

@@ -12,7 +12,7 @@ export const Access = { value: 1, expiry: 2, write: 4 } as const;
 export interface Operation {
   readonly keys: readonly string[];
   readonly access: number;
-  /** It may wait for a worker, and use further keys. */
+  /** Whether it is a script, which may wait for a worker and use further keys. */
   readonly isScript?: boolean;
   /** A script that seems to list keys. This affects only its scheduling. */
   readonly listsKeys?: boolean;
@@ -124,7 +124,7 @@ export class WorkingSet {
     return entry?.version === version && !entry.isChanged;
   }
 
-  /** Without `expiresAt`, the key keeps its expiry. A time that has passed deletes the key. */
+  /** Sets the value of a key. Without `expiresAt`, the key keeps its expiry. A time that has passed deletes the key. */
   set(key: string, value: string, expiresAt?: number, exactAt?: number): void {
     if (expiresAt !== undefined && expiresAt <= this.now) this.delete(key);
     else this.#change(key, value, expiresAt, exactAt);

@@ -5,7 +5,7 @@ export type Protocol = 2 | 3;
 /** An error reply. Its message is a binary string that starts with a code such as `ERR`. */
 export class ReplyError extends Error {}
 
-/** A string is a bulk string. */
+/** A RESP reply. A string is a bulk string. */
 export type Reply =
   | string
   | number

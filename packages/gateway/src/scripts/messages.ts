@@ -7,7 +7,7 @@ export interface Job {
   /** Identifies the credential. */
   readonly owner: string;
   readonly source: string;
-  /** Without it, the script is only compiled. */
+  /** The call to run. Without it, the script is only compiled. */
   readonly call?: ScriptCall;
 }
 

@@ -14,9 +14,12 @@ const OTHER_ARITIES: ReadonlyMap<string, number> = new Map(Object.entries({ sele
 
 /** Runs the commands of one script on the worker's copy of its keys. */
 export class ScriptData {
-  /** They count as absent, or as empty if they are cold, for the rest of the run, so that it finds as many of them as possible. */
+  /**
+   * The keys that the script needs and that are not loaded. They count as absent, or as empty if they are cold, for
+   * the rest of the run, so that it finds as many of them as possible.
+   */
   readonly missing: Set<string> = new Set();
-  /** They count as empty for the rest of the run. */
+  /** The pages of keys that the script needs and that are not loaded. They count as empty for the rest of the run. */
   readonly missingPages: Map<string, PageRequest> = new Map();
   /** The limit that the script has exceeded. It fails even if it catches the error. */
   excess: string | undefined;

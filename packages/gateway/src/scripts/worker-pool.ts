@@ -93,7 +93,10 @@ export class WorkerPool {
     await Promise.all(this.#threads.map((thread) => thread.end('was stopped by a shutdown')));
   }
 
-  /** One credential cannot take the last thread, so its endless scripts do not delay those of others. */
+  /**
+   * Returns a thread for the owner, if one is available. One credential cannot take the last thread, so its endless
+   * scripts do not delay those of others.
+   */
   #take(owner: string): ScriptThread | undefined {
     this.#threads = this.#threads.filter(({ hasEnded }) => !hasEnded);
     const threads = this.#threads;

@@ -48,7 +48,10 @@ const HANDSHAKE_MS = 10_000;
 /** Sockets beyond the connection limit that are accepted only to report it. */
 const SPARE_SOCKETS = 64;
 
-/** An unset shell variable yields an empty prefix. A hash tag would put all keys into one shard. */
+/**
+ * Rejects an invalid key prefix. An unset shell variable yields an empty prefix. A hash tag would put all keys into
+ * one shard.
+ */
 function checkPrefix(prefix: string): void {
   if (prefix === '' || Buffer.byteLength(prefix) > limits.prefixBytes || prefix.includes('{'))
     throw new InvalidArgumentError(

@@ -73,7 +73,10 @@ export class Session {
     return this.transaction.database ?? this.database;
   }
 
-  /** The name `default` stands for whichever user has the token. A failure keeps the previous login. */
+  /**
+   * Authenticates the connection. The name `default` stands for whichever user has the token. A failure keeps the
+   * previous login.
+   */
   async logIn(user: string, token: string): Promise<void> {
     // Commands that are pipelined after a failed AUTH must not run anonymously.
     this.#needsToken = true;

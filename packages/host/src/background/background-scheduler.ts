@@ -11,7 +11,7 @@ const QUEUE_MS = { idle: 50, contended: 1 } as const;
 const STEP_SECONDS = 0.05;
 /** The cost of the work that no step measures, in sockets and on disk. */
 const MS_PER_BYTE = 1 / 524_288;
-/** Even an empty step uses up part of its class's weight. */
+/** The minimum cost of a step. Even an empty step uses up part of its class's weight. */
 const STEP_MS_MIN = 0.01;
 /** A step may have been slow only because the process was paused. */
 const CLASS_PAUSE_MS_MAX = 1_000;
@@ -144,7 +144,10 @@ export class BackgroundScheduler {
     return this.isContended ? QUEUE_MS.contended : QUEUE_MS.idle;
   }
 
-  /** Undefined if no step of the class is waiting, or the next may run at once. */
+  /**
+   * Returns what the next step of a class waits for. Undefined if no step of the class is waiting, or the next may
+   * run at once.
+   */
   waitOf(kind: WorkClass): BackgroundWait | undefined {
     const queue = this.#queues[kind];
     const nowMs = this.#now();
@@ -186,7 +189,7 @@ export class BackgroundScheduler {
     queue.rate.take(bytes);
   }
 
-  /** Infinite if the queue is empty. */
+  /** Returns the time until a queue may run its next step. Infinite if the queue is empty. */
   #delayMs({ steps, rate, pausedUntilMs }: Queue, nowMs: number): number {
     if (steps.size === 0) return Number.POSITIVE_INFINITY;
     const pauseMs = Math.max(pausedUntilMs, this.#pausedUntilMs) - nowMs;

@@ -19,7 +19,7 @@ export class ClientPressure {
     this.#countedToMs = endMs;
   }
 
-  /** From 0 to 1. */
+  /** Returns the pressure, from 0 to 1. */
   at(nowMs: number): number {
     this.#decay(nowMs);
     return this.#waitedMs / AVERAGE_MS;

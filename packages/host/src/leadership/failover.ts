@@ -66,7 +66,8 @@ export class Failover {
   }
 
   /**
-   * A starting replica knows no leader. It campaigns as early as allowed, unless a leader contacts it first.
+   * Schedules the campaign of a starting replica, which knows no leader. It campaigns as early as allowed, unless a
+   * leader contacts it first.
    */
   started(replica: Replica, earliestAt: number): void {
     this.#schedule(replica, earliestAt, 0);

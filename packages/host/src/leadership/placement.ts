@@ -46,10 +46,10 @@ interface Candidate {
   readonly id: RaftId;
   readonly store: StoreId;
   readonly recentActive: boolean;
-  /** Its store should not lead, because of its disks or for another reason. */
+  /** Whether the candidate's store should not lead, because of its disks or for another reason. */
   readonly isAvoided: boolean;
   readonly isDiskDegraded: boolean;
-  /** It is caught up, and in the group's leader region if there is one. */
+  /** Whether the candidate is caught up, and in the group's leader region if there is one. */
   readonly isPreferred: boolean;
   readonly match: number;
   /** When the backoff after a failed transfer ends; 0 if there is none. */
@@ -96,7 +96,7 @@ export class LeaderPlacement {
     this.#deps = deps;
   }
 
-  /** The peer announced a planned stop. Two stopping stores must not pass a leadership back and forth. */
+  /** Notes that the peer has announced a planned stop. Two stopping stores must not pass a leadership back and forth. */
   peerStopping(storeId: StoreId): void {
     this.#stopping.add(storeId);
   }
@@ -111,7 +111,10 @@ export class LeaderPlacement {
     this.#leaving = leaving;
   }
 
-  /** Repeat until it returns true, when no transferable leadership is left: frames get lost and transfers fail. */
+  /**
+   * Transfers all leadership away. Repeat until it returns true, when no transferable leadership is left: frames get
+   * lost and transfers fail.
+   */
   drain(): boolean {
     const { peers, links } = this.#deps;
     for (const peer of peers.keys())
@@ -168,8 +171,9 @@ export class LeaderPlacement {
   }
 
   /**
-   * A store should not lead if it is draining (it is about to lose its replicas), if its disk is full (it could only
-   * reject writes) or if its clock is skewed (leaders assign timestamps).
+   * Transfers leadership away from an unfit store. A store should not lead if it is draining (it is about to lose
+   * its replicas), if its disk is full (it could only reject writes) or if its clock is skewed (leaders assign
+   * timestamps).
    */
   #shedIfUnfit({ storeId, draining, isClockTrusted }: PlacementFacts): void {
     const { disks, registry, now } = this.#deps;
@@ -271,7 +275,10 @@ function isReady({ trail }: Replica, { recentActive, match, backoffUntil }: Cand
   return recentActive && backoffUntil === 0 && trail.keepsUp(match);
 }
 
-/** Activity ranks above log position, because a quarantined replica is silent while its store is connected. */
+/**
+ * Whether `left` would be the better leader. Activity ranks above log position, because a quarantined replica is
+ * silent while its store is connected.
+ */
 function isBetter(left: Candidate, right: Candidate): boolean {
   // Backoff comes first: the core resets `recentActive` as it aborts a transfer, so the nearest follower would win again.
   if (left.backoffUntil !== right.backoffUntil) return left.backoffUntil < right.backoffUntil;
@@ -281,7 +288,10 @@ function isBetter(left: Candidate, right: Candidate): boolean {
   return left.match > right.match;
 }
 
-/** On one machine, leaders on the same store share commits and frames, so balancing only adds cost (decision 7). */
+/**
+ * Whether all stores have the same host. On one machine, leaders on the same store share commits and frames, so
+ * balancing only adds cost (decision 7).
+ */
 function isOneMachine({ stores }: ClusterConfig): boolean {
   return new Set(stores.map(({ address }) => address.slice(0, address.lastIndexOf(':')))).size < 2;
 }

@@ -17,7 +17,7 @@ export class LeadershipTracker {
     this.#deps = deps;
   }
 
-  /** Must run before anything else acts on the replica's new role. */
+  /** Handles a change of the replica's leadership. It must run before anything else acts on the replica's new role. */
   update(replica: Replica): void {
     const { raft, leadership, isLeader } = replica;
     if (leadership.isActive && (!isLeader || leadership.term !== raft.term)) {

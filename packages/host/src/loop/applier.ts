@@ -180,7 +180,7 @@ export class Applier {
     return this.#queue.size > 0 && this.hasCapacity;
   }
 
-  /** False while the state store must persist data before it accepts more. */
+  /** Whether entries can be applied. False while the state store must persist data before it accepts more. */
   get hasCapacity(): boolean {
     const { replayBytesMax, stateBytesPendingMax } = this.#tuning;
     if (this.#stateStore.isCongested === true) return false;
@@ -289,7 +289,10 @@ export class Applier {
     this.#compactUnreadable();
   }
 
-  /** Unreadable entries keep the log from freeing space, but are not needed once the durable state includes them. */
+  /**
+   * Compacts a log that has unreadable entries. Unreadable entries keep the log from freeing space, but are not
+   * needed once the durable state includes them.
+   */
   #compactUnreadable(): void {
     const fault = this.#logStore.readFault?.();
     if (fault === undefined) return;
@@ -310,7 +313,7 @@ export class Applier {
     this.#commit(isFilling || isAwaited ? 'timely' : 'relaxed');
   }
 
-  /** An urgent commit also expedites earlier ones, even if it is empty. */
+  /** Commits the applied state. An urgent commit also expedites earlier ones, even if it is empty. */
   #commit(urgency: CommitUrgency): void {
     const stands = this.#takeBuffered() ?? new Map<Replica, AppliedPosition>();
     for (const replica of this.#uncommitted) {
@@ -323,8 +326,8 @@ export class Applier {
   }
 
   /**
-   * Buffered commits complete together. Merging their positions into the last one compacts each log only
-   * once.
+   * Takes the applied positions of a commit that is still buffered. Buffered commits complete together. Merging
+   * their positions into the last one compacts each log only once.
    */
   #takeBuffered(): StateCommit['stands'] {
     const last = this.#inFlight.at(-1);

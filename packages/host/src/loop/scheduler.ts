@@ -36,7 +36,7 @@ export class TurnScheduler {
     return this.#dirty.size > 0;
   }
 
-  /** Does not request a turn: for callers that are in one or about to run one. */
+  /** Marks a replica for processing without requesting a turn, for callers that are in one or about to run one. */
   markDirty(replica: Replica): void {
     this.#dirty.add(replica);
   }
@@ -69,7 +69,7 @@ export class TurnScheduler {
     this.runTurn();
   };
 
-  /** The running turn starts another pass, which serves all requests made so far. */
+  /** Notes that the running turn starts another pass, which serves all requests made so far. */
   beginPass(): void {
     this.#isRequested = false;
   }

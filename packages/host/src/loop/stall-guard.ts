@@ -13,7 +13,7 @@ export class StallGuard {
   readonly #tuning: HostTuning;
   #seenAt: number;
   #difference: number;
-  /** Only rounds with a later timestamp count. */
+  /** The time after which a round must have started in order to count. */
   barrier: number = Number.NEGATIVE_INFINITY;
   /**
    * When the last clock step was detected. The monotonic clock may have stopped, so the age of earlier events

@@ -65,7 +65,7 @@ export class Turn {
     return this.#hasWork || reads.hasMore || dispatcher.hasMore || failpoints.take('turn-once-more');
   }
 
-  /** A core may have a Ready, or entries from an earlier Ready can be applied. */
+  /** Whether a core may have a Ready, or entries from an earlier Ready can be applied. */
   get #hasWork(): boolean {
     return this.#deps.scheduler.hasDirty || this.#deps.applier.hasWork;
   }

@@ -182,9 +182,9 @@ export class InboundMessages {
   }
 
   /**
-   * A log commit must never hit a full disk, and the leader sees only its own. A follower therefore drops
-   * entries that need space until it has some, and Raft resends them. Heartbeats continue, so the leader
-   * keeps its lease.
+   * Whether to drop a message for lack of disk space. A log commit must never hit a full disk, and the leader sees
+   * only its own. A follower therefore drops entries that need space until it has some, and Raft resends them.
+   * Heartbeats continue, so the leader keeps its lease.
    */
   #shouldDrop(group: GroupName, { kind, entries }: Message): boolean {
     if (entries.length > 0 && this.#disk.freeBytes() < this.#tuning.diskReserveBytes) {

@@ -89,8 +89,8 @@ export class PeerEvents {
   }
 
   /**
-   * The snapshot lane can fail while votes and appends still flow. An offer sent on a half-open lane is lost, so the
-   * streams end now instead of after their long timeout.
+   * Ends the snapshot streams to and from a store. The snapshot lane can fail while votes and appends still flow. An
+   * offer sent on a half-open lane is lost, so the streams end now instead of after their long timeout.
    */
   #onBulkDown(storeId: StoreId): void {
     if (this.#deps.scheduler.isStopped) return;

@@ -51,7 +51,7 @@ export class LeaderLease {
   #term = 0;
   #forfeited = false;
 
-  /** A new leadership starts without any lease. */
+  /** Starts a new leadership, without any lease. */
   begin(term: number): void {
     this.#term = term;
     this.#acknowledged.clear();
@@ -127,7 +127,7 @@ export class Rounds {
     return this.#last;
   }
 
-  /** Undefined for a round that was never opened or has been overwritten. */
+  /** Returns when a round was opened. Undefined for a round that was never opened or has been overwritten. */
   timestampOf(round: number): number | undefined {
     if (round <= 0 || round > this.#last || round <= this.#last - ROUNDS_KEPT) return undefined;
     return this.#timestamps[round % ROUNDS_KEPT];

@@ -74,7 +74,7 @@ export class ReadQueue {
     this.#held.unshift({ index, batches: [...batches] });
   }
 
-  /** The lease has ended, so the held reads need a ReadIndex round. */
+  /** Queues the held reads for a ReadIndex round, because the lease has ended. */
   freeHeld(): void {
     for (const { batches } of this.#held) this.fresh.push(...batches);
     this.#held = [];

@@ -31,7 +31,7 @@ export class ReadScheduler {
     return this.#waiting.size > 0 && this.reader.ranOutOfTime;
   }
 
-  /** False if the batch was refused. */
+  /** Queues a batch of reads. Returns false if it was refused. */
   add(replica: Replica, batch: ReadBatch): boolean {
     if (replica.broken !== undefined) {
       batch.refused({ kind: 'not-leader' });

@@ -30,7 +30,10 @@ export class Staleness {
     this.#advance();
   }
 
-  /** A leader can be stale too: its followers may commit and serve entries that its own disk still lacks. */
+  /**
+   * Notes the leader's own commit index. A leader can be stale too: its followers may commit and serve entries that
+   * its own disk still lacks.
+   */
   noteOwnCommit(now: number): void {
     const replica = this.#replica;
     if (replica.isServing) this.noteLeaderCommit(replica.raft.commitIndex, replica.heardStamp(now));

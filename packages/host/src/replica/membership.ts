@@ -85,7 +85,10 @@ export class Membership {
     this.#index();
   }
 
-  /** According to the newest config. The log does not distinguish them from learners that are about to vote. */
+  /**
+   * Whether the newest config lists the member as a read replica. The log does not distinguish them from learners
+   * that are about to vote.
+   */
   isReadReplica(raftId: RaftId): boolean {
     return this.#readReplicas.some((place) => place.raftId === raftId);
   }

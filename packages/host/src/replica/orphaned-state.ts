@@ -62,7 +62,10 @@ export function hasUsedState(stateStore: StateStore, group: GroupName, generatio
 
 type Contents = 'empty' | 'orphan' | 'used';
 
-/** Of this generation and the later ones. An orphan is only a metadata record with applied index 0. */
+/**
+ * Classifies what is stored for this generation and the later ones. An orphan is only a metadata record with applied
+ * index 0.
+ */
 function contentsFrom(stateStore: StateStore, group: GroupName, generation: number): Contents {
   const record = metaKey(group, generation);
   let contents: Contents = 'empty';

@@ -40,7 +40,7 @@ export interface UnopenedReplica {
   /** 0 if its record is unreadable. */
   readonly raftId: RaftId;
   readonly why: string;
-  /** Its data has a newer format, and is intact. */
+  /** Whether the replica's data has a newer format, and is intact. */
   readonly awaitsUpgrade: boolean;
 }
 
@@ -106,7 +106,10 @@ export class ReplicaRegistry {
     return this.#awake;
   }
 
-  /** A watch cannot be closed. Its first call returns all replicas. */
+  /**
+   * Returns a watch over the replicas that are awake or have not been seen since they quiesced. A watch cannot be
+   * closed. Its first call returns all replicas.
+   */
   watch(): ReplicaWatch {
     const unseen = new Set([...this.all()].filter(({ quiet }) => quiet.isQuiesced));
     this.#unseen.push(unseen);

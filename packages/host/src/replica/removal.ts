@@ -53,8 +53,8 @@ export class ReplicaRemoval {
   }
 
   /**
-   * The replica must have stopped writing. `raftId` is the highest ID that must not be reused, and
-   * `generation` is the last one that may hold its data.
+   * Starts the removal of a replica. The replica must have stopped writing. `raftId` is the highest ID that must not
+   * be reused, and `generation` is the last one that may hold its data.
    */
   begin(group: GroupName, raftId: RaftId, generation: number): void {
     const former = this.#ports.logStore
@@ -121,7 +121,10 @@ export class ReplicaRemoval {
     }
   }
 
-  /** A range is released only after the open transaction commits, and no other commit may be coming. */
+  /**
+   * Commits the state. A range is released only after the open transaction commits, and no other commit may be
+   * coming.
+   */
   #commit(): void {
     this.#ports.stateStore.commit((failure) => {
       if (failure !== undefined && !this.#stopped) this.#failed('a commit of the state failed', failure);

@@ -67,7 +67,7 @@ export class Replica extends DeprecatedReplicaMembers {
   annotation: Uint8Array;
   /** Why the replica has stopped; undefined while it runs. Set by the registry. */
   broken: string | undefined;
-  /** It has stopped at data of a newer format, and is intact. Set by the registry. */
+  /** Whether the replica has stopped at data of a newer format, and is intact. Set by the registry. */
   awaitsUpgrade = false;
 
   // Changed by the applier.
@@ -156,7 +156,7 @@ export class Replica extends DeprecatedReplicaMembers {
     return this.membership.state.members;
   }
 
-  /** False for a stopped replica, whose Raft core is no longer updated. */
+  /** Whether this replica leads its group. False for a stopped replica, whose Raft core is no longer updated. */
   get isLeader(): boolean {
     return this.broken === undefined && this.raft.role === 'leader';
   }
@@ -183,7 +183,7 @@ export class Replica extends DeprecatedReplicaMembers {
     return this.membership.placeOf(raftId)?.storeId;
   }
 
-  /** Undefined if no leader is known or the replica has stopped. */
+  /** Returns the store of the leader. Undefined if no leader is known or the replica has stopped. */
   leaderStore(): StoreId | undefined {
     const isKnown = this.broken === undefined && this.raft.leaderId !== 0;
     return isKnown ? this.storeOf(this.raft.leaderId) : undefined;
@@ -271,7 +271,10 @@ export class Replica extends DeprecatedReplicaMembers {
     this.machine = this.#openMachine();
   }
 
-  /** The opened state is already durable: it comes from an earlier process run or a staged snapshot. */
+  /**
+   * Creates and loads the state machine. The opened state is already durable: it comes from an earlier process run
+   * or a staged snapshot.
+   */
   #openMachine(): GroupMachine {
     const machine = this.#options.machines(this.group, machinePrefix(this.group, this.generation));
     machine.load();
@@ -308,7 +311,7 @@ export class Replica extends DeprecatedReplicaMembers {
     };
   }
 
-  /** A snapshot that starts now is at the durable index or later. */
+  /** Returns the position to announce for a snapshot. A snapshot that starts now is at the durable index or later. */
   #snapshotMeta(): SnapshotMeta | undefined {
     const term = this.#options.logStore.term(this.group, this.durableIndex);
     if (this.durableIndex === 0 || term === undefined) return undefined;

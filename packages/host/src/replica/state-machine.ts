@@ -6,13 +6,16 @@ import type { Entry, GroupName, Writer } from '@flotilla/base';
  */
 export interface GroupMachine {
   load(): void;
-  /** Must be total and deterministic. Writes the results to `out` if a local caller waits for them. */
+  /**
+   * Applies a committed entry. It must be total and deterministic. Writes the results to `out` if a local caller
+   * waits for them.
+   */
   apply(index: number, data: Uint8Array, out: Writer | undefined): void;
   /** Writes back cached changes. Called before the state transaction commits. */
   flush(): void;
   /**
-   * The effects of all entries up to this index are durable, so the ranges that they dropped may be released.
-   * Also called after `load`.
+   * Called when the effects of all entries up to this index are durable, so that the ranges that they dropped may be
+   * released. Also called after `load`.
    */
   durable(index: number): void;
   /** Whether work is waiting for the next call of `durable`. */
@@ -58,7 +61,7 @@ export interface Proposal {
   out(): Writer | undefined;
   applied(index: number): void;
   refused(refusal: Refusal): void;
-  /** Leadership ended first: the entry may or may not take effect. */
+  /** Called if leadership ends first. The entry may or may not take effect. */
   lost(): void;
 }
 

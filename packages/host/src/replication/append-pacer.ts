@@ -114,9 +114,9 @@ export class AppendPacer {
   };
 
   /**
-   * An append that starts at the same index as the last one is a repeat. The core produces one per heartbeat,
-   * possibly reading a megabyte from disk, and a follower with a full disk drops them all. Repeats therefore
-   * back off.
+   * Whether an append with entries may be sent now. An append that starts at the same index as the last one is a
+   * repeat. The core produces one per heartbeat, possibly reading a megabyte from disk, and a follower with a full
+   * disk drops them all. Repeats therefore back off.
    */
   #admits(replica: Replica, to: RaftId, index: number): boolean {
     const now = this.#now();

@@ -63,7 +63,10 @@ export class StoreWindow {
   }
 }
 
-/** A former leader receives no acknowledgement, so its marks count as settled. */
+/**
+ * Whether the follower has acknowledged a mark. A former leader receives no acknowledgement, so its marks count as
+ * settled.
+ */
 function isSettled({ replica, to, index }: Mark): boolean {
   return !replica.isLeader || replica.raft.matchOf(to) >= index;
 }

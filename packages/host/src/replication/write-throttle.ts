@@ -8,7 +8,7 @@ function overloaded(shortage: Shortage, what: string, retryAfterMs: number): Ref
   return { kind: 'overloaded', shortage, what, retryAfterMs };
 }
 
-/** Write backpressure. Returns why a proposal must be rejected now, before it uses any resources. */
+/** Returns why a proposal must be rejected now, before it uses any resources. This is the backpressure on writes. */
 export function checkAdmission(
   replica: Replica,
   proposal: Pick<Proposal, 'data' | 'spares'>,

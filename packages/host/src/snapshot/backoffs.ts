@@ -7,7 +7,10 @@ const BACKOFF_MS_MAX = 10_000;
 /** By follower, the backoff after a rejected or abandoned snapshot. */
 export type SnapshotBackoffs = Map<RaftId, { readonly restMs: number; readonly until: number }>;
 
-/** Without a backoff the core would retry at each heartbeat, sending a whole window before a full receiver can reject it. */
+/**
+ * Starts or lengthens the pause before the next snapshot to a member. Without a backoff the core would retry at each
+ * heartbeat, sending a whole window before a full receiver can reject it.
+ */
 export function extendBackoff(backoffs: SnapshotBackoffs, to: RaftId, now: number): void {
   const last = backoffs.get(to);
   const restMs = last === undefined ? BACKOFF_MS_MIN : backoffMs(1, last.restMs, BACKOFF_MS_MAX);

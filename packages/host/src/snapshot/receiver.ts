@@ -273,8 +273,9 @@ export class SnapshotReceiver {
   }
 
   /**
-   * This acknowledgement is only flow control, so it does not wait for the disk. A checkpoint includes the
-   * writes of all groups, and one window per checkpoint would limit a busy store to a few MB/s.
+   * Acknowledges the received chunks. This acknowledgement is only flow control, so it does not wait for the disk. A
+   * checkpoint includes the writes of all groups, and one window per checkpoint would limit a busy store to a few
+   * MB/s.
    */
   #acknowledgeChunks(stream: Stream): void {
     // A receiver yields to its clients by holding back the sender.

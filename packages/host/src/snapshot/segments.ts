@@ -11,7 +11,10 @@ import { scanItems } from './chunks.ts';
 
 const SEGMENT_BYTES = 8_192;
 
-/** A segment also ends where the area or the shard changes, so that nothing of an unchanged shard is sent. */
+/**
+ * Whether two keys have the same area and shard. A segment also ends where the area or the shard changes, so that
+ * nothing of an unchanged shard is sent.
+ */
 function isSameShard(key: Uint8Array, item: RecordCursor): boolean {
   const { bytes, suffixAt, suffixLength } = item;
   for (let at = 0; at < 3; at++)

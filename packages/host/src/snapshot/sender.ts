@@ -267,7 +267,10 @@ export class SnapshotSender {
     }
   }
 
-  /** Read replicas share one slot, so that their slow links cannot delay the recovery of a voter. */
+  /**
+   * Whether another snapshot stream may start. Read replicas share one slot, so that their slow links cannot delay
+   * the recovery of a voter.
+   */
   #hasSlot({ membership }: Replica, to: RaftId): boolean {
     const streams = [...this.#streams.values()];
     if (streams.length >= this.#tuning.snapshotsOutMax) return false;
@@ -319,7 +322,7 @@ export class SnapshotSender {
     return this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotOffer, out.take(), 'normal');
   }
 
-  /** False if the stream has to wait for its receiver or its lane. */
+  /** Sends the next part of a stream. Returns false if it has to wait for its receiver or its lane. */
   #sendNext(stream: Stream): boolean {
     const { summarized, cursor, nextChunk } = stream;
     const chunks = Math.max(

@@ -55,7 +55,10 @@ export class LinkTiming {
     this.window = replicationWindow(this.roundTripMs, this.#tuning);
   }
 
-  /** A suspected peer stays monitored, so that the length of its stall enters the history. */
+  /**
+   * Measures the peer's silence. A suspected peer stays monitored, so that the length of its stall enters the
+   * history.
+   */
   tick(receivedAtMs: number, expectsHeartbeats: boolean): void {
     if (!expectsHeartbeats && !this.isSuspected) this.silentTicks = 0;
     else if (receivedAtMs === this.#receivedAtMs) this.silentTicks++;

@@ -91,7 +91,10 @@ export class BatchApplier {
     this.#executor = executor;
   }
 
-  /** The entry must be well formed. `stamp` is the highest log time applied, including this entry's. */
+  /**
+   * Applies a batch of client commands. The entry must be well formed. `stamp` is the highest log time applied,
+   * including this entry's.
+   */
   apply(entry: Uint8Array, head: EntryHead, stamp: number, out: Writer | undefined): void {
     const from = new Reader(entry, head.bodyAt);
     const { session, floor } = readBatchHead(from);
@@ -155,8 +158,9 @@ export class BatchApplier {
   }
 
   /**
-   * The leader rejects a command by setting one bit, so the reason is derived from the command. A valid
-   * command on the correct shard was rejected by write throttling or range delete throttling.
+   * Writes the result of a rejected command. The leader rejects a command by setting one bit, so the reason is
+   * derived from the command. A valid command on the correct shard was rejected by write throttling or range delete
+   * throttling.
    */
   #writeRefusal(fault: string | undefined, format: number, out: Writer): void {
     const { shard, op } = this.#command;
@@ -180,7 +184,10 @@ export class BatchApplier {
     else writeRefused(out, 'a key does not belong to the shard of its part');
   }
 
-  /** `stamp` is the group's log time; the shard's own may be ahead of it. */
+  /**
+   * Applies a watch or transaction command that has no session. `stamp` is the group's log time; the shard's own may
+   * be ahead of it.
+   */
   #applyWithoutSession(shard: Shard, format: number, stamp: number, out: Writer | undefined): void {
     const command = this.#command;
     if (!isTransactionOp(command.op)) {

@@ -121,7 +121,7 @@ export class Executor {
     return this.#records.hasValue(command.expected);
   }
 
-  /** `kept` is the expiry time to use if the command has no TTL. */
+  /** Stores the new value of a record. `kept` is the expiry time to use if the command has no TTL. */
   #write(
     shard: Shard,
     command: Command,
@@ -141,7 +141,8 @@ export class Executor {
   }
 
   /**
-   * The result has version 0 if the key did not exist. An expired record is removed but reported as absent.
+   * Deletes the found record. The result has version 0 if the key did not exist. An expired record is removed but
+   * reported as absent.
    */
   #delete(shard: Shard): void {
     const existed = this.#records.version !== 0;

@@ -77,7 +77,7 @@ export class Prefetcher {
     });
   }
 
-  /** `count` encoded reads start at `at`. */
+  /** Prefetches for the `count` encoded reads that start at `at`. */
   reads(body: Uint8Array, at: number, count: number, done: () => void): boolean {
     return this.#prefetch(done, ({ keys, dryRuns }) => {
       const from = new Reader(body, at);
@@ -94,7 +94,7 @@ export class Prefetcher {
     });
   }
 
-  /** For the leader's search for what expires by `stamp`. */
+  /** Prefetches what the leader reads when it searches for the items that expire by `stamp`. */
   dueItems(stamp: number, done: () => void): boolean {
     return this.#prefetch(done, ({ dryRuns }) => {
       const due = this.#shards.known.filter(

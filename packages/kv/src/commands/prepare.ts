@@ -49,7 +49,7 @@ export interface Placement {
 export interface Gates {
   /** Called for every command, with its size. */
   readonly admits?: ((shard: number, bytes: number) => boolean) | undefined;
-  /** Also called for range deletes, with the maximum number of keys removed. */
+  /** Decides whether to admit a range delete, given the maximum number of keys that it removes. */
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
   /** Called for each range delete that is admitted. The command is valid only during the call. */
   readonly onRangeDelete?: (command: Command) => void;

@@ -48,7 +48,7 @@ export interface ReadContext {
   readonly isStale: boolean;
   /** The results serve only to prefetch, and do not count as traffic. */
   readonly isDryRun?: boolean;
-  /** Without it, records expire by log time alone. */
+  /** Decides which records have expired for the read. Without it, records expire by log time alone. */
   readonly expiry?: ReadExpiry;
   /** Receives the places in the output that await cold values. Required if the group may have any. */
   readonly holes?: ColdHole[];
@@ -129,9 +129,9 @@ function executeGet(
 }
 
 /**
- * A page ends before the first visible record that would exceed a limit; the first record always fits. A scan
- * that finds only a long run of expired records returns the position reached, to avoid blocking the event
- * loop.
+ * Writes one page of a scan. A page ends before the first visible record that would exceed a limit; the first record
+ * always fits. A scan that finds only a long run of expired records returns the position reached, to avoid blocking
+ * the event loop.
  */
 export function executeScan(
   store: StateView,
@@ -218,7 +218,7 @@ export function discardFrom(out: Writer, begin: number, context: ReadContext | u
   while (holes !== undefined && (holes.at(-1)?.at ?? -1) >= begin) holes.pop();
 }
 
-/** In a read, 0 means that the caller has no limit of its own. */
+/** Returns the limits of a scan page. In a read, 0 means that the caller has no limit of its own. */
 export function pageLimits({ limit, bytesMax }: Read): { countMax: number; bytesMax: number } {
   return {
     countMax: limit === 0 ? limits.scanPageRecords : Math.min(limit, limits.scanPageRecords),

@@ -95,7 +95,10 @@ export class TimeEntries {
   }
 }
 
-/** A restore needs the records that it has loaded, expired or not, to match the backup's digest. */
+/**
+ * Whether the items of a shard may expire. A restore needs the records that it has loaded, expired or not, to match
+ * the backup's digest.
+ */
 function mayExpire({ state, restoring }: Shard): boolean {
   return state === ShardState.serving && restoring === undefined;
 }

@@ -2,6 +2,8 @@ import { compareBytes } from '@flotilla/base';
 import { ItemKind, supports } from '@flotilla/wire';
 
 /**
+ * Returns the cursor that follows all items.
+ *
  * A cursor identifies the next item to copy: kind u8 · name. Records come first in key order, then session
  * rows and system items, so cursors sort in copy order. The initial cursor is empty. The end cursor sorts after all kinds.
  *

@@ -32,7 +32,7 @@ export function addStoredHash(sum: DigestSum, stored: Uint8Array): void {
   sum.add(storedHashHi(stored), storedHashLo(stored));
 }
 
-/** `item` is a name followed by stored bytes. Fills in their hash, and returns the stored bytes. */
+/** Fills in the hash of `item`, which is a name followed by stored bytes. Returns the stored bytes. */
 export function sealItem(hasher: Hasher, item: Uint8Array, nameBytes: number): Uint8Array {
   const hashAt = item.length - HASH_BYTES;
   hasher.hash(item.subarray(0, hashAt));
@@ -41,7 +41,7 @@ export function sealItem(hasher: Hasher, item: Uint8Array, nameBytes: number): U
   return item.subarray(nameBytes);
 }
 
-/** `item` is a name followed by stored bytes. Returns whether they match the hash at their end. */
+/** Whether `item`, a name followed by stored bytes, matches the hash at its end. */
 export function matchesHash(hasher: Hasher, item: Uint8Array): boolean {
   hasher.hash(item.subarray(0, item.length - HASH_BYTES));
   return hasher.low === storedHashLo(item) && hasher.high === storedHashHi(item);

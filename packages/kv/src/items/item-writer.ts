@@ -148,7 +148,10 @@ export class ItemWriter {
       this.replace(shard, new ItemHandle().select(shard, ItemKind.record, record.suffix()), record.value());
   }
 
-  /** Only step 3, for records in an empty range: of a half, or of a shard for which the other steps would do nothing. */
+  /**
+   * Inserts records into an empty range, with only step 3. The range is that of a half, or of a shard for which the
+   * other steps would do nothing.
+   */
   insertUnobserved(copy: ShardCopy, sorted: SortedRecords): void {
     if (sorted.records.length === 0) return;
     for (const record = new RecordCursor(sorted.records); record.next(); ) {

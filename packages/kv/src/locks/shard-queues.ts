@@ -71,7 +71,7 @@ export class ShardQueues {
   readonly #woken: Set<string>;
   readonly #queues = new Map<string, Queue>();
   readonly #handovers = new Map<string, Handover>();
-  /** Of the waiters. */
+  /** The number of waiters. */
   #count = 0;
 
   /** `woken` receives the name of each waiter whose wait should end. */
@@ -104,7 +104,10 @@ export class ShardQueues {
     return queue === undefined || firstOf(queue).id === id;
   }
 
-  /** `due` means that the waiter is first and the lock may be free. */
+  /**
+   * Returns the state of a waiter in the queue of a lock. `due` means that the waiter is first and the lock may be
+   * free.
+   */
   placeOf(key: Uint8Array, id: number): 'none' | 'waiting' | 'due' {
     const queue = this.#queues.get(binaryText(key));
     if (queue?.waiters.has(id) !== true) return 'none';

@@ -39,8 +39,8 @@ export class MoveApplier {
   }
 
   /**
-   * `stamp` is the highest log time applied, including this entry's. `needsOutcome` is true if a caller awaits the
-   * outcome. `format` is the group's.
+   * Applies a step of a move. `stamp` is the highest log time applied, including this entry's. `needsOutcome` is
+   * true if a caller awaits the outcome. `format` is the group's.
    */
   apply(index: number, step: MoveEntry, stamp: number, format: number, needsOutcome: boolean): MoveOutcome {
     if (step.shard >= this.#shards.countMax(format)) return { answer: unknownShardOutcome(step.step) };

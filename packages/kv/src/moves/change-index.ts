@@ -58,7 +58,10 @@ export function changeWeight(value: Uint8Array): number {
   return CHANGE_BYTES + getU32(value, 0);
 }
 
-/** The target reads each record or system item that a tombstone removes, so the tombstone weighs a part of it. */
+/**
+ * Returns the extra weight of a tombstone. The target reads each record or system item that a tombstone removes, so
+ * the tombstone weighs a part of it.
+ */
 function tombstoneBytes({ kind, storedBytes }: ItemHandle): number {
   return kind === ItemKind.row ? 0 : Math.floor(storedBytes / REMOVED_PER_WEIGHT);
 }

@@ -58,8 +58,8 @@ export class MoveSource {
   }
 
   /**
-   * `time` is the shard's log time at this entry. The final delta is built only if a caller awaits the
-   * outcome.
+   * Applies a `Freeze` entry. `time` is the shard's log time at this entry. The final delta is built only if a
+   * caller awaits the outcome.
    */
   freeze(shard: Shard, step: Freeze, time: number, needsOutcome: boolean): MoveOutcome {
     const { moveId, pos } = step;
@@ -98,7 +98,10 @@ export class MoveSource {
     return { answer: MoveAnswer.done };
   }
 
-  /** Any replica may respond, even a lagging one, provided that it has reached the requested revision. */
+  /**
+   * Answers a copy request. Any replica may respond, even a lagging one, provided that it has reached the requested
+   * revision.
+   */
   answer(shard: Shard | undefined, request: CopyRequestBody): MoveReply {
     const open = shard && exportOf(shard, request.moveId);
     if (shard === undefined || open === undefined) return { verdict: MoveReplyStatus.notSource };

@@ -117,7 +117,7 @@ export class MoveTarget {
     shard.movePos(delta.to);
   }
 
-  /** The higher revision wins. */
+  /** Applies a copied change to the staged shard. The higher revision wins. */
   #applyChange(shard: Shard, change: StagedItem): void {
     const item = new ItemHandle().select(shard, liveKindOf(change.kind), change.name);
     item.describe(this.#store.get(item.key));
@@ -186,7 +186,7 @@ function isOrderedRange(items: readonly StagedItem[], page: Page): items is read
     : compareToCursor(last.kind, last.name, page.next) < 0;
 }
 
-/** A copy whose cursor has an unknown kind could never complete. */
+/** Whether the cursor of a page is valid in this format. A copy whose cursor has an unknown kind could never complete. */
 function isKnownCursor({ isLast, next }: Page, format: number): boolean {
   if (
     !supports(format, 'systemItems') &&

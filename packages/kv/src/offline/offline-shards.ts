@@ -79,7 +79,10 @@ function serve(
   while (shard.depth < depth) addSplitPoint(items, shard);
 }
 
-/** The items of a staged copy are from different revisions, so its history may have gaps. */
+/**
+ * Deletes the feeds and events of a shard. The items of a staged copy are from different revisions, so its history
+ * may have gaps.
+ */
 function dropWatchItems(items: SystemItems, shard: Shard): void {
   for (const type of [SystemItemType.feed, SystemItemType.event]) {
     const ids: Uint8Array[] = [];

@@ -47,7 +47,7 @@ export function recordCreateVersion(record: Uint8Array): number {
   return getU53(record, 9);
 }
 
-/** 0 when the record does not expire. */
+/** Returns the expiry time of a record, or 0 if it does not expire. */
 export function recordExpiresAt(record: Uint8Array): number {
   return ((record[0] as number) & HAS_EXPIRY) === 0 ? 0 : getU53(record, EXPIRES_AT);
 }

@@ -33,7 +33,10 @@ export class RecordTable {
     this.#writer = writer;
   }
 
-  /** With `omitsValue`, only the versions, the expiry and the size are valid, and the record must not be written. */
+  /**
+   * Looks up a record, and makes it the current one. With `omitsValue`, only the versions, the expiry and the size
+   * are valid, and the record must not be written.
+   */
   find(shard: Shard, key: Uint8Array, now: number, omitsValue = false): void {
     const item = this.#item.select(shard, ItemKind.record, key);
     this.#shard = shard;
@@ -69,7 +72,7 @@ export class RecordTable {
     );
   }
 
-  /** Undefined unless the found record exists and is cold. */
+  /** Returns the location of the found record's value, if the record exists and is cold. */
   coldValue(): ColdValue | undefined {
     return this.#live !== undefined && isCold(this.#live)
       ? coldValueOf(this.#item.name, this.#live)
@@ -128,7 +131,10 @@ export class RecordTable {
   }
 }
 
-/** Separate from `find`, where the closure would cost an allocation even for an absent key. */
+/**
+ * Asserts the minimum length of a stored record. Separate from `find`, where the closure would cost an allocation
+ * even for an absent key.
+ */
 function assertLength(stored: Uint8Array): void {
   assert(stored.length >= RECORD_BYTES_MIN, () => `stored record is too short: ${stored.length} bytes`);
 }

@@ -141,7 +141,10 @@ export class RestoreApplier {
     return shard.feeds === undefined ? undefined : AGAIN;
   }
 
-  /** Nothing expires during a restore, so the record count is the position. Records before it are repeats. */
+  /**
+   * Loads a chunk of records. Nothing expires during a restore, so the record count is the position. Records before
+   * it are repeats.
+   */
   #load(shard: Shard, command: Step<typeof RestoreStep.load>, marker: RestoreMarker): Wait | undefined {
     if (command.position > shard.recordCount) return OUT_OF_ORDER;
     const fresh = command.records.slice(shard.recordCount - command.position);
@@ -166,7 +169,10 @@ export class RestoreApplier {
     return undefined;
   }
 
-  /** No two intents of a shard write the same key, so their order does not matter. */
+  /**
+   * Installs the writes of a committed intent. No two intents of a shard write the same key, so their order does not
+   * matter.
+   */
   #install(shard: Shard, { intent, time }: Step<typeof RestoreStep.install>): void {
     const { records } = this.#options;
     const { writes } = prepareIn(intent, this.#options.format()).part;

@@ -58,7 +58,7 @@ export class StoredResults {
     return index < this.count && this.seqAt(index) === seq ? this.outcomeAt(index) : undefined;
   }
 
-  /** `seq` must not have a result yet. */
+  /** Records the result of a command. `seq` must not have a result yet. */
   add(seq: number, { status, version, extra }: Readonly<Outcome>): void {
     const numbers = this.#numbers;
     const at = this.#first + FIELD_COUNT * this.#lowerBound(seq);

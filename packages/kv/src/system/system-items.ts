@@ -64,7 +64,7 @@ export class SystemItems {
     this.#store.scan(from, endOf(from), visitOne, { reverse: true });
   }
 
-  /** `revision` may be any that the caller has taken. */
+  /** Stores a system item. `revision` may be any that the caller has taken. */
   put(
     shard: Shard,
     type: SystemItemType,

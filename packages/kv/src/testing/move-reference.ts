@@ -94,7 +94,7 @@ export class MoveReference {
     this.#exceedsFreezeLimit = exceedsFreezeLimit;
   }
 
-  /** `now` is the entry's timestamp. */
+  /** Applies a step to the reference model. `now` is the entry's timestamp. */
   apply(step: PlainStep, now: number): PlainOutcome {
     const m = step.moveId;
     const closed = { answer: m <= this.fence ? MoveAnswer.closed : MoveAnswer.refused };

@@ -5,8 +5,9 @@ import { SystemItemType } from '../system/system-format.ts';
 import type { SystemItems } from '../system/system-items.ts';
 
 /**
- * Records have no time, so a shard keeps samples in one system item: (time u53 · revision u53)…, oldest first. A record whose
- * version is at most a sample's revision was written no later than its time. An age is therefore never overestimated.
+ * A shard's revision at one log time. Records have no time, so a shard keeps samples in one system item: (time u53 ·
+ * revision u53)…, oldest first. A record whose version is at most a sample's revision was written no later than its
+ * time. An age is therefore never overestimated.
  */
 interface Sample {
   readonly time: number;

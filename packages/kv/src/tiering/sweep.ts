@@ -7,7 +7,7 @@ import type { ReferenceSlice } from './tier-reader.ts';
  * caller keeps the set of objects that the accepted slices refer to.
  */
 export interface Sweep {
-  /** Those of one config. */
+  /** The depth and the shard count, which come from one config. */
   readonly depth: number;
   readonly shardCount: number;
   /** The next slice. The sweep is complete when `shard` equals `shardCount`. */

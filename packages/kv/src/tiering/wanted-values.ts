@@ -49,7 +49,10 @@ export class WantedValues {
     return awaited !== undefined && awaited.version === recordVersion(record) && now < awaited.until;
   }
 
-  /** `expire` needs the value because the item hash of the new version covers it. */
+  /**
+   * Whether a command must wait for a cold value. `expire` needs the value because the item hash of the new version
+   * covers it.
+   */
   blocksCommand(shard: Shard, { op, flags, key, expected }: Command, now: number): boolean {
     if (op === Op.append || op === Op.increment || op === Op.expire) return this.#want(shard, key, now);
     return (flags & Flag.ifValue) !== 0 && this.#want(shard, key, now, expected.length);
@@ -66,7 +69,10 @@ export class WantedValues {
     return isBlocked;
   }
 
-  /** A comparison with a value of another length is decided by the stub. */
+  /**
+   * Notes that the key's cold value is needed, and returns whether it is. A comparison with a value of another
+   * length is decided by the stub.
+   */
   #want(shard: Shard, key: Uint8Array, now: number, comparedBytes?: number): boolean {
     this.#records.find(shard, key, now);
     const value = this.#records.coldValue();

@@ -47,7 +47,10 @@ export class ReservationGate {
     );
   }
 
-  /** Also notes a reservation, and ends one whose transaction now commits. */
+  /**
+   * Whether the leader may propose a transaction command. It also notes a reservation, and ends one whose
+   * transaction now commits.
+   */
   admitsTransaction(command: TransactionCommand, now: () => number): boolean {
     if (command.op === Op.reserve) {
       const shard = this.#shards.get(command.part.shard);

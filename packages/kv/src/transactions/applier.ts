@@ -115,7 +115,10 @@ export class TransactionApplier {
     this.#format = format;
   }
 
-  /** `body` is the encoded command. Returns the stored bytes that were read and written. */
+  /**
+   * Applies a transaction command. `body` is the encoded command. Returns the stored bytes that were read and
+   * written.
+   */
   apply(
     shard: Shard,
     command: TransactionCommand,
@@ -247,7 +250,10 @@ export class TransactionApplier {
     return undefined;
   }
 
-  /** A split waits for the last intent. New ones are held off, unless an old one shows that its home is unavailable. */
+  /**
+   * Whether the shard refuses new intents. A split waits for the last intent. New ones are held off, unless an old
+   * one shows that its home is unavailable.
+   */
   #isDraining(shard: Shard): boolean {
     if (!shard.isAboutToSplit) return false;
     const since = this.#now(shard) - transactionLimits.patienceMax;
@@ -289,7 +295,10 @@ export class TransactionApplier {
     return holders.length > 0;
   }
 
-  /** Waiting only for older transactions, and aborting the others, rules out deadlocks. */
+  /**
+   * Marks the younger holders for an abort. Waiting only for older transactions, and aborting the others, rules out
+   * deadlocks.
+   */
   #woundYounger(holders: readonly Intent[], priority: number): void {
     for (const holder of holders) {
       if (holder.priority < priority || holder.isWounded) continue;

@@ -4,7 +4,7 @@ import { type Span, SpanSet } from './spans.ts';
 const LIFE_MS = 1_000;
 /** A plain operation that locks have blocked for this long holds off new locks. */
 const STARVED_MS = 100;
-/** Of each kind in one shard. Further ones are ignored. */
+/** The most reservations, and the most waiters, in one shard. Further ones are ignored. */
 const COUNT_MAX = 64;
 
 interface Reservation {

@@ -41,12 +41,12 @@ export class ShardTransactions {
   readonly reservations: Reservations = new Reservations();
   intentBytes = 0;
 
-  /** If so, operations can skip all checks. */
+  /** Whether the shard has neither intents nor waiters, so that operations can skip all checks. */
   get isUncontended(): boolean {
     return this.intents.size === 0 && !this.reservations.hasWaiters;
   }
 
-  /** A write waits for any lock, a read for exclusive ones. */
+  /** Whether an intent locks the span. A write waits for any lock, a read for exclusive ones. */
   isLocked(span: Span, isWrite: boolean): boolean {
     for (const intent of this.intents.values()) if (conflicts(intent, span, isWrite)) return true;
     return false;

@@ -15,7 +15,7 @@ export function keySpan(key: Uint8Array): Span {
   return { from, to: `${from}\0` };
 }
 
-/** `to` is unbounded if it is empty or undefined. */
+/** Returns the span of a key range. `to` is unbounded if it is empty or undefined. */
 export function rangeSpan(from: Uint8Array, to: Uint8Array | undefined): Span {
   return { from: binaryText(from), to: to === undefined || to.length === 0 ? END : binaryText(to) };
 }

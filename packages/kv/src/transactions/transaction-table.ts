@@ -37,7 +37,7 @@ function nameOf(attempt: Attempt): string {
   return binaryText(idOf(attempt));
 }
 
-/** A decoded attempt is a view of an entry or of the store. */
+/** Copies an attempt. A decoded attempt is a view of an entry or of the store. */
 function copyOf(attempt: Attempt): Attempt {
   return { ...attempt, session: attempt.session.slice() };
 }

@@ -46,7 +46,7 @@ export class Validator {
     this.#records = records;
   }
 
-  /** `format` is the group's. */
+  /** Resets the counts for a new command. `format` is the group's. */
   begin(format: number): void {
     this.#format = format;
     this.#expiredCount = 0;

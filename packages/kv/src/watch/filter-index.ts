@@ -12,13 +12,13 @@ export class FilterIndex<T extends WatchFilter> {
     return findEqual(this.#listOf(kind), key);
   }
 
-  /** The filter must not be in the index. */
+  /** Adds a filter, which must not be in the index. */
   add(filter: T): void {
     const list = this.#listOf(filter.kind);
     list.splice(lastNotAfter(list, filter.key, filter.key.length) + 1, 0, filter);
   }
 
-  /** The filter must be in the index. */
+  /** Removes a filter, which must be in the index. */
   delete({ kind, key }: T): void {
     const list = this.#listOf(kind);
     list.splice(lastNotAfter(list, key, key.length), 1);

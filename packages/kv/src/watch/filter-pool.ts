@@ -34,7 +34,10 @@ export class FilterPool {
     return pooled;
   }
 
-  /** False if no filter matches the key. Most writes then skip the search of their shard's feeds, which causes CPU cache misses. */
+  /**
+   * Whether a filter may match the key. If none can, a write skips the search of its shard's feeds, which causes CPU
+   * cache misses.
+   */
   mayMatch(key: Uint8Array): boolean {
     return this.#bloom?.mayMatch(key) === true;
   }

@@ -16,7 +16,10 @@ const OWNED = 1;
 const OWNER_MAX = 0xffff_ffff;
 const payloadScratch = new Scratch();
 
-/** If the replaced record was cold, the event keeps its `stub`, and `previous` is a placeholder. */
+/**
+ * The value that an event has replaced. If the replaced record was cold, the event keeps its `stub`, and `previous`
+ * is a placeholder.
+ */
 export interface PreviousValue {
   readonly previous: Uint8Array;
   readonly stub: Uint8Array | undefined;
@@ -62,7 +65,7 @@ export class History {
     this.#findOldest(0);
   }
 
-  /** No event is newer than this. */
+  /** An upper bound on the revisions of the events. */
   get lastRevision(): number {
     return this.#lastRevision;
   }

@@ -29,7 +29,7 @@ export class PrefixBloom {
     this.count++;
   }
 
-  /** False if the key starts with none of the prefixes. */
+  /** Whether the key may start with one of the prefixes. There are false positives, but no false negatives. */
   mayMatch(key: Uint8Array): boolean {
     const end = Math.min(key.length, this.#lengthMax);
     let hash = FNV_BASIS;

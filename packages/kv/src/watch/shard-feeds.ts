@@ -98,7 +98,10 @@ export class ShardFeeds {
     return this.#index.all(filter);
   }
 
-  /** A user without a feed of its own shares one that has no owner, so that cursors from before its first watch stay valid. */
+  /**
+   * Returns a user's feed for a filter. A user without a feed of its own shares one that has no owner, so that
+   * cursors from before its first watch stay valid.
+   */
   get(filter: WatchFilter, owner: number): Feed | undefined {
     return this.all(filter).findLast((feed) => feed.owner === owner || feed.owner === 0);
   }
@@ -301,7 +304,7 @@ export class ShardFeeds {
   }
 }
 
-/** Each user that watches a key has its own copy of the key's events. */
+/** Returns the distinct histories of the feeds. Each user that watches a key has its own copy of the key's events. */
 function historiesOf(feeds: readonly Feed[]): readonly History[] {
   const histories = feeds.map(({ history }) => history);
   return histories.length === 1 ? histories : [...new Set(histories)];

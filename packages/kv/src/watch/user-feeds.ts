@@ -37,12 +37,12 @@ export class UserFeeds {
     return kind === FilterKind.key ? this.#keys : this.#prefixes;
   }
 
-  /** Keys before prefixes, each least recently renewed first. */
+  /** Returns the key feeds and then the prefix feeds, each least recently renewed first. */
   byKind(): readonly ReadonlyMap<number, Feed>[] {
     return [this.#keys, this.#prefixes];
   }
 
-  /** The feed must have the latest renewal. */
+  /** Adds a feed, which must have the latest renewal. */
   add(feed: Feed): void {
     (feed.kind === FilterKind.key ? this.#keys : this.#prefixes).set(feed.renewedRevision, feed);
     this.#oldestRenewal = undefined;

@@ -37,7 +37,7 @@ export class WatchContext {
     this.#group = group;
   }
 
-  /** Undefined at format 2, where `watchLimits` apply. */
+  /** The watch policy of the group. Undefined at format 2, where `watchLimits` apply. */
   get policy(): WatchPolicy | undefined {
     const { format, watchPolicy } = this.#group;
     return supports(format, 'watchPolicy') ? (watchPolicy ?? defaultWatchPolicy) : undefined;

@@ -122,7 +122,7 @@ export class MemoryStore implements StateStore {
     this.values.splice(begin, count);
   }
 
-  /** State machine tests flush explicitly. */
+  /** Does nothing, because state machine tests flush explicitly. */
   beforeCommit(): void {}
 
   readonly pendingBytes = 0;

@@ -36,6 +36,8 @@ export function campaignIfAllowed(core: Core, campaign: Campaign): void {
 }
 
 /**
+ * Whether the log has a conf change that is committed but not applied.
+ *
  * A configuration takes effect on apply, so a node must not campaign with a committed but unapplied conf
  * change. Otherwise:
  *
@@ -159,6 +161,8 @@ function learnCommit(core: Core, context: Uint8Array): void {
 }
 
 /**
+ * Whether a vote was granted for another log than the current one.
+ *
  * A granted vote echoes the last log position of the request and counts only for that log. Requests are sent
  * before the candidate's state is durable, so after a crash it may campaign in the same term with a shorter
  * log:

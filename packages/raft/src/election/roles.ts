@@ -38,8 +38,8 @@ export function becomeFollower(core: Core, term: number, leaderId: RaftId): void
 }
 
 /**
- * A pre-vote is not binding, so term, vote and timers are unchanged. The leader is cleared, or this node
- * would keep refusing votes because of the lease.
+ * Enters the role of a pre-candidate. A pre-vote is not binding, so term, vote and timers are unchanged. The leader
+ * is cleared, or this node would keep refusing votes because of the lease.
  */
 export function becomePreCandidate(core: Core): void {
   assert(core.role !== 'leader', 'a leader does not campaign');

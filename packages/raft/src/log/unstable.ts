@@ -128,7 +128,7 @@ export class UnstableLog {
     this.#snapshotInProgress = false;
   }
 
-  /** The snapshot replaces everything. */
+  /** Replaces all entries by the snapshot. */
   restore(snapshot: SnapshotMeta): void {
     this.#offset = snapshot.index + 1;
     this.#offsetInProgress = this.#offset;

@@ -80,7 +80,7 @@ export class ReadOnlyQueue {
 
 const NONE: readonly ReadRequest[] = [];
 
-/** Round 0 means none and takes no bytes. */
+/** Encodes the number of a read round. Round 0 means none and takes no bytes. */
 export function encodeRound(round: number): Uint8Array {
   if (round === 0) return EMPTY_BYTES;
   const out = new Writer(8);

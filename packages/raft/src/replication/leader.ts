@@ -104,7 +104,7 @@ export function handleCheckQuorum(core: Core): StepResult {
   return 'ok';
 }
 
-/** The host could not reach a member, so its in-flight appends are probably lost. */
+/** Handles a member that the host could not reach, whose in-flight appends are probably lost. */
 export function handleUnreachable(core: Core, message: Message): StepResult {
   const progress = memberOf(core, message.from);
   if (progress === undefined) return 'ok';

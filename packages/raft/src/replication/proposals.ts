@@ -156,7 +156,7 @@ function appendChange(core: Core, kind: EntryKind, change: ConfChange): Proposal
   return undefined;
 }
 
-/** A forwarded proposal, on a leader. Its entries may be of different kinds. */
+/** Handles a forwarded proposal on a leader. Its entries may be of different kinds. */
 export function handleForwardedProposal(core: Core, message: Message): StepResult {
   if (refusalOfLeader(core) !== undefined) return 'proposal-dropped';
   const { entries } = message;

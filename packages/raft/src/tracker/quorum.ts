@@ -70,7 +70,7 @@ export function majorityVote(
   return granted + missing >= needed ? 'pending' : 'lost';
 }
 
-/** Won if both halves won, lost as soon as one of them lost. */
+/** Returns the result of a joint vote: won if both halves won, and lost as soon as one of them lost. */
 export function jointVote(
   incoming: readonly RaftId[],
   outgoing: readonly RaftId[],

@@ -31,7 +31,10 @@ export class Authenticator {
     this.#options = options;
   }
 
-  /** A token takes precedence over a certificate, so that a proxy can act for its users and never lends them its own rights. */
+  /**
+   * Returns the credential of a request. A token takes precedence over a certificate, so that a proxy can act for
+   * its users and never lends them its own rights.
+   */
   credentialOf(request: IncomingMessage): Credential {
     const { identity, tokens, recoveryTokens } = this.#options;
     const cluster = identity?.().name?.cluster;
@@ -71,8 +74,9 @@ export class Authenticator {
   }
 
   /**
-   * Valid tokens are accepted even from a blocked address, so that one stale client cannot lock out others behind it.
-   * Token entropy prevents guessing; the block only limits log noise.
+   * Returns the refusal of an invalid token, and blocks an address that sends many. Valid tokens are accepted even
+   * from a blocked address, so that one stale client cannot lock out others behind it. Token entropy prevents
+   * guessing; the block only limits log noise.
    */
   #invalidToken(remote: string): Refusal {
     const { clock, log } = this.#options;

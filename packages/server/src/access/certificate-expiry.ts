@@ -32,7 +32,7 @@ export function certificatePeriods(path: string, pem: string): CertificatePeriod
   });
 }
 
-/** Those that expire within 14 days, earliest first. */
+/** Returns the certificates that expire within 14 days, earliest first. */
 export function expiringSoon(all: readonly CertificatePeriod[], nowMs: number): CertificatePeriod[] {
   return all
     .filter(({ expiresAtMs }) => expiresAtMs - nowMs <= WARN_BEFORE_MS)

@@ -18,7 +18,10 @@ const routeRules = {
 
 export type Route = keyof typeof routeRules;
 
-/** Any other path counts as a file of the console. Its text comes from the client, and is never logged. */
+/**
+ * Returns the route of a URL. An unknown path counts as a file of the console. Its text comes from the client, and
+ * is never logged.
+ */
 export function routeOf(url = ''): { readonly name: string; readonly rule: RouteRule } {
   const [path = ''] = url.split('?');
   return Object.hasOwn(routeRules, path)

@@ -7,7 +7,7 @@ export interface SecretFiles<T> {
   readonly paths: readonly string[];
   /** Receives the text of each file. Throws if they are invalid or do not belong together. */
   make(texts: readonly string[]): T;
-  /** For a value with a certificate. */
+  /** Checks whether the certificate in a value can be used. */
   check?(value: T): Promise<Rejections>;
 }
 

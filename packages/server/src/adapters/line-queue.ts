@@ -41,7 +41,7 @@ export class LineQueue {
     this.#dropBeyond(WAITING_BYTES_MAX);
   }
 
-  /** Call at exit. Blocks briefly if the reader is behind. */
+  /** Writes the queued lines synchronously, at exit. Blocks briefly if the reader is behind. */
   flush(): void {
     const pause = new Int32Array(new SharedArrayBuffer(4));
     for (let ms = 0; this.#advance() === 'EAGAIN' && ms < FLUSH_WAIT_MS; ms += 10) {
@@ -50,7 +50,7 @@ export class LineQueue {
     }
   }
 
-  /** Always keeps the newest line, whatever its size. */
+  /** Drops the oldest lines until the rest fit `bytes`. It always keeps the newest line, whatever its size. */
   #dropBeyond(bytes: number): void {
     while (this.#waitingBytes > bytes && this.#waiting.length > 1) {
       this.#takeOldest();

@@ -6,7 +6,7 @@ const MIB = 1024 * 1024;
 export const MEMORY_BYTES_MIN: number = 512 * MIB;
 /** The rest is left to the page cache, through which the state file is read, and to queues that fill during faults. */
 const DEFAULT_SHARE = 0.75;
-/** Without a container limit, the machine may be shared. */
+/** The largest default budget outside a container. Without a container limit, the machine may be shared. */
 const UNLIMITED_DEFAULT_BYTES_MAX = 2_048 * MIB;
 
 /** The default of `--memory`. Without a container limit, `limitBytes` is 0 or more than the machine has. */

@@ -190,7 +190,8 @@ export function parseSecretPath(text: string): string {
 }
 
 /**
- * A long path normally has a slash or an extension. Base64 can contain slashes too, but usually ends in `=`.
+ * Whether a text looks like a token instead of a path. A long path normally has a slash or an extension. Base64 can
+ * contain slashes too, but usually ends in `=`.
  */
 function mayBeToken(text: string): boolean {
   return text.length >= TOKEN_CHARACTERS_MIN && (!/[./\\]/.test(text) || text.endsWith('='));

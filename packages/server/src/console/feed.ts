@@ -142,7 +142,10 @@ export class ConsoleFeed {
     done();
   }
 
-  /** Views do not wait for this: without a controller it takes so long that the page would report this store. */
+  /**
+   * Fetches new configs for the timeline. Views do not wait for this: without a controller it takes so long that the
+   * page would report this store.
+   */
   #fetchConfigs(newest: number): void {
     const { configNumber: known } = this.#timeline;
     if (newest <= known || this.#isFetchingConfigs) return;

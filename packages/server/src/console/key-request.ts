@@ -14,7 +14,7 @@ export interface KeyHosts {
   /** With TLS, the browser itself verifies the name. */
   readonly hasTls: boolean;
   readonly address: string;
-  /** These origins may connect as clients. */
+  /** The origins that may connect as clients. */
   readonly origins: readonly string[];
 }
 

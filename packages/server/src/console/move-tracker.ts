@@ -16,7 +16,7 @@ export class MoveTracker {
   /** The remaining work at each update in the window. */
   #samples: { readonly atMs: number; readonly work: number }[] = [];
 
-  /** `atMs` is monotonic. Returns undefined if no shard is moving. */
+  /** Returns the overall progress of the open moves. `atMs` is monotonic. Returns undefined if no shard is moving. */
   update(atMs: number, overview: ClusterOverview): OverallProgress | undefined {
     const open = overview.moves.filter((move) => isOpen(move) && move.state !== 'cancelling');
     this.#track(open, overview);

@@ -41,7 +41,7 @@ export function* recordedColumns(
   }
 }
 
-/** The last two samples also stand for the time since. */
+/** Returns the samples before and after a time. The last two samples also stand for the time since. */
 function samplesAround(
   { nowMs, samples }: TrafficHistory,
   ageMs: number,

@@ -51,8 +51,8 @@ export class LineageFile implements LineageStorage {
 }
 
 /**
- * A corrupt file counts as absent. That is safe for this store: peers that hold a record of it refuse it. An unreadable
- * one ends the start, which would replace it.
+ * Reads the lineage file. A corrupt file counts as absent. That is safe for this store: peers that hold a record of
+ * it refuse it. An unreadable one ends the start, which would replace it.
  */
 function readStored(path: string, log: LogSink): Lineage | undefined {
   try {

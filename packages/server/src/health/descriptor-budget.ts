@@ -38,7 +38,7 @@ export class DescriptorBudget {
     };
   }
 
-  /** Undefined if one more client may connect. */
+  /** Returns why no further client may connect, or undefined if one may. */
   refusal(openClients: number, storeCount: number): Refusal | undefined {
     const { limit, clock, log } = this.#options;
     const reserved =

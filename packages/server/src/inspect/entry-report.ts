@@ -27,7 +27,7 @@ function part(name: string, shard?: number, key?: Uint8Array): PartReport {
   return { name, shard, key };
 }
 
-/** An undecodable entry is not corruption: every replica rejects it in the same way. */
+/** Describes the parts of an entry. An undecodable entry is not corruption: every replica rejects it in the same way. */
 export function partsOf(group: GroupName, { kind, data }: Entry): readonly PartReport[] {
   try {
     if (kind !== EntryKind.normal) {

@@ -2,12 +2,12 @@ import type { MergeStats } from '@flotilla/ports';
 import type { Reading } from './metric.ts';
 import { area, type MetricArea, type Read } from './metric-area.ts';
 
-/** No series if the state is not on a disk. */
+/** Reads a metric of merges, which has no series if the state is not on a disk. */
 function ofMerges(read: (merges: MergeStats) => Reading): Read {
   return ({ stats }) => (stats.compaction?.merges === undefined ? [] : read(stats.compaction.merges));
 }
 
-/** 0 until there is something to divide by. */
+/** Returns `bytes / per`, or 0 while there is nothing to divide by. */
 function ratio(bytes = 0, per = 0): number {
   return per === 0 ? 0 : bytes / per;
 }

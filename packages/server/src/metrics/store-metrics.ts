@@ -27,7 +27,7 @@ function byPeer(numberOf: (peer: PeerStatus) => number | undefined): Read {
     });
 }
 
-/** No series until tiering is initialized. */
+/** Reads a metric of tiering, which has no series until tiering is initialized. */
 function ofTiering(read: (tiering: NonNullable<StoreStats['tiering']>) => Reading): Read {
   return ({ stats }) => (stats.tiering === undefined ? [] : read(stats.tiering));
 }

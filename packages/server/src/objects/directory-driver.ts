@@ -61,7 +61,7 @@ export class DirectoryDriver implements ObjectDriver {
     });
   }
 
-  /** Not synced: the next collection deletes an object that a crash has brought back. */
+  /** Deletes an object without a sync: the next collection deletes one that a crash has brought back. */
   delete(name: string, signal: AbortSignal): Promise<void> {
     return this.#inTurn(signal, async () => {
       await this.#requireClusterDirectory(name);
@@ -72,7 +72,7 @@ export class DirectoryDriver implements ObjectDriver {
     });
   }
 
-  /** Also removes abandoned temporary files, which the caller never sees. */
+  /** Lists a page of objects. It also removes abandoned temporary files, which the caller never sees. */
   list(prefix: string, after: string, signal: AbortSignal): Promise<ObjectPage> {
     return this.#inTurn(signal, async () => {
       await this.#requireClusterDirectory(prefix);
@@ -108,8 +108,8 @@ export class DirectoryDriver implements ObjectDriver {
   }
 
   /**
-   * The first segment of a name is a directory that only the probes of `tier init` create. A volume that is not mounted must
-   * neither look empty nor be replaced by a local directory.
+   * Throws unless the cluster's directory exists. The first segment of a name is a directory that only the probes of
+   * `tier init` create. A volume that is not mounted must neither look empty nor be replaced by a local directory.
    */
   async #requireClusterDirectory(name: string): Promise<void> {
     const path = join(this.#root, ...name.split('/', 1));

@@ -16,7 +16,7 @@ export function encodeReport(report: SurvivorReport): string {
   return JSON.stringify({ version: VERSION, report, sha256: checksum(report) });
 }
 
-/** `source` names the text in errors. */
+/** Decodes one report per line. `source` names the text in errors. */
 export function decodeReports(text: string, source: string): SurvivorReport[] {
   const reports = text.split('\n').flatMap((line, at) => {
     if (line.trim() === '') return [];

@@ -24,7 +24,7 @@ export function checkDataFile(path: string, environment: keyof typeof tablesOf):
   }
 }
 
-/** The same for an open file, between two commits. Throws `CorruptionError`. */
+/** Checks the pages of an open file, between two commits. Throws `CorruptionError`. */
 export function checkPages(file: PageFile, environment: keyof typeof tablesOf): void {
   const commit = new Commit(file);
   const { eager, lazy } = tablesOf[environment];

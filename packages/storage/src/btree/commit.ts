@@ -44,8 +44,9 @@ export class Commit {
 }
 
 /**
- * LMDB uses the meta page with the higher transaction ID, so a changed ID would undo the last commit. Every commit also
- * stamps its ID on a new root of the main table, and the roots of the last two commits are never overwritten.
+ * Returns the latest meta page, after checking it against the other. LMDB uses the meta page with the higher
+ * transaction ID, so a changed ID would undo the last commit. Every commit also stamps its ID on a new root of the
+ * main table, and the roots of the last two commits are never overwritten.
  */
 function latestMeta(file: PageFile): MetaPage {
   const { latest, previous } = file.metaPages();
@@ -76,7 +77,10 @@ function rootTransaction(file: PageFile, meta: MetaPage): number | undefined {
   return u64At(viewOf(header), PageField.transaction);
 }
 
-/** Each value is a count followed by 64-bit items: 0 (unused), a page number, or a negated length and a first page. */
+/**
+ * Reads LMDB's list of free pages. Each value is a count followed by 64-bit items: 0 (unused), a page number, or a
+ * negated length and a first page.
+ */
 function readFreeList(file: PageFile, tree: Tree, lastPage: number): void {
   const cursor = new TreeCursor(file, tree);
   const invalid = (): CorruptionError => corruptPage(cursor.leaf.number, 'has an invalid free list');

@@ -12,7 +12,10 @@ export interface CursorOptions {
   readonly branchSlots?: number;
   /** Cached leaves; 1 by default. */
   readonly leafSlots?: number;
-  /** Also checks the key order of every page. LMDB depends on it; a read here depends only on the keys next to it. */
+  /**
+   * Whether to check the key order of every page too. LMDB depends on it; a read here depends only on the keys next
+   * to it.
+   */
   readonly isStrict?: boolean;
 }
 
@@ -103,7 +106,7 @@ export class TreeCursor {
     return this.seek(key) ? this.value(this.next()) : undefined;
   }
 
-  /** Valid until the next call of this cursor. */
+  /** Returns a value, which is valid until the next call of this cursor. */
   value(index: number): Uint8Array {
     const { leaf } = this;
     const reference = leaf.overflow(index);
@@ -137,8 +140,9 @@ export class TreeCursor {
   }
 
   /**
-   * A search that a corrupt separator or child pointer has misdirected ends at the edge of a leaf. So the leaves on both
-   * sides of an edge must lie between their separators before the cursor concludes that nothing is stored in between.
+   * Moves to the adjacent leaf, after checking the bounds of this one. A search that a corrupt separator or child
+   * pointer has misdirected ends at the edge of a leaf. So the leaves on both sides of an edge must lie between
+   * their separators before the cursor concludes that nothing is stored in between.
    */
   #changeLeaf(isForward: boolean): boolean {
     this.#checkLeafBounds();

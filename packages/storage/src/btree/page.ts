@@ -28,7 +28,7 @@ export interface OverflowReference {
   readonly pages: number;
 }
 
-/** Inexact above 2^53, where no valid page number, count or transaction ID lies. */
+/** Reads a u64. Inexact above 2^53, where no valid page number, count or transaction ID lies. */
 export function u64At(view: ByteView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }
@@ -71,8 +71,9 @@ export class Page {
   }
 
   /**
-   * LMDB packs nodes without gaps from `upper` to the end of the page, with exactly one pointer to each. A changed
-   * entry count, pointer or node size breaks this. `holdsTables`: the page belongs to the main table.
+   * Whether the nodes of the page are laid out correctly. LMDB packs nodes without gaps from `upper` to the end of
+   * the page, with exactly one pointer to each. A changed entry count, pointer or node size breaks this.
+   * `holdsTables`: the page belongs to the main table.
    */
   hasValidLayout(holdsTables: boolean): boolean {
     const lower = this.#u16(PageField.lower);
@@ -136,7 +137,7 @@ export class Page {
     return this.#u16(this.#nodeAt(index) + NODE_KEY_BYTES_AT);
   }
 
-  /** A view. `keyBytes` overrides the stored key length. */
+  /** Returns a view of a key. `keyBytes` overrides the stored key length. */
   key(index: number, keyBytes: number = this.keyBytes(index)): Uint8Array {
     return this.#viewAt(this.#keyAt(index), keyBytes);
   }
@@ -145,7 +146,7 @@ export class Page {
     return this.view.getUint32(this.#nodeAt(index), true);
   }
 
-  /** A view. `keyBytes` overrides the stored key length. */
+  /** Returns a view of an inline value. `keyBytes` overrides the stored key length. */
   inlineValue(index: number, keyBytes: number = this.keyBytes(index)): Uint8Array {
     return this.#viewAt(this.#keyAt(index) + keyBytes, this.valueBytes(index));
   }
@@ -155,7 +156,7 @@ export class Page {
     return this.#viewAt(this.#keyAt(index) + this.keyBytes(index) + from, this.valueBytes(index) - from);
   }
 
-  /** Undefined if the value is inline. */
+  /** Returns the reference to a value's overflow pages, or undefined if the value is inline. */
   overflow(index: number): OverflowReference | undefined {
     if (this.#u16(this.#nodeAt(index) + NODE_FLAGS_AT) !== NodeFlags.overflow) return undefined;
     return this.#referenceAt(this.#keyAt(index) + this.keyBytes(index));

@@ -55,7 +55,10 @@ export interface DirectoryOptions {
   readonly stateSizes?: StateSizes;
   /** Overrides the sizes of tables and the merge policy. */
   readonly stateTuning?: Partial<LsmTuning>;
-  /** Without it, an outdated catalog is recognized only if one of its tables is gone. */
+  /**
+   * Tells whether a state is recent enough for its log. Without it, an outdated catalog is recognized only if one of
+   * its tables is gone.
+   */
   readonly reachesLog?: ReachesLog;
 }
 
@@ -209,7 +212,8 @@ class OpenDirectory implements DataDirectory {
   }
 
   /**
-   * Idempotent, because a crash between the two writes of the identity file may or may not leave the sentinel.
+   * Writes the sentinel and the final identity file. Idempotent, because a crash between the two writes of the
+   * identity file may or may not leave the sentinel.
    */
   async finishEstablishing(identity: StoreIdentity): Promise<void> {
     const established: IdentityFile = { identity, state: 'established' };

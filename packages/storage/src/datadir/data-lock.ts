@@ -104,7 +104,7 @@ export class DataLock {
     this.#socket = name;
   }
 
-  /** Socket paths are limited to about 100 bytes. Calls `use` with a path of the directory that is short enough. */
+  /** Calls `use` with a short path of the directory, because socket paths are limited to about 100 bytes. */
   async #withShortPath(use: (directory: string) => Promise<void>): Promise<void> {
     if (process.platform === 'linux') return use(`/proc/self/fd/${this.#directoryFd}`);
     if (Buffer.byteLength(this.#directory) <= DIRECTORY_BYTES_MAX) return use(this.#directory);

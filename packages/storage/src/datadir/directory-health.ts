@@ -20,7 +20,7 @@ export class DirectoryHealth {
     this.#state = state;
   }
 
-  /** Another process changed a data file, and the store must stop. */
+  /** Describes a data file that another process has changed. The store must then stop. */
   fileFault(): string | undefined {
     const { environment, tableGuard } = this.#state;
     return (this.#log.fileFault() ?? environment.file.check() ?? tableGuard.check())?.message;
@@ -32,12 +32,15 @@ export class DirectoryHealth {
     return this.#log.checkError ?? environment.file.checkError ?? tableGuard.checkError;
   }
 
-  /** The memory map is nearly full, and the address space limit does not allow a larger one. */
+  /** Returns a warning if the memory map is nearly full, and the address space limit does not allow a larger one. */
   addressSpaceWarning(): string | undefined {
     return this.#state.environment.growthFault(MAP_WARNING_FRACTION)?.message;
   }
 
-  /** The identity file would prevent a restart. The running store does not need it. Rejects if it cannot be read. */
+  /**
+   * Returns a warning if the identity file would prevent a restart. The running store does not need it. Rejects if
+   * it cannot be read.
+   */
   async identityWarning(): Promise<string | undefined> {
     const name = `identity.json in ${this.#path}`;
     try {

@@ -20,7 +20,7 @@ export interface SpaceRetry {
    * the failure is final.
    */
   retry(writer: object, cause: unknown, bytes: number, again: () => void): boolean;
-  /** The write has succeeded. */
+  /** Called when the write has succeeded. */
   resumed(writer: object): void;
 }
 
@@ -92,7 +92,7 @@ export class DiskReserve extends SampledDiskSpace implements SpaceRetry, TableSp
     if (this.#waiting.delete(writer)) this.sample();
   }
 
-  /** From now on, a write that the reserve cannot cover fails. */
+  /** Stops maintaining the reserve. From now on, a write that the reserve cannot cover fails. */
   override close(): void {
     super.close();
     this.#isClosed = true;
@@ -121,7 +121,7 @@ export class DiskReserve extends SampledDiskSpace implements SpaceRetry, TableSp
     return released;
   }
 
-  /** Both counts change together, so that their sum stays right. */
+  /** Measures the reserve and the free space. Both counts change together, so that their sum stays right. */
   #refresh(): void {
     this.#bytes = sizeOf(this.#path);
     this.sample();

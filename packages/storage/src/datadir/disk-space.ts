@@ -9,7 +9,7 @@ export class SampledDiskSpace implements DiskSpace {
   #latest: StatsFs;
   readonly #timer: NodeJS.Timeout;
 
-  /** The second argument is deprecated and has no effect. */
+  /** Starts to sample the free space of `path`. The second argument is deprecated and has no effect. */
   constructor(path: string, _idleBytes?: () => number) {
     this.#path = path;
     this.#latest = statfsSync(path);
@@ -59,7 +59,10 @@ export function availableBytesOf(stats: StatsFs): number {
   return stats.bavail * blockBytesOf(stats);
 }
 
-/** Counts are in units of `frsize`, which older Node.js versions omit. On virtiofs, `bsize` is far larger. */
+/**
+ * Returns the unit of a file system's block counts. Counts are in units of `frsize`, which older Node.js versions
+ * omit. On virtiofs, `bsize` is far larger.
+ */
 function blockBytesOf({ bsize, frsize }: StatsFs & { readonly frsize?: number }): number {
   return frsize || bsize;
 }
@@ -85,7 +88,10 @@ export function networkFileSystem(magic: number): string | undefined {
   return networkFileSystems.get(magic >>> 0);
 }
 
-/** Network file systems lack the memory map and sync guarantees that LMDB requires (rule L14). */
+/**
+ * Throws if the directory is on a network file system. Network file systems lack the memory map and sync guarantees
+ * that LMDB requires (rule L14).
+ */
 export function refuseNetworkFileSystem(directory: string, magic: number = statfsSync(directory).type): void {
   if (process.platform !== 'linux') return;
   const name = networkFileSystem(magic);

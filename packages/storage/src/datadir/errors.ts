@@ -44,7 +44,10 @@ export class DataDirectoryError extends FlotillaError {
   }
 }
 
-/** `change` completes a sentence about the file `name` in the folder `environment`. */
+/**
+ * Returns the error for a file that another process has changed. `change` completes a sentence about the file `name`
+ * in the folder `environment`.
+ */
 export function changedWhileOpen(
   directory: string,
   environment: string,

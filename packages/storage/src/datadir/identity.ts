@@ -33,7 +33,7 @@ export interface IdentityFile {
   readonly state: 'blank' | 'establishing' | 'established';
   /** The log is an LMDB environment, as format 1 binaries need it. This field alone decides which log counts. */
   readonly hasLmdbLog?: boolean;
-  /** Likewise for the state, as format 1 and 2 binaries need it. An LMDB log implies it. */
+  /** Whether the state is an LMDB file, as format 1 and 2 binaries need it. An LMDB log implies it. */
   readonly hasLmdbState?: boolean;
 }
 
@@ -50,7 +50,10 @@ export function encodeIdentity(file: IdentityFile): string {
   return `${JSON.stringify({ ...content, checksum: checksum(content) }, undefined, 2)}\n`;
 }
 
-/** Older binaries read only `formatVersion`. They must refuse a layout that they do not know even before finalization. */
+/**
+ * Returns the fields of the identity file that state its format. Older binaries read only `formatVersion`. They must
+ * refuse a layout that they do not know even before finalization.
+ */
 function formatFieldsOf({ identity, hasLmdbLog, hasLmdbState }: IdentityFile): Record<string, unknown> {
   const activeFormat = identity.formatVersion;
   if (hasLmdbLog === true) return { formatVersion: activeFormat };
@@ -90,7 +93,10 @@ export function decodeIdentity(text: string): IdentityFile | string {
   };
 }
 
-/** The file of an uninitialized directory does not bind it to a store or cluster, and implies no data. */
+/**
+ * Returns the identity file unless it is blank. The file of an uninitialized directory does not bind it to a store
+ * or cluster, and implies no data.
+ */
 export function ifInitialized(file: IdentityFile | undefined): IdentityFile | undefined {
   return file?.state === 'blank' ? undefined : file;
 }

@@ -13,14 +13,14 @@ export interface AddressSpace {
   readonly freeBytes: number;
 }
 
-/** `ulimit -v` */
+/** Returns the limit (`ulimit -v`) and the use of the address space. */
 export function addressSpace(): AddressSpace {
   const limitBytes = procNumber('limits', /^Max address space +(\d+)/m) ?? Number.POSITIVE_INFINITY;
   const usedKibibytes = procNumber('status', /^VmSize:\s+(\d+)/m) ?? 0;
   return { limitBytes, freeBytes: limitBytes - 1024 * usedKibibytes };
 }
 
-/** `ulimit -n` */
+/** Returns the limit on open files (`ulimit -n`). */
 export function openFilesLimit(): number {
   return procNumber('limits', /^Max open files +(\d+)/m) ?? Number.POSITIVE_INFINITY;
 }

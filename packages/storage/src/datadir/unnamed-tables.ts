@@ -20,7 +20,7 @@ import { noIdentity, openOrExplain, TABLES } from './sentinel.ts';
 /** Whether a replica's state includes all entries that its log has dropped. */
 export type ReachesLog = (state: Pick<StateView, 'get'>, replica: ReplicaRecord) => boolean;
 
-/** A directory that is not established has never written a table. */
+/** Throws if the directory has tables. A directory that is not established has never written a table. */
 export function refuseTables(path: string): void {
   const directory = join(path, TABLES);
   if (pathExists(directory) && new DirectoryFiles(directory).list().length > 0)

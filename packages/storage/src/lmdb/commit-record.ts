@@ -15,7 +15,7 @@ export function putCommit(table: LmdbTable, counter: number): void {
   table.put(COMMIT_KEY, bytes);
 }
 
-/** Undefined before the first transaction. */
+/** Returns the number of the latest commit, or undefined before the first. */
 export function commitCounter(table: LmdbTable): number | undefined {
   const bytes = table.get(COMMIT_KEY);
   return bytes && viewOf(bytes).getFloat64(0);

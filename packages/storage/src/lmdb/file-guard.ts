@@ -37,12 +37,12 @@ export class FileGuard {
     return this.#verdict.checkError;
   }
 
-  /** May be called at any time. A fault is permanent. */
+  /** Checks that the file is still the one that was opened. It may be called at any time. A fault is permanent. */
   check(): DataDirectoryError | undefined {
     return this.#check(false);
   }
 
-  /** Also records the latest commit, which later checks require. LMDB must not be writing a meta page. */
+  /** Checks the file, and records the latest commit, which later checks require. LMDB must not be writing a meta page. */
   checkBetweenCommits(): DataDirectoryError | undefined {
     return this.#check(true);
   }
@@ -73,7 +73,10 @@ export class FileGuard {
     return undefined;
   }
 
-  /** Copying a backup over the file keeps its inode, and often its size. */
+  /**
+   * Describes a change of the file's contents by another program. Copying a backup over the file keeps its inode,
+   * and often its size.
+   */
   #contentChange(recordsCommit: boolean): string | undefined {
     const meta = readMetaPages(this.#fd)?.latest;
     if (meta === undefined || meta.transaction < this.#transactionId) return 'was overwritten';
@@ -84,7 +87,10 @@ export class FileGuard {
     return undefined;
   }
 
-  /** Preallocation in progress extends a truncated file again, with zeros. An intact page starts with its own number. */
+  /**
+   * Whether the root page has been replaced by zeros. Preallocation in progress extends a truncated file again, with
+   * zeros. An intact page starts with its own number.
+   */
   #hasZeroedRoot({ view, pageBytes, lastPage }: MetaPage): boolean {
     const root = rootAt(view, MetaField.main);
     if (root > lastPage) return false;

@@ -8,7 +8,10 @@ import { type AddressSpace, addressSpace } from '../datadir/process-limits.ts';
  */
 
 const MIB = 1024 * 1024;
-/** Without a limit address space is free, whereas after a remap every page faults again. */
+/**
+ * The spare address space of a map in a process without a limit. Without a limit address space is free, whereas
+ * after a remap every page faults again.
+ */
 const UNLIMITED_HEADROOM_BYTES = 64 * 1024 * MIB;
 const LIMITED_HEADROOM_BYTES = 1024 * MIB;
 /** Left unmapped for the heap, buffers and thread stacks. */

@@ -25,7 +25,7 @@ export class Preallocator {
     return Math.max(0, 2 * Math.min(usedBytes, size) + PAGE_OVERHEAD * addedBytes + FIXED_BYTES - size);
   }
 
-  /** Only between transactions. What it has appended stays if it throws. */
+  /** Appends zeros to the file. Call it only between transactions. What it has appended stays if it throws. */
   append(bytes: number): void {
     let { size } = fstatSync(this.#fd);
     for (const end = size + bytes; size < end; ) size += writeSync(this.#fd, zeros, 0, zeros.length, size);

@@ -106,7 +106,10 @@ export class TreeCompactor implements StateCompactor {
     if (this.#running !== undefined) this.#poll(this.#running);
   }
 
-  /** A full merge keeps its runs until it ends, so it starts only if that leaves room for the flushes of that time. */
+  /**
+   * Starts the merge of a compaction after its flush. A full merge keeps its runs until it ends, so it starts only
+   * if that leaves room for the flushes of that time.
+   */
   #mergeIfDue(run: Compaction): void {
     const { tree, tuning } = this.#options;
     if (run.isFlushed !== true || run.merge !== undefined || isCrowded(tree.mergeable, tuning)) return;

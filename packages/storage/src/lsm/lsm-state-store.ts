@@ -31,7 +31,7 @@ const CACHE_IDLE_TIMES = 2;
 
 export interface LsmOptions extends Omit<TreeOptions, 'files' | 'readers'> {
   readonly files: TableFiles;
-  /** Without it, nothing is prefetched. */
+  /** Reads blocks in the background. Without it, nothing is prefetched. */
   readonly loader?: BlockLoader | undefined;
   readonly sizes: StateSizes;
   /** The default interval between the starts of two flushes. */
@@ -96,7 +96,7 @@ export class LsmStateStore extends TableStateStore {
     this.#file.tree.mergeAll(done);
   }
 
-  /** To be called when disk space has become short. */
+  /** Starts merges that free space, when the disk has become short of it. */
   freeSpace(): void {
     this.#file.tree.freeSpace();
   }

@@ -83,7 +83,10 @@ export class MemoryDisk implements TableFiles, JobRunner {
     this.openFiles = 0;
   }
 
-  /** After a crash, each unsynced change of the directory may be lost, and so may any end of an unsynced file. */
+  /**
+   * Simulates a power failure. After a crash, each unsynced change of the directory may be lost, and so may any end
+   * of an unsynced file.
+   */
   losePower(): void {
     this.crash();
     const kept = new Map<number, MemoryFile>();
@@ -98,7 +101,7 @@ export class MemoryDisk implements TableFiles, JobRunner {
     this.#syncedFiles = new Map(kept);
   }
 
-  /** No job or commit completes until `resume`. */
+  /** Stalls the disk, so that no job or commit completes until `resume`. */
   stall(): void {
     this.#isStalled = true;
   }

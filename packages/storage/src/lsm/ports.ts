@@ -42,7 +42,7 @@ export interface BlockRead {
 export interface BlockLoader {
   /** True while reads often wait for the disk. */
   isCold(): boolean;
-  /** `reads` is not empty. Calls `done` later, when all have ended. One that has failed leaves any bytes. */
+  /** Reads at least one block. Calls `done` later, when all have ended. One that has failed leaves any bytes. */
   load(reads: readonly BlockRead[], done: () => void): void;
 }
 
@@ -52,7 +52,7 @@ export interface TableSpace {
   readonly isShort: boolean;
   /** Draws on the store's reserve if necessary. Returns whether this many bytes are then available. */
   provide(bytes: number): boolean;
-  /** The writer cannot proceed without more space. It repeats this call for as long as that is so. */
+  /** Called when a writer cannot proceed without more space. It repeats this call for as long as that is so. */
   waits(writer: object): void;
   resumed(writer: object): void;
 }

@@ -109,7 +109,7 @@ export class Rig {
     if (results[0] !== undefined) throw results[0];
   }
 
-  /** Undefined deletes a key. Returns when the records are durable. */
+  /** Writes records. Undefined deletes a key. Returns when the records are durable. */
   write(records: Iterable<readonly [string, string | undefined]>): void {
     for (const [key, value] of records) {
       if (value === undefined) this.store.delete(bytes(key));
@@ -135,7 +135,7 @@ export class Rig {
     this.time.advance(50);
   }
 
-  /** `meanwhile` runs while the store is stopped. */
+  /** Restarts the store. `meanwhile` runs while the store is stopped. */
   reopen(meanwhile?: () => void): void {
     this.wait((done) => this.store.stop(done));
     meanwhile?.();

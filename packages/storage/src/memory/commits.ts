@@ -63,7 +63,7 @@ export class MemoryCommits {
     this.#failNext = failure;
   }
 
-  /** Nothing becomes durable until `resume`. */
+  /** Stalls the disk, so that nothing becomes durable until `resume`. */
   stall(): void {
     this.#stalled = true;
   }

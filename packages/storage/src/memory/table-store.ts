@@ -56,7 +56,7 @@ class MemoryFile implements StateFile {
     this.#disk.release(from, to);
   }
 
-  /** This file is never closed, and the disk asserts that it has not crashed. */
+  /** Does nothing. This file is never closed, and the disk asserts that it has not crashed. */
   assertOpen(): void {}
 
   write(flush: Flush): void {

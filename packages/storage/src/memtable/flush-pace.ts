@@ -7,7 +7,7 @@ export class FlushPace {
   readonly #paceMs: number;
   readonly #elapsed: () => void;
   #timer: TimerId | undefined;
-  /** Of the keys and values written since the last flush began, overwrites included. */
+  /** The size of the keys and values written since the last flush began, overwrites included. */
   #bytes = 0;
   #isAwaited = false;
   #isLastInterval = false;

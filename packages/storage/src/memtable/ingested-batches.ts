@@ -7,7 +7,7 @@ export class IngestedBatches {
   bytes = 0;
   /** In key order. No two ranges overlap. */
   #batches: SortedBatch[] = [];
-  /** Those of the open transaction. */
+  /** The batches of the open transaction. */
   #open: SortedBatch[] = [];
 
   get all(): readonly SortedBatch[] {
@@ -20,7 +20,7 @@ export class IngestedBatches {
     return batch === undefined || compareBytes(batch.from, key) > 0 ? undefined : batch.get(key);
   }
 
-  /** `to` undefined: to the end. */
+  /** Whether a batch overlaps the range, which is unbounded if `to` is undefined. */
   overlaps(from: Uint8Array, to: Uint8Array | undefined): boolean {
     const batch = this.#batches[this.firstEndingAbove(from)];
     return batch !== undefined && (to === undefined || compareBytes(batch.from, to) < 0);
@@ -37,7 +37,7 @@ export class IngestedBatches {
     return low;
   }
 
-  /** The batch must overlap no other. */
+  /** Adds a batch, which must overlap no other. */
   add(batch: SortedBatch): void {
     this.#batches.splice(this.firstEndingAbove(batch.from), 0, batch);
     this.#open.push(batch);

@@ -1,7 +1,7 @@
 import { Scratch } from '@flotilla/base';
 import { comparePacked, PACKED_WORDS_MAX, type PackedKey, packedWords, unpack } from './packed-key.ts';
 
-/** Never a stored item. This offset holds the key of `probe`. */
+/** The offset that stands for no item. This offset holds the key of `probe`. */
 export const NO_ITEM = 0;
 
 const BUCKETS_MIN = 1_024;
@@ -66,7 +66,7 @@ export class KeyIndex {
     this.#words[item - 1 - field] = value;
   }
 
-  /** Valid until the next call. */
+  /** Returns the key of an item, which is valid until the next call. */
   key(item: number): Uint8Array {
     return unpack(this.#words, item, this.#scratch.take(this.#words[item] as number));
   }

@@ -24,7 +24,7 @@ export class KeyOrder {
     );
   }
 
-  /** Items must be added in increasing order, as the index allocates them. */
+  /** Adds an item. Items must be added in increasing order, as the index allocates them. */
   add(item: number): void {
     if (this.#last === NO_ITEM || this.#keys.compare(this.#last, item) > 0) this.#risingFrom = item;
     this.#last = item;

@@ -23,7 +23,7 @@ const packed = new PackedKey();
  * any time and must contain only whole transactions.
  */
 export class Memtable {
-  /** They are not items, and do not count in `bytes`. */
+  /** The ingested batches. They are not items, and do not count in `bytes`. */
   readonly batches: IngestedBatches = new IngestedBatches();
   readonly #keys = new KeyIndex(FIELD_COUNT);
   readonly #order = new KeyOrder(this.#keys);
@@ -54,12 +54,12 @@ export class Memtable {
     return (item !== NO_ITEM && compareBytes(this.key(item), to) < 0) || this.batches.overlaps(from, to);
   }
 
-  /** Valid until the next call. */
+  /** Returns the key of an item, which is valid until the next call. */
   key(item: number): Uint8Array {
     return this.#keys.key(item);
   }
 
-  /** Undefined if the key is deleted. Valid until the table changes. */
+  /** Returns the value of an item, or undefined if the key is deleted. Valid until the table changes. */
   value(item: number): Uint8Array | undefined {
     const length = this.#keys.field(item, Field.length);
     return length < 0 ? undefined : this.#values.view(this.#keys.field(item, Field.cell), length);

@@ -37,7 +37,10 @@ export class RecordCache {
     return (this.#current?.bytes ?? 0) + (this.#previous?.bytes ?? 0);
   }
 
-  /** Without aging, only a full generation ends. No timer runs while the cache is empty. */
+  /**
+   * Clears the cache, and sets how its generations age. Without aging, only a full generation ends. No timer runs
+   * while the cache is empty.
+   */
   ageWith(aging: Aging | undefined): void {
     this.clear();
     this.#aging = aging;

@@ -64,7 +64,7 @@ export class SortedBatch implements SortedRecords {
     (this.records.buffer as { transfer?(length: number): unknown }).transfer?.(0);
   }
 
-  /** `key` must begin with the prefix. */
+  /** Compares the key of a record with `key`, which must begin with the prefix. */
   #compare(at: number, key: Uint8Array): number {
     return this.#select(at).compareTo(key, this.prefix.length, key.length - this.prefix.length);
   }

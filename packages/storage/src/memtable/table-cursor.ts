@@ -95,12 +95,12 @@ export class TableCursor {
     this.#choose();
   }
 
-  /** Undefined at the end. Valid until `advance`. */
+  /** The current key, or undefined at the end. Valid until `advance`. */
   get key(): Uint8Array | undefined {
     return this.#current?.key;
   }
 
-  /** Undefined if the key is deleted. */
+  /** The current value, or undefined if the key is deleted. */
   get value(): Uint8Array | undefined {
     return this.#current?.source.value();
   }

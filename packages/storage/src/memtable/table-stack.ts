@@ -11,7 +11,7 @@ import { TombstoneRanges } from './tombstone-ranges.ts';
 
 type Visit = Parameters<StateView['scan']>[2];
 
-/** `head` is set if `read` would need the disk again. It is as `StateView.getHead` describes. */
+/** Visits a stored record. `head` is set if `read` would need the disk again. It is as `StateView.getHead` describes. */
 export type VisitStored = (key: Uint8Array, read: () => Uint8Array, head?: Uint8Array) => boolean;
 
 /** The length of a stored value, -1 if there is none, or undefined if that is not known. */
@@ -110,7 +110,10 @@ export class TableStack {
     }
   }
 
-  /** Undefined deletes the key. `knownLength` is that of its current value, if the caller knows that it has one. */
+  /**
+   * Writes a value, or deletes the key if it is undefined. `knownLength` is that of its current value, if the caller
+   * knows that it has one.
+   */
   write(key: Uint8Array, value: Uint8Array | undefined, knownLength?: number): void {
     const packed = this.#key.set(key);
     this.#writtenKey = key;
@@ -174,7 +177,7 @@ export class TableStack {
     this.#tombstones.clear();
   }
 
-  /** Must be called when the disk changes other than through the memtables. */
+  /** Clears the record cache. It must be called when the disk changes other than through the memtables. */
   dropCache(): void {
     this.#readLength = undefined;
     this.#cache.clear();

@@ -168,7 +168,7 @@ export class TableStateStore implements StateStore {
     return this.#memtables.pendingBytes;
   }
 
-  /** One table is being written, and the next is full. */
+  /** Whether one memtable is being written and the next is full. */
   get isCongested(): boolean {
     const { sealedCount } = this.#memtables;
     return sealedCount > 1 || (sealedCount === 1 && this.#isFull);
@@ -199,7 +199,7 @@ export class TableStateStore implements StateStore {
     this.#pace.stop();
   }
 
-  /** Another read would overwrite the buffers that the visitor holds. */
+  /** Rejects a call from the visitor of a scan. Another read would overwrite the buffers that the visitor holds. */
   #assertNotVisiting(): void {
     assert(!this.#visiting, 'the visitor of a scan must not use the store');
   }

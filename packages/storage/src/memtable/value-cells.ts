@@ -36,7 +36,7 @@ export class ValueCells {
     return cell;
   }
 
-  /** Valid until the cell is freed. */
+  /** Returns a view of a cell, which is valid until the cell is freed. */
   view(cell: number, length: number): Uint8Array {
     if (length > SHARED_BYTES_MAX) return this.#large[cell] as Uint8Array;
     return new Uint8Array(

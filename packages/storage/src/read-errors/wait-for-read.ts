@@ -22,8 +22,9 @@ interface FailedRead {
 }
 
 /**
- * For reads that are synchronous and cannot be postponed: a failing disk blocks them as a slow one does. Returns undefined
- * after a success, or the last failure of a lost block. Throws `DiskReadError` if the whole disk keeps failing.
+ * Repeats a synchronous read that cannot be postponed, so a failing disk blocks it as a slow one does. Returns
+ * undefined after a success, or the last failure of a lost block. Throws `DiskReadError` if the whole disk keeps
+ * failing.
  */
 export function waitForRead({
   what,

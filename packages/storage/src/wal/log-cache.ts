@@ -84,8 +84,8 @@ function cost(entry: Entry): number {
 }
 
 /**
- * An entry's data is a view that keeps its whole network frame alive. Copies entries that occupy less than
- * half of their frame into one new buffer.
+ * Copies the entries that occupy less than half of their network frame into one new buffer. Otherwise their views
+ * would keep the whole frames alive.
  */
 function withoutFrames(entries: readonly Entry[]): readonly Entry[] {
   const own: Entry[] = [];

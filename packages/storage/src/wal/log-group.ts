@@ -132,7 +132,7 @@ export class LogGroup {
     this.cache.pin(entries?.[0]?.index ?? Number.POSITIVE_INFINITY);
   }
 
-  /** The caller must queue the record for `segment` or a later one. */
+  /** Returns a record of the group's current state. The caller must queue the record for `segment` or a later one. */
   stateRecord(segment: number, kind: StateRecord['kind'] = RecordKind.state): StateRecord {
     this.stateSegment = segment;
     const { name: group, record: replica, hardState } = this;

@@ -26,7 +26,7 @@ export interface LogWork {
 
 export interface LogWriterOptions extends SegmentFilesOptions {
   readonly timers: Timers;
-  /** Without it, a commit fails on a full disk. */
+  /** Retries writes that lack space. Without it, a commit fails on a full disk. */
   readonly space?: SpaceRetry | undefined;
   /** Called before the file of a segment is recycled or deleted. */
   readonly onRelease?: (segment: number) => void;
@@ -159,7 +159,10 @@ export class LogWriter {
     return this.active.end > this.active.capacity;
   }
 
-  /** A truncation beyond the capacity cannot be detected in the last segment, so the log does not rest there. */
+  /**
+   * Whether an empty frame must follow the last one. A truncation beyond the capacity cannot be detected in the last
+   * segment, so the log does not rest there.
+   */
   #needsEmptyFrame(): boolean {
     return this.#isUnconfirmed || (this.#next !== undefined && this.#isOverfull());
   }
@@ -302,8 +305,8 @@ export class LogWriter {
   }
 
   /**
-   * After a failed sync, the page cache can hold a frame that the disk lacks (rule L5). A restarted store
-   * would accept it and append to it.
+   * Erases a frame whose write has failed. After a failed sync, the page cache can hold a frame that the disk lacks
+   * (rule L5). A restarted store would accept it and append to it.
    */
   #eraseFailed(offset: number, bytes: number): void {
     try {
@@ -329,7 +332,10 @@ export class LogWriter {
   }
 }
 
-/** `fd` must be open with `O_DSYNC`. A short write is continued, so that the next one reports its cause. */
+/**
+ * Writes all bytes durably. `fd` must be open with `O_DSYNC`. A short write is continued, so that the next one
+ * reports its cause.
+ */
 function writeDurably(
   fd: number,
   bytes: Uint8Array,

@@ -13,7 +13,7 @@ export interface OpenSegment {
   readonly head: Uint8Array;
 }
 
-/** `offset` is that of the segment's last frame, or 0 if it has none. */
+/** Opens a segment for appending. `offset` is that of the segment's last frame, or 0 if it has none. */
 export function openSegment(directory: string, segment: Segment, offset: number): OpenSegment {
   const path = resolve(segmentPath(directory, segment.number));
   const fd = openSync(path, constants.O_RDWR | constants.O_DSYNC);

@@ -75,7 +75,10 @@ export class Reclaimer {
     if (this.#retryTimer !== undefined) this.#options.timers.clear(this.#retryTimer);
   }
 
-  /** A read of a bad sector can block for long, so it is not repeated with every commit. */
+  /**
+   * Schedules another attempt to read unreadable entries. A read of a bad sector can block for long, so it is not
+   * repeated with every commit.
+   */
   #retryLater(run: Run, cause: unknown): void {
     const retries = this.#unreadable?.run === run ? this.#unreadable.retries + 1 : 0;
     this.#unreadable = { run, why: unreadableRun(run, cause).message, retries };

@@ -78,7 +78,7 @@ export function payloadBytesOf({ run, source }: NewRunRecord): number {
   return source instanceof Uint8Array ? source.length : run.bytes;
 }
 
-/** A run record ends with four bytes for the checksum of its payload, which the caller fills in. */
+/** Encodes a record. A run record ends with four bytes for the checksum of its payload, which the caller fills in. */
 export function writeRecord(out: Writer, record: NewRecord): void {
   out.u8(record.kind);
   out.u32(record.group.gid);
@@ -165,7 +165,7 @@ export function writePayload(into: Uint8Array, offset: number, source: NewRunRec
   }
 }
 
-/** The data of the entries are views of `payload`. Throws `DecodeError`. */
+/** Decodes the entries of a payload. The data of the entries are views of `payload`. Throws `DecodeError`. */
 export function readPayload(payload: Uint8Array, { first, count, term }: Run): Entry[] {
   const from = new Reader(payload);
   const entries: Entry[] = [];

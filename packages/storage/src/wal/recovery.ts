@@ -132,7 +132,10 @@ class Recovery {
     return undefined;
   }
 
-  /** Unreadable blocks must not hide a successor of the newest frame. It would begin in one of two places. */
+  /**
+   * Checks the unreadable blocks after the newest frame. Unreadable blocks must not hide a successor of the newest
+   * frame. It would begin in one of two places.
+   */
   #checkUnreadableTail(): void {
     const { segment, frame } = this.#newest ?? {};
     for (const [number, sequence] of this.#headerless) {
@@ -197,7 +200,10 @@ class Recovery {
   }
 }
 
-/** A frame with an unreadable block may have been written in full and acknowledged, so it counts as corrupt. */
+/**
+ * Whether a frame may be a torn write. A frame with an unreadable block may have been written in full and
+ * acknowledged, so it counts as corrupt.
+ */
 function mayBeTorn(
   { isComplete, offset, bytes }: Frame,
   fileBytes: number,

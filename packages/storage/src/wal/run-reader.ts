@@ -20,7 +20,7 @@ export class RunReader {
     this.#hasher = hasher;
   }
 
-  /** Undefined if the run is corrupt. */
+  /** Returns the entries, or undefined if they are corrupt. */
   entries(run: Run): Entry[] | undefined {
     const payload = this.payload(run);
     return payload && unlessInvalid(() => readPayload(payload, run));
@@ -51,7 +51,10 @@ export class RunReader {
     return failure ?? entries;
   }
 
-  /** Undefined if the run is corrupt. Throws on an error that says nothing about the data, which includes `EIO`. */
+  /**
+   * Returns the verified payload, or undefined if it is corrupt. Throws on an error that says nothing about the
+   * data, which includes `EIO`.
+   */
   payload(run: Run): Uint8Array | undefined {
     if (run.bytes === 0) return undefined;
     const bytes = this.#arena.take(run.bytes);
@@ -77,7 +80,7 @@ export class RunReader {
     }
   }
 
-  /** A later read opens its file again. */
+  /** Closes the open file. A later read opens its file again. */
   close(): void {
     if (this.#open !== undefined) closeSync(this.#open.fd);
     this.#open = undefined;

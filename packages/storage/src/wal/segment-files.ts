@@ -66,7 +66,7 @@ export class SegmentFiles {
     await syncDirectory(dirname(this.#path));
   }
 
-  /** Once `isUrgent` returns true, the rest of a new file stays sparse. */
+  /** Creates or recycles the file of a segment. Once `isUrgent` returns true, the rest of a new file stays sparse. */
   async prepare(number: number, isUrgent: () => boolean): Promise<Segment> {
     const segment = this.#newSegment(number);
     const released = this.#released.shift();
@@ -76,7 +76,10 @@ export class SegmentFiles {
     return segment;
   }
 
-  /** A durable frame must say that the segment is no longer needed. */
+  /**
+   * Keeps the file of a segment for recycling, or deletes it. A durable frame must say that the segment is no longer
+   * needed.
+   */
   release(number: number): void {
     const isFullSize = this.#capacityOf(number) === this.#options.segmentBytes;
     if (isFullSize) this.#released.push(number);

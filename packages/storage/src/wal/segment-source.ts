@@ -20,7 +20,10 @@ export function segmentsIn(path: string): SegmentSource {
   return { numbers: segmentNumbers(path), read: (number) => readSegment(segmentPath(path, number)) };
 }
 
-/** A bad sector, or a checksum failure in the file system, gives `EIO` and not changed bytes. */
+/**
+ * Reads a segment, and lists its unreadable blocks. A bad sector, or a checksum failure in the file system, gives
+ * `EIO` and not changed bytes.
+ */
 function readSegment(path: string): SegmentContents {
   try {
     return { bytes: plainBytes(readFileSync(path)), unreadable: [] };

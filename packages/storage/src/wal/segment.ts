@@ -66,7 +66,7 @@ export function encodeSegmentHeader(hasher: Hasher, header: SegmentHeader): Uint
   return block;
 }
 
-/** Undefined if neither copy is valid. */
+/** Decodes the header of a segment. Returns undefined if neither copy is valid. */
 export function decodeSegmentHeader(hasher: Hasher, file: Uint8Array): SegmentHeader | undefined {
   const decode = (at: number): SegmentHeader | undefined =>
     unlessInvalid(() => {

@@ -34,7 +34,7 @@ export interface SegmentedLogOptions {
   readonly mayGrow?: () => boolean;
   /** While this returns false, new segments are sparse. Default: `mayGrow`. */
   readonly mayFill?: (() => boolean) | undefined;
-  /** Without it, a commit fails on a full disk. */
+  /** Retries writes that lack space. Without it, a commit fails on a full disk. */
   readonly space?: SpaceRetry | undefined;
   readonly cacheBytesMax?: number;
   /** A multiple of 4 KiB. */
@@ -61,7 +61,7 @@ export class SegmentedLogStore implements LogStore {
   #reclaimTimer: TimerId | undefined;
   #ageTimer: TimerId | undefined;
 
-  /** `recovered` must have no problems. */
+  /** Opens a recovered log, which must have no problems. */
   constructor(path: string, recovered: RecoveredLog, options: SegmentedLogOptions) {
     const { timers, hasher, mayGrow = () => true, segmentBytes = logLimits.segmentBytes } = options;
     assert(recovered.problems.length === 0, 'a corrupt log cannot be opened');

@@ -37,7 +37,7 @@ export interface ChangeContext extends StoreStates {
 export interface ChangeRule<M extends ChangeMethod = ChangeMethod> {
   /** Collects the reports of all stores first. */
   readonly surveys?: true;
-  /** By default the command consists of the request's params. */
+  /** Builds the controller command. By default the command consists of the request's params. */
   command?(params: AdminParams[M], context: ChangeContext): ControllerCommand;
   /** Checks what the config does not show, such as which stores are up. A reply ends the request. */
   precheck?(

@@ -209,7 +209,10 @@ export class Changes {
     return replica?.isLeader === true ? replica : undefined;
   }
 
-  /** `preview` is undefined for an applied change. The plan then comes from its config, even on a retry. */
+  /**
+   * Replies with the result of a change and its plan. `preview` is undefined for an applied change. The plan then
+   * comes from its config, even on a retry.
+   */
   #withPlan(
     machine: ControllerGroup,
     result: Outcome,

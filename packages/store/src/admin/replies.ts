@@ -22,7 +22,10 @@ export function objectOf(value: ControlValue): ControlObject {
   return value as ControlObject;
 }
 
-/** An oversized response is a bug, but it becomes an error reply instead of crashing the store. */
+/**
+ * Encodes an admin reply. An oversized response is a bug, but it becomes an error reply instead of crashing the
+ * store.
+ */
 export function encodeReply(codec: ControlCodec, reply: AdminReply): Uint8Array {
   try {
     return codec.encode({ ...reply });

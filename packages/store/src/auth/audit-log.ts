@@ -8,7 +8,7 @@ const WINDOW_MS = 1_000;
 const RECORDS_PER_IDENTITY = 10;
 const RECORDS_MAX = 100;
 
-/** No field may hold a key, a value, a token or a token's hash. The log sink adds the time. */
+/** A record of the audit log. No field may hold a key, a value, a token or a token's hash. The log sink adds the time. */
 export type AuditRecord = {
   readonly identity: string;
   readonly from: string;
@@ -33,7 +33,7 @@ class LimitedLog {
     this.#now = now;
   }
 
-  /** A window has one record for each `subject`. */
+  /** Adds a record, within the limit of its identity. A window has one record for each `subject`. */
   add(record: LogFields & Pick<AuditRecord, 'identity'>, subject?: string): void {
     if (subject !== undefined && this.#subjects.has(subject)) return;
     const count = this.#counts.get(record.identity) ?? 0;

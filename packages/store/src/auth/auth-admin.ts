@@ -102,8 +102,9 @@ class AuthChanges {
   }
 
   /**
-   * A store that misses a change stops serving when its copy is too old. One that does not know that access control is
-   * enabled would serve everyone indefinitely, so enabling succeeds only once every store has confirmed it.
+   * Commits a change of access control. A store that misses a change stops serving when its copy is too old. One
+   * that does not know that access control is enabled would serve everyone indefinitely, so enabling succeeds only
+   * once every store has confirmed it.
    */
   #commit(request: ChangeRequest, author: string, enables: boolean, reply: Respond): void {
     const { changes, now } = this.#options;

@@ -73,7 +73,10 @@ export class Authorizer implements AccessSource {
     return `store ${this.#context.storeId} has not confirmed its users and roles with the controller ${period}`;
   }
 
-  /** Confirmation begins with the first user or role, so that enabling access control delays no request. */
+  /**
+   * Confirms the policy with the controller when that is due. Confirmation begins with the first user or role, so
+   * that enabling access control delays no request.
+   */
   tick(): void {
     this.audit.tick();
     if (this.#policy === undefined || this.#maxAgeMs === 0) return;

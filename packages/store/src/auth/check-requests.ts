@@ -46,7 +46,10 @@ export function checkRead({ access, protocol }: Caller, read: Read, out: Writer)
   return false;
 }
 
-/** A poll can wait, so it is checked again when it is answered. One without positions reveals nothing. */
+/**
+ * Whether a poll is permitted. If not, writes its refusal. A poll can wait, so it is checked again when it is
+ * answered. One without positions reveals nothing.
+ */
 export function checkPoll(access: Access, { request, filter, positions }: Poll, out: Writer): boolean {
   const staleness = access.staleness();
   if (staleness !== undefined) writeBatchWait(out, request, BatchStatus.notNow, STALE_RETRY_MS, staleness);

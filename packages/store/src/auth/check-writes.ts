@@ -117,8 +117,8 @@ function needOf(rights: Rights, command: Command, isOwnSession: boolean): Need |
 }
 
 /**
- * A client also holds a session that is not its own if it connected before its user was added. Such a session is
- * reported as expired, which makes the client fetch a new one.
+ * Returns the result of a denied command. A client also holds a session that is not its own if it connected before
+ * its user was added. Such a session is reported as expired, which makes the client fetch a new one.
  */
 function deny({ access, protocol }: Caller, op: Op, need: Need): Uint8Array {
   const message = access.deny(opNames.get(op) ?? `operation ${op}`, need);
@@ -137,7 +137,7 @@ function deny({ access, protocol }: Caller, op: Op, need: Need): Uint8Array {
   return out.take();
 }
 
-/** Every shard receives the same steps, so shard 0 stands for all. */
+/** Writes the audit record for a step of a restore. Every shard receives the same steps, so shard 0 stands for all. */
 function auditRestore(access: Access, { shard, value }: Command): void {
   const step = auditedRestoreSteps.find((name) => RestoreStep[name] === value[0]);
   if (shardOfField(shard) === 0 && step !== undefined) access.record('restore', 'allowed', { step });

@@ -3,7 +3,7 @@ import { compareBytes, concatBytes, prefixEnd, startsWithBytes, utf8Encode } fro
 /** Where clients store locks and elections by name. Sorted. */
 const NAMED_SPACES = ['flotilla/election/', 'flotilla/lock/'].map(utf8Encode);
 
-/** `to` is exclusive; undefined means unbounded. */
+/** A key range. `to` is exclusive; undefined means unbounded. */
 interface Range {
   readonly from: Uint8Array;
   to: Uint8Array | undefined;
@@ -51,8 +51,8 @@ function reaches({ to }: Range, bound: Uint8Array | undefined): boolean {
 }
 
 /**
- * A prefix covers its keys, and the locks and elections whose names start with it. It does not cover the others just
- * because their keys start with it, as they do with `f`.
+ * Returns the key ranges that a granted prefix covers. A prefix covers its keys, and the locks and elections whose
+ * names start with it. It does not cover the others just because their keys start with it, as they do with `f`.
  */
 function rangesOf(prefix: Uint8Array): Range[] {
   const ranges: Range[] = [];

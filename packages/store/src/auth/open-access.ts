@@ -3,7 +3,7 @@ import { Access } from './access.ts';
 import { AuditLog } from './audit-log.ts';
 import { RightsTable } from './rights.ts';
 
-/** For tests: a client of a cluster without users. */
+/** Returns the access of a client of a cluster without users, for tests. */
 export function openAccess({
   credential = ANONYMOUS,
   remoteAddress = 'client:1',

@@ -53,7 +53,7 @@ const writesKey: Rule<Command> = (rights, command) => {
   return rights.write.has(command.key) ? undefined : 'write';
 };
 
-/** In a command, an empty end means unbounded. */
+/** Whether the set covers a range. In a command, an empty end means unbounded. */
 function hasRange(keys: KeySet, from: Uint8Array, to: Uint8Array): boolean {
   return keys.hasRange(from, to.length === 0 ? undefined : to);
 }
@@ -79,7 +79,7 @@ const transacts: Rule<Command> = (rights, { op, value }) => {
   return 'attempt' in body && !ownsSession(rights, body.attempt.session) ? 'session' : undefined;
 };
 
-/** A turn delays other transactions on the key no more than a reservation or an intent does. */
+/** Whether a user may queue for a key. That delays other transactions no more than a reservation or an intent does. */
 export function mayTakeTurn({ read, write }: Rights, key: Uint8Array): boolean {
   return read.has(key) || write.has(key);
 }

@@ -158,7 +158,10 @@ export class BackupService {
     return result.length;
   }
 
-  /** The mark may have been dropped elsewhere and the objects deleted, so only a leader can report a loss. */
+  /**
+   * Fetches the cold values of a page. The mark may have been dropped elsewhere and the objects deleted, so only a
+   * leader can report a loss.
+   */
   #fill(call: Call, page: Writer, holes: readonly ColdHole[]): void {
     const { host, now, coldReads } = this.#options;
     const { connection, request, replica } = call;

@@ -39,14 +39,14 @@ export class Registrar {
     );
   }
 
-  /** Format 1 cannot record a region. */
+  /** Returns the region to register. Format 1 cannot record a region. */
   #region(): string | undefined {
     return clusterFormat(this.#config()) > 1 ? this.#self.region : undefined;
   }
 
   /**
-   * A restart at the same address needs no registration, although it raises the address version. A config for
-   * every restart would only clutter the history.
+   * Whether the config has this store's current registration. A restart at the same address needs no registration,
+   * although it raises the address version. A config for every restart would only clutter the history.
    */
   #isKnown(): boolean {
     const { storeId, incarnation, address, zone, addressVersion } = this.#self;

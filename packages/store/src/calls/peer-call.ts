@@ -37,7 +37,10 @@ export type PeerHandler<Request, Reply> = (
   from: StoreId,
 ) => void;
 
-/** The reply is undefined after a timeout or a disconnect. The request may then have taken effect. */
+/**
+ * Receives the reply to a request. The reply is undefined after a timeout or a disconnect. The request may then have
+ * taken effect.
+ */
 export type ReplyCallback<Reply> = (reply: Reply | undefined) => void;
 
 interface Pending<Reply> {

@@ -46,7 +46,10 @@ export class RemoteProposer<Request extends { readonly group: GroupName }, Reply
     );
   }
 
-  /** The reply is undefined if no leader was found or none responded. The entry may still be applied. */
+  /**
+   * Sends a proposal to the leader of a group. The reply is undefined if no leader was found or none responded. The
+   * entry may still be applied.
+   */
   propose(request: Request & { readonly group: GroupRecord }, done: ReplyCallback<Reply>): void {
     const { timeoutMs, redirectOf } = this.#method;
     this.leaders.call<Reply>(request.group, {

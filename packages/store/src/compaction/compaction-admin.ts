@@ -100,7 +100,10 @@ class CompactionAdmin {
     return failure('compaction-running', `${what}: try again when it has finished`);
   }
 
-  /** Such a store may be compacting. One that is down is not waited for. */
+  /**
+   * Whether a store is connected but has not reported. Such a store may be compacting. One that is down is not
+   * waited for.
+   */
   #isSilent(storeId: StoreId | undefined, reports: CompactionReports): boolean {
     return storeId !== undefined && !reports.has(storeId) && this.#options.links.isUp(storeId);
   }

@@ -71,7 +71,10 @@ export class ConfigHolder {
     this.#durableNumber = this.#config.number;
   }
 
-  /** The store cannot continue without it: it would accept a config that is older than its replicas. */
+  /**
+   * Reads the stored config. The store cannot continue without it: it would accept a config that is older than its
+   * replicas.
+   */
   #readStored(): Uint8Array | undefined {
     try {
       return this.#stateStore.get(CONFIG_KEY);
@@ -94,7 +97,7 @@ export class ConfigHolder {
     return this.#encoded;
   }
 
-  /** A restart does not take the store back to a config before this one. */
+  /** The number of the latest durable config. A restart does not return to an earlier one. */
   get durableNumber(): number {
     return this.#durableNumber;
   }

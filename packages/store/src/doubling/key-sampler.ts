@@ -67,13 +67,13 @@ export class KeySampler {
     if (this.#sampling !== undefined) take(this.#sampling, writtenKeys(entry));
   }
 
-  /** The reads start at `at`. */
+  /** Samples the keys of the reads that start at `at`. */
   onReads(body: Uint8Array, at: number): void {
     if (this.#sampling !== undefined) take(this.#sampling, readKeys(new Reader(body, at)));
   }
 }
 
-/** `shard` may include the depth. */
+/** One use of a key. `shard` may include the depth. */
 type Access = { readonly shard: number; readonly key: Uint8Array };
 
 function take({ shard, keys, keysMax }: Sampling, accesses: Iterable<Access>): void {

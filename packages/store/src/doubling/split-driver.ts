@@ -20,7 +20,10 @@ const RETRY_MS = 10;
 const REPORT_MS = 500;
 /** A wait of this length is shown in the status. */
 const STALL_MS = 5_000;
-/** Of one group. At most one of them needs more than one step, because a split needs space for a copy of its shard. */
+/**
+ * The most shards that one group splits at a time. At most one of them needs more than one step, because a split
+ * needs space for a copy of its shard.
+ */
 const OPEN_SHARDS_MAX = 32;
 /** About what a step counts for a record, beyond its key and value. */
 const RECORD_OVERHEAD_BYTES = 100;

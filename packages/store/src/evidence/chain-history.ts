@@ -104,7 +104,10 @@ export class ChainHistory {
     return [this.#fixed, ((index / FIXED_INTERVAL) % FIXED_KEPT) * RECORD_BYTES];
   }
 
-  /** An entry of the current term proves that the stored log is the leader's up to there, whatever writes are queued. */
+  /**
+   * Returns the chain of the stored log at an index. An entry of the current term proves that the stored log is the
+   * leader's up to there, whatever writes are queued.
+   */
   #tailAt(index: number): Link | undefined {
     const { epoch, signing, host, ports } = this.#options;
     const { logStore } = ports;

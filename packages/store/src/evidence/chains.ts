@@ -50,7 +50,10 @@ export function chainOf(annotation: Uint8Array, epoch: number): Uint8Array | und
   return undefined;
 }
 
-/** A snapshot may come from a store that knows a newer config. An epoch that has ended there must not start again. */
+/**
+ * Returns the last epoch that has ended. A snapshot may come from a store that knows a newer config. An epoch that
+ * has ended there must not start again.
+ */
 export function lastEnded(annotation: Uint8Array): number {
   return annotation.length < HEAD_BYTES ? 0 : u53At(annotation, 0);
 }
@@ -93,7 +96,10 @@ export function chainsAfter(
   return next;
 }
 
-/** The controller needs no entry of its own, because it applies the policy. */
+/**
+ * Returns the epoch whose chain may start at an entry. The controller needs no entry of its own, because it applies
+ * the policy.
+ */
 function startedEpoch({ machine }: Pick<Replica, 'machine'>, { kind, data }: Entry): number | undefined {
   if (machine instanceof ControllerGroup) return machine.config.extensions?.evidenceEpoch;
   const isStart =

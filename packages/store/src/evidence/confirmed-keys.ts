@@ -29,7 +29,7 @@ export class ConfirmedKeys {
     return stores.filter((store) => store.publicKey !== undefined && !this.has(store));
   }
 
-  /** Also drops the keys that the config no longer holds. */
+  /** Records a store's key as confirmed. It also drops the keys that the config no longer holds. */
   add(store: StoreRecord, { stores }: ClusterConfig): void {
     this.#loaded = new Set([store, ...stores.filter((each) => this.has(each))].map(lineOf));
   }
@@ -41,7 +41,7 @@ export class ConfirmedKeys {
     }, 'timely');
   }
 
-  /** After corruption, the keys are confirmed again. */
+  /** Returns the confirmed keys, one line for each. After corruption, the keys are confirmed again. */
   #lines(): ReadonlySet<string> {
     try {
       this.#loaded ??= new Set(utf8Decode(this.#stateStore.get(KEY) ?? new Uint8Array(0)).split('\n'));

@@ -75,7 +75,7 @@ export class Disputes {
     }
   }
 
-  /** All members that respond have signed this replica's chain at `agreedTo`. */
+  /** Starts a round. All members that respond have signed this replica's chain at `agreedTo`. */
   round(agreedTo: number): void {
     this.noteLeader();
     for (const [raftId, last] of this.#leaders)

@@ -97,7 +97,10 @@ export class Evidence {
     this.#run?.tick();
   }
 
-  /** Chains are extended even before the key is loaded, because they must cover every entry. */
+  /**
+   * Returns a replica's chains after an entry. Chains are extended even before the key is loaded, because they must
+   * cover every entry.
+   */
   chainsAfter(replica: Replica, entry: Entry): Uint8Array {
     const { ports, config } = this.#options;
     return chainsAfter(ports.signing, config(), replica, entry);
@@ -156,7 +159,10 @@ export class Evidence {
     return { evidence: { proofs: recorded.length + proofs.length, suspicions: suspicions.length, verified } };
   }
 
-  /** A new key is durable before it is used. One that cannot be read is never replaced. */
+  /**
+   * Loads or creates the private key. A new key is durable before it is used. One that cannot be read is never
+   * replaced.
+   */
   #loadKey(signing: Signing, done: () => void): void {
     const { ports, host, log, commitFailed, isStopped } = this.#options;
     const use = (privateKey: Uint8Array): void => {

@@ -6,7 +6,10 @@ import type { ConfirmedKeys } from './confirmed-keys.ts';
 /** Returns the stores against which the config holds a proof that this store has verified with a confirmed key. */
 export type ProvenStores = (config: ClusterConfig) => readonly StoreRecord[];
 
-/** The controller's leader may be the store that is tampered with, so a recorded proof is only a claim. */
+/**
+ * Returns a function that lists the stores against which a recorded proof is valid. The controller's leader may be
+ * the store that is tampered with, so a recorded proof is only a claim.
+ */
 export function provenStores(signing: Signing | undefined, keys: ConfirmedKeys): ProvenStores {
   const authors = new WeakMap<object, SignedBatch | undefined>();
   return ({ stores, extensions }) =>

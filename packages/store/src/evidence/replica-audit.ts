@@ -70,14 +70,17 @@ export class ReplicaAudit {
     return this.#peer(raftId).applied.signedTo >= (this.#requestedTo[0] ?? 0);
   }
 
-  /** The member has voted in the current term. Learning that again does not restart the count of requests. */
+  /** Notes that the member has voted in the current term. Learning that again does not restart the count of requests. */
   expectVote(voter: RaftId, candidate: RaftId): void {
     const peer = this.#peer(voter);
     const { term } = this.replica.raft;
     if (peer.vote?.term !== term) peer.vote = { term, candidate, isSigned: false, unanswered: 0 };
   }
 
-  /** The store may return as a new process, which has the full number of rounds to answer. */
+  /**
+   * Resets the counts of a store's unanswered requests. The store may return as a new process, which has the full
+   * number of rounds to answer.
+   */
   disconnected(storeId: StoreId): void {
     for (const [raftId, peer] of this.#peers) {
       if (this.replica.storeOf(raftId) !== storeId) continue;

@@ -124,7 +124,7 @@ export class SigningRun {
     for (const audit of this.#audits.values()) audit.disconnected(storeId);
   }
 
-  /** The frame is checked in a later tick, because the host's turn is waiting. */
+  /** Queues a received frame. The frame is checked in a later tick, because the host's turn is waiting. */
   enqueue(from: StoreId, kind: number, body: Uint8Array): void {
     if (body.length > evidenceLimits.proofBytes) {
       this.findings.suspect(from, 'invalid', `it sent a message of ${body.length} bytes`);
@@ -176,7 +176,10 @@ export class SigningRun {
     if (!host.isShortOfRoom) this.#context.window.save(commitFailed);
   }
 
-  /** These frames are never relayed, so the receiver knows their sender from its link. */
+  /**
+   * Sends a frame to a store, which may be this one. These frames are never relayed, so the receiver knows their
+   * sender from its link.
+   */
   #send(to: StoreId, kind: FrameKind, body: Uint8Array): void {
     const { storeId: self, links } = this.#options;
     if (to === self) this.enqueue(self, kind, body);
@@ -248,7 +251,10 @@ export class SigningRun {
     return true;
   }
 
-  /** A stopped replica still takes part: a double vote stops both leaders that it elects. */
+  /**
+   * Returns the local replica of a group. A stopped replica still takes part: a double vote stops both leaders that
+   * it elects.
+   */
   #find(group: GroupName): Replica | undefined {
     const replica = this.#options.host.replica(group.gid);
     return replica !== undefined && sameGroup(replica.group, group) ? replica : undefined;

@@ -40,7 +40,7 @@ export class Checker {
     this.#stats = stats;
   }
 
-  /** `done` receives the result of a check that starts after this call. */
+  /** Requests an urgent check of a group. `done` receives the result of a check that starts after this call. */
   checkNow(gid: number, done: CheckDone): void {
     this.#urgent.set(gid, [...(this.#urgent.get(gid) ?? []), done]);
     this.#startNext();
@@ -51,7 +51,10 @@ export class Checker {
     this.#startNext();
   }
 
-  /** By gid. A finding ends when its replica is quarantined or removed, installs a snapshot, or passes the check. */
+  /**
+   * Returns the current findings, by group ID. A finding ends when its replica is quarantined or removed, installs a
+   * snapshot, or passes the check.
+   */
   findings(): ReadonlyMap<number, Finding> {
     for (const [gid, { replica, generation, stopsAtOnce }] of this.#findings) {
       const isSuspended = stopsAtOnce === true && this.#context.host.replica(gid) === replica;
@@ -95,7 +98,10 @@ export class Checker {
     });
   }
 
-  /** A check that cannot be completed does not hide what an earlier one found. */
+  /**
+   * Returns what is already known to be wrong with a replica. A check that cannot be completed does not hide what an
+   * earlier one found.
+   */
   #knownProblem(gid: number): Problem | undefined {
     const stopped = [...quarantinedReplicas(this.#context.host)].find(({ group }) => group.gid === gid);
     return this.findings().get(gid) ?? (stopped && { kind: 'quarantined', detail: stopped.why });

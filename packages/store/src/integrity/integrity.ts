@@ -63,7 +63,7 @@ export class Integrity {
     this.#sampler.applied(replica);
   }
 
-  /** A replica that is known to be corrupt counts towards no majority. */
+  /** Answers a request for a replica's digests. A replica that is known to be corrupt counts towards no majority. */
   #digests({ gid, incarnation, raftId }: DigestRequest): AdminReply {
     const replica = this.#context.host.replica(gid);
     if (
@@ -82,7 +82,10 @@ export class Integrity {
     return this.#rebuilder.mayRestart(gid);
   }
 
-  /** Quarantined replicas are not listed: status already reports them. */
+  /**
+   * Returns the integrity problems of this store's replicas. Quarantined replicas are not listed: status already
+   * reports them.
+   */
   conditions(): StatusProblem[] {
     const problem = (gid: number, state: string, evidence: string): StatusProblem => ({
       severity: 'warning',

@@ -28,7 +28,7 @@ export interface Suspect {
   attempts: number;
   nextAttemptAtMs: number;
   isBusy: boolean;
-  /** Its rebuild has been counted for the cooldown. */
+  /** Whether the rebuild has been counted for the cooldown. */
   isCounted: boolean;
 }
 

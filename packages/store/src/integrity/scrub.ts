@@ -106,7 +106,10 @@ export class Scrub {
     }
   }
 
-  /** A block counts as corrupt only if it fails in the same way after a pause. */
+  /**
+   * Runs a check, and repeats it after a failed read. A block counts as corrupt only if it fails in the same way
+   * after a pause.
+   */
   *#check<C extends StateCheck>(create: (view: StateView) => C | undefined): Steps<C | undefined> {
     let failure = '';
     for (let rereads = 0; ; rereads++) {
@@ -177,7 +180,7 @@ export class Scrub {
   }
 }
 
-/** Unlike `get`, a scan also verifies the older entries that the newest one hides. */
+/** Whether a key exists. Unlike `get`, a scan also verifies the older entries that the newest one hides. */
 function isStored(view: StateView, key: Uint8Array): boolean {
   let isFound = false;
   view.scan(key, keyAfter(key), () => {

@@ -87,7 +87,7 @@ export class CancellationDriver {
     });
   }
 
-  /** The target also logs a cancelled move, but it may have no leader. */
+  /** Logs the answer to a cancellation. The target also logs a cancelled move, but it may have no leader. */
   #log({ moveId, shard, source, target }: MoveOrder, answer: string): void {
     this.#context.log.log('info', 'move-cancel-answered', { moveId, shard, source, target, answer });
   }

@@ -23,7 +23,10 @@ export class MoveReports {
     this.#kind = kind;
   }
 
-  /** `moves` lists all outcomes that the latest config does not reflect yet. */
+  /**
+   * Reports outcomes of moves to the controller. `moves` lists all outcomes that the latest config does not reflect
+   * yet.
+   */
   report(moves: readonly MoveName[]): void {
     const nowMs = this.#context.now();
     for (const [key, untilMs] of [...this.#reported]) if (nowMs >= untilMs) this.#reported.delete(key);

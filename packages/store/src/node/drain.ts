@@ -19,7 +19,7 @@ export class Drain {
     return this.#state !== 'idle';
   }
 
-  /** Later calls join the first one and share its timeout. */
+  /** Starts to drain the store. Later calls join the first one and share its timeout. */
   start(timeoutMs: number, done: () => void): void {
     if (this.#state === 'drained') {
       done();

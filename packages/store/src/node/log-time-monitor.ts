@@ -25,7 +25,10 @@ export class LogTimeMonitor {
     this.#log.log('warn', 'log-time-ahead', { aheadMs, effect: effectOf(aheadMs) });
   }
 
-  /** Advice, not a warning: it can last for years, and an operator cannot end it. */
+  /**
+   * Reports a log time that is ahead of the clocks. This is only advice, because it can last for years and an
+   * operator cannot end it.
+   */
   conditions(): readonly StatusProblem[] {
     const aheadMs = this.#stamps.logLeadMs;
     if (aheadMs <= LEAD_MAX_MS) return [];

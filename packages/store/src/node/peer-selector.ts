@@ -31,7 +31,7 @@ export class PeerSelector {
     links.want(storeIds, !isIsolated);
   }
 
-  /** There is no config, or none of its other stores is reachable: they may all have been replaced since. */
+  /** Whether there is no config, or none of its other stores is reachable. They may all have been replaced since. */
   #isIsolated(): boolean {
     const { links, config, storeId } = this.#context;
     const { stores } = config();

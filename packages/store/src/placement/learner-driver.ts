@@ -15,7 +15,7 @@ export class LearnerDriver {
     this.#watch = context.host.watch();
   }
 
-  /** Only a new config can concern a quiesced group. */
+  /** Reconciles the read replicas with the config. Only a new config can concern a quiesced group. */
   tick(): void {
     const config = this.#context.config();
     const isNew = config !== this.#config;

@@ -78,7 +78,10 @@ export function nextMemberStep(ordered: MemberChange, view: MemberView): MemberS
   return proposeJoint(remove === 0 ? [promotion] : [promotion, { kind: 'remove', id: remove }]);
 }
 
-/** If the remaining voters had no quorum, the group could neither commit nor undo the removal. */
+/**
+ * Returns the next step in the removal of a voter. If the remaining voters had no quorum, the group could neither
+ * commit nor undo the removal.
+ */
 function removalStep(remove: RaftId, { leaderId, state, responsive }: MemberView): MemberStep {
   if (responsive === undefined) return { kind: 'probe' };
   const remaining = state.confState.voters.filter((id) => id !== remove);
@@ -90,7 +93,10 @@ function proposeJoint(changes: ConfChange['changes']): MemberStep {
   return propose({ transition: 'joint-implicit', changes, context: EMPTY_BYTES });
 }
 
-/** A lagging voter would count towards the quorum size without being able to acknowledge new entries. */
+/**
+ * Whether a learner may become a voter. A lagging voter would count towards the quorum size without being able to
+ * acknowledge new entries.
+ */
 function isCaughtUp({ progress, keepsUp }: MemberView): boolean {
   if (progress?.state !== 'replicate' || !progress.recentActive) return false;
   return keepsUp(progress.match);

@@ -159,8 +159,9 @@ export function listedVoter(config: ClusterConfig, group: GroupName, storeId: St
 }
 
 /**
- * A group appears in every config from its creation to its removal, and its incarnation is the number of the
- * first. So a later config without this incarnation proves removal; an earlier config proves nothing.
+ * Whether a config proves that a group was removed. A group appears in every config from its creation to its
+ * removal, and its incarnation is the number of the first. So a later config without this incarnation proves
+ * removal; an earlier config proves nothing.
  */
 function isGroupRemoved(group: GroupName, record: GroupRecord | undefined, configNumber: number): boolean {
   if (group.gid === 0 || configNumber <= group.incarnation) return false;
@@ -168,6 +169,8 @@ function isGroupRemoved(group: GroupName, record: GroupRecord | undefined, confi
 }
 
 /**
+ * Whether a config proves that a replica was removed.
+ *
  * A replica appears in every config from the allocation of its Raft ID to its removal. So a config that has
  * allocated the ID but does not list it proves removal; an older config proves nothing.
  *

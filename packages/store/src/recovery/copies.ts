@@ -33,7 +33,10 @@ export function partsAt(copy: ShardCopy, initialCount: number, depth: number): S
   }));
 }
 
-/** A staged copy has the data of the epoch before its own, and loses a tie against its source. */
+/**
+ * Returns the sort key by which the best copy of a shard is chosen. A staged copy has the data of the epoch before
+ * its own, and loses a tie against its source.
+ */
 function rank({ state, epoch, revision, isComplete }: ShardCopy): readonly number[] {
   const isStaged = state === ShardState.importing;
   return [Number(isComplete), isStaged ? epoch - 1 : epoch, revision, Number(!isStaged)];

@@ -16,9 +16,9 @@ import { corruptionOf, type OfflineStore, offlineMachine, withoutRelease } from 
 const PAGE_BYTES = 4 * 1024 * 1024;
 
 export interface ExportObserver {
-  /** A limit of what this store knows. */
+  /** Reports a limit of what this store knows. */
   note(message: string): void;
-  /** Records are missing or doubtful because of corruption. */
+  /** Called when records are missing or doubtful because of corruption. */
   damage(message: string): void;
 }
 
@@ -59,7 +59,10 @@ export class ExportReplay {
     return this.#isExact;
   }
 
-  /** If false, the machine may lack shards, or have their former generations and counts. */
+  /**
+   * Whether the metadata of all shards is readable. If false, the machine may lack shards, or have their former
+   * generations and counts.
+   */
   get hasShardMetadata(): boolean {
     return this.#state.unreadableIn(...groupMetadataRange(this.prefix)).length === 0;
   }
@@ -104,7 +107,10 @@ export class ExportReplay {
     this.#uncertainEntries++;
   }
 
-  /** `stateKey` is where the record with this key is stored. */
+  /**
+   * Whether a record may have been replaced or deleted by unreadable data. `stateKey` is where the record with this
+   * key is stored.
+   */
   mayBeStale(key: Uint8Array, stateKey: Uint8Array): boolean {
     if (this.#state.mayBeStale(stateKey) || this.uncertainKeys.has(key)) return true;
     return !this.#isExact && this.#uncertainPuts.has(binaryText(stateKey));
@@ -120,7 +126,7 @@ export class ExportReplay {
     }
   }
 
-  /** A lower bound if the replica's metadata is unreadable. */
+  /** Returns the applied index, or a lower bound if the replica's metadata is unreadable. */
   #appliedIndex(): number {
     const { group, generation } = this.#record;
     const stored =

@@ -57,7 +57,10 @@ export function* exportRecords(
   }
 }
 
-/** Without `salvage`, a scan cannot pass a corrupt record, so the records after it are read from the end. */
+/**
+ * Yields the intact records of a shard. Without `salvage`, a scan cannot pass a corrupt record, so the records after
+ * it are read from the end.
+ */
 function* readableRecords(
   state: SalvagedState,
   source: ExportSource,

@@ -75,7 +75,10 @@ export function offlineMachine(
   return new DataGroup({ gid: group.gid, store, prefix, hasher, shardCount });
 }
 
-/** A release is not transactional. The store repeats it when it next starts. */
+/**
+ * Wraps a store so that it ignores releases of ranges. A release is not transactional. The store repeats it when it
+ * next starts.
+ */
 export function withoutRelease(store: StateStore): StateStore {
   return {
     get: (key) => store.get(key),

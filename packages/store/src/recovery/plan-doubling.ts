@@ -47,7 +47,7 @@ export function afterDoublings(
   };
 }
 
-/** During a doubling, both halves of every shard must have one owner and one epoch. Throws if they cannot. */
+/** Gives both halves of every shard one owner and one epoch, as a doubling requires. Throws if that is impossible. */
 export function pairHalves(
   shards: readonly ShardPlan[],
   groups: readonly GroupRemains[],

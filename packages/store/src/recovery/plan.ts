@@ -135,8 +135,9 @@ function decodeConfig(text: string | undefined): ClusterConfig[] {
 }
 
 /**
- * Saved configs are committed, but may be old. The controller's log may be newer, but its end may never have been
- * committed, so it is not believed if it omits a group that serves shards.
+ * Returns the newest config of the survivors that can be trusted. Saved configs are committed, but may be old. The
+ * controller's log may be newer, but its end may never have been committed, so it is not believed if it omits a
+ * group that serves shards.
  */
 function newestConfig(reports: readonly SurvivorReport[]): ClusterConfig {
   const saved = highest(
@@ -161,7 +162,10 @@ function newestConfig(reports: readonly SurvivorReport[]): ClusterConfig {
   throw new UsageError(`no cluster config was found on ${names}: name another survivor, or restore a backup`);
 }
 
-/** All voters get new Raft IDs, so their stores delete the former replicas, whose logs may differ from the chosen one. */
+/**
+ * Plans the rebuild of a group from its best replica. All voters get new Raft IDs, so their stores delete the former
+ * replicas, whose logs may differ from the chosen one.
+ */
 function rebuilt({ record, best, voters }: GroupRemains, reports: readonly SurvivorReport[]): GroupOutcome {
   const holders = reports.filter((store) => voters.some(({ storeId }) => storeId === store.storeId));
   const source =
@@ -245,8 +249,9 @@ function maxOf(numbers: readonly number[]): number {
 }
 
 /**
- * Versions and fencing tokens are revisions. The clock, in microseconds, covers shards of which nothing is left. Each
- * earlier recovery may have added one gap to it.
+ * Returns the revision above which the recovered shards continue. Versions and fencing tokens are revisions. The
+ * clock, in microseconds, covers shards of which nothing is left. Each earlier recovery may have added one gap to
+ * it.
  */
 function revisionFloor(reports: readonly SurvivorReport[], clusterId: string): number {
   const seen = maxOf(contentsOf(reports).flatMap(({ shards }) => shards.map(({ revision }) => revision)));

@@ -19,7 +19,7 @@ export interface SurvivorReport {
   readonly replicas: readonly ReplicaReport[];
 }
 
-/** A removed replica has no `content`. */
+/** What a survivor holds of one replica. A removed replica has no `content`. */
 export interface ReplicaReport {
   readonly group: GroupName;
   /** 0 if its record is unreadable. */

@@ -142,7 +142,10 @@ function isStep({ kind, data }: Entry): boolean {
   return kind !== EntryKind.normal || data[1] === EntryBody.move || data[1] === EntryBody.split;
 }
 
-/** Recovery deletes the other replicas of a group, so it must not choose a corrupt one. */
+/**
+ * Returns the shard copies of a replica, and throws if one is corrupt. Recovery deletes the other replicas of a
+ * group, so it must not choose a corrupt one.
+ */
 function verifiedCopies({ stateStore }: OfflineStore, prefix: Uint8Array): ShardCopy[] {
   return storedShards(stateStore, prefix).map((status) => {
     if (!status.isWhole) throw new CorruptionError(`shard ${status.shard} does not match its digest`);

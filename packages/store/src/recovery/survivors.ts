@@ -58,7 +58,10 @@ export function remainsOf(record: GroupRecord, reports: readonly SurvivorReport[
   return { record, best, voters, hasQuorum, isSettled };
 }
 
-/** A replica that its store has yet to create has acknowledged nothing, so it survives too. */
+/**
+ * Whether a replica survives. A replica that its store has yet to create has acknowledged nothing, so it survives
+ * too.
+ */
 function survives(place: ReplicaPlace, record: GroupRecord, reports: readonly SurvivorReport[]): boolean {
   const store = reports.find(({ storeId }) => storeId === place.storeId);
   if (store?.incarnation !== place.storeIncarnation) return false;
@@ -69,8 +72,9 @@ function survives(place: ReplicaPlace, record: GroupRecord, reports: readonly Su
 }
 
 /**
- * Only a founder can lead from a replica that is yet to be created. The voters of an earlier recovery would delete their
- * former replicas, and then wait for the snapshot of its source.
+ * Whether a survivor can lead the recovered group. Only a founder can lead from a replica that is yet to be created.
+ * The voters of an earlier recovery would delete their former replicas, and then wait for the snapshot of its
+ * source.
  */
 function canLead(place: ReplicaPlace, record: GroupRecord, reports: readonly SurvivorReport[]): boolean {
   const isPlace = (other: { readonly raftId: number } | undefined): boolean => other?.raftId === place.raftId;

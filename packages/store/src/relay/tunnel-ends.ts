@@ -33,7 +33,7 @@ export class ClientEnd extends Tunnel {
     this.#client = client;
   }
 
-  /** Must precede the first message. */
+  /** Opens the tunnel. It must precede the first message. */
   open(): void {
     this.#report(RelayEvent.open, encodeRelayedCaller(this.#client.access));
   }

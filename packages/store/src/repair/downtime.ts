@@ -19,7 +19,7 @@ export class Downtime {
     this.#downMs = new Map(down.map((storeId) => [storeId, (before.get(storeId) ?? -elapsedMs) + elapsedMs]));
   }
 
-  /** The store has answered through another store. */
+  /** Notes that the store has answered through another store. */
   answered(storeId: StoreId): void {
     this.#downMs.delete(storeId);
   }

@@ -71,7 +71,10 @@ export function isWidespreadOutage(config: ClusterConfig, down: readonly StoreId
   return inUse > 1 && 3 * inUse > config.stores.length - down.length + inUse;
 }
 
-/** Groups that only have to wait for another change appear in neither part of the plan. */
+/**
+ * Plans the replacements for the stores that have been down too long. Groups that only have to wait for another
+ * change appear in neither part of the plan.
+ */
 export function planRepairs(facts: RepairFacts): RepairPlan {
   const { config, overdue, healthOf } = facts;
   const candidates = candidatesOf(facts);
@@ -99,7 +102,7 @@ export function planRepairs(facts: RepairFacts): RepairPlan {
   return { repairs, blocked };
 }
 
-/** A drain, or a change that copies to a running store, finishes first. */
+/** Whether a repair must wait. A drain, or a change that copies to a running store, finishes first. */
 function mustWait({ config, overdue }: RepairFacts, group: GroupRecord, from: StoreId): boolean {
   const incoming = incomingReplica(group.change);
   if (incoming !== undefined && !overdue.has(incoming.storeId)) return true;

@@ -58,7 +58,10 @@ export class ClientReadBatch implements ReadBatch {
   #out: Writer | undefined;
   #cold: ColdResults | undefined;
   #leaderTime: number | undefined;
-  /** Never increases, so that records that expire while the batch waits cannot delay it further. */
+  /**
+   * The time by which records count as expired. It never increases, so that records that expire while the batch
+   * waits cannot delay it further.
+   */
   #cutoff: number;
   /** The log time that the last evaluation anticipated; 0 if its results are valid now. */
   #awaited = 0;

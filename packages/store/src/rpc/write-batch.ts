@@ -3,6 +3,7 @@ import type { Proposal, ReadBatch, Refusal, Replica } from '@flotilla/host';
 import {
   BatchStatus,
   beginResults,
+  discardResults,
   endResults,
   isAllowedOnFullDisk,
   stampEntry,
@@ -26,7 +27,7 @@ export interface BatchOwner {
   isSureToLead(replica: Replica): boolean;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   writeRefused(refusal: Refusal): void;
-  /** Also releases the keys reserved for the batch's range deletes. */
+  /** Called when a write batch has been answered. Releases the keys reserved for its range deletes. */
   writeAnswered(arrivedAtMs: number, rangeKeys: number): void;
   readAnswered(arrivedAtMs: number): void;
   /** Repeats the reads once the group's log time has reached `time`. */
@@ -101,7 +102,7 @@ export class WriteBatch implements Proposal {
   lost(): void {
     const { replies } = this.#connection;
     // A state machine that stopped during this entry may have written a partial reply.
-    if (this.#resultsAt >= 0) replies.length = this.#resultsAt - 5;
+    if (this.#resultsAt >= 0) discardResults(replies, this.#resultsAt);
     writeBatchStatus(replies, this.#request, BatchStatus.unknown);
     this.#replied();
   }

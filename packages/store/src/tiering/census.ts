@@ -42,8 +42,9 @@ export class CensusTaker {
   }
 
   /**
-   * An object may have been uploaded after a listing, or deleted after a sweep. It is missing only if records referred to it
-   * both before and after a listing that lacks it.
+   * Returns the objects that records refer to and that the destination lacks. An object may have been uploaded after
+   * a listing, or deleted after a sweep. It is missing only if records referred to it both before and after a
+   * listing that lacks it.
    */
   *missingObjects({ ofRecords, sizes }: Census): Task<string[]> {
     const unlisted = [...ofRecords].filter((object) => !sizes.has(object));

@@ -46,19 +46,25 @@ export class Claims {
     this.#random = context.ports.random.fork('claims');
   }
 
-  /** Undefined before format 4. */
+  /** The claim of this cluster; undefined before format 4. */
   get current(): TierClaim | undefined {
     const config = this.#context.config();
     if (!supports(clusterFormat(config), 'tierClaims')) return undefined;
     return config.extensions?.tierClaim ?? initialClaim;
   }
 
-  /** A conflict does not prevent uploads, because its marker keeps the other history from deleting them. */
+  /**
+   * Confirms the claim before an upload. A conflict does not prevent uploads, because its marker keeps the other
+   * history from deleting them.
+   */
   beforeUpload(isFirstOfPass: boolean): Task {
     return this.confirm(isFirstOfPass ? 0 : this.#uploadRenewalMs);
   }
 
-  /** A copy of the running cluster may have the last claim, but not the stubs that have just been committed. */
+  /**
+   * Notes that new stubs call for a renewal. A copy of the running cluster may have the last claim, but not the
+   * stubs that have just been committed.
+   */
   noteReferences(): void {
     this.#hasNewReferences = true;
   }

@@ -109,7 +109,7 @@ export class Collection {
     this.#options.onFindings({ retainedBytes, missingObjects });
   }
 
-  /** An object can gain references until its deadline. Waits for that of each which seems worth deleting or rewriting. */
+  /** Waits for the deadline of each object that seems worth deleting or rewriting. Until then, it can gain references. */
   *#awaitDeadlines(census: Census): Task<boolean> {
     const { logTime, tuning } = this.#context;
     const { sweep, sizes, referenced } = census;
@@ -166,7 +166,10 @@ export class Collection {
     return [...new Map([...sparseObjects(census), ...(areMany ? small : [])])];
   }
 
-  /** After moves and splits, any group may refer to an object. */
+  /**
+   * Asks all groups to relocate the values of sparse objects. After moves and splits, any group may refer to an
+   * object.
+   */
   *#relocate(sparse: ReadonlyMap<string, number>): Task {
     const { config, logTime } = this.#context;
     const request = { step: 'relocate', id: logTime(), objects: objectNumbers.encode(sparse) } as const;

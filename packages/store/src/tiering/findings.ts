@@ -42,7 +42,7 @@ export function suspensionOf(
   };
 }
 
-/** `remedy` comes from the check of the owner markers. */
+/** Returns the finding that another cluster owns the destination. `remedy` comes from the check of the owner markers. */
 export function refusalOf(remedy: string): StatusProblem {
   const what = 'no objects are uploaded or deleted, because another cluster owns the tiering destination';
   return { severity: 'warning', what, evidence: '', next: remedy, command: '' };

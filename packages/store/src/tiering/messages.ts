@@ -53,7 +53,7 @@ export type GroupRequest = { readonly gid: number } & (
       readonly prefix: string;
     }
   | {
-      /** It is repeated until the reply says that the relocation has ended. */
+      /** Starts a relocation. It is repeated until the reply says that the relocation has ended. */
       readonly step: 'relocate';
       readonly id: number;
       readonly objects: Uint8Array;
@@ -88,7 +88,7 @@ export function readTierRequest(value: ControlValue): GroupRequest | ProbeReques
 export type SliceReply = Omit<ReferenceSlice, 'references'> & {
   /** The referenced bytes of each object. */
   readonly objects: Uint8Array;
-  /** Those of `objects` that only events refer to. Stores before 0.4.0 omit it. */
+  /** The subset of `objects` that only events refer to. Stores before 0.4.0 omit it. */
   readonly ofEvents: Uint8Array | undefined;
   /** The bytes that compression saves in each object. Stores before 0.4.0 omit it. */
   readonly savings: Uint8Array | undefined;

@@ -236,7 +236,10 @@ export class PassDriver {
   }
 }
 
-/** A collection is recorded with a run only after all groups have finished it, so a later leader need not repeat it. */
+/**
+ * Whether the operator has requested a run that has not finished. A collection is recorded with a run only after all
+ * groups have finished it, so a later leader need not repeat it.
+ */
 export function isRequested(tiering: TieringConfig | undefined): boolean {
   return tiering !== undefined && tiering.run > (tiering.collection?.run ?? 0);
 }

@@ -59,7 +59,8 @@ export class Pass {
 
   *run(): Task {
     const { replica, shards, sparseObjects } = this.options;
-    // Only sampled records have an age. It also follows any entry of an abandoned pass.
+    // Commit an age sample first, so that recent writes get an age. Once it is applied, no entry of an abandoned pass
+    // is pending.
     yield* commit(this.#context, replica, { step: TierStep.sample });
     for (const shard of shards) {
       if (sparseObjects !== undefined) yield* this.#relocate(shard, sparseObjects);
@@ -195,7 +196,10 @@ export class Pass {
     return { bytes: out.take(), placed };
   }
 
-  /** No entry may refer to the object before it has been read back. */
+  /**
+   * Uploads the packed values, and commits their stubs. No entry may refer to the object before it has been read
+   * back.
+   */
   *#upload(): Task {
     if (this.#packed.length === 0) return;
     const { destination, tuning } = this.#context;

@@ -34,7 +34,10 @@ export class RecallCheck {
     this.#groups = groups;
   }
 
-  /** The prefix is scanned only if there is no room for all cold values. */
+  /**
+   * Returns why a prefix cannot be recalled, if there is a reason. The prefix is scanned only if there is no room
+   * for all cold values.
+   */
   *problemOf(
     prefix: string,
     { groups, unreachable }: TierStatus,

@@ -34,7 +34,10 @@ export function* recallValues(
   }
 }
 
-/** The result of an entry does not say which values it has changed, so they count as being of average size. */
+/**
+ * Estimates the size of the values that an entry has changed. The result of an entry does not say which values it
+ * has changed, so they count as being of average size.
+ */
 export function changedBytes(lengths: readonly number[], changed: number): number {
   return Math.round((lengths.reduce((sum, length) => sum + length, 0) * changed) / lengths.length);
 }

@@ -19,7 +19,7 @@ export class Retention {
   readonly #context: TierContext;
   readonly #prefix: string;
   #sinceMs = new Map<string, number>();
-  /** Those of this epoch and of earlier ones, ascending. */
+  /** The saved lists of this epoch and of earlier ones, ascending. */
   #lists: readonly string[] = [];
   #serial = 0;
 

@@ -2,13 +2,13 @@
 export interface TierStats {
   /** Keys and local values in the groups that this store leads. The sum over all stores is that of one replica of each. */
   readonly localBytes: number;
-  /** Likewise, the values in the object store. */
+  /** The values of those groups that are in the object store. */
   readonly coldBytes: number;
   /** In the destination, as of the last collection. All stores report the same figure. */
   readonly unreferencedBytes: number;
   /** Unreferenced objects that are still kept. Only the controller's leader reports it, after its first collection. */
   readonly retainedBytes?: number;
-  /** Likewise, the objects that records refer to and that the destination lacks. */
+  /** The objects that records refer to and that the destination lacks. Reported with `retainedBytes`. */
   readonly missingObjects?: number;
   /** 1 on the controller's leader while deletions wait for an operator, and otherwise 0. */
   readonly deletionSuspended?: number;

@@ -142,7 +142,10 @@ function changesDestination({ method, params }: CheckedRequest, config: ClusterC
   return method === 'tierInit' && current !== undefined && current !== params.destination;
 }
 
-/** `checkedAt` reaches only the local controller replica: the decoder of requests drops it. */
+/**
+ * Returns the request with further parameters. `checkedAt` reaches only the local controller replica: the decoder of
+ * requests drops it.
+ */
 function withFields(
   request: CheckedRequest,
   fields: { readonly plan?: true; readonly checkedAt?: number },

@@ -37,7 +37,10 @@ export class UsageCheck {
     this.#options = options;
   }
 
-  /** A long search continues between the retries of the request. */
+  /**
+   * Returns why the destination cannot be changed, if there is a reason. A long search continues between the retries
+   * of the request.
+   */
   *problemOf(config: ClusterConfig): Task<AdminFailure | undefined> {
     const search = this.#search?.config === config.number ? this.#search : this.#start(config);
     for (let waitedMs = 0; search.result === undefined; waitedMs += POLL_MS) {

@@ -119,7 +119,7 @@ export class ValueCache {
     return failure;
   }
 
-  /** The load is no longer awaited, so its value may be evicted. */
+  /** Marks a load as no longer awaited, so that its value may be evicted. */
   close(load: Load): void {
     if (this.#open.get(load.id) !== load) return;
     this.#open.delete(load.id);
@@ -184,7 +184,10 @@ export class ValueCache {
     return load;
   }
 
-  /** The value will outlive those that were fetched with it, so it must not retain their buffer. */
+  /**
+   * Prepares a loaded value for further use. The value will outlive those that were fetched with it, so it must not
+   * retain their buffer.
+   */
   #reuse(load: Load): void {
     const { fetched } = load;
     if (fetched?.kind === 'value' && fetched.bytes.length < fetched.bytes.buffer.byteLength)

@@ -13,7 +13,10 @@ const IN_FLIGHT_SHARE = 1 / 8;
 /** Values are copied out of a range unless they fill this much of it. */
 const DENSE_SHARE = 7 / 8;
 
-/** `bytes` may share its buffer with adjacent values. `missing` and `corrupt` prove no loss, because the stub may be outdated. */
+/**
+ * The result of fetching a value. `bytes` may share its buffer with adjacent values. `missing` and `corrupt` prove
+ * no loss, because the stub may be outdated.
+ */
 export type Fetched =
   | { readonly kind: 'value'; readonly bytes: Uint8Array }
   | { readonly kind: 'unavailable' | 'missing' | 'corrupt'; readonly why: string };
@@ -57,7 +60,7 @@ export class ValueReader {
     return oldest === undefined ? 0 : this.#context.now() - oldest.queuedAtMs;
   }
 
-  /** No fetch ends synchronously. */
+  /** Fetches values, and combines neighbouring ranges. No fetch ends synchronously. */
   read(fetches: readonly Fetch[]): void {
     for (const sameObject of groupBy(fetches, ({ value }) => value.object).values()) {
       let range: Range | undefined;

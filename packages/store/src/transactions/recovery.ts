@@ -146,7 +146,10 @@ export class TransactionRecovery {
     this.#calls.flush();
   }
 
-  /** A participant that misses its resolve would settle later, and must then still find the decision. */
+  /**
+   * Sends a decision to its participants. A participant that misses its resolve would settle later, and must then
+   * still find the decision.
+   */
   #resolveParticipants(decision: Decision): void {
     const { attempt, participants } = decision;
     let left = participants.length;
@@ -161,7 +164,10 @@ export class TransactionRecovery {
     }
   }
 
-  /** Only the home's answer decides. A timeout proves nothing, because the attempt may have committed. */
+  /**
+   * Asks the home for the outcome of an intent. Only the home's answer decides. A timeout proves nothing, because
+   * the attempt may have committed.
+   */
   #settle(intent: Intent): void {
     const { attempt, home, shard } = intent;
     this.#calls.call(home, { op: Op.settle, attempt }, (result) => {

@@ -46,7 +46,10 @@ export class TurnQueue<T extends Contestant> {
     return granted;
   }
 
-  /** A single waiter that gets its turn or times out is near the front, so finding it does not visit the others. */
+  /**
+   * Removes waiters. A single one that is granted or times out is near the front, so finding it does not visit the
+   * others.
+   */
   #removeWaiters(leaving: readonly T[]): void {
     if (leaving.length === 1) {
       this.#waiters.splice(this.#waiters.indexOf(leaving[0] as T), 1);

@@ -137,7 +137,7 @@ export class KeyTurnService {
     this.#contention.waitBegan(line.key);
   }
 
-  /** A turn ends when the writes of its transaction are installed, which saves the next one a round trip. */
+  /** Ends the tickets of transactions whose writes are installed, which saves the next one a round trip. */
   applied(replica: Replica): void {
     if (this.#tickets === 0 || !isDataReplica(replica)) return;
     for (const priority of replica.machine.transactions.committed) {
@@ -166,8 +166,9 @@ export class KeyTurnService {
   }
 
   /**
-   * A client whose turn expires may be frozen, and each of its waiters would use up a whole turn. They are skipped
-   * until it responds. Only its youngest waiter is told to ask again: if all did, a slow client would get slower.
+   * Ends overdue tickets. Their client may be frozen, and each of its waiters would delay the queue for as long
+   * again. They are skipped until it responds. Only its youngest waiter is told to ask again: if all did, a slow
+   * client would get slower.
    */
   #expire({ queue, suspects }: Line): void {
     const nowMs = this.#context.now();
@@ -214,7 +215,10 @@ export class KeyTurnService {
     return false;
   }
 
-  /** Sending an answer can close its connection, which removes tickets too, so the state is updated first. */
+  /**
+   * Removes tickets from their queues. Sending an answer can close its connection, which removes tickets too, so the
+   * state is updated first.
+   */
   #remove(tickets: readonly Ticket[], why: TurnAnswer = TurnAnswer.dropped): void {
     const byLine = groupBy(tickets, ({ line }) => line);
     for (const [line, leaving] of byLine) {

@@ -69,7 +69,10 @@ class UpgradeAdmin {
     });
   }
 
-  /** The entry stops older binaries even if it is refused, so it is proposed only after all stores have excluded them. */
+  /**
+   * Proposes the new cluster format. The entry stops older binaries even if it is refused, so it is proposed only
+   * after all stores have excluded them.
+   */
   #setFormat(format: number, reports: Reports, author: string, reply: Respond): void {
     const { config, changes } = this.#options;
     const incarnations: string[] = [];

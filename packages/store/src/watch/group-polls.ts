@@ -73,8 +73,8 @@ export class GroupPolls<P extends Named> {
   }
 
   /**
-   * Only the polls of its owner keep a feed, and those of any user one without an owner. A watch needs some time for its next
-   * poll, after a response and after a change of the leader.
+   * Whether no watch uses a feed. Only the polls of its owner keep a feed, and those of any user one without an
+   * owner. A watch needs some time for its next poll, after a response and after a change of the leader.
    */
   isUnused(name: string, owner: number, nowMs: number): boolean {
     const keeps = ({ userId, open, endedAtMs }: Use): boolean =>

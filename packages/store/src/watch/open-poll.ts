@@ -22,7 +22,7 @@ export class OpenPoll {
   readonly request: number;
   /** The name of its feeds. That of a heartbeat is empty, which no feed's is. */
   readonly name: string;
-  /** It waits without a time limit. False for a heartbeat. */
+  /** Whether the poll waits without a time limit. False for a heartbeat. */
   readonly isStanding: boolean;
   readonly ignoresEvents: boolean;
   readonly bytes: number;

@@ -75,7 +75,10 @@ function isSame(policy: WatchPolicy, wanted: WatchPolicy): boolean {
   return Object.entries(wanted).every(([name, value]) => policy[name as keyof WatchPolicy] === value);
 }
 
-/** A group without feeds needs an entry only if it would otherwise trim the history of a shard that moves in. */
+/**
+ * Whether `policy` retains at least as much history as `wanted`. A group without feeds needs an entry only if it
+ * would otherwise trim the history of a shard that moves in.
+ */
 function keepsAsMuch(policy: WatchPolicy, wanted: WatchPolicy): boolean {
   return policy.retentionMs >= wanted.retentionMs && policy.retentionBytes >= wanted.retentionBytes;
 }

@@ -27,11 +27,14 @@ export interface PollOwner {
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   /** Which standing polls of the connection have nothing to report in the applied state. */
   confirmation(connection: ClientConnection): Confirmation;
-  /** The poll has been answered, with this many events. */
+  /** Called when the poll has been answered, with this many events. */
   ended(open: OpenPoll, events: number): void;
 }
 
-/** A poll does not count as in flight while it is open, so that it cannot block writes or delay a shutdown. */
+/**
+ * Notes that the reply to a poll has been written. A poll does not count as in flight while it is open, so that it
+ * cannot block writes or delay a shutdown.
+ */
 export function pollReplied(connection: ClientConnection): void {
   connection.inFlight++;
   connection.replied();

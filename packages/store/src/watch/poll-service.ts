@@ -253,7 +253,10 @@ export class PollService implements PollOwner {
     this.#options.host.read(group.replica, new PollRead(this, open, this.#options.now()));
   }
 
-  /** A user may hold no more than remains free, so that there is room for the next. */
+  /**
+   * Whether there is memory for another open poll. A user may hold no more than remains free, so that there is room
+   * for the next.
+   */
   #hasRoom({ access }: ClientConnection, poll: Poll, bytes: number): boolean {
     const free = OPEN_BYTES_MAX - this.#openBytes - bytes;
     if (isHeartbeat(poll)) return free >= 0;

@@ -12,6 +12,8 @@ export interface EvidenceCheckerOptions {
 }
 
 /**
+ * Checks that signed evidence accuses no store.
+ *
  * All simulated stores are honest, so:
  *
  * - no store finds a proof, and the controller records none;
@@ -48,7 +50,7 @@ export class EvidenceChecker {
     };
   }
 
-  /** Call once the cluster has converged. Returns the batches that the running stores have verified. */
+  /** Runs the final checks, once the cluster has converged. Returns the batches that the running stores have verified. */
   finish(): number {
     const { world, stores } = this.#cluster;
     const total = (name: 'suspicions' | 'verified'): number =>

@@ -123,7 +123,7 @@ export class GroupWatch<Replica extends WatchedReplica = WatchedReplica> {
     }
   }
 
-  /** A replica applied the entry that its log has at `index`. */
+  /** Checks the entry that a replica has applied at `index`. */
   applies(replica: WatchedReplica, index: number, term: number): void {
     const known = this.#applied[index];
     if (known !== undefined) {

@@ -88,7 +88,10 @@ export class HistoryReader {
     this.#operations.push({ client, key, call, outcome, ...times, respondedAt: undefined });
   }
 
-  /** Checking the two kinds separately would miss every anomaly between them. */
+  /**
+   * Rejects a history that mixes single calls and transactions. Checking the two kinds separately would miss every
+   * anomaly between them.
+   */
   #checkKind(isTransaction: boolean): void {
     this.#first ??= { line: this.#lineNumber, isTransaction };
     if (this.#first.isTransaction === isTransaction) return;

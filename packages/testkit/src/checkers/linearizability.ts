@@ -168,8 +168,9 @@ function settle(situation: SearchNode, open: readonly Item[]): SearchNode {
 }
 
 /**
- * Versions only increase, so a state is a dead end once it has passed the version of an operation that must
- * still be linearized. Without this test, concurrent appends would be tried in every order.
+ * Whether a state can lead to no linearization. Versions only increase, so a state is a dead end once it has passed
+ * the version of an operation that must still be linearized. Without this test, concurrent appends would be tried in
+ * every order.
  */
 function isDeadEnd(state: RegisterState, placed: number, open: readonly Item[]): boolean {
   for (const item of open) {
@@ -237,7 +238,10 @@ function explain(
   return after;
 }
 
-/** Identical writes with unknown outcomes are interchangeable, so the lowest slot is tried first. */
+/**
+ * Whether an identical open write has a lower slot. Identical writes with unknown outcomes are interchangeable, so
+ * the lowest slot is tried first.
+ */
 function hasEarlierDuplicate(item: Item, open: readonly Item[], placed: number): boolean {
   if (item.until !== Number.POSITIVE_INFINITY) return false;
   for (const other of open) {

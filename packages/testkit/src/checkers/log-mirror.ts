@@ -13,7 +13,7 @@ export class LogMirror {
     return this.startIndex + this.#terms.length;
   }
 
-  /** Undefined before the start and after the end. */
+  /** Returns the term of an entry. Undefined before the start and after the end. */
   termAt(index: number): number | undefined {
     if (index === this.startIndex) return this.startTerm;
     return this.#terms[index - this.startIndex - 1];

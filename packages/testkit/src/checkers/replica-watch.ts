@@ -126,7 +126,7 @@ export class ReplicaWatch {
     this.applied = log.start.index;
   }
 
-  /** After {@link reopened}: the state that survived contains everything up to this index. */
+  /** Checks the applied index of the state that has survived. Follows {@link reopened}. */
   restartsFrom(applied: number): void {
     if (applied < this.durableApplied) {
       this.group.fail(

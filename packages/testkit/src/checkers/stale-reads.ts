@@ -11,8 +11,8 @@ import { checkKey } from './linearizability.ts';
 const OPEN_MAX = 4;
 
 /**
- * `reads` are completed stale reads with backdated invocations. The rest must already be known to be
- * linearizable.
+ * Checks stale reads against the rest of a history. `reads` are completed stale reads with backdated invocations.
+ * The rest must already be known to be linearizable.
  */
 export function checkStaleReads(
   operations: readonly Operation[],

@@ -66,7 +66,10 @@ export class WatchOrder {
     }
   }
 
-  /** `shard` is that of the key in the history. Revisions give the order within a shard that has yet to split. */
+  /**
+   * Checks that an event is the next one due. `shard` is that of the key in the history. Revisions give the order
+   * within a shard that has yet to split.
+   */
   delivered(event: DeliveredEvent, shard: number): void {
     const { revision } = event;
     const changes = this.#history.get(shard) ?? [];
@@ -97,7 +100,10 @@ export class WatchOrder {
     this.#startedBefore(changes[Math.max(...fitting)] as AppliedChange);
   }
 
-  /** The keys of a shard that had yet to split have one start, so none of its later changes may be skipped. */
+  /**
+   * Notes that the watch started before a change. The keys of a shard that had yet to split have one start, so none
+   * of its later changes may be skipped.
+   */
   #startedBefore(change: AppliedChange): void {
     for (const [shard, changes] of this.#history) {
       const at = changes.findIndex(

@@ -54,7 +54,10 @@ export async function guestCalls(cluster: ApiCluster, root: Db): Promise<Step> {
   };
 }
 
-/** A call that failed with another error must not have been applied either. */
+/**
+ * Checks that the protected key is unchanged. A call that failed with another error must not have been applied
+ * either.
+ */
 export async function checkSecret(root: Db): Promise<void> {
   if ((await root.get(SECRET))?.text() !== 'kept')
     throw new CheckFailure('access control', `${SECRET} was changed by a user without the right`);

@@ -46,7 +46,7 @@ export function expiringRecord(cluster: ApiCluster, db: Db): Step {
   };
 }
 
-/** The record has already expired. */
+/** Ignores a conflict, which means that the record has already expired. */
 function ignoreConflict(error: unknown): void {
   if (!(error instanceof ConflictError)) throw error;
 }

@@ -36,7 +36,7 @@ export interface ProgressResult {
   readonly story: readonly string[];
 }
 
-/** These hold shards for a long time, so they are drawn more often. */
+/** The actions that hold shards for a long time, and so are drawn more often. */
 const HOLDERS: readonly ActionName[] = ['backup', 'backup', 'double', 'move', 'join', 'leave'];
 const LATER_PAIRS = 3;
 /** Copying the ballast takes about a second. */
@@ -75,7 +75,7 @@ export async function runProgress({ seed, pairs: given, trace }: ProgressOptions
   return { counts, failure, story: failure === undefined ? [] : events.story(STORY_EVENTS) };
 }
 
-/** Consecutive seeds start with each ordered pair in turn. */
+/** Draws the pairs of operator actions for a seed. Consecutive seeds start with each ordered pair in turn. */
 function drawPairs(seed: number, random: Prng): readonly Pair[] {
   const nameAt = (at: number): ActionName => actionNames[Math.floor(at) % actionNames.length] as ActionName;
   const draw = (): ActionName => pick(random, random.chance(0.6) ? HOLDERS : actionNames);
@@ -83,7 +83,10 @@ function drawPairs(seed: number, random: Prng): readonly Pair[] {
   return [[nameAt(seed), nameAt(seed / actionNames.length)], ...later];
 }
 
-/** If the first pair finalizes an upgrade, the cluster starts at an older format and is restarted with the newest binary. */
+/**
+ * Starts the cluster. If the first pair finalizes an upgrade, the cluster starts at an older format and is restarted
+ * with the newest binary.
+ */
 function bootstrap(cluster: ApiCluster, [first]: readonly Pair[]): void {
   const { sim } = cluster;
   const isUpgrading = first?.includes('finalize') === true;

@@ -43,7 +43,10 @@ export class Traffic {
     await Promise.all(this.#loops);
   }
 
-  /** Also checks the calls that are still open, because the faults would excuse one that is already stuck. */
+  /**
+   * Notes that faults begin. It also checks the calls that are still open, because the faults would excuse one that
+   * is already stuck.
+   */
   beginFaults(): void {
     for (const call of this.#open) this.#checkDuration(call);
     this.#hasFaults = true;

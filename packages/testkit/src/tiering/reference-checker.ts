@@ -71,7 +71,10 @@ export class ReferenceChecker {
     }
   }
 
-  /** `time` is the group's log time after the entry that made the changes. */
+  /**
+   * Checks that no stub was committed after its object's deadline. `time` is the group's log time after the entry
+   * that made the changes.
+   */
   expectInTime(changes: readonly StubChange[], time: number): void {
     for (const { shard, name, stub, conversion } of changes) {
       if (stub === undefined || conversion === undefined || time < objectDeadline(stub.object)) continue;

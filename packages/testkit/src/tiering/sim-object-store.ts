@@ -136,7 +136,10 @@ export class SimObjectStore {
     }
   }
 
-  /** Half of the outages affect only the store whose request starts them. */
+  /**
+   * Whether the object store is unavailable to a store. Half of the outages affect only the store whose request
+   * starts them.
+   */
   #isDown(store: string): boolean {
     const nowMs = this.#time.monoMs();
     if ([store, EVERY_STORE].some((each) => nowMs < (this.#downUntilMs.get(each) ?? 0))) return true;
@@ -152,12 +155,12 @@ export class SimObjectStore {
     return true;
   }
 
-  /** Mostly short, sometimes long. */
+  /** Draws a delay of up to `ms` that is mostly short. */
   #upTo(ms: number): number {
     return this.#random.unit() ** 2 * ms;
   }
 
-  /** The lowest bit, so that text stays valid UTF-8. */
+  /** Flips the lowest bit of a byte, so that text stays valid UTF-8. */
   #flipBit(bytes: Uint8Array): void {
     const at = this.#random.below(Math.max(1, bytes.length));
     bytes[at] = (bytes[at] as number) ^ 1;

@@ -34,7 +34,7 @@ export class StubChanges {
     this.uploads = uploads;
   }
 
-  /** `former` is undefined for a new item, and `stored` for a deletion. */
+  /** Notes a write that adds or removes a stub. `former` is undefined for a new item, and `stored` for a deletion. */
   written(key: Uint8Array, former: Uint8Array | undefined, stored: Uint8Array | undefined): void {
     const holder = holderOf(key);
     if (holder === undefined) return;

@@ -29,7 +29,7 @@ export interface Stub {
   readonly version: number;
 }
 
-/** An image is the former record that a backup keeps. */
+/** The kinds of item that can hold a stub. An image is the former record that a backup keeps. */
 export type StubHolder = 'record' | 'event' | 'image';
 
 /** Every object that was ever stored, by ID. */

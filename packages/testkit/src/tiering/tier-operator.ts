@@ -4,7 +4,7 @@ import { ARCHIVE_PREFIX } from './archive-worker.ts';
 
 export const DESTINATION = 's3://simulated';
 
-/** They overlap, and name keys of every workload. */
+/** The prefixes of the rules. They overlap, and name keys of every workload. */
 const PREFIXES = ['', ARCHIVE_PREFIX, `${ARCHIVE_PREFIX}1`, 'reg/', 'list/', 'watch/0/', 'append/'] as const;
 const AGES_MS = [0, 0, 100, 1_000] as const;
 

@@ -43,7 +43,7 @@ export class TierRun {
     this.#request('tierSet', { plan, prefix: '', afterMs: 0 });
   }
 
-  /** Also starts the faults of the object store. */
+  /** Starts the archive workload and the faults of the object store. */
   startLoad(random: Prng, recorder: Recorder): ArchiveWorker {
     this.#cluster.world.objects.faults = this.#shape.faults;
     const worker = new ArchiveWorker(this.#cluster.addClient('archive'), random, recorder);
@@ -77,7 +77,10 @@ export class TierRun {
     if (bytes > 0) this.#fail(`${bytes} bytes are still cold after a complete recall`);
   }
 
-  /** After a clock step, a deadline can be far ahead of the slowest clock. Such an object may stay. */
+  /**
+   * Checks that unreferenced objects are collected. After a clock step, a deadline can be far ahead of the slowest
+   * clock. Such an object may stay.
+   */
   #collect(): void {
     const { world, stores } = this.#cluster;
     world.time.advance(this.#shape.tuning.uploadLifeMs ?? 0);
@@ -103,14 +106,20 @@ export class TierRun {
     if (verified < bytes) this.#fail(`the verification covered ${verified} of ${bytes} cold bytes`);
   }
 
-  /** Every pass and every sweep writes a sample. No pass starts without rules, and no sweep without a listing. */
+  /**
+   * Stops passes and collections. Every pass and every sweep writes a sample. No pass starts without rules, and no
+   * sweep without a listing.
+   */
   #pause(): void {
     this.#begin();
     this.#request('tierUnset', { plan, prefix: '' });
     this.#cluster.world.objects.answersListings = false;
   }
 
-  /** A run has one history, and loses no object. A conflict stays in the config. */
+  /**
+   * Checks that the cluster reports neither a conflict nor a missing object. A run has one history, and loses no
+   * object. A conflict stays in the config.
+   */
   #expectNoFalseAlarm(): void {
     const claim = this.#config.extensions?.tierClaim;
     if (claim?.conflictEpoch !== undefined) this.#fail('the cluster took its own marker for that of a copy');

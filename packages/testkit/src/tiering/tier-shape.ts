@@ -19,7 +19,10 @@ const CHANCES_MAX: Required<ObjectFaults> = {
   'objects-corrupt': 0.1,
 };
 
-/** The intervals are short, so that an object can be uploaded, abandoned and deleted within one move or one fault. */
+/**
+ * Draws the tiering settings of a seed. The intervals are short, so that an object can be uploaded, abandoned and
+ * deleted within one move or one fault.
+ */
 export function drawTierShape({ seed, tieringPercent = 0 }: ScheduleOptions): TierShape | undefined {
   const random = new Prng(seed).fork('tiering');
   if (random.below(100) >= tieringPercent) return undefined;

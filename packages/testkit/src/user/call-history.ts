@@ -134,7 +134,7 @@ function conditionOf(write: WriteOperation, flag: number): Condition | undefined
   }
 }
 
-/** Scan pages and stale reads are not recorded. */
+/** Returns the call to record for a read. Scan pages and stale reads are not recorded. */
 function readCall(read: ReadOperation): Call | undefined {
   return read.kind === ReadKind.get && read.level !== ReadLevel.stale ? { kind: 'get' } : undefined;
 }

@@ -143,7 +143,7 @@ export class Programs {
   }
 }
 
-/** A turn of the event loop ends when no microtask is left. */
+/** Resolves when no microtask is left. */
 function microtasksDone(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -390,7 +390,7 @@ export class TestCluster implements Disposable {
     return open === 0 ? 'no client call' : `${open} calls of clients`;
   }
 
-  /** The whole report is the message, since that is what test runners print. */
+  /** Adds the report of the run to an error. The whole report is the message, since that is what test runners print. */
   #explain(error: unknown): CheckFailure {
     const { checker, message, story, atMs } = asFailure(error);
     const { time } = this.#cluster.world;

@@ -105,7 +105,10 @@ export class CommandReplay {
     link.socket.send(frame);
   }
 
-  /** After a doubling, most replays go to the half that has their key. */
+  /**
+   * Chooses the shard to which a command is replayed. After a doubling, most replays go to the half that has their
+   * key.
+   */
   #placeOf(
     { op, key, shard: field }: Command,
     { shards, depth = 0 }: ClusterConfig,

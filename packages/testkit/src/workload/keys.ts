@@ -10,9 +10,9 @@ export const OWN_EXPIRING_PREFIX = 'tmp/own/';
 export interface KeySpace {
   /** Receive mixed operations and are checked for linearizability. */
   readonly registers: readonly string[];
-  /** Only appended to, with unique ids. */
+  /** The keys that are only appended to, with unique IDs. */
   readonly lists: readonly string[];
-  /** Only incremented. */
+  /** The keys that are only incremented. */
   readonly counters: readonly string[];
 }
 

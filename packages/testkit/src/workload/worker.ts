@@ -199,7 +199,7 @@ export class Worker {
     return `${this.name}:${++this.#number};`;
   }
 
-  /** Mostly short; some long enough to fill logs and snapshots. */
+  /** Draws a value. Most are short, and some are long enough to fill logs and snapshots. */
   #value(): string {
     const { random, hasLargeValues } = this.#options;
     const id = this.#id();

@@ -4,8 +4,8 @@ import { lossKinds, type MachineAction, machineFaultActions, machinePausesMs } f
 import { ioErrorKinds } from './state-disks/state-disk.ts';
 
 /**
- * Faults are plain data generated before the run, so they can be printed, shrunk and replayed. Times are
- * milliseconds after the cluster becomes ready.
+ * One scheduled fault. Faults are plain data generated before the run, so they can be printed, shrunk and replayed.
+ * Times are milliseconds after the cluster becomes ready.
  */
 export type FaultAction = { readonly atMs: number } & (
   | MachineAction

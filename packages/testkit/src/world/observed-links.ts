@@ -11,8 +11,8 @@ export interface FrameFaults {
 }
 
 /**
- * Only these frames and move frames may be dropped or duplicated on a live connection. Streams need reliable
- * delivery.
+ * The frames of consensus. Only these frames and move frames may be dropped or duplicated on a live connection.
+ * Streams need reliable delivery.
  */
 const consensus: ReadonlySet<number> = new Set([
   FrameKind.raft,

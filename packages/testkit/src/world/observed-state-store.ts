@@ -103,7 +103,7 @@ export class ObservedStateStore implements StateStore {
     this.#inner.deleteRange(from, to);
   }
 
-  /** The next commit compares the restored state with that of other replicas at its applied index. */
+  /** Rolls a range back. The next commit compares the restored state with that of other replicas at its applied index. */
   rollBack(from: Uint8Array, to: Uint8Array): void {
     this.#inner.rollBack?.(from, to);
     this.#digests.drop(from, to);

@@ -7,7 +7,7 @@ const HASH_BYTES = 8;
 /** A change of one record. */
 export interface RecordChange {
   readonly shard: number;
-  /** Of the copy that changed. */
+  /** The generation of the copy that changed. */
   readonly generation: number;
   readonly key: string;
   /** Undefined for a deletion, whose versions are 0. */
@@ -24,7 +24,7 @@ export interface RecordChange {
 export class RecordChanges {
   #changes: (RecordChange & { readonly group: GroupName })[] = [];
 
-  /** `stored` is undefined for a deletion. */
+  /** Notes the write of a record. `stored` is undefined for a deletion. */
   written(stateKey: Uint8Array, existed: boolean, stored: Uint8Array | undefined): void {
     const group = replicaOf(stateKey)?.group;
     const record = group && recordKeyOf(group.gid, stateKey);

@@ -173,7 +173,7 @@ export class SimStore {
     return this.#lineageFile.content;
   }
 
-  /** Undefined while the process does not run. */
+  /** The running store; undefined while its process is down. */
   get node(): StoreNode | undefined {
     return this.#process?.node;
   }

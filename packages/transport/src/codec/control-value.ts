@@ -12,7 +12,7 @@ const ELEMENTS_MAX = 4096;
 export class Budget {
   #elements = 0;
 
-  /** Entering a container of `count` items at `depth` (the outermost is at 1). */
+  /** Checks the limits for a container of `count` items at `depth` (the outermost is at 1). */
   enter(depth: number, count: number): void {
     if (depth > DEPTH_MAX)
       throw new DecodeError(`a control message is nested deeper than ${DEPTH_MAX}`, { depth });

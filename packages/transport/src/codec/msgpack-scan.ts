@@ -119,7 +119,7 @@ function scanLong(from: Reader, code: number, enter: (count: number, map: boolea
   }
 }
 
-/** MessagePack is big endian, the reader is not. */
+/** Reads a big-endian integer, as MessagePack stores it. */
 function u16(from: Reader): number {
   return from.u8() * 0x100 + from.u8();
 }

@@ -51,7 +51,7 @@ function write(out: Writer, value: PlainValue): void {
   }
 }
 
-/** `depth` is the depth of a container at this position. */
+/** Decodes one value. `depth` is the depth of a container at this position. */
 function read(from: Reader, budget: Budget, depth: number): ControlValue {
   const tag = from.u8();
   switch (tag) {

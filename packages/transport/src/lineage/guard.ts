@@ -78,8 +78,9 @@ export class LineageGuard {
   }
 
   /**
-   * Two copies of one directory that meet cannot tell which is the original. If peers hold records they decide, and
-   * the `second-run` refusal, which stops its recipient, is not used.
+   * Adjusts the rejection of a peer that has this store's identity. Two copies of one directory that meet cannot
+   * tell which is the original. If peers hold records they decide, and the `second-run` refusal, which stops its
+   * recipient, is not used.
    */
   reclassifyCopy(theirs: Hello, rejection: Rejection): Rejection {
     const peersDecide = theirs.lineage !== undefined && this.#ledger.lineage.peers.length > 0;

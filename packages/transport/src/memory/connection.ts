@@ -60,7 +60,7 @@ export class Direction {
     return this.#packets.length === 0;
   }
 
-  /** False if the policy broke the connection. */
+  /** Queues a packet. Returns false if the policy broke the connection. */
   push(bytes: number, arrive: () => void): boolean {
     const packet: Packet = { bytes, arrive, state: 'held' };
     const blocked = this.#packets.some((earlier) => earlier.state === 'held');
@@ -131,7 +131,7 @@ export class End implements Socket {
     return this.#connection.bufferedBytes(this);
   }
 
-  /** The in-memory network does not throttle reads. */
+  /** Does nothing, because the in-memory network does not throttle reads. */
   vouch(): void {}
 
   send(bytes: Uint8Array): void {
@@ -324,7 +324,7 @@ export class Connection {
     if (!pushed) this.cut(() => true);
   }
 
-  /** Data sent to a closed end causes a reset, unless that machine is down. */
+  /** Resets the sender's end of a connection. Data sent to a closed end causes a reset, unless that machine is down. */
   #resetSender(from: End, to: End): void {
     if (from.state === 'closed' || !this.#hub.answers(to.node)) return;
     this.#push(to, 0, () => this.#lost(from, RESET));

@@ -22,7 +22,7 @@ export class ClockEstimate {
     return this.#best?.rttMs;
   }
 
-  /** The whole round trip may have been spent in one direction. */
+  /** The largest possible error of the clock offset. The whole round trip may have been spent in one direction. */
   get errorMs(): number | undefined {
     return this.#best === undefined ? undefined : this.#best.rttMs / 2;
   }
@@ -39,7 +39,7 @@ export class ClockEstimate {
     }
   }
 
-  /** Positive if the peer's clock is ahead. */
+  /** Returns the offset of the peer's clock, which is positive if it is ahead. */
   offsetMs(nowMonoMs: number, nowWallMs: number): number | undefined {
     return this.#best === undefined ? undefined : this.#best.skewMs + nowMonoMs - nowWallMs;
   }

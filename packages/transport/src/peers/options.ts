@@ -37,7 +37,10 @@ export interface PeerMeshOptions {
    * such evidence, because a recovered copy of a directory dials the original cluster too.
    */
   readonly onFenced?: () => void;
-  /** Without it, this store neither detects rolled-back and cloned peers nor is checked by them. */
+  /**
+   * Stores the lineage of this store and its peers. Without it, this store neither detects rolled-back and cloned
+   * peers nor is checked by them.
+   */
   readonly lineage?: LineageStorage | undefined;
   readonly network: Network;
   readonly timers: Timers;

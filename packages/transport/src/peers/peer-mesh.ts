@@ -378,7 +378,7 @@ export class PeerMesh implements PeerLinks {
     else link.abort(`frame kind ${kind} before the handshake`);
   }
 
-  /** A refusal on a socket that we dialled. */
+  /** Handles a refusal on a socket that this store dialled. */
   #refused(link: Link, refusal: Refusal): void {
     const { code } = refusal;
     this.#directory.discovery.recordResponse(link, code === 'self-connection' ? 'blank' : 'taken');
@@ -395,7 +395,7 @@ export class PeerMesh implements PeerLinks {
     else this.#handshaker.disconnect(link, theirs, rejection);
   }
 
-  /** A hello on an accepted socket. */
+  /** Handles a hello on an accepted socket. */
   #accept(link: Link, hello: Hello): void {
     let rejection = this.#validate(link, hello, undefined) ?? this.#arbitrate(hello);
     if (!isAccidentalContact(this.#self(), hello)) rejection ??= this.#learnAddresses(hello);
@@ -442,7 +442,7 @@ export class PeerMesh implements PeerLinks {
     return { code: 'bad-store-id', message };
   }
 
-  /** A welcome on a socket that we dialled. */
+  /** Handles a welcome on a socket that this store dialled. */
   #onWelcome(link: Link, welcome: Hello): void {
     this.#directory.discovery.recordResponse(link, welcome.clusterId === '' ? 'blank' : 'taken');
     const slot = this.#dialler.slotOf(link);

@@ -19,7 +19,7 @@ export class RateLimitedLog {
     this.#sink.log(level, event, fields);
   }
 
-  /** Each combination of `event` and `about` is rate-limited separately. */
+  /** Logs an event unless it was logged recently. Each combination of `event` and `about` is rate-limited separately. */
   logLimited(about: string, level: LogLevel, event: string, fields: LogFields): void {
     const now = this.#clock.monoMs();
     const key = `${event} ${about}`;

@@ -83,7 +83,7 @@ export class NodeRandom implements Random {
     return Math.floor((this.u32() / 0x1_0000_0000) * limit);
   }
 
-  /** Unpredictable streams need no isolation, so all forks share one pool. */
+  /** Returns this generator. Unpredictable streams need no isolation, so all forks share one pool. */
   fork(_name: string): Random {
     return this;
   }

@@ -164,7 +164,10 @@ class WsListener implements Listener {
       : this.#request.refuseClient?.(incoming, this.#openClients);
   }
 
-  /** Any site can point a name of its own at its visitor's loopback address (DNS rebinding). With TLS the browser notices. */
+  /**
+   * Whether a request may come from DNS rebinding. Any site can point a name of its own at its visitor's loopback
+   * address (DNS rebinding). With TLS the browser notices.
+   */
   #mayBeRebound({ socket, headers }: IncomingMessage): boolean {
     const isLoopback = senderOf(socket.localAddress ?? '') === undefined;
     return isLoopback && this.#request.identity === undefined && isRebindable(headers.host ?? '');

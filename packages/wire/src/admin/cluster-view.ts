@@ -81,7 +81,7 @@ export interface ClusterOverview {
   readonly bytes: readonly number[];
   /** Null where the shard's group has no leader, or its leader is too old to report keys. */
   readonly keys?: readonly (number | null)[];
-  /** Of the stores that responded and are new enough to report them. */
+  /** The counters of the stores that responded and are new enough to report them. */
   readonly counters?: readonly (StoreCounters & { readonly storeId: StoreId })[];
   /** Open and recently finished moves. */
   readonly moves: readonly MoveProgress[];

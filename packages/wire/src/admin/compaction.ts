@@ -21,7 +21,7 @@ const phases = [
 /** The progress of one compaction. A failed one is answered with an error. */
 export type CompactionStatus = {
   readonly phase: (typeof phases)[number];
-  /** Only their ratio has a meaning: the unit depends on the store's version. */
+  /** The completed and the total work. Only their ratio has a meaning: the unit depends on the store's version. */
   readonly done: number;
   readonly total: number;
   readonly copiedBytes: number;

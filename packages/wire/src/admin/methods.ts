@@ -102,7 +102,7 @@ export interface AdminParams {
   /** `all` includes recently finished moves. */
   readonly moves: { readonly all: boolean; readonly after: string };
   readonly transferLeader: Change & { readonly gid: number; readonly store: StoreId };
-  /** Without a number: the newest. */
+  /** Returns the config of this number, or the newest without one. */
   readonly config: { readonly number: number | undefined };
   /** Summaries in ascending order, from this number on. */
   readonly configs: { readonly from: number; readonly limit: number };

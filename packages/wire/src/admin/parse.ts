@@ -31,7 +31,10 @@ export function parseAdminResult<M extends AdminMethod>(method: M, value: Contro
   return adminSpecs[method].result(value);
 }
 
-/** Stores up to version 0.2.0 have no code for an unknown method, so their reply is recognized by its text. */
+/**
+ * Whether a failure means that the store lacks the method. Stores up to version 0.2.0 have no code for an unknown
+ * method, so their reply is recognized by its text.
+ */
 export function isUnknownMethod({ code, message }: AdminFailure): boolean {
   return code === 'unknown-method' || (code === 'bad-request' && message.endsWith(UNKNOWN_METHOD));
 }

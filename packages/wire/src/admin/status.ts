@@ -188,7 +188,7 @@ const problemFields = record<StatusProblem>({
   code: optionalOf(textUpTo(64)),
 });
 
-/** Stores of version 0.2.0 send no code. */
+/** Reads a problem, and derives its code. Stores of version 0.2.0 send no code. */
 function problem(value: ControlValue, where: string): StatusProblem {
   const found = problemFields(value, where);
   return /^doubling \d+ is paused$/.test(found.what) ? { ...found, code: 'doubling-paused' } : found;

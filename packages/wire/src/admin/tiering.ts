@@ -44,7 +44,7 @@ export type TierStatus = {
   readonly collectionProblem?: string | undefined;
   /** The unreferenced objects that are still kept. Absent until the controller's leader has completed a collection. */
   readonly retainedBytes?: number | undefined;
-  /** Likewise, the objects that records refer to and that the destination lacks. */
+  /** The objects that records refer to and that the destination lacks. Absent until a collection has completed. */
   readonly missingObjects?: number | undefined;
 };
 
@@ -74,7 +74,7 @@ const groupLists = extensibleMessage(
   struct({ groups: groupTiers, unreachable: list(u32, limits.groupsMax) }),
 );
 
-/** The lists of groups are binary, because a control value has few elements. */
+/** The status of tiering as it is sent. The lists of groups are binary, because a control value has few elements. */
 type EncodedTierStatus = Omit<TierStatus, 'groups' | 'unreachable'> & { readonly groups: Uint8Array };
 
 export function encodeTierStatus({ groups, unreachable, ...rest }: TierStatus): EncodedTierStatus {

@@ -51,7 +51,10 @@ const lists = extensibleMessage(
   struct({ stores: list(store, limits.storesMax), pendingGroups: list(u32, limits.groupsMax) }),
 );
 
-/** Stores and groups are packed into bytes: a large cluster would exceed the element limit of admin replies. */
+/**
+ * Encodes the status of an upgrade. Stores and groups are packed into bytes: a large cluster would exceed the
+ * element limit of admin replies.
+ */
 export function encodeUpgradeStatus({ stores, pendingGroups, ...summary }: UpgradeStatus): ControlValue {
   return { ...summary, lists: lists.encode({ stores, pendingGroups }) };
 }

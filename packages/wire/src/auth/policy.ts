@@ -8,7 +8,7 @@ import { limits } from '../limits.ts';
 /** Constants of the entry format. */
 export const authLimits = {
   policyBytes: 524_288,
-  /** Of each list in a user or a role. */
+  /** The most items in each list of a user or a role. */
   listItems: 256,
 } as const;
 
@@ -88,7 +88,7 @@ function userRecord(value: ControlValue, where: string): UserRecord {
   return { ...readUserFields(value, where), id: count(fields(value, where).id, `${where}.id`, USER_ID_MAX) };
 }
 
-/** The encoding is canonical: it has these fields, in this order. */
+/** Encodes the users and roles as JSON. The encoding is canonical: it has these fields, in this order. */
 export function encodeAuthPolicy(policy: AuthPolicy): string {
   const names = [
     'enabled',
@@ -105,7 +105,10 @@ export function encodeAuthPolicy(policy: AuthPolicy): string {
   return JSON.stringify(policy, names);
 }
 
-/** Undefined stands for a cluster that has never had users or roles. Throws `DecodeError`. */
+/**
+ * Decodes the users and roles. Undefined stands for a cluster that has never had users or roles. Throws
+ * `DecodeError`.
+ */
 export function decodeAuthPolicy(encoded: string | undefined): AuthPolicy {
   if (encoded === undefined) return EMPTY_POLICY;
   let value: ControlValue;

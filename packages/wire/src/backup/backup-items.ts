@@ -37,7 +37,10 @@ export interface BackupSystemItem {
   readonly payload: Uint8Array;
 }
 
-/** Either list may be empty. The pages of a shard list all its records, in key order, before its system items. */
+/**
+ * One page of a shard's records and system items. Either list may be empty. The pages of a shard list all its
+ * records, in key order, before its system items.
+ */
 export interface BackupPage {
   readonly records: readonly BackupRecord[];
   readonly systemItems: readonly BackupSystemItem[];
@@ -138,7 +141,7 @@ export class RecordDigest {
     this.#hasher = hasher;
   }
 
-  /** The record must have its value. */
+  /** Adds a record, which must have its value. */
   add({ key, version, createVersion, expiresAt, value }: BackupRecord): void {
     if (value === undefined) throw new DecodeError('a record of the backup has no value');
     const item = this.#item;

@@ -64,7 +64,7 @@ const backupRequest = message(
       shard: u16,
       /** The revision of the mark. */
       revision: u53,
-      /** Only records with a higher version are sent with their value. */
+      /** The version above which records are sent with their value. */
       valuesAbove: u53,
       /** Empty for the first page. */
       cursor: bytes16(CURSOR_BYTES_MAX),

@@ -76,7 +76,7 @@ export function isRestorableId(backupId: string): boolean {
   return backupId !== '' && utf8Encode(backupId).length <= restoreLimits.backupIdBytes;
 }
 
-/** `bytes` is the expected size. */
+/** Encodes a step of a restore. `bytes` is the expected size. */
 export function encodeRestoreCommand(command: RestoreCommand, bytes = 0): Uint8Array {
   const out = new Writer(bytes + 2 * restoreLimits.backupIdBytes);
   out.u8(command.step);
@@ -132,7 +132,7 @@ function readRequest(step: number, from: Reader): RestoreRequest {
   }
 }
 
-/** Byte fields are views of `body`. Throws `DecodeError` if it is malformed. */
+/** Decodes a step of a restore. Byte fields are views of `body`. Throws `DecodeError` if it is malformed. */
 export function decodeRestoreCommand(body: Uint8Array): RestoreCommand {
   const from = new Reader(body);
   const step = from.u8();

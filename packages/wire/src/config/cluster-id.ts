@@ -15,7 +15,10 @@ export function recoveryCount(clusterId: string): number {
   return parse(clusterId).recoveries;
 }
 
-/** `digest` is a 32-bit value. It keeps recoveries from different survivors apart. */
+/**
+ * Returns the ID of the cluster that a recovery creates. `digest` is a 32-bit value. It keeps recoveries from
+ * different survivors apart.
+ */
 export function recoveredClusterId(clusterId: string, digest: number): string {
   const { origin, recoveries } = parse(clusterId);
   return `${origin}-r${recoveries + 1}-${digest.toString(16).padStart(8, '0')}`;

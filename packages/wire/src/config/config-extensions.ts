@@ -203,7 +203,7 @@ const storeFields: FieldTable<{
 
 type Learners = readonly ReplicaPlace[];
 
-/** Likewise, the read replicas of its data groups. */
+/** The optional fields that hold the read replicas of a config's data groups. */
 const groupFields: FieldTable<{ readonly learners?: readonly Learners[] }> = {
   learners: {
     tag: 15,
@@ -215,7 +215,7 @@ const groupFields: FieldTable<{ readonly learners?: readonly Learners[] }> = {
   },
 };
 
-/** An absent setting is off, unless it names a default. */
+/** The policy settings that were added after format 1. An absent setting is off, unless it names a default. */
 export interface PolicyExtensions {
   /** Idle stores compact their state. */
   readonly autoCompact?: boolean;
@@ -302,7 +302,7 @@ interface SectionSource extends Extended {
   readonly stores: readonly { readonly region?: string | undefined; readonly publicKey?: string }[];
 }
 
-/** Format 1 has no section. */
+/** Writes the section of optional fields. Format 1 has no section. */
 export function writeExtensions(
   out: Writer,
   format: number,

@@ -26,7 +26,7 @@ export function writeConfigHeader(out: Writer, format: number, depth = 0): void 
   }
 }
 
-/** `what` names the message in errors. */
+/** Reads the format and the depth of a config. `what` names the message in errors. */
 export function readConfigHeader(
   from: Reader,
   what: string,

@@ -155,7 +155,7 @@ export function inRegion<T extends StoreInfo>(store: T, region: string | undefin
 }
 
 export interface StoreRecord extends StoreInfo {
-  /** Its replicas are being moved away, and it receives no new ones. */
+  /** Whether the store's replicas are being moved away, and it receives no new ones. */
   readonly draining: boolean;
   /** The incarnation's Ed25519 key in hexadecimal, while the policy `evidence` is on. Since format 3. */
   readonly publicKey?: string;

@@ -39,7 +39,7 @@ export function readPlacementChange(from: Fields): PlacementChange {
   return readFields(placementChange, from, '');
 }
 
-/** Equal policies yield equal JSON. */
+/** Reads a placement policy. Equal policies yield equal JSON. */
 function readPolicy(value: ControlValue): PlacementPolicy {
   const { survive, regions, leaderRegion, ...others } = fields(value, 'policy');
   const [unknown] = Object.keys(others);

@@ -30,7 +30,10 @@ export const FrameKind = {
   adminForwardReply: 24,
   /** The sender is shutting down: transfer no leadership to it while this connection lasts. No body. */
   draining: 25,
-  /** Also sent to clients. A receiver without the base config requests the full config. */
+  /**
+   * The changes between two configs, sent to stores and clients. A receiver without the base config requests the
+   * full config.
+   */
   configDelta: 26,
   moveStep: 27,
   moveStepReply: 28,

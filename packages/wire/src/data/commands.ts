@@ -148,9 +148,9 @@ export interface Command {
   op: Op;
   flags: number;
   shard: number;
-  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  /** The depth of the shard, used only for encoding. A decoded `shard` includes it (see `shardField`). */
   depth?: number;
-  /** Only for encoding: the entry format that the body in `value` needs. */
+  /** The entry format that the body in `value` needs, used only for encoding. */
   format?: number;
   epoch: number;
   /** Sequence number minus the batch's floor. */
@@ -222,7 +222,7 @@ export function readCommand(from: Reader, command: Command): void {
   command.value = from.bytes32(limits.batchBytes);
 }
 
-/** An unknown operation counts as having a session; it is refused anyway. */
+/** Whether an operation carries a session. An unknown operation counts as having a session; it is refused anyway. */
 export function hasSession(op: Op): boolean {
   const operation: OperationSpec | undefined = operations[op];
   return operation?.hasSession !== false;

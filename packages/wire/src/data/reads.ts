@@ -57,7 +57,7 @@ export interface ReadHead {
 export interface Read {
   kind: ReadKind;
   shard: number;
-  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  /** The depth of the shard, used only for encoding. A decoded `shard` includes it (see `shardField`). */
   depth?: number;
   epoch: number;
   /** Key of a get, inclusive start of a scan. */

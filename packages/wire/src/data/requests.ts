@@ -85,6 +85,14 @@ export function endResults(out: Writer, lengthAt: number): void {
   out.patchU32(lengthAt, out.length - lengthAt - 4);
 }
 
+/** The request number and the status, which precede the length of the results. */
+const REPLY_HEADER_BYTES = 5;
+
+/** Removes a reply that {@link beginResults} has begun. */
+export function discardResults(out: Writer, lengthAt: number): void {
+  out.length = lengthAt - REPLY_HEADER_BYTES;
+}
+
 export function writeNotLeader(out: Writer, request: number, leader: string, address: string): void {
   out.u32(request);
   out.u8(BatchStatus.notLeader);

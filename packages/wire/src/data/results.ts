@@ -60,7 +60,7 @@ export const Status = {
   cursorExpired: 72,
   /** The shard has reached its limit of feeds. Since format 2. */
   tooManyFeeds: 73,
-  /** Only in the results of a poll; see `watch.ts`. */
+  /** The events of a shard, in the results of a poll; see `watch.ts`. */
   events: 74,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
@@ -75,7 +75,7 @@ export const TransactionFailure = {
   aborted: 3,
   /** The group does not serve `shard`, or that shard has split to depth `index` at epoch `number`. */
   replan: 4,
-  /** Not recorded: an earlier copy of the command may have executed, but no later one can. */
+  /** The session has expired. Not recorded: an earlier copy of the command may have executed, but no later one can. */
   sessionExpired: 5,
   /** Not recorded: the session is ahead of log time, so a later copy of the command may execute. */
   sessionAhead: 6,
@@ -205,7 +205,7 @@ export function writeRefused(out: Writer, why: string): void {
   out.text(why);
 }
 
-/** A protocol 1 client receives the same text as a refusal. */
+/** Writes the result of a denied command. A protocol 1 client receives the same text as a refusal. */
 export function writeDenied(out: Writer, why: string, protocol: number): void {
   out.u8(protocolSupports(protocol, 'accessControl') ? Status.denied : Status.refused);
   out.text(why);

@@ -101,7 +101,7 @@ export function decodeFeedStamp(bytes: Uint8Array): FeedStamp {
   return { owner: u32At(bytes, 0), victim: u32At(bytes, 4) + u32At(bytes, 8) * 2 ** 32 };
 }
 
-/** The reader has every matching event of the shard up to `revision`. */
+/** A position in a shard's history. The reader has every matching event of the shard up to `revision`. */
 export interface WatchPosition {
   readonly shard: number;
   /** See `shardField`. */

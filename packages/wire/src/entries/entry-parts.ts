@@ -85,7 +85,10 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
   }
 }
 
-/** A transaction that only reads and deletes needs none: its intents and decision are soon removed. */
+/**
+ * Whether a command needs disk space. A transaction that only reads and deletes needs none: its intents and decision
+ * are soon removed.
+ */
 function needsSpace({ op, value }: Command): boolean {
   if (!Object.hasOwn(operations, op)) return true;
   if (!operations[op].needsSpace) return false;

@@ -53,7 +53,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.startChain]: features.evidence,
 };
 
-/** Undefined if the entry's format has no such kind. */
+/** Returns the kind of an entry, or undefined if its format has no such kind. */
 export function entryBodyOf({ kind, format }: EntryHead): EntryBody | undefined {
   const since: number | undefined = kindFormats[kind as EntryBody];
   return since !== undefined && since <= format ? (kind as EntryBody) : undefined;

@@ -71,7 +71,7 @@ export function readSnapshotMeta(from: Reader): SnapshotMeta {
   };
 }
 
-/** The layout is fixed-width: delta encoding would be smaller, but slower to decode. */
+/** Encodes a Raft message. The layout is fixed-width: delta encoding would be smaller, but slower to decode. */
 export function writeRaftMessage(out: Writer, group: GroupName, message: Message): void {
   out.u32(group.gid);
   out.u53(group.incarnation);
@@ -108,7 +108,7 @@ export interface RaftEnvelope {
   readonly message: Message;
 }
 
-/** Entries' data are views into the frame. */
+/** Decodes a Raft message. Entries' data are views into the frame. */
 export function readRaftMessage(from: Reader): RaftEnvelope {
   const group = { gid: from.u32(), incarnation: from.u53() };
   const kind = from.u8();
@@ -174,7 +174,10 @@ export interface GroupHeartbeat {
   readonly context: Uint8Array;
 }
 
-/** `round` is timestamped on the sender's monotonic clock before the frame is built; acks echo it. */
+/**
+ * Encodes the heartbeats of one round. `round` is timestamped on the sender's monotonic clock before the frame is
+ * built; acks echo it.
+ */
 export function writeHeartbeats(out: Writer, round: number, beats: readonly GroupHeartbeat[]): void {
   out.u53(round);
   out.u32(beats.length);

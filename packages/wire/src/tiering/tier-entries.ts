@@ -83,7 +83,10 @@ export function writeTierEntry(out: Writer, entry: TierEntry): void {
   layoutIn(tierEntryFormat(entry)).write(out, entry);
 }
 
-/** Byte fields are views into the reader's bytes. Throws `DecodeError` if the body is malformed or exceeds a limit. */
+/**
+ * Decodes a tier entry. Byte fields are views into the reader's bytes. Throws `DecodeError` if the body is malformed
+ * or exceeds a limit.
+ */
 export function readTierEntry(from: Reader, format: number = features.tiering): TierEntry {
   return layoutIn(format).read(from);
 }

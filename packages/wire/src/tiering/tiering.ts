@@ -16,7 +16,7 @@ export const tierLimits = {
   lostRetry: 1_001,
 } as const;
 
-/** Of the rules that match a key, the one with the longest prefix applies. */
+/** The tiering rule for a prefix. Of the rules that match a key, the one with the longest prefix applies. */
 export type TierRule = {
   readonly prefix: string;
   /** The minimum time since a record's last write. Undefined keeps the values local, and recalls those that are cold. */
@@ -36,7 +36,7 @@ export type CollectionRecord = {
   readonly unreferencedBytes: number;
 };
 
-/** Since format 3. Clients receive it, so it must not contain secrets. */
+/** The tiering settings of a cluster, since format 3. Clients receive it, so it must not contain secrets. */
 export interface TieringConfig {
   readonly destination: string;
   /** The ID of the cluster that initialized tiering. It names the directory of all objects, also after a recovery. */
@@ -104,7 +104,7 @@ export function tierRuleFinder(rules: readonly TierRule[]): (key: Uint8Array) =>
 /** An object's ID is its deadline u64, big-endian, and eight random bytes. In memory and in names it is hexadecimal. */
 export const OBJECT_ID_BYTES = 16;
 
-/** No entry can add a reference to the object once a shard's log time has reached `deadline`. */
+/** Returns a new object ID. No entry can add a reference to the object once a shard's log time has reached `deadline`. */
 export function makeObjectId(deadline: number, random: { u32(): number }): string {
   const unique = Uint8Array.from({ length: 8 }, () => random.u32());
   return Math.floor(deadline).toString(16).padStart(16, '0') + hexEncode(unique);
@@ -118,7 +118,7 @@ export function objectDeadline(object: string): number {
   return Number.parseInt(object.slice(0, 16), 16);
 }
 
-/** An object's name is this prefix followed by its ID. */
+/** Returns the prefix that precedes the ID in an object's name. */
 export function objectPrefix({ owner }: Pick<TieringConfig, 'owner'>): string {
   return `${owner}/values/`;
 }

@@ -39,7 +39,7 @@ export type RecoveryRequest = ValueOf<typeof request>;
 export const encodeRecoveryRequest = request.encode;
 export const decodeRecoveryRequest = request.decode;
 
-/** Without results the commands may still be applied. `leader` is a hint, or empty. */
+/** The reply to recovery commands. Without results the commands may still be applied. `leader` is a hint, or empty. */
 const outcome = converted(
   variants('kind', enumeration(['unknown', 'applied']), {
     unknown: { leader: text32(64) },

@@ -29,7 +29,7 @@ export interface Attempt {
 
 export const CheckKind = { version: 1, createVersion: 2, value: 3, range: 4 } as const;
 
-/** Versions are 0 for an absent key. */
+/** A condition of a transaction. Versions are 0 for an absent key. */
 export type TransactionCheck =
   | {
       readonly kind: typeof CheckKind.version | typeof CheckKind.createVersion;
@@ -72,7 +72,7 @@ export interface Part {
   readonly writes: readonly TransactionWrite[];
 }
 
-/** A lower `priority` is an older transaction, which wins a conflict. */
+/** The command that stores an intent in one shard. A lower `priority` is an older transaction, which wins a conflict. */
 export interface Prepare {
   readonly op: typeof Op.prepare;
   readonly attempt: Attempt;
@@ -114,7 +114,10 @@ export function isTransactionOp(op: Op): op is TransactionCommand['op'] {
   return op >= Op.prepare && op <= Op.reserve;
 }
 
-/** Recovery commands name no epoch, and are never throttled: they release locks. */
+/**
+ * Whether an operation is a recovery command. Recovery commands name no epoch, and are never throttled: they release
+ * locks.
+ */
 export function isRecoveryOp(op: Op): boolean {
   return op === Op.resolve || op === Op.settle || op === Op.dropDecision;
 }
@@ -306,7 +309,7 @@ function readBody(op: TransactionCommand['op'], from: Reader, format: number): T
   }
 }
 
-/** Byte fields are views of `body`. Throws `DecodeError` if it is malformed. */
+/** Decodes a transaction command. Byte fields are views of `body`. Throws `DecodeError` if it is malformed. */
 export function decodeTransactionCommand(
   op: TransactionCommand['op'],
   body: Uint8Array,

@@ -48,7 +48,7 @@ export function writeKeyTurnRequest(out: Writer, turn: KeyTurnRequest): void {
   out.bytes16(turn.key);
 }
 
-/** The key is a view. Throws `DecodeError` if the request is malformed. */
+/** Decodes a request. The key is a view. Throws `DecodeError` if the request is malformed. */
 export function readKeyTurnRequest(from: Reader): KeyTurnRequest {
   const turn = {
     request: from.u32(),

@@ -53,7 +53,7 @@ export function foldWrites(
   return { key, value: pieces && join(pieces, length), ttl, ...(alignTo === undefined ? {} : { alignTo }) };
 }
 
-/** Always copies, because a piece may be a view of the store. */
+/** Concatenates the pieces. It always copies, because a piece may be a view of the store. */
 function join(pieces: readonly Uint8Array[], length: number): Uint8Array {
   const whole = new Uint8Array(length);
   let at = 0;

@@ -28,7 +28,7 @@ export class S3Store implements Destination {
   readonly #bucket: string;
   readonly #prefix: string;
 
-  /** The prefix is empty or ends with a slash. */
+  /** Opens a prefix of a bucket. The prefix is empty or ends with a slash. */
   constructor(bucket: string, prefix: string, { output, signal, addressing }: StoreOptions) {
     this.location = `s3://${bucket}/${prefix}`;
     this.#bucket = bucket;

@@ -136,7 +136,10 @@ export class Cut {
     this.#report();
   }
 
-  /** A renewal that fails is not reported: a page says so if its mark is gone. */
+  /**
+   * Schedules the next renewal of the marks. A renewal that fails is not reported: a page says so if its mark is
+   * gone.
+   */
   #renewLater(): void {
     this.#renewal = this.#core.ports.timers.set(backupLimits.renewEvery, () => {
       const renew = { step: BackupStep.renew, attempt: this.attempt };
@@ -177,7 +180,7 @@ function checkCluster(config: ClusterConfig): ClientFailure | undefined {
   return failure('refused', message, 'not-applied', { reason: 'no-groups' });
 }
 
-/** The records of a page are views of its bytes, and outlive the frame. */
+/** Decodes a page from a copy of its bytes. The records of a page are views of its bytes, and outlive the frame. */
 function copyPage(from: Reader): BackupPageResult {
   const copy = new Reader(new Uint8Array(from.raw(from.remaining)));
   const result = readBackupPageResult(copy);

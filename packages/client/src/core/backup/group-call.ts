@@ -43,7 +43,7 @@ export class GroupCalls {
     this.#core = core;
   }
 
-  /** `done` is called once and asynchronously, unless the call is cancelled. */
+  /** Sends a step to a group. `done` is called once and asynchronously, unless the call is cancelled. */
   start<T>(options: GroupCallOptions<T>, done: (answer: Answer<T>) => void): void {
     const call = new GroupCall(this.#core, this.#targets, options, (answer) => {
       this.#open.delete(call);
@@ -133,7 +133,10 @@ class GroupCall<T> extends UnbatchedCall {
     this.#skip(retryReasons.lost.text);
   }
 
-  /** A decode error closes the connection, and the step is repeated when the reply times out. */
+  /**
+   * Rejects a reply of the wrong kind. A decode error closes the connection, and the step is repeated when the reply
+   * times out.
+   */
   override onAdminReply(): void {
     throw new DecodeError('unexpected admin reply to a step of a backup');
   }

@@ -29,11 +29,11 @@ import type { Routes } from '../routing/routes.ts';
 export interface BatchOwner {
   /** Called for each result, even if its operation has already settled. */
   onResult(batch: Batch, operation: Operation, result: Result): void;
-  /** All results were handled. */
+  /** Called when all results have been handled. */
   onResults(batch: Batch): void;
-  /** The whole batch was rejected. Nothing was proposed, unless the status is `unknown`. */
+  /** Called when the whole batch was rejected. Nothing was proposed, unless the status is `unknown`. */
   onRefusal(batch: Batch, reply: Exclude<BatchReply, { status: typeof BatchStatus.results }>): void;
-  /** No reply will arrive for these operations. */
+  /** Called when no reply will arrive for these operations. */
   onLost(batch: Batch, operations: readonly Operation[]): void;
 }
 

@@ -30,8 +30,8 @@ function nextOf(dispatcher: DispatchContext, lane: Lane): Operation | undefined 
 }
 
 /**
- * A batch uses one session. A retried write keeps its session; a new write takes a fresh one. The first write
- * that cannot join the batch ends it, which preserves the order within the lane.
+ * Collects the writes of the next batch, which share one session. A retried write keeps its session; a new write
+ * takes a fresh one. The first write that cannot join the batch ends it, which preserves the order within the lane.
  */
 export function collectWrites(
   dispatcher: DispatchContext,

@@ -32,7 +32,10 @@ export function outcomeOf(operation: Operation): Outcome {
   return isDoubtful ? 'unknown' : 'not-applied';
 }
 
-/** Whatever holds a sequence number, as a transaction does, must not wait behind writes that wait for the window. */
+/**
+ * Whether an operation goes to the front of its queue. Whatever holds a sequence number, as a transaction does, must
+ * not wait behind writes that wait for the window.
+ */
 function goesFirst(operation: Operation, isRetry: boolean): boolean {
   if (!(operation instanceof WriteOperation)) return isRetry;
   if (!hasSession(operation.op)) return true;
@@ -44,8 +47,8 @@ function endFallback(operation: Operation): void {
 }
 
 /**
- * A store pays for each batch, whatever its group. If it leads many groups, none of them has enough batches in flight
- * for their size to grow, although the store is busy.
+ * Whether a small batch should wait for more writes. A store pays for each batch, whatever its group. If it leads
+ * many groups, none of them has enough batches in flight for their size to grow, although the store is busy.
  */
 function isWorthWaiting(lane: Lane, link: Link): boolean {
   return lane.isWrite && link.writeBatches >= tuning.busyWriteBatches && lane.length < tuning.smallWrites;
@@ -314,7 +317,7 @@ export class Dispatcher implements DispatchContext {
     return undefined;
   }
 
-  /** The session accepts no more writes until its floor advances. */
+  /** Notes that the session accepts no more writes until its floor advances. */
   onWindowFull(link: Link, nowMs: number): void {
     this.#windowBlocks = true;
     link.onWindowFull(nowMs);
@@ -515,7 +518,10 @@ export class Dispatcher implements DispatchContext {
     this.#sweepTimer = this.ports.timers.set(this.#sweepAtMs - now, () => this.#sweep());
   }
 
-  /** One timer, set to the earliest deadline, serves all operations; most settle long before it fires. */
+  /**
+   * Fails the operations whose deadline has passed. One timer, set to the earliest deadline, serves all operations;
+   * most settle long before it fires.
+   */
   #sweep(): void {
     this.#sweepTimer = undefined;
     this.#sweepAtMs = Number.POSITIVE_INFINITY;

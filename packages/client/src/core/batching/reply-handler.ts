@@ -200,7 +200,7 @@ export class ReplyHandler implements BatchOwner {
     for (const operation of operations) if (operation instanceof WriteOperation) operation.doubtful = true;
   }
 
-  /** Any result ends the fallback. If the target served the shard, the route is updated to it. */
+  /** Ends an operation's fallback, whatever its result. If the target served the shard, the route is updated to it. */
   #endFallback(operation: Operation, result: Result): void {
     const { detour, shard } = operation;
     if (detour === undefined) return;
@@ -209,8 +209,9 @@ export class ReplyHandler implements BatchOwner {
   }
 
   /**
-   * A transaction holds a lock, or the shard is moving to this group, so the operation retries here (a fallback operation returns to the
-   * source). Writes to the shard are blocked meanwhile, so the first delays are short.
+   * Schedules a retry after `notReady`. A transaction holds a lock, or the shard is moving to this group, so the
+   * operation retries here (a fallback operation returns to the source). Writes to the shard are blocked meanwhile,
+   * so the first delays are short.
    */
   #notReady(batch: Batch, operation: Operation, retryAfterMs: number): void {
     const dispatcher = this.#dispatcher;
@@ -250,8 +251,9 @@ export class ReplyHandler implements BatchOwner {
   }
 
   /**
-   * An outage of the object store can be long, so a write must not keep its sequence number, which would hold back the floor.
-   * Giving it up is safe only if the shard has recorded the wait: no copy of any earlier attempt can then execute.
+   * Schedules the retry of an operation that has met a cold value. An outage of the object store can be long, so a
+   * write must not keep its sequence number, which would hold back the floor. Giving it up is safe only if the shard
+   * has recorded the wait: no copy of any earlier attempt can then execute.
    */
   #cold(batch: Batch, operation: Operation, retryAfterMs: number, elapsedMs: number): void {
     const dispatcher = this.#dispatcher;
@@ -272,7 +274,10 @@ export class ReplyHandler implements BatchOwner {
     dispatcher.pause(operation, delayMs, retryReasons.cold);
   }
 
-  /** Both halves inherit the session rows, so a write keeps its sequence number. */
+  /**
+   * Reroutes an operation whose shard has split. Both halves inherit the session rows, so a write keeps its sequence
+   * number.
+   */
   #split(batch: Batch, operation: Operation, result: Extract<Result, { status: typeof Status.split }>): void {
     const dispatcher = this.#dispatcher;
     dispatcher.routes.split(operation, batch.lane.group.gid, result.epoch);
@@ -306,6 +311,8 @@ export class ReplyHandler implements BatchOwner {
   }
 
   /**
+   * Retries a write whose session is too new.
+   *
    * The session was issued by a clock ahead of the shard's log time, possibly by hours, so after a few
    * attempts later writes switch sessions. This write must keep its sequence number, because the rejection is
    * temporary. Otherwise:
@@ -333,8 +340,8 @@ export class ReplyHandler implements BatchOwner {
   }
 
   /**
-   * The store does not lead the group. Follows a leader hint immediately, or tries the next replica. After a
-   * full round of misses the lane backs off to allow for an election. Hints count as misses, so two stores
+   * Handles a store that does not lead the group. Follows a leader hint immediately, or tries the next replica.
+   * After a full round of misses the lane backs off to allow for an election. Hints count as misses, so two stores
    * that point to each other cannot cause a busy loop.
    */
   #notServing(batch: Batch, leader: string, address: string): void {

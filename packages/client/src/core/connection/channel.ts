@@ -32,7 +32,7 @@ export interface ChannelEnd {
 export interface ChannelEvents {
   onWelcome(welcome: ClientWelcome, channel: Channel): void;
   onFrame(kind: number, body: Uint8Array): void;
-  /** The last event. Called once, even if the store was never reached. */
+  /** Reports the end of the channel, as its last event. Called once, even if the store was never reached. */
   onEnd(end: ChannelEnd, channel: Channel): void;
 }
 

@@ -27,7 +27,7 @@ export interface Pending {
   readonly operations: number;
   onReply(reply: BatchReply): void;
   onAdminReply(payload: Uint8Array): void;
-  /** The connection ended before the reply arrived. */
+  /** Called if the connection ends before the reply arrives. */
   onLost(reason: string): void;
 }
 
@@ -39,7 +39,7 @@ export interface LinkOwner {
   onWelcome(link: Link, welcome: ClientWelcome): { refusal: string; reason: string } | undefined;
   onUp(link: Link): void;
   onDown(link: Link): void;
-  /** A connection to the address ended, or could not be opened. */
+  /** Called when a connection to the address has ended, or could not be opened. */
   onFailure(address: string, end: ChannelEnd): void;
   /** Returns the address of a store to ask for a relay, which differs from one attempt to the next. */
   findRelay(attempt: number): string | undefined;
@@ -130,7 +130,7 @@ export class Link implements ChannelEvents, StandbyOwner {
     return this.#channel !== undefined && !this.isOpen;
   }
 
-  /** The socket's send buffer is full. The dispatcher checks again after each reply. */
+  /** Whether the socket's send buffer is full. The dispatcher checks again after each reply. */
   get isCrowded(): boolean {
     return this.#channel !== undefined && this.#channel.bufferedBytes >= tuning.bufferedBytesMax;
   }

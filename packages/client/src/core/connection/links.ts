@@ -112,7 +112,7 @@ export class Links {
     return candidate;
   }
 
-  /** A leader hint may name a store that is not in the cached config. */
+  /** Adds a link to an unknown store. A leader hint may name a store that is not in the cached config. */
   learn(storeId: StoreId, address: string): void {
     if (this.#byStore.has(storeId) || address === '') return;
     this.#byStore.set(storeId, this.#linkTo(address, storeId));
@@ -141,7 +141,10 @@ export class Links {
     }
   }
 
-  /** The configured endpoints remain candidates even after their stores leave the config. */
+  /**
+   * Adds links for the configured endpoints that have none. The configured endpoints remain candidates even after
+   * their stores leave the config.
+   */
   #restoreEndpoints(): void {
     const known = new Set(this.all().flatMap((link) => link.addresses));
     for (const address of this.#endpoints) {

@@ -16,11 +16,11 @@ export interface LockTerms {
 }
 
 export interface WaiterListener {
-  /** The record exists. Its TTL began no earlier than `sentAtMs`. */
+  /** Called when the lock's record has been created for the waiter. Its TTL began no earlier than `sentAtMs`. */
   onGranted(token: number, sentAtMs: number): void;
-  /** A failure that no retry can remove. */
+  /** Called after a failure that no retry can remove. */
   onFailure(reason: ClientFailure): void;
-  /** The shard has answered that the waiter must wait. */
+  /** Called when the shard has answered that the waiter must wait. */
   onQueued(sentAtMs: number): void;
 }
 
@@ -120,7 +120,10 @@ export class LockWaiter {
     }
   }
 
-  /** The last attempt was sent at `sentAtMs`, and renewed the place at this revision of the shard. */
+  /**
+   * Waits at the leader until the waiter may continue. The last attempt was sent at `sentAtMs`, and renewed the
+   * place at this revision of the shard.
+   */
   #awaitTurn(shard: number, revision: number, sentAtMs: number): void {
     const core = this.#core;
     const gid = core.routes.owner[shard] as number;

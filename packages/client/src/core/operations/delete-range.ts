@@ -35,7 +35,10 @@ export class DeleteRange {
   readonly #range: KeyRange;
   readonly #timeoutMs: number | undefined;
   readonly #done: (all: DeleteRange) => void;
-  /** It sends one command that deletes nothing, for which a store checks the permission and writes an audit record. */
+  /**
+   * Whether this is a probe: one command that deletes nothing, for which a store checks the permission and writes an
+   * audit record.
+   */
   readonly #isProbe: boolean;
   #shards: ShardId[] = [];
   #next = 0;
@@ -110,7 +113,10 @@ export class DeleteRange {
     this.#send(this.#shards[this.#next++] as ShardId, this.#range.from);
   }
 
-  /** The step may have executed before the split, so it keeps its sequence number in both halves. */
+  /**
+   * Continues a step in both halves of a split shard. The step may have executed before the split, so it keeps its
+   * sequence number in both halves.
+   */
   #fork({ shard, depth, key, session, seq, doubtful, countsAbove }: Step, splitRevision: number): void {
     const [first, second] = this.#core.routes.children({ shard, depth });
     this.#send(first, key, { session, seq, doubtful, countsAbove });

@@ -22,7 +22,10 @@ export function isEmptyRange(range: KeyRange): boolean {
   return range.to !== undefined && compareBytes(range.from, range.to) >= 0;
 }
 
-/** Keys are hashed, so a range spans all shards, unless its prefix contains a complete hash tag. Returns that prefix. */
+/**
+ * Returns the range's prefix if it contains a complete hash tag. Any other range spans all shards, because keys are
+ * hashed.
+ */
 export function taggedPrefix({ prefix }: KeyRange): Uint8Array | undefined {
   return prefix !== undefined && hashTag(prefix) !== prefix ? prefix : undefined;
 }

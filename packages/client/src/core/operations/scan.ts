@@ -210,7 +210,10 @@ export class ScanCursor {
     if (this.#canContinue()) this.#wake();
   }
 
-  /** A page ends where the stream now resumes, or at the end of the range. */
+  /**
+   * Reports a page and the range that it covers. A page ends where the stream now resumes, or at the end of the
+   * range.
+   */
   #report({ stream, key, to, hasEnd }: Page, records: readonly PageRecord[], more: boolean): void {
     const { reverse, onPage } = this.#options;
     if (onPage === undefined) return;
@@ -262,7 +265,10 @@ export class ScanCursor {
     return stream;
   }
 
-  /** Each part resumes where the stream had got to. The records already buffered stay with the first. */
+  /**
+   * Divides a stream into one for each shard. Each part resumes where the stream had got to. The records already
+   * buffered stay with the first.
+   */
   #divide(stream: Stream, [first, ...others]: readonly [ShardId, ...ShardId[]], deadlineMs: number): void {
     stream.set = setOfOne(first);
     stream.limit = this.#firstLimit(stream.set);

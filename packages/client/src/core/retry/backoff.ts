@@ -10,7 +10,7 @@ export function fullJitterMs(random: Random, failures: number): number {
 /** Polls and backup steps count failures up to this number, which limits their backoff to under a second. */
 export const FAILURES_MAX = 5;
 
-/** The first retry is immediate, and later ones use full jitter. */
+/** Returns the delay before a retry. The first retry is immediate, and later ones use full jitter. */
 export function retryDelayMs(random: Random, failures: number): number {
   return failures === 0 ? 0 : fullJitterMs(random, failures);
 }

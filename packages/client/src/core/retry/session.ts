@@ -35,7 +35,10 @@ export class Session {
     return this.#floor;
   }
 
-  /** No number can be allocated until the one at the floor is released. */
+  /**
+   * Whether the window of sequence numbers is full. No number can be allocated until the one at the floor is
+   * released.
+   */
   get isFull(): boolean {
     return this.#next - this.#floor >= WINDOW;
   }

@@ -41,7 +41,7 @@ export class Lane {
   readonly level: ReadLevel;
   readonly maxAgeMs: number;
   readonly isWrite: boolean;
-  /** Only the leader can serve it. */
+  /** Whether only the leader can serve the lane. */
   readonly needsLeader: boolean;
   /** Retries. They are sent first, because they keep their session's floor from advancing. */
   readonly retries: OperationQueue = new OperationQueue();

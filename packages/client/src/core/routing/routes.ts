@@ -34,7 +34,7 @@ export class Routes {
   depth = 0;
   #depths: Uint32Array = new Uint32Array(0);
 
-  /** Tiering is never turned off, and implies that every store supports it. */
+  /** Whether the cached config has tiering. Tiering is never turned off, and implies that every store supports it. */
   get hasTiering(): boolean {
     return this.config?.extensions?.tiering !== undefined;
   }

@@ -9,7 +9,7 @@ import { LeaderProbe } from './leader-probe.ts';
 /** A period in which a store owes replies and sends nothing. */
 interface Silence {
   readonly heardMs: number | undefined;
-  /** Its length is counted in checks, so that a stall of this process counts as one. */
+  /** The length of the silence, in checks, so that a stall of this process counts as one. */
   checks: number;
   /** The stores that have not answered their last probe. */
   readonly probed: Set<Link>;

@@ -77,7 +77,7 @@ function roundRobin(
   return { waitMs: Math.max(1, earliestMs - nowMs), allDead: true };
 }
 
-/** A leader hint is worth following only to a store that can be reached. */
+/** Whether the store may be reachable, so that a leader hint is worth following. */
 export function isReachable(links: Links, storeId: string, nowMs: number): boolean {
   const link = links.of(storeId);
   return link !== undefined && link.readiness(nowMs) !== 'dead';

@@ -308,7 +308,10 @@ export class TransactionCommit {
     this.#after(conflictDelayMs(random, this.#retries++), () => this.start());
   }
 
-  /** The shard has recorded that the attempt failed. The transaction waits without locks, turns or a sequence number. */
+  /**
+   * Starts a new attempt after a delay for the recall of a cold value. The shard has recorded that the attempt
+   * failed. The transaction waits without locks, turns or a sequence number.
+   */
   #retryAfterRecall(attempt: OpenAttempt): void {
     const { clock, random } = this.#core.ports;
     const nowMs = clock.monoMs();
@@ -325,7 +328,10 @@ export class TransactionCommit {
     this.#fail(failure('deadline', `the deadline of the transaction passed: ${why}; nothing was applied`));
   }
 
-  /** An attempt reveals only one split, and the config shows none until a doubling ends, so this asks all the shards. */
+  /**
+   * Probes the shards for splits, and starts a new attempt. An attempt reveals only one split, and the config shows
+   * none until a doubling ends, so this asks all the shards.
+   */
   #retryAfterSplit(): void {
     this.#endAttempt();
     for (const { shard, depth = 0 } of this.#parts) {

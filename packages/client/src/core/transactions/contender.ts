@@ -86,7 +86,7 @@ export class Contender implements TurnOwner {
     this.turns.release(failure(code, message, 'not-applied', {}, cause));
   }
 
-  /** `committed` is the last run, if it has committed. */
+  /** Releases what the transaction holds. `committed` is the last run, if it has committed. */
   end(committed: Footprint | undefined): void {
     this.#reservation?.release();
     if (this.turns.all.length === 0) return;

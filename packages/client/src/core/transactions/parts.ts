@@ -32,7 +32,10 @@ const PRIORITIES_PER_MS = 1024;
 /** Priorities that are further ahead of the wall clock show that it was set back, and follow it. */
 const AHEAD_MS_MAX = 1_000;
 
-/** Stores identify a client's transactions by their priorities, so a burst continues into those of later milliseconds. */
+/**
+ * Returns a unique priority for a new transaction. Stores identify a client's transactions by their priorities, so a
+ * burst continues into those of later milliseconds.
+ */
 export function newPriority(core: ClientCore): number {
   const { clock, random } = core.ports;
   const first = Math.max(0, Math.floor(clock.wallMs())) * PRIORITIES_PER_MS;
@@ -85,7 +88,10 @@ export function homeOf(parts: readonly Part[]): Part | undefined {
   );
 }
 
-/** A shard does not say which key is locked. This is the likeliest, and the same for transactions of the same kind. */
+/**
+ * Returns the key that is most likely locked, because a shard does not say which. Transactions of the same kind
+ * choose the same key.
+ */
 export function busiestKey({ checks, writes }: Part): Uint8Array | undefined {
   const [first] = checks;
   const write =

@@ -31,7 +31,7 @@ export class Reservation {
     settled();
   }
 
-  /** A commit ends the reservations of its shards, but a transaction may end without one. */
+  /** Releases the reservations. A commit ends the reservations of its shards, but a transaction may end without one. */
   release(): void {
     for (const part of this.#held.values()) this.#send({ ...part, checks: [] }, () => {});
     this.#held.clear();

@@ -11,7 +11,7 @@ const WINDOW_COMMANDS = 1_024;
 const FULL_RETRY_MS = 250;
 const FULL_WAIT_MS = FEED_GRACE_MS + 2_000;
 
-/** For each shard, its revision after `openFeed`, or the floor after `renewFeed`. */
+/** The result of a feed command: each shard's revision after `openFeed`, or its floor after `renewFeed`. */
 type Outcome = readonly WatchPosition[] | ClientFailure;
 
 export interface FeedCall {
@@ -104,7 +104,10 @@ export class FeedQueue {
     );
   }
 
-  /** During an outage, the waiting calls must not time out one window after another. */
+  /**
+   * Fails the waiting calls whose time is up. During an outage, the waiting calls must not time out one window after
+   * another.
+   */
   #failOverdue(reason: ClientFailure): void {
     const nowMs = this.#core.ports.clock.monoMs();
     const overdue: Call[] = [];

@@ -12,7 +12,7 @@ const HEARTBEAT = {
   positions: [],
 } as const;
 
-/** Each is called with a time before which its poll had nothing to report. */
+/** The callbacks of standing polls. Each is called with a time before which its poll had nothing to report. */
 type StandingPolls = Map<PollRequest, (confirmedAtMs: number) => void>;
 
 /**

@@ -26,7 +26,7 @@ export interface PollResponse {
   readonly confirmedAtMs: number;
   /** In the order of the poll's positions. */
   readonly results: readonly (EventsResult | Result)[];
-  /** Only for a heartbeat. */
+  /** What a heartbeat confirms. Other polls omit it. */
   readonly confirmation?: Confirmation | undefined;
 }
 
@@ -35,7 +35,10 @@ export interface PollResponse {
  * once, so a late response cannot deliver events a second time.
  */
 export class PollRequest extends UnbatchedCall {
-  /** It has no time limit, so a heartbeat must show that the store still serves it. False for the heartbeat itself. */
+  /**
+   * Whether the poll has no time limit, so that a heartbeat must show that the store still serves it. False for the
+   * heartbeat itself.
+   */
   readonly isStanding: boolean;
   readonly #link: Link;
   readonly #count: number;

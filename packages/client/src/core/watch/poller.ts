@@ -23,9 +23,9 @@ export interface PollerOwner {
   /** Called before new polls are sent. */
   beforePolls(): void;
   onEvents(position: WatchPosition, events: readonly ShardEvent[]): void;
-  /** A shard has split. Returns the positions in the halves that can hold matching keys. */
+  /** Called when a shard has split. Returns the positions in the halves that can hold matching keys. */
   onSplit(position: WatchPosition): readonly WatchPosition[];
-  /** A response or a heartbeat has been handled. */
+  /** Called after a response or a heartbeat has been handled. */
   onResponse(): void;
   onFailure(reason: ClientFailure): void;
 }
@@ -47,7 +47,7 @@ interface Source {
 interface OpenPoll {
   readonly gid: number;
   readonly sources: readonly Source[];
-  /** It asks for no events, and only keeps the feeds in use while the owner has no room. */
+  /** Whether the poll asks for no events, and only keeps the feeds in use while the owner has no room. */
   readonly isHold: boolean;
   readonly leaveHeartbeat: (() => void) | undefined;
 }
@@ -101,7 +101,7 @@ export class Poller {
     );
   }
 
-  /** The events up to these have been received. */
+  /** The positions up to which events have been received. */
   get positions(): readonly WatchPosition[] {
     return this.#sources.map(({ shard, depth, revision }) => ({ shard, depth, revision }));
   }
@@ -238,7 +238,7 @@ export class Poller {
     this.#owner.onResponse();
   }
 
-  /** The shards are believed to be in one group, so one of them stands for all. */
+  /** Searches for the leader of the shards. The shards are believed to be in one group, so one of them stands for all. */
   #search(sources: readonly Source[]): void {
     const { random } = this.#core.ports;
     const { shard, depth, failures } = sources[random.below(sources.length)] as Source;

@@ -89,7 +89,10 @@ class SharedFeed implements PollerSet {
     });
   }
 
-  /** During a doubling, pollers learn of a split at different times. Only those with the same shards can merge. */
+  /**
+   * Merges the pollers that have caught up. During a doubling, pollers learn of a split at different times. Only
+   * those with the same shards can merge.
+   */
   #merge(): void {
     const current = [...this.pollers].filter(({ wantsEvents, poller }) => wantsEvents && poller.isCurrent);
     if (current.length < 2) return;

@@ -1,3 +1,4 @@
+import { groupBy } from '@flotilla/base';
 import type { ShardEvent, WatchFilter, WatchPosition } from '@flotilla/wire';
 import type { ClientFailure } from '../failure.ts';
 import { Poller, type PollerOwner, type PollerServices } from './poller.ts';
@@ -31,7 +32,7 @@ export interface PollerSet {
   readonly services: PollerServices;
   readonly filter: WatchFilter;
   readonly pollers: Set<SharedPoller>;
-  /** A poller has had a response, so it may have caught up with another. */
+  /** Called when a poller has had a response, and so may have caught up with another. */
   considerMerge(): void;
 }
 
@@ -123,7 +124,10 @@ export class SharedPoller implements PollerOwner {
     for (const { consumer } of this.members) consumer.onResponse();
   }
 
-  /** A member that is ahead in the shard that lost events may not have missed any. */
+  /**
+   * Handles a failure of the shared poller. A member that is ahead in the shard that lost events may not have missed
+   * any.
+   */
   onFailure(reason: ClientFailure): void {
     const lost = this.poller.positions.find(
       ({ shard }) => reason.code === 'cursor-expired' && shard === reason.details.shard,
@@ -132,17 +136,6 @@ export class SharedPoller implements PollerOwner {
     SharedPoller.regroup(this.#set, ahead);
     for (const { consumer } of this.members) consumer.onFailure(reason);
   }
-}
-
-/** Node.js 20 has no `Map.groupBy`. */
-function groupBy<T, K>(items: readonly T[], keyOf: (item: T) => K): ReadonlyMap<K, readonly T[]> {
-  const groups = new Map<K, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    group.push(item);
-    groups.set(keyOf(item), group);
-  }
-  return groups;
 }
 
 /** Returns a member's position in a shard, given that of its poller. */

@@ -20,14 +20,17 @@ export interface WatchStreamOptions {
   readonly bufferBytes?: number | undefined;
 }
 
-/** Byte fields are views of the reply frame: copy them to retain them. */
+/** An event of a watch. Byte fields are views of the reply frame: copy them to retain them. */
 export interface StreamEvent extends ShardEvent {
   readonly shard: number;
   /** Returns the cursor that covers this event and all that were taken before it. */
   readonly cursor: () => string;
 }
 
-/** A split is buffered in order with the events, because the cursor must fork only after those of the whole shard. */
+/**
+ * A buffered event or split. A split is buffered in order with the events, because the cursor must fork only after
+ * those of the whole shard.
+ */
 type Buffered = { readonly position: WatchPosition } & (
   | { readonly event: ShardEvent }
   | { readonly halves: readonly WatchPosition[] }

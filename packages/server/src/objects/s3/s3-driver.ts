@@ -18,7 +18,7 @@ const transientStatuses = [408, 409, 429];
 
 const ignore = (): void => {};
 
-/** A missing bucket is a wrong setting, and says nothing about the object. */
+/** Classifies an error of S3. A missing bucket is a wrong setting, and says nothing about the object. */
 function objectErrorOf(error: unknown): ObjectError {
   if (isAbsent(error)) return new ObjectError('missing', 'the object does not exist');
   const status = statusOf(error);

@@ -117,7 +117,7 @@ export function sumOf(value: Uint8Array): number {
   return viewOf(value).getUint32(0, true);
 }
 
-/** The payloads of the entries are views of `bytes`. */
+/** Decodes and verifies a batch of entries. The payloads of the entries are views of `bytes`. */
 export function decodeRun(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Run {
   const group = groupOfKey(key);
   const position = positionOfRunKey(key);

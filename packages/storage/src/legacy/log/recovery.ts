@@ -185,7 +185,10 @@ export function chainMismatch(group: StoredReplica, run: Run, before: Run | unde
   return undefined;
 }
 
-/** A group with data but no readable replica record is corrupt, not unknown. */
+/**
+ * Returns the group, and adds it as corrupt if it is missing. A group with data but no readable replica record is
+ * corrupt, not unknown.
+ */
 function groupFor(groups: GroupMap<FoundGroup>, name: GroupName, what: string): FoundGroup {
   const known = groups.get(name);
   if (known !== undefined) return known;

@@ -57,7 +57,7 @@ export class RecordVerifier {
     return isVerified;
   }
 
-  /** For a corrupt record: the key that it was written under, if one bit of the key or of its length has changed. */
+  /** Returns the key that a corrupt record was written under, if one bit of the key or of its length has changed. */
   originalKey(index: number): Uint8Array | undefined {
     const { leaf } = this.cursor;
     const stored = attempt(() => this.cursor.value(index));

@@ -10,7 +10,7 @@ import { RecordVerifier } from './record-verifier.ts';
 import { corruptRecord } from './state-format.ts';
 import { readStateVersion, type StateVersion } from './state-version.ts';
 
-/** Key and value are valid until the next item. */
+/** A record or a corrupt range. Key and value are valid until the next item. */
 export type StoredItem =
   | { readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly corrupt: KeyRange };
@@ -83,7 +83,7 @@ export class StoredLmdbState implements Stored {
       throw new CorruptionError(`the data file is corrupt: it has ${count} of ${this.recordCount} records`);
   }
 
-  /** Such keys belong to a checkpoint that did not complete. */
+  /** Whether a key belongs to a checkpoint that did not complete. */
   #isAhead(key: Uint8Array): boolean {
     return this.#version.ahead.some(
       ({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0,

@@ -26,7 +26,7 @@ export interface DiskStateOptions {
   readonly ready?: () => boolean;
   /** Returns the free space in the file system. Unlimited by default. */
   readonly vacantBytes?: () => number;
-  /** Without it, a commit of the catalog fails on a full disk. */
+  /** Reports free space, and retries writes that lack it. Without it, a commit of the catalog fails on a full disk. */
   readonly space?: (TableSpace & SpaceRetry) | undefined;
   /** Returns the durable storage format. By default, tables are written as in version 0.3.0. */
   readonly storageFormat?: () => number;

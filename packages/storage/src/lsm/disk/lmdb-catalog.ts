@@ -45,7 +45,7 @@ export class LmdbCatalog {
     this.#space = space;
   }
 
-  /** On a full disk, it waits for space before LMDB begins to write. */
+  /** Commits changes of the catalog. On a full disk, it waits for space before LMDB begins to write. */
   commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
     const environment = this.#environment;
     // A changed file must not be extended.
@@ -71,13 +71,13 @@ export class LmdbCatalog {
     void this.#writer.commit(() => write(this.#table, changes)).then(done);
   }
 
-  /** No commit may be running. */
+  /** Closes the catalog. No commit may be running. */
   close(): Promise<void> {
     this.#preallocator.close();
     return this.#environment.close();
   }
 
-  /** LMDB trusts every page, and can crash the process on a corrupt one. */
+  /** Checks the pages of the catalog. LMDB trusts every page, and can crash the process on a corrupt one. */
   #corruption(): CorruptionError | undefined {
     const { path } = this.#environment;
     const cause = attempt(() => checkPages(this.#environment.pages(), 'state/tables'));

@@ -92,7 +92,10 @@ export class TableGuard {
     return changedWhileOpen(dirname(this.#directory), basename(this.#directory), name, change);
   }
 
-  /** A table is immutable, so a complete copy is as good as the original. Its footer identifies it. */
+  /**
+   * Describes how the file of a table has changed, if it has. A table is immutable, so a complete copy is as good as
+   * the original. Its footer identifies it.
+   */
   #changeOf(table: TableInfo, found: Stats | undefined): string | undefined {
     if (found === undefined) return 'was deleted or moved';
     if (found.size < table.bytes) return `was truncated from ${table.bytes} to ${found.size} bytes`;

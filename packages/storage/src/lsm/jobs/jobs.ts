@@ -74,7 +74,7 @@ export interface ReadFailure {
   readonly isIsolated: boolean;
 }
 
-/** Unless a job is `done`, it may leave a partial file. */
+/** The result of a job. Unless a job is `done`, it may leave a partial file. */
 export type JobResult =
   /** `end` is set if a merge stopped before the end of its range. */
   | {
@@ -87,7 +87,10 @@ export type JobResult =
   | { readonly kind: 'failed'; readonly message: string; readonly isDiskFull?: boolean };
 
 export interface JobRunner {
-  /** One job at a time. `done` is called later. The runner takes over the entries of a `WriteJob`. */
+  /**
+   * Runs a job. Only one may run at a time. `done` is called later. The runner takes over the entries of a
+   * `WriteJob`.
+   */
   run(job: Job, done: (result: JobResult) => void): void;
 }
 

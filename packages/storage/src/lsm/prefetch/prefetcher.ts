@@ -23,9 +23,9 @@ export type Task = Uint8Array | DryRun;
 
 interface Batch {
   readonly all: readonly Task[];
-  /** Of the last dry run. */
+  /** The version that the last dry run read. */
   version?: Version;
-  /** Those that missed a block in their last dry run. */
+  /** The tasks that missed a block in their last dry run. */
   tasks: readonly Task[];
   roundsLeft: number;
   bytesLeft: number;
@@ -43,7 +43,7 @@ export interface PrefetcherOptions {
   readonly readers: TableReaders;
   readonly loader: BlockLoader;
   readonly timers: Timers;
-  /** Of the block cache, which must keep the blocks of a batch until it runs. */
+  /** The size of the block cache, which must keep the blocks of a batch until it runs. */
   readonly cacheBytes: number;
 }
 

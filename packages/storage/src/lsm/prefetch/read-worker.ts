@@ -8,7 +8,10 @@ const { directory, signal, untaken, unfinished, fields, data } = workerData as R
   directory: string;
 };
 
-/** The event loop verifies the checksum, which also detects a short read, or a descriptor that was closed and reused. */
+/**
+ * Performs one read. The event loop verifies the checksum, which also detects a short read, or a descriptor that was
+ * closed and reused.
+ */
 function read(at: number): void {
   const field = (which: number): number => fields[at + which] as number;
   const shared = field(ReadField.descriptor);

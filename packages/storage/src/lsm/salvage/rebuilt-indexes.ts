@@ -91,7 +91,10 @@ function blocksOf(index: BlockIndex): IndexedBlock[] {
   }));
 }
 
-/** From the first bad block on, the keys up to `limit` get one block that is too short to be valid, so their reads fail. */
+/**
+ * Finds the blocks of a section without its index. From the first bad block on, the keys up to `limit` get one block
+ * that is too short to be valid, so their reads fail.
+ */
 function searchBlocks(
   files: Files,
   table: TableInfo,
@@ -123,7 +126,7 @@ function searchBlocks(
   return blocks;
 }
 
-/** In format 1, the size of an index follows from the blocks of its section. */
+/** Returns the size of an index. In format 1, the size of an index follows from the blocks of its section. */
 function plainIndexBytes(blocks: readonly IndexedBlock[], entries: number): number {
   return entries === 0 ? 0 : encodeIndex(blocks, emptyFilter(entries)).length + CHECKSUM_BYTES;
 }
@@ -162,7 +165,7 @@ function firstDataBlock(
   return undefined;
 }
 
-/** The bytes from the first failed read on are zero. */
+/** Reads as much of a range of a table as it can. The bytes from the first failed read on are zero. */
 function readablePart(files: Files, { number }: TableInfo, start: number, end: number): Uint8Array {
   const contents = new Uint8Array(end - start);
   let file: ReadableFile | undefined;

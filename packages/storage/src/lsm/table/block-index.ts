@@ -18,7 +18,7 @@ export interface IndexedBlock extends BlockPlace {
   readonly limit: Uint8Array;
 }
 
-/** `blocks` must not be empty. */
+/** Encodes the index of at least one block. */
 export function encodeIndex(blocks: readonly IndexedBlock[], filter: Uint8Array = EMPTY_BYTES): Uint8Array {
   const first = (blocks[0] as IndexedBlock).limit;
   const last = (blocks.at(-1) as IndexedBlock).limit;

@@ -51,7 +51,10 @@ export function headerOf(bytes: Uint8Array): { readonly bytes: number; readonly 
   return { bytes: header >>> 3, kind: (header >>> 1) & 3 };
 }
 
-/** `block` is verified. The result is a view of it, unless it is compressed. Throws `CorruptionError`. */
+/**
+ * Returns the contents of a verified block. The result is a view of it, unless it is compressed. Throws
+ * `CorruptionError`.
+ */
 export function contentsOf(block: Uint8Array, format: TableFormat): Uint8Array {
   const end = block.length - CHECKSUM_BYTES;
   if (format === TableFormat.plain) return block.subarray(0, end);

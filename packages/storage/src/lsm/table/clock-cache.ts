@@ -29,7 +29,10 @@ export class ClockCache {
     return this.#cost >= this.#costMax;
   }
 
-  /** The entry stays at least until the next call, even if it exceeds the limit by itself. */
+  /**
+   * Adds an entry, and evicts others to make room. The entry stays at least until the next call, even if it exceeds
+   * the limit by itself.
+   */
   add(entry: CacheEntry): void {
     this.#shrinkTo(this.#costMax - entry.cost);
     this.#entries.add(entry);

@@ -40,7 +40,7 @@ export interface TableEntry extends EntryHead {
   readonly isSeparate: boolean;
 }
 
-/** A tombstone that hides nothing need not be stored. */
+/** Whether an entry is a tombstone that hides nothing, and so need not be stored. */
 export function isRedundant({ valueLength, formerLength }: EntryHead): boolean {
   return valueLength === TOMBSTONE && formerLength === NO_FORMER;
 }
@@ -127,7 +127,10 @@ export class EntryCursor implements TableEntry {
     return true;
   }
 
-  /** Keys can be decoded only forwards, so this starts over. Returns false at the first entry. */
+  /**
+   * Moves to the previous entry. Keys can be decoded only forwards, so this starts over. Returns false at the first
+   * entry.
+   */
   previous(): boolean {
     const wanted = this.index - 1;
     this.reset(this.bytes, this.#format);

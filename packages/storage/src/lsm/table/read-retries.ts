@@ -15,7 +15,7 @@ export const retryAtOnce: RetryRead = (read, _table, offset) => {
   if (failure !== undefined) throw unreadable(failure, offset);
 };
 
-/** For a reader that tries again later, as `SnapshotOptions.failsFast` describes. */
+/** Returns the retry policy of a reader that tries again later, as `SnapshotOptions.failsFast` describes. */
 export function retryOrPostpone(files: TableFiles): RetryRead {
   return (read, table, offset) => {
     const failure = failureOf(read) && failureOf(read);
@@ -25,7 +25,10 @@ export function retryOrPostpone(files: TableFiles): RetryRead {
   };
 }
 
-/** For lookups and scans. Throws `CorruptionError` for a lost block, and `DiskReadError` if the whole disk keeps failing. */
+/**
+ * Returns the retry policy of lookups and scans. Throws `CorruptionError` for a lost block, and `DiskReadError` if
+ * the whole disk keeps failing.
+ */
 export function retryWithPauses(files: TableFiles): RetryRead {
   /** One fault often affects many blocks and replicas, which must not each block the store for the whole time. */
   let lostAtMs = Number.NEGATIVE_INFINITY;

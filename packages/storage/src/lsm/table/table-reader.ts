@@ -101,7 +101,7 @@ export class TableReaders {
     }
   }
 
-  /** For reads whose result is only an estimate. Returns undefined at once if one fails. */
+  /** Runs reads whose result is only an estimate. Returns undefined at once if one fails. */
   unlessUnreadable<T>(work: () => T): T | undefined {
     const { retry } = this.#shared;
     this.#shared.retry = retryAtOnce;
@@ -211,7 +211,10 @@ export class TableReader {
     );
   }
 
-  /** It closes no other file to open this one, because loads may be using them all. */
+  /**
+   * Prepares the read of a missing block. It closes no other file to open this one, because loads may be using them
+   * all.
+   */
   readOf({ offset, bytes }: MissingBlock): BlockRead {
     try {
       if (!this.#shared.openFiles.isFull) this.#open();
@@ -298,7 +301,10 @@ export class TableReader {
     return into;
   }
 
-  /** Each attempt opens the file again, because the descriptor may be stale and what was read ahead may be wrong. */
+  /**
+   * Repeats a failed read. Each attempt opens the file again, because the descriptor may be stale and what was read
+   * ahead may be wrong.
+   */
   #readAgain(into: Uint8Array, offset: number): void {
     const read = (): void => {
       this.#fileOwner.#closeFile();

@@ -19,7 +19,7 @@ import {
 } from './entries.ts';
 import { CHECKSUM_BYTES, TableFormat, type TableIdentity, type TableInfo } from './format.ts';
 
-/** These are in units of `blockBytes`. */
+/** The size of the write buffer. This and the following sizes are in units of `blockBytes`. */
 const BUFFER_BLOCKS = 64;
 /** The value blocks of one data block. This bounds the error in the size of a trimmed slice. */
 const VALUES_BLOCKS_MAX = 128;
@@ -29,7 +29,7 @@ const LIMITS_BLOCKS_MAX = 4;
 const EXTENT_OBSOLETE = { tables: 1 / 16, blocksMin: 8 };
 const SEPARATE_BYTES_MIN = 4 * VALUE_HEAD_BYTES;
 
-/** Both count whole keys and values, before compression. */
+/** The sizes of the data and of what it makes obsolete. Both count whole keys and values, before compression. */
 export interface Usage {
   readonly dataBytes: number;
   /** The tombstones among the entries, and the records in older runs that the entries replace. */
@@ -93,7 +93,10 @@ export class TableWriter {
     return this.#file.bytes + this.#at;
   }
 
-  /** An entry whose value is separate needs its verified `valueBlock`, which is copied without decompression. */
+  /**
+   * Appends an entry. An entry whose value is separate needs its verified `valueBlock`, which is copied without
+   * decompression.
+   */
   add(entry: TableEntry, valueBlock?: Uint8Array): void {
     const { key, keyLength, valueLength } = entry;
     const lastKey = this.#lastKey;
@@ -147,7 +150,7 @@ export class TableWriter {
     return { info: { ...this.#identity, bytes: this.bytes, footerAt, ...counts }, extents: this.#extents };
   }
 
-  /** Must be called last, also after an error. */
+  /** Closes the file. It must be called last, also after an error. */
   close(): void {
     this.#file.close();
   }

@@ -84,7 +84,7 @@ export class Catalog {
     return ++this.#lastNumber;
   }
 
-  /** The tables of `next` must be durable. One call at a time, and none after a failure. */
+  /** Makes a version durable. The tables of `next` must be durable. One call at a time, and none after a failure. */
   commit(next: Version, done: (failure: Error | undefined) => void): void {
     const removed = missingFrom(next, this.#version).map((value) => ({
       key: hashOf(value),
@@ -102,7 +102,7 @@ export class Catalog {
   }
 }
 
-/** Every format keeps the first byte and the trailing hash. */
+/** Encodes the root entry. Every format keeps the first byte and the trailing hash. */
 function encodeRoot(lastNumber: number, sum: bigint): Uint8Array {
   const out = new Writer();
   out.u8(FORMAT);

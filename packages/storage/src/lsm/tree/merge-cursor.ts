@@ -23,7 +23,7 @@ export class MergeCursor implements ScanWork {
   openedRuns = 0;
   skippedEntries = 0;
   oldestSkippedRun = 0;
-  /** Not reset by `open`. */
+  /** The entries that all scans have skipped. `open` does not reset it. */
   skippedInAll = 0;
   /** The size of the older entries that were passed over. */
   hiddenBytes = 0;
@@ -71,7 +71,7 @@ export class MergeCursor implements ScanWork {
     return this.#queue.at(-1)?.cursor.entry;
   }
 
-  /** There must be a current entry. */
+  /** Moves to the next entry. There must be a current entry. */
   next(): TableEntry | undefined {
     const queue = this.#queue;
     const source = queue.pop() as Source;

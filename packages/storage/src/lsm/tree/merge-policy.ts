@@ -7,7 +7,7 @@ import { bytesOf, type Run, type RunSpan, type Version } from './version.ts';
 
 /** An older run joins a merge if it is at most this many times larger than the largest so far. */
 const SIMILAR_SIZE = 2;
-/** Otherwise a run is rewritten only if it is at most this many times as large as all others in the merge. */
+/** The most by which a run may exceed all others in a merge together, as a factor, unless it is of similar size. */
 const SIZE_RATIO_MAX = 3;
 /** Some seconds of work. The host takes a flush that waits far longer for a stuck disk. */
 const STEPS_BEFORE_FLUSH_MAX = 16;

@@ -26,7 +26,7 @@ interface Merge {
 
 export interface FullMerge {
   remainingBytes(version: Version): number;
-  /** The steps so far remain in effect. */
+  /** Cancels the merge. The steps so far remain in effect. */
   cancel(): void;
 }
 
@@ -34,7 +34,7 @@ export interface PlannedStep extends MergeStep {
   readonly runs: RunSpan;
   readonly inputs: readonly Run[];
   readonly dropsTombstones: boolean;
-  /** To be called once the keys below `end` are merged. */
+  /** Records that the keys below `end` are merged. */
   advance(end: Uint8Array): void;
 }
 
@@ -65,7 +65,10 @@ export class MergeQueue {
     };
   }
 
-  /** The policy then chooses again, and includes the runs that were flushed since. */
+  /**
+   * Drops the merges that no caller waits for. The policy then chooses again, and includes the runs that were
+   * flushed since.
+   */
   dropAutomatic(): void {
     this.#merges = this.#merges.filter((merge) => merge.done !== undefined);
   }
@@ -85,7 +88,7 @@ export class MergeQueue {
     if (isNew && others.length < RANGE_MERGES_MAX) this.#merges.push({ runs, kind: 'range', remaining });
   }
 
-  /** Undefined if there is nothing to merge. */
+  /** Returns the next merge step, or undefined if there is nothing to merge. */
   next(scope: MergeScope, isIdle: boolean): PlannedStep | undefined {
     this.#addDue(scope, isIdle);
     for (let merge = this.#merges.shift(); merge !== undefined; merge = this.#merges.shift()) {

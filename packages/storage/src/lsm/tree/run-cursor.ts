@@ -158,7 +158,10 @@ export class RunCursor {
     this.#loadBlock(this.#isReverse ? count - 1 : 0);
   }
 
-  /** A dry run asks for as many further blocks as it has passed, so that a long scan needs few rounds. */
+  /**
+   * Reports the following blocks as missing too. A dry run asks for as many further blocks as it has passed, so that
+   * a long scan needs few rounds.
+   */
   #reportBlocksAfter(at: number): void {
     const section = this.#section as BlockIndex;
     const last = section.find(this.#isReverse ? this.#range.from : this.#range.to, !this.#isReverse);

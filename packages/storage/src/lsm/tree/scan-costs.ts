@@ -19,7 +19,7 @@ export interface ScanWork {
   readonly oldestSkippedRun: number;
 }
 
-/** A request may have no effect, and is then repeated later. */
+/** Receives requests for merges. A request may have no effect, and is then repeated later. */
 interface Merges {
   mergeRuns(runs: RunSpan): void;
   mergeRange(runs: RunSpan, range: KeyRange): void;
@@ -36,7 +36,7 @@ export class ScanCosts {
     this.#merges = merges;
   }
 
-  /** The scan has passed over `range`, in which it found `liveBytes` of records. */
+  /** Records the cost of a scan over `range`, in which it found `liveBytes` of records. */
   add(version: Version, work: ScanWork, range: KeyRange, liveBytes: number): void {
     this.#addSeeks(version, Math.max(0, work.openedRuns - 1));
     const cost = work.skippedEntries * SKIP_COST_BYTES;

@@ -23,7 +23,7 @@ export type SpaceNeed = 'busy' | 'idle' | 'short';
 export interface SpaceMerge {
   readonly runs: RunSpan;
   readonly range: KeyRange;
-  /** It covers most of the data, so other merges of its runs would be wasted. */
+  /** Whether the merge covers most of the data, so that other merges of its runs would be wasted. */
   readonly isMajor: boolean;
 }
 
@@ -32,7 +32,10 @@ interface Candidate extends SpaceMerge {
   readonly excess: number;
 }
 
-/** A tombstone of an older table format has no size for its record. A partial merge would count that record as empty. */
+/**
+ * Returns a merge for the deletes whose sizes are unknown. A tombstone of an older table format has no size for its
+ * record. A partial merge would count that record as empty.
+ */
 export function uncountedDeletes(
   { version, mergeable }: MergeScope,
   format: TableFormat,
@@ -43,7 +46,10 @@ export function uncountedDeletes(
   return { runs: spanOf(version), range: ALL_KEYS, isMajor: true };
 }
 
-/** No merge in progress reads the `unused` runs. */
+/**
+ * Chooses the merge that is most worthwhile for the space that it frees. No merge in progress reads the `unused`
+ * runs.
+ */
 export function mostProfitable(
   scope: MergeScope,
   unused: readonly Run[],

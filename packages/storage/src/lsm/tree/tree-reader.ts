@@ -13,7 +13,7 @@ import { firstEndingAbove, type Version } from './version.ts';
 
 /** Lookups and scans in a version. Results are valid until the next call. */
 export class TreeReader {
-  /** Of keys and values. A value that was not read counts as its head. */
+  /** The bytes of the keys and values that were returned. A value that was not read counts as its head. */
   returnedBytes = 0;
   readonly #readers: TableReaders;
   readonly #costs: ScanCosts | undefined;

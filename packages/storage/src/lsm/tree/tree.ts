@@ -46,7 +46,7 @@ export interface TreeOptions {
   readonly tuning: LsmTuning;
   /** Returns the durable storage format, which never decreases. By default, tables are written as in version 0.3.0. */
   readonly storageFormat?: (() => number) | undefined;
-  /** Without it, space is never short, and jobs are always tried. */
+  /** Reports the free disk space. Without it, space is never short, and jobs are always tried. */
   readonly space?: TableSpace | undefined;
 }
 
@@ -107,7 +107,7 @@ export class Tree {
     return this.unreadable.scope.mergeable;
   }
 
-  /** Of new tables. */
+  /** The format of new tables. */
   get format(): TableFormat {
     return tableFormatOf(this.#options.storageFormat?.() ?? 0);
   }
@@ -266,7 +266,10 @@ export class Tree {
     return true;
   }
 
-  /** A check can take long on a failing disk, so at most one precedes a waiting flush. */
+  /**
+   * Starts the check of an unreadable range, if one is due. A check can take long on a failing disk, so at most one
+   * precedes a waiting flush.
+   */
   #checkUnreadable(): boolean {
     if (this.isClosing || (this.#flushes.length > 0 && this.#hasCheckedSinceFlush)) return false;
     const superseded = this.unreadable.supersededKey();
@@ -315,7 +318,10 @@ export class Tree {
     this.#wake();
   };
 
-  /** `bytes` is the size of the input. The output may be far smaller, so a job that may not fit is still tried now and then. */
+  /**
+   * Whether there is enough space to try a job. `bytes` is the size of the input. The output may be far smaller, so
+   * a job that may not fit is still tried now and then.
+   */
   #mayStart(kind: 'write' | 'merge', bytes: number): boolean {
     // A table also has an index, and its last entry may be large.
     const margin = this.#skippedRetries[kind] === 0 ? 9 / 8 : 2;
@@ -424,7 +430,7 @@ export class Tree {
     return { number, format, salt: this.#options.random.u32() };
   }
 
-  /** After a failure, the operation is abandoned and chosen again later. */
+  /** Runs a job. After a failure, the operation is abandoned and chosen again later. */
   #run(job: Job, done: (result: Exclude<JobResult, { kind: 'failed' }>) => void): void {
     const { runner, log } = this.#options;
     runner.run(job, (result) => {

@@ -97,8 +97,9 @@ export class UnreadableRanges {
   }
 
   /**
-   * A key that is shorter than an owner's prefix, such as that of the cluster config, is never released. It has a slice to
-   * itself, so its older entries can be dropped unread once a newer one hides them.
+   * Returns the edit that drops an unreadable key which has been written again. A key that is shorter than an
+   * owner's prefix, such as that of the cluster config, is never released. It has a slice to itself, so its older
+   * entries can be dropped unread once a newer one hides them.
    */
   supersededKey(): Edit | undefined {
     const { version, excluded } = this.scope;

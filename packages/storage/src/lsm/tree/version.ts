@@ -20,7 +20,7 @@ export interface Slice extends Extent {
 export interface Run {
   /** A newer run has a higher ID. */
   readonly id: number;
-  /** Not empty, and without overlaps. */
+  /** At least one slice, without overlaps. */
   readonly slices: readonly Slice[];
 }
 
@@ -60,7 +60,7 @@ export function bytesOf(slices: readonly Slice[]): number {
   return slices.reduce((sum, { start, end }) => sum + end - start, 0);
 }
 
-/** Before compression. */
+/** Returns the size of the slices before compression. */
 export function dataBytesOf(slices: readonly Slice[]): number {
   return slices.reduce((sum, { usage, start, end }) => sum + (usage?.dataBytes ?? end - start), 0);
 }
@@ -91,7 +91,7 @@ export function firstStartingFrom(slices: readonly KeyRange[], key: Uint8Array):
   return at < slices.length && compareBytes((slices[at] as KeyRange).from, key) < 0 ? at + 1 : at;
 }
 
-/** The range must not be empty. */
+/** Returns the slices that overlap a range, which must not be empty. */
 export function overlapping(slices: readonly Slice[], { from, to }: KeyRange): Slice[] {
   return slices.slice(firstEndingAbove(slices, from), firstStartingFrom(slices, to));
 }
@@ -128,7 +128,7 @@ function partFrom(slice: Slice, key: Uint8Array, locate: Locate): Slice[] {
     : [];
 }
 
-/** The usage is divided in proportion. The next merge of the slice counts it again. */
+/** Returns a part of a slice. The usage is divided in proportion. The next merge of the slice counts it again. */
 function partOf(slice: Slice, start: number, end: number): Slice {
   const share = (end - start) / Math.max(1, slice.end - slice.start);
   const usage = slice.usage && {

@@ -54,7 +54,7 @@ function clocks({ reports, addProblem }: FindingContext): void {
   }
 }
 
-/** Latency between regions is expected. */
+/** Reports slow links within a region. Latency between regions is expected. */
 function roundTrips({ config, reports, addProblem }: FindingContext): void {
   const regions = new Map(config.stores.map(({ storeId, region }) => [storeId, region]));
   for (const [from, { vitals }] of reports) {
@@ -73,7 +73,7 @@ function roundTrips({ config, reports, addProblem }: FindingContext): void {
   }
 }
 
-/** A draining store receives no new replicas, which is easy to forget. */
+/** Reports draining stores. A draining store receives no new replicas, which is easy to forget. */
 function draining({ config, groups, reports, addProblem }: FindingContext): void {
   for (const { storeId } of config.stores.filter((store) => store.draining)) {
     const held = groups.filter(({ replicas, incoming, learners = [] }) =>
@@ -128,7 +128,7 @@ function slowStates({ reports, addProblem }: FindingContext): void {
   }
 }
 
-/** An early warning, at the same threshold as the alert. Nothing is rejected yet. */
+/** Warns of low disk space, at the same threshold as the alert. Nothing is rejected yet. */
 function lowDiskSpace({ reports, addProblem }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     const { diskFreeBytes, diskRoom } = vitals;

@@ -5,7 +5,7 @@ import type { StoreReport } from '../status/report.ts';
 
 export interface StartOptions {
   readonly accessFlags?: AccessFlags | undefined;
-  /** Only admins learn where private keys and tokens are kept. */
+  /** Whether findings may name files. Only admins learn where private keys and tokens are kept. */
   readonly showsPaths?: boolean;
 }
 

@@ -71,8 +71,8 @@ export function findInGroups(context: FindingContext): void {
 }
 
 /**
- * A store restarted without its data. Until its replicas are rebuilt, their groups tolerate one failure
- * fewer.
+ * Reports the replicas of stores that restarted without their data. Until its replicas are rebuilt, their groups
+ * tolerate one failure fewer.
  */
 function lostReplicas(context: FindingContext): void {
   const { config, addProblem } = context;
@@ -92,7 +92,7 @@ function lostReplicas(context: FindingContext): void {
   }
 }
 
-/** A shard that has never had an owner indicates incomplete setup, not an outage. */
+/** Reports shards without an owner. A shard that has never had an owner indicates incomplete setup, not an outage. */
 function unassignedShards({ config, addProblem }: FindingContext): void {
   const { shards, stores, groups } = config;
   const unowned = shards.filter(({ owner }) => owner === 0);

@@ -23,7 +23,7 @@ function unreachable(context: FindingContext, storeId: StoreId, gids: readonly n
   });
 }
 
-/** Stopped replicas are reported with those of voters. */
+/** Reports the lagging read replicas of a store. Stopped replicas are reported with those of voters. */
 function lagging({ reports, addProblem }: FindingContext, storeId: StoreId, gids: readonly number[]): void {
   const facts = gids.flatMap((gid) => {
     const replica = reports.get(storeId)?.replicas.find((each) => each.gid === gid);

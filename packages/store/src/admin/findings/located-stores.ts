@@ -2,7 +2,7 @@ import type { PlacementCandidate } from '@flotilla/base';
 import type { FindingContext } from './context.ts';
 
 export interface LocatedStore extends PlacementCandidate {
-  /** It responded and is not draining. */
+  /** Whether the store responded and is not draining. */
   readonly isUsable: boolean;
 }
 

@@ -52,7 +52,7 @@ export function findProblems(
   );
 }
 
-/** Evidence can contain error messages of any length. */
+/** Truncates the details of a problem, which can contain error messages of any length. */
 function clipped(problem: StatusProblem): StatusProblem {
   const { evidence } = problem;
   return evidence.length <= TEXT_MAX ? problem : { ...problem, evidence: `${evidence.slice(0, TEXT_MAX)} …` };

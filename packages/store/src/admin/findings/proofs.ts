@@ -2,7 +2,7 @@ import { provenFaulty, type StoreRecord } from '@flotilla/wire';
 import { holdsReplicas } from '../../repair/repair-plan.ts';
 import type { FindingContext } from './context.ts';
 
-/** Stores report their suspicions and unrecorded proofs as conditions. */
+/** Reports the recorded proofs. Stores report their suspicions and unrecorded proofs as conditions. */
 export function findInProofs({ config, addProblem }: FindingContext, proven: readonly StoreRecord[]): void {
   for (const { storeId, publicKey } of provenFaulty(config)) {
     if (proven.some((store) => store.storeId === storeId)) continue;

@@ -53,7 +53,10 @@ function controllerStores(context: FindingContext, count: number): string[] {
   return planned.map(({ storeId }) => storeId).sort();
 }
 
-/** The order of removals is fixed when they are requested, so a store that fails later can block them. */
+/**
+ * Reports removals of replicas that cannot proceed. The order of removals is fixed when they are requested, so a
+ * store that fails later can block them.
+ */
 function waitingRemovals({ config, reports, addProblem }: FindingContext): void {
   for (const group of [config.controller, ...config.groups]) {
     const { gid, replicas, change } = group;
@@ -101,7 +104,10 @@ function downStores({ config, reports }: FindingContext): StoreId[] {
     .map(({ storeId }) => storeId);
 }
 
-/** Replicas do not move back, so the operator should learn of a repair before it starts. */
+/**
+ * Reports a self-repair that is about to start. Replicas do not move back, so the operator should learn of a repair
+ * before it starts.
+ */
 function pendingRepair(context: FindingContext): void {
   const { config, reports, addProblem } = context;
   const delayMs = repairDelayMs(config.policy);
@@ -123,7 +129,10 @@ function pendingRepair(context: FindingContext): void {
   });
 }
 
-/** Self-repair leaves such stores behind. A drain would prefer them as targets, because they have the fewest replicas. */
+/**
+ * Reports stores that are down and hold no replica, as self-repair leaves them. A drain would prefer them as
+ * targets, because they have the fewest replicas.
+ */
 function emptyStores(context: FindingContext): void {
   const { groups, addProblem } = context;
   for (const storeId of downStores(context)) {

@@ -4,7 +4,10 @@ import { isDataReplica } from '../../node/data-replicas.ts';
 
 export const RESTORE_IN_PROGRESS = 'a restore is in progress';
 
-/** A restore closes shard 0 first and opens it last, so the leader of that shard reports for the cluster. */
+/**
+ * Reports an unfinished restore. A restore closes shard 0 first and opens it last, so the leader of that shard
+ * reports for the cluster.
+ */
 export function restoreConditions(host: Host, { shards }: ClusterConfig): readonly StatusProblem[] {
   const replica = host.replica(shards[0]?.owner ?? 0);
   if (!isDataReplica(replica) || !replica.isLeader) return [];

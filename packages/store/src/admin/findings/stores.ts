@@ -20,7 +20,10 @@ export function findInStores(context: FindingContext): void {
   }
 }
 
-/** A condition of the whole cluster is shown once, however many stores report it. */
+/**
+ * Reports the conditions that stores have found themselves. A condition of the whole cluster is shown once, however
+ * many stores report it.
+ */
 function conditions({ reports, addProblem }: FindingContext): void {
   const shown = new Set<string>();
   for (const { vitals } of reports.values()) {
@@ -32,7 +35,10 @@ function conditions({ reports, addProblem }: FindingContext): void {
   }
 }
 
-/** A condition then explains why the store does not answer, and restarting it would not help. */
+/**
+ * Whether a peer refuses the store because of its lineage. A condition then explains why the store does not answer,
+ * and restarting it would not help.
+ */
 function hasLineageConflict(storeId: StoreId, { reports }: FindingContext): boolean {
   return [...reports.values()].some(({ vitals }) =>
     vitals.links.some((link) => link.storeId === storeId && link.trouble === LINEAGE_CONFLICT),

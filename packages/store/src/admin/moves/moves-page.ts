@@ -54,7 +54,10 @@ function hasEnded({ state }: MoveProgress): boolean {
   return state === 'done' || state === 'cancelled';
 }
 
-/** After a leader change two stores may report the same move. The more advanced report wins. */
+/**
+ * Returns the latest progress of each move. After a leader change two stores may report the same move. The more
+ * advanced report wins.
+ */
 function newest(reports: ReadonlyMap<StoreId, MovesReport>): Map<string, MoveProgress> {
   const reported = new Map<string, MoveProgress>();
   const rank = (move: MoveProgress): number => ranks.indexOf(move.state);
@@ -124,7 +127,10 @@ function unreported(
   };
 }
 
-/** The cursor names the previous page's last move, so moves that start or end do not shift pages. */
+/**
+ * Returns one page of moves. The cursor names the previous page's last move, so moves that start or end do not shift
+ * pages.
+ */
 function page(configNumber: number, moves: readonly MoveProgress[], after: string): MovesPage {
   const [moveId = 0, shard = 0] = after.split('.').map(Number);
   const rest =

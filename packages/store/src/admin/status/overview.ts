@@ -9,7 +9,10 @@ interface OverviewInputs {
   readonly moves: readonly MoveProgress[];
 }
 
-/** Until a doubling ends, a new shard is added to the one that it split from, which is reported first. */
+/**
+ * Sets a shard's value in a column. Until a doubling ends, a new shard is added to the one that it split from, which
+ * is reported first.
+ */
 function put(column: (number | null)[], shard: number, value: number): void {
   const parent = shard % column.length;
   column[parent] = value + (shard === parent ? 0 : (column[parent] ?? 0));

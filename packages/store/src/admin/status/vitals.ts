@@ -58,7 +58,7 @@ export interface Vitals extends ValueOf<typeof baseVitals> {
   readonly incarnation?: string;
   /** The machine that the store runs on, if known. Also encoded separately. */
   readonly node?: string | undefined;
-  /** Also encoded separately; absent if there are none. */
+  /** The copies that are slow; absent if there are none. They are encoded separately. */
   readonly slowCopies?: readonly SlowCopy[];
 }
 

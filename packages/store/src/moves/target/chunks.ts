@@ -31,7 +31,10 @@ export function samePosition(left: CopyPosition, right: CopyPosition): boolean {
   return left.isComplete || equalBytes(left.cursor, right.cursor);
 }
 
-/** Apply repeats these checks; doing them here only avoids proposing no-op entries. */
+/**
+ * Validates a page, and returns the chunk to propose. Apply repeats these checks; doing them here only avoids
+ * proposing no-op entries.
+ */
 export function chunkOfPage(
   bytes: Uint8Array,
   position: CopyPosition,

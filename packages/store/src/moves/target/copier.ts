@@ -103,7 +103,7 @@ export class Copier {
     this.#sources = new SourceSelector(storeId, (id) => links.isUp(id), failpoints);
   }
 
-  /** No chunk is awaiting apply. */
+  /** Whether no chunk is awaiting apply. */
   get isIdle(): boolean {
     return this.#pipeline.length === 0;
   }
@@ -265,7 +265,7 @@ export class Copier {
     return expectedBytes;
   }
 
-  /** Without `pageBytes`, the request is for changes. */
+  /** Builds the request for a page, or for changes if `pageBytes` is undefined. */
   #buildRequest(position: CopyPosition, pageBytes: number | undefined, isNext: boolean): CopyRequestBody {
     const { cursor, pos, isComplete } = position;
     const { moveId, shard } = this.#order;

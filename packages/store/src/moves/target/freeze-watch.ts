@@ -62,8 +62,8 @@ export class FreezeWatch {
   }
 
   /**
-   * Only a request for changes within the export reports a freeze. The first response says where the export
-   * starts.
+   * Asks the source whether it is frozen. Only a request for changes within the export reports a freeze. The first
+   * response says where the export starts.
    */
   #request(storeId: StoreId, source: GroupName, waiting: Waiting, from: number): void {
     const { moveId, shard } = waiting.order;

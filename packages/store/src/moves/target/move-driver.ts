@@ -121,7 +121,10 @@ export class MoveDriver {
     return undefined;
   }
 
-  /** A group takes no shard before it has switched to the cluster format, so it can store whatever the source holds. */
+  /**
+   * Returns the target's replica if this store leads it and it can take shards. A group takes no shard before it has
+   * switched to the cluster format, so it can store whatever the source holds.
+   */
   #ledTarget(config: ClusterConfig, gid: number): DataReplica | undefined {
     const led = this.#ledGroup(config, gid);
     return led !== undefined && led.machine.format >= clusterFormat(config) ? led : undefined;
@@ -220,7 +223,7 @@ export class MoveDriver {
     );
   }
 
-  /** Keys are hashed, so shards have similar sizes. */
+  /** Estimates the size of a shard from the running moves. Keys are hashed, so shards have similar sizes. */
   #predictShardBytes(): void {
     const sizes = [...this.#tracked.values()].flatMap(({ run }) => run?.shardBytes ?? []);
     if (sizes.length > 0) this.#shardBytes = Math.max(...sizes);

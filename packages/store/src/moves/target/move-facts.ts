@@ -21,7 +21,7 @@ export class MoveFacts {
     this.progressAtMs = nowMs;
   }
 
-  /** The source may be frozen, so no pause, limit or other move may delay this move. */
+  /** Whether the source may be frozen. No pause, limit or other move may then delay this move. */
   get isPastFreeze(): boolean {
     return this.frozen !== undefined || this.freezeSentAtMs !== undefined;
   }

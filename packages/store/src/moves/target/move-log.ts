@@ -50,7 +50,7 @@ export class MoveLog {
     this.#line('info', isResumed ? 'move-resumed' : 'move-begun', {});
   }
 
-  /** A page or a delta was applied. */
+  /** Counts a page or a delta that was applied. */
   chunkApplied(bytes: number, nowMs: number): void {
     this.#stats.bytes += bytes;
     this.#appliedBytes += bytes;
@@ -75,7 +75,7 @@ export class MoveLog {
     this.#line('info', 'move-frozen', { revision });
   }
 
-  /** `freezeSentAtMs` is undefined if a previous driver sent the freeze. */
+  /** Records the activation of the shard. `freezeSentAtMs` is undefined if a previous driver sent the freeze. */
   active(freezeSentAtMs: number | undefined, nowMs: number): void {
     if (freezeSentAtMs !== undefined) {
       this.pauseMs = Math.round(nowMs - freezeSentAtMs);

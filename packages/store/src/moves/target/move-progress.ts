@@ -16,7 +16,7 @@ export function stateOf(order: MoveOrder, stage: Stage): MoveState {
   return order.isPaused ? 'paused' : stage;
 }
 
-/** `bytes` is the size of the shard's records in the target. */
+/** Returns the progress report of a move. `bytes` is the size of the shard's records in the target. */
 export function progressOf(
   order: MoveOrder,
   state: MoveState,

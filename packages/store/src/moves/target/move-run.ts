@@ -92,7 +92,7 @@ export class MoveRun {
     return this.#facts.isPastFreeze;
   }
 
-  /** Undefined until the source has reported it. */
+  /** The size of the shard. Undefined until the source has reported it. */
   get shardBytes(): number | undefined {
     return this.#copier.shardBytes;
   }

@@ -20,7 +20,7 @@ export class ThrottleRequester {
     return this.#nextMs !== Number.NEGATIVE_INFINITY;
   }
 
-  /** Must be called repeatedly for as long as the limit is needed. */
+  /** Asks the source to limit the shard's writes. It must be called repeatedly for as long as the limit is needed. */
   renew(source: GroupRecord, order: MoveOrder, bytesPerSecond: number, nowMs: number): void {
     if (nowMs < this.#nextMs) return;
     this.#nextMs = nowMs + REPEAT_MS;

@@ -31,7 +31,7 @@ export class ColdModel {
     return (flags & Flag.ifValue) !== 0 && expected.length === stub.length;
   }
 
-  /** Simulated shards are too small for the limits of a range delete. */
+  /** Notes the effect of a command on stubs. Simulated shards are too small for the limits of a range delete. */
   executed(shard: number, { op, flags, key, value, version }: Command): void {
     if (op === Op.deleteRange) {
       this.#removed.push({ shard, from: key, to: value });

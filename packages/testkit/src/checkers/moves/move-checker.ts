@@ -164,7 +164,10 @@ export class MoveChecker {
     }
   }
 
-  /** The histories of a group share a budget, so an entry may remove events from any serving shard that has watches. */
+  /**
+   * Accounts for trimmed watch events. The histories of a group share a budget, so an entry may remove events from
+   * any serving shard that has watches.
+   */
   #trimmed(group: Group, state: AppliedState): void {
     for (const [shard, before] of group.shards) {
       if (before.state !== 'serving' || this.#sessions.predicts(shard)) continue;

@@ -54,7 +54,7 @@ export class SessionModel {
     return this.#depths.get(shard) ?? 0;
   }
 
-  /** Both halves inherit the rows, and execute only commands of the next depth. */
+  /** Splits a shard of the model. Both halves inherit the rows, and execute only commands of the next depth. */
   split(lower: number, upper: number): void {
     const depth = this.depthOf(lower) + 1;
     this.#depths.set(lower, depth).set(upper, depth);

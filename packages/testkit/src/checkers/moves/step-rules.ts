@@ -140,7 +140,7 @@ const rules: { readonly [S in MoveStep]: Rule<S> } = {
   },
 };
 
-/** A fence drops the export of every move that it closes. */
+/** Returns the export that remains after a fence. A fence drops the export of every move that it closes. */
 function keptAbove(before: ShardFacts, moveId: number): ShardFacts['opened'] {
   return before.opened !== undefined && before.opened.moveId > moveId ? before.opened : undefined;
 }

@@ -88,7 +88,10 @@ export class TransactionReader {
     return { kind: 'read', key, list };
   }
 
-  /** Other numbers are rejected because parsing may round two of them to the same value. */
+  /**
+   * Reads a list element, which is a string or a safe integer. Other numbers are rejected because parsing may round
+   * two of them to the same value.
+   */
   #element(value: unknown, place: () => string): string {
     if (typeof value === 'string' || Number.isSafeInteger(value)) return this.#shared(String(value));
     throw new InputError(place(), `a string or a whole number below 2^53 is required, got ${show(value)}`);

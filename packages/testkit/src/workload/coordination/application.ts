@@ -7,7 +7,7 @@ import { Caller, type CallerContext, ReadFailed } from './caller.ts';
 /** Mean time between two faults of one client. */
 const FAULT_INTERVAL_MS = 2_000;
 const RESTART_MS_MAX = 500;
-/** Of pauses and cuts: on both sides of the time after which a leader settles an intent. */
+/** The durations of pauses and cuts, on both sides of the time after which a leader settles an intent. */
 const DURATIONS_MS = [100, 400, 800, 1_300, 2_500] as const;
 
 export interface ApplicationOptions {
@@ -84,7 +84,10 @@ export class Application {
     this.#faultAtMs = cluster.world.time.monoMs() + 2 * FAULT_INTERVAL_MS * random.unit();
   }
 
-  /** The delay ranges from 0.1 to 30 ms, to reach every step of a commit on both fast and slow clusters. */
+  /**
+   * Schedules a fault during a commit, if one is due. The delay ranges from 0.1 to 30 ms, to reach every step of a
+   * commit on both fast and slow clusters.
+   */
   #commitStarts(): void {
     const { cluster, random } = this.#options;
     const { time } = cluster.world;
@@ -123,7 +126,10 @@ export class Application {
     });
   }
 
-  /** The stores still execute the client's commands, but it must repeat them or give up without an answer. */
+  /**
+   * Drops the replies to the client for a while. The stores still execute the client's commands, but it must repeat
+   * them or give up without an answer.
+   */
   #loseReplies(): void {
     const { name, cluster, random, context } = this.#options;
     const { links, time } = cluster.world;

@@ -52,7 +52,7 @@ export class Backups implements Activity {
     if (this.#running === caller) this.#running = undefined;
   }
 
-  /** A backup succeeds again, and so removes the marks that others have left. */
+  /** Checks that a backup succeeds again, which removes the marks that others have left. */
   *finish(caller: Caller): Task {
     for (;;) {
       const failure = yield* this.#backUp(caller, TIMEOUTS_MS[2]);

@@ -91,7 +91,10 @@ function* audit(caller: Caller, branch: Branch): Task<boolean> {
   return records !== undefined;
 }
 
-/** Versions never repeat, so accounts that two plain reads find unchanged all had these balances in between. */
+/**
+ * Checks the balances without a transaction. Versions never repeat, so accounts that two plain reads find unchanged
+ * all had these balances in between.
+ */
 function* readTwice(caller: Caller, branch: Branch): Task {
   const first = yield* caller.getMany(branch.accounts);
   const second = yield* caller.getMany(branch.accounts);

@@ -114,8 +114,9 @@ class Resource {
 }
 
 /**
- * Leases are records with a TTL, and the version that created one is its token. Holders write in transactions that check
- * the token. None may commit after anyone has seen that its lease expired, was deleted or passed to another holder.
+ * Checks fencing tokens. Leases are records with a TTL, and the version that created one is its token. Holders write
+ * in transactions that check the token. None may commit after anyone has seen that its lease expired, was deleted or
+ * passed to another holder.
  */
 export class Fencing implements Activity {
   readonly #resources = Array.from({ length: RESOURCES }, (_, number) => new Resource(number));

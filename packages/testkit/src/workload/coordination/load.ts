@@ -82,7 +82,10 @@ export class CoordinationLoad {
     return this.#start(name, this.#activities, callers, thinkMs);
   }
 
-  /** Backups have a client of their own, which crashes less often than the others. */
+  /**
+   * Starts the application that takes backups. Backups have a client of their own, which crashes less often than the
+   * others.
+   */
   startBackups(): Application | undefined {
     return this.#backups.length === 0 ? undefined : this.#start('backup', this.#backups, 2, BACKUP_PAUSE_MS);
   }

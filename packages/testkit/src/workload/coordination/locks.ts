@@ -51,7 +51,10 @@ class Lock {
     yield* this.#release(caller, held, handsOver ? Op.release : Op.delete);
   }
 
-  /** Whatever crashed clients have left delays a waiter by at most its TTL. A release, or an expiry, then wakes the next one. */
+  /**
+   * Checks that waiters get a lock in time. Whatever crashed clients have left delays a waiter by at most its TTL. A
+   * release, or an expiry, then wakes the next one.
+   */
   *finish(caller: Caller): Task {
     const spreadMs = caller.context.clockSpreadMs?.();
     if (spreadMs === undefined || !hasLockQueues(caller.core)) return;
@@ -140,7 +143,10 @@ class Lock {
     return kind === 'ok' || kind === 'conflict';
   }
 
-  /** An attempt with an unknown outcome may have deleted the record, so a conflict proves nothing. */
+  /**
+   * Repeats a release until its outcome is known. An attempt with an unknown outcome may have deleted the record, so
+   * a conflict proves nothing.
+   */
   *#releaseSurely(caller: Caller, { token }: Held): Task {
     while (!(yield* this.#release(caller, { token, untilMs: 0 }, Op.delete)));
   }

@@ -104,7 +104,7 @@ export class SimTransaction {
     });
   }
 
-  /** `operand` is as in the plain command. */
+  /** Buffers an append or an increment. `operand` is as in the plain command. */
   update(update: 'append' | 'increment', key: string, operand: string): void {
     this.#writes.set(key, { key: utf8Encode(key), value: utf8Encode(operand), ttl: 'keep', update });
   }

@@ -88,7 +88,7 @@ function keyWatch(caller: Caller, name: string, cursor?: string): TaskWatch {
   return new TaskWatch(caller, { filter: { kind: FilterKind.key, key: utf8Encode(TAG + name) }, cursor });
 }
 
-/** Never returns if no feed gives way. */
+/** Opens a watch, with retries. It never returns if no feed gives way. */
 function* opened(caller: Caller, name: string): Task<TaskWatch> {
   for (;;) {
     const watch = keyWatch(caller, name);
@@ -97,7 +97,7 @@ function* opened(caller: Caller, name: string): Task<TaskWatch> {
   }
 }
 
-/** Never returns if the history exceeds the policy. */
+/** Writes until an old cursor has expired. It never returns if the history exceeds the policy. */
 function* checkRetention(caller: Caller): Task {
   const first = yield* opened(caller, 'bulk');
   for (let isExpired = false; !isExpired; ) {
@@ -111,7 +111,7 @@ function* checkRetention(caller: Caller): Task {
   first.end();
 }
 
-/** A watch keeps its feed, even if it is not read, while more watches than the limit start and end. */
+/** Checks that a watch keeps its feed, even if it is not read, while more watches than the limit start and end. */
 function* checkEviction(caller: Caller): Task {
   const live = yield* opened(caller, 'live');
   for (let count = 0; count < FEEDS; count++) (yield* opened(caller, `ended ${count}`)).end();

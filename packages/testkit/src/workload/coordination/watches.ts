@@ -136,7 +136,10 @@ class Subscription {
     this.#consumer = undefined;
   }
 
-  /** Retention ends only a watch that it deprives of an event. The feed of a key can also be evicted during an outage. */
+  /**
+   * Whether the watch may end with an expired cursor. Retention ends only a watch that it deprives of an event. The
+   * feed of a key can also be evicted during an outage.
+   */
   #mayExpire(order: WatchOrder): boolean {
     return this.#watched.isLimited() && (order.mayBeBehind || this.#filter.kind === FilterKind.key);
   }

@@ -13,7 +13,7 @@ export class SimLineageFile {
     this.content = content;
   }
 
-  /** `timers` are those of the process, and end with it. */
+  /** Opens the file for one process. `timers` are those of the process, and end with it. */
   open(log: MemoryLogStore, timers: Timers, isFull: () => boolean): LineageStorage {
     return {
       stored: this.content,

@@ -35,7 +35,7 @@ export interface StateDisk {
   stall(): void;
   resume(): void;
   failNextCommit(): void;
-  /** Undefined ends the errors. Absent if the disk has no files. */
+  /** Injects I/O errors, or ends them if given undefined. Absent if the disk has no files. */
   setIoErrors?(errors: IoErrors | undefined): void;
   /**
    * Corrupts the stored form of a key of `raw`. If that would also affect other replicas, `lose` is given a key of each,

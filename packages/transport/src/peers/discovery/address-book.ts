@@ -55,12 +55,15 @@ export class AddressBook {
     return this.#entries.get(storeId)?.entry;
   }
 
-  /** In order of store ids. */
+  /** Returns all entries, in order of store IDs. */
   entries(): AddressEntry[] {
     return this.changedSince(-1);
   }
 
-  /** Always includes this store's entry, which a peer with a slow clock may have ignored as too far ahead. */
+  /**
+   * Returns the entries that have changed since a revision. It always includes this store's entry, which a peer with
+   * a slow clock may have ignored as too far ahead.
+   */
   changedSince(revision: number): AddressEntry[] {
     const changed: AddressEntry[] = [];
     for (const { entry, changedAt } of this.#entries.values()) {

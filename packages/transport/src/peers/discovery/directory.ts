@@ -92,8 +92,9 @@ export class PeerDirectory {
   }
 
   /**
-   * Always accepts the entry for the source store, which comes from that store or from a config. Ignores
-   * second-hand entries for untracked stores, because gossip would otherwise keep restoring removed stores.
+   * Adds received addresses to the book. It always accepts the entry for the source store, which comes from that
+   * store or from a config. Ignores second-hand entries for untracked stores, because gossip would otherwise keep
+   * restoring removed stores.
    */
   merge(entries: readonly AddressEntry[], source: StoreId): void {
     const relevant = entries.filter(({ storeId }) => storeId === source || this.#isTracked(storeId));
@@ -117,7 +118,7 @@ export class PeerDirectory {
   }
 
   /**
-   * Discovery is needed if this store knows no peer, lacks a peer's address, or reaches no peer. An
+   * Whether discovery is needed: this store knows no peer, lacks a peer's address, or reaches no peer. An
    * uninitialized store also needs it while any seed may lead to a cluster.
    */
   #needsDiscovery(): boolean {

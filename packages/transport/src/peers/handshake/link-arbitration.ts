@@ -56,6 +56,8 @@ export function checkDuplicateDial(selfId: StoreId, slot: Slot): LinkConflict | 
 }
 
 /**
+ * Whether a hello asks for a link to this store.
+ *
  * A hello addressed to another store is treated as discovery and affects no link:
  * 1. s2 fails but stays in the config. s4 starts at its address, and s1 connects to s4.
  * 2. s1 dials s2 and reaches s4. If that replaced their link, every retry would disconnect them.
@@ -65,6 +67,8 @@ export function requestsLink(selfId: StoreId, hello: Hello): boolean {
 }
 
 /**
+ * Whether an uninitialized store must ignore a hello.
+ *
  * An uninitialized store joins the first cluster that it learns of, so it must ignore accidental contact:
  * 1. A seed address of cluster A, or the address of a failed store of A, is reassigned to a new machine.
  * 2. A store starts there to bootstrap cluster B. A dials the address and sends its address book.
