@@ -34,7 +34,7 @@ const bundled = {
     FLOTILLA_TEST_PACKAGE: join(import.meta.dirname, `node_modules/.cache/flotilla/package-${randomUUID()}`),
   },
 };
-const timed = 'test/process/{commands/start,faults/kill,faults/trouble,security/attacks}.test.ts';
+const timed = 'test/process/{commands/start,faults/kill,faults/diagnostics,security/attacks}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
 const long = 'test/**/*.long.test.ts';
 

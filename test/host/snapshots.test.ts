@@ -1,7 +1,7 @@
 import { CorruptionError, Reader } from '@flotilla/base';
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import { Lane } from '@flotilla/ports';
-import { FrameKind, readSnapshotAck, readSnapshotChunk, SnapshotVerdict } from '@flotilla/wire';
+import { FrameKind, readSnapshotAck, readSnapshotChunk, SnapshotAckStatus } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { HostCluster, type HostStore } from './cluster.ts';
 
@@ -358,7 +358,7 @@ describe('a snapshot', () => {
     let done = 0;
     let most = 0;
     cluster.wires.tap = ({ kind, body }) => {
-      if (kind === FrameKind.snapshotAck && readSnapshotAck(body).verdict === SnapshotVerdict.done) done++;
+      if (kind === FrameKind.snapshotAck && readSnapshotAck(body).verdict === SnapshotAckStatus.done) done++;
       const begun = count(away, 'snapshot-receive');
       most = Math.max(most, begun - done);
       return true;

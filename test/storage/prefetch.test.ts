@@ -18,7 +18,7 @@ import { MIB, StoredGroup } from './stored-group.ts';
 const at = (id: number) => ({ shard: id % 4, key: bytes(`k${10_000 + id}`) });
 
 /** Two runs of small and large records, of which every seventh expires. Counts the reads that block. */
-function coldGroup() {
+function uncachedGroup() {
   const group = new StoredGroup(1, 16 * MIB);
   const { disk, time } = group.engine;
   for (const stride of [1, 11]) {
@@ -30,7 +30,7 @@ function coldGroup() {
   }
   const counts = { blocking: 0, rounds: 0 };
   group.restart({
-    isCold: () => true,
+    isUncached: () => true,
     load: (reads, done) => {
       counts.rounds++;
       for (const { table, into, offset } of reads) disk.intact.open(table).read(into, offset);
@@ -49,7 +49,7 @@ test.each<[string, (group: StoredGroup) => Partial<Read>]>([
   ['a reverse scan', (group) => ({ ...group.scanOf('k', 1_000), reverse: true })],
   ['a scan of keys', (group) => group.scanOf('k105', 50, ReadKind.scanKeys)],
 ])('after its prefetch, %s reads no file and has the same result', (_, readOf) => {
-  const { group, counts } = coldGroup();
+  const { group, counts } = uncachedGroup();
   const out = new Writer();
   writeRead(out, read(readOf(group)));
   group.engine.wait((done) => expect(group.rig.group.prefetcher.reads(out.finish(), 0, 1, done)).toBe(true));
@@ -82,7 +82,7 @@ test.each<[string, (group: StoredGroup) => Uint8Array]>([
   ['a transaction', commitOf],
   ['expiry', ({ rig }) => must(rig.group.timeEntry(rig.now + 200_000), 'a time entry')],
 ])('after its prefetch, %s reads no file', (_, encode) => {
-  const { group, counts } = coldGroup();
+  const { group, counts } = uncachedGroup();
   const { rig } = group;
   const data = encode(group);
   const digest = JSON.stringify(rig.group.shard(0));
@@ -95,7 +95,7 @@ test.each<[string, (group: StoredGroup) => Uint8Array]>([
 });
 
 test('after its prefetch, the search for expired records reads no file', () => {
-  const { group, counts } = coldGroup();
+  const { group, counts } = uncachedGroup();
   const stamp = group.rig.now + 200_000;
   group.engine.mergeAll();
   counts.blocking = 0;
@@ -105,7 +105,7 @@ test('after its prefetch, the search for expired records reads no file', () => {
 });
 
 test('a write without a lookup does not wait for a slow disk, and a delete still hides the record', () => {
-  const { group, counts } = coldGroup();
+  const { group, counts } = uncachedGroup();
   const { store } = group.engine;
   const keys: Uint8Array[] = [];
   store.scan(EMPTY_BYTES, undefined, (key) => keys.push(key.slice()) < 200, { isBulk: true });

@@ -1,4 +1,4 @@
-// Measures random overwrites and cold reads at the level of the state store, in one process. Linux only.
+// Measures random overwrites and uncached reads at the level of the state store, in one process. Linux only.
 //
 //   node tools/bootstrap.mjs tools/bench/large-state.ts --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
 
@@ -20,15 +20,15 @@ const PUTS_PER_TURN = 256;
 const GETS = 200_000;
 const SCANS = 300;
 const SEEKS_PER_SCAN = 64;
-const COLD_GETS = 200;
-const COLD_PUTS = 1_000;
+const UNCACHED_GETS = 200;
+const UNCACHED_PUTS = 1_000;
 
 const options = readOptions('Reads and overwrites random records of one state store, as apply does.', {
   data: { fallback: '', help: 'directory for the state; loaded if it does not exist (required)' },
   keys: { fallback: '1000000', help: 'stored records, with 46-byte keys and 150-byte values' },
   puts: { fallback: '2000000', help: 'overwrites to measure, including their flushes' },
   memory: { fallback: '2048MiB', help: 'memory budget' },
-  cold: { fallback: false, help: 'instead, measure the bytes read from disk with an empty page cache' },
+  uncached: { fallback: false, help: 'instead, measure the bytes read from disk with an empty page cache' },
 });
 if (options.data === '') refuse('--data must name a directory');
 const keyCount = positiveOption(options, 'keys');
@@ -134,7 +134,7 @@ async function measurePuts(store: StateStore): Promise<void> {
 }
 
 /** Returns the KiB read from disk, and the duration. */
-async function cold(use: (store: StateStore) => unknown): Promise<{ kib: number; ms: number }> {
+async function uncached(use: (store: StateStore) => unknown): Promise<{ kib: number; ms: number }> {
   const result = { kib: 0, ms: 0 };
   evictFromPageCache(options.data);
   await withStore(async (store) => {
@@ -146,15 +146,15 @@ async function cold(use: (store: StateStore) => unknown): Promise<{ kib: number;
   return result;
 }
 
-async function measureColdReads(): Promise<void> {
-  const gets = await cold((store) => {
-    for (let left = COLD_GETS; left > 0; left--) store.get(randomKey());
+async function measureUncachedReads(): Promise<void> {
+  const gets = await uncached((store) => {
+    for (let left = UNCACHED_GETS; left > 0; left--) store.get(randomKey());
   });
-  const puts = await cold((store) => write(store, COLD_PUTS, () => overwrite(store)));
-  const scan = await cold((store) => store.scan(keyOf(0), undefined, () => true));
+  const puts = await uncached((store) => write(store, UNCACHED_PUTS, () => overwrite(store)));
+  const scan = await uncached((store) => store.scan(keyOf(0), undefined, () => true));
   report({
-    kibPerGet: gets.kib / COLD_GETS,
-    kibPerPut: puts.kib / COLD_PUTS,
+    kibPerGet: gets.kib / UNCACHED_GETS,
+    kibPerPut: puts.kib / UNCACHED_PUTS,
     scanMib: scan.kib / 1_024,
     scanMs: scan.ms,
   });
@@ -178,5 +178,5 @@ if (!existsSync(options.data)) {
       void (await write(store, keyCount, (number) => store.put(keyOf(number), randomValue(VALUE_BYTES)))),
   );
 }
-await (options.cold ? measureColdReads() : withStore(measurePuts));
+await (options.uncached ? measureUncachedReads() : withStore(measurePuts));
 timers.stop();

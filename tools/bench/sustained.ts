@@ -21,7 +21,7 @@ const options = readOptions(
   'Starts a large cluster with an empty page cache, overwrites random keys, compacts a store and stops.',
   {
     keys: { fallback: '5000000', help: 'stored keys' },
-    seconds: { fallback: '40', help: 'duration of the load; its first quarter counts as cold' },
+    seconds: { fallback: '40', help: 'duration of the load; its first quarter counts as uncached' },
     rounds: { fallback: '3', help: 'starts of the cluster' },
     data: { fallback: '', help: 'directory that keeps the data set, as for bench:compare' },
   },
@@ -53,12 +53,12 @@ async function underLoad(cluster: LocalCluster, storeDirectory: string): Promise
     peak.directory = Math.max(peak.directory, allocatedBytes(storeDirectory));
   }, SAMPLE_MS);
   const elections = await electionsWon(cluster);
-  const cold = await measure(cluster, load, { warmupSeconds: 0, seconds: seconds / 4 });
-  const coldStallMs = await longestStallMs(cluster);
+  const uncached = await measure(cluster, load, { warmupSeconds: 0, seconds: seconds / 4 });
+  const uncachedStallMs = await longestStallMs(cluster);
   const warm = await measure(cluster, load, { warmupSeconds: 0, seconds: (3 * seconds) / 4 });
   return {
-    'Puts/s with an empty page cache': cold.opsPerSecond,
-    'Longest stall then, ms': coldStallMs,
+    'Puts/s with an empty page cache': uncached.opsPerSecond,
+    'Longest stall then, ms': uncachedStallMs,
     'Puts/s afterwards': warm.opsPerSecond,
     'Longest stall afterwards, ms': await longestStallMs(cluster),
     Elections: (await electionsWon(cluster)) - elections,

@@ -156,8 +156,8 @@ class World {
   // ---- properties
 
   check(): void {
-    for (const trouble of this.cluster.troubles) {
-      if (trouble === 'inconsistent' || trouble === 'malformed') throw new Error(`a message was ${trouble}`);
+    for (const problem of this.cluster.troubles) {
+      if (problem === 'inconsistent' || problem === 'malformed') throw new Error(`a message was ${problem}`);
     }
     this.cluster.troubles.length = 0;
     for (const member of this.cluster.members.values()) {

@@ -10,6 +10,10 @@ export {
   /** @deprecated Use `MemoryLsmStore`, which runs the whole engine. */
   MemoryTableStore,
 } from './memory/table-store.ts';
+export type {
+  /** @deprecated Use `StoredEntryBatch`. */
+  StoredEntryBatch as StoredRun,
+} from './stored-log.ts';
 export {
   /** @deprecated Use `SegmentedLogOptions`. */
   type SegmentedLogOptions as LmdbLogOptions,

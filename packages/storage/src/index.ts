@@ -27,7 +27,8 @@ export { type MemoryLsmOptions, MemoryLsmStore } from './memory/lsm-store.ts';
 export { MemoryStateStore, type StateCopy } from './memory/state-store.ts';
 export { MemoryTableView } from './memory/table-view.ts';
 export { type StateSizes, stateSizesOf } from './memory-budget.ts';
-export type { StoredLog, StoredRun } from './stored-log.ts';
+/** @public `StoredEntryBatch` replaces a deprecated name. */
+export type { StoredEntryBatch, StoredLog } from './stored-log.ts';
 export type { SegmentedLogOptions } from './wal/segmented-log-store.ts';
 export { SegmentedLogStore } from './wal/segmented-log-store.ts';
 export { readStoredLogs } from './wal/stored-logs.ts';

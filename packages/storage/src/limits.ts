@@ -3,7 +3,7 @@ import type { Hasher } from '@flotilla/ports';
 const mebibyte = 1024 * 1024;
 
 export interface StorageTuning {
-  /** Live runs that one log write may move out of the oldest segment, in addition to two per new record. */
+  /** Live batches that one log write may move out of the oldest segment, in addition to two per new record. */
   readonly garbageDeletesMax: number;
   /** The interval between such writes in an idle log. */
   readonly garbageDelayMs: number;
@@ -65,7 +65,7 @@ export const storageTuning: StorageTuning = {
 export const keyBytesMax = 1_900;
 
 /**
- * The space that the log may use. Live runs are moved out of the oldest segment while the log exceeds this multiple
+ * The space that the log may use. Live batches are moved out of the oldest segment while the log exceeds this multiple
  * of them and the spare segments.
  */
 interface LogSpace {

@@ -8,7 +8,7 @@ import {
 } from '@flotilla/base';
 import type { LogReader, ReplicaRecord } from '@flotilla/ports';
 import { GroupMap } from './group-map.ts';
-import type { StoredLog, StoredRun } from './stored-log.ts';
+import type { StoredEntryBatch, StoredLog } from './stored-log.ts';
 
 interface CheckedLog {
   readonly log: StoredLog;
@@ -19,11 +19,11 @@ interface CheckedLog {
 
 interface Cursor {
   readonly log: StoredLog;
-  readonly runs: Generator<StoredRun>;
-  run: StoredRun | undefined;
+  readonly batches: Generator<StoredEntryBatch>;
+  batch: StoredEntryBatch | undefined;
 }
 
-/** Reads the logs of a stopped store in either format. It holds one run in memory, and suits reads in ascending order. */
+/** Reads the logs of a stopped store in either format. It holds one batch in memory, and suits reads in ascending order. */
 export class StoredLogReader implements LogReader {
   readonly #groups = new GroupMap<CheckedLog>();
   #cursor: Cursor | undefined;
@@ -33,10 +33,10 @@ export class StoredLogReader implements LogReader {
       let last = log.record?.start.index ?? 0;
       let [corruption] = log.damage;
       let cause: Error | undefined;
-      for (const run of log.runs()) {
-        cause ??= run.readError;
-        corruption ??= run.damage && `log of group ${groupNameText(log.group)}: ${run.damage}`;
-        last = run.first + run.entries.length - 1;
+      for (const batch of log.runs()) {
+        cause ??= batch.readError;
+        corruption ??= batch.damage && `log of group ${groupNameText(log.group)}: ${batch.damage}`;
+        last = batch.first + batch.entries.length - 1;
       }
       this.#groups.add(log.group, { log, last, corruption, cause });
     }
@@ -73,7 +73,7 @@ export class StoredLogReader implements LogReader {
   }
 
   close(): void {
-    this.#cursor?.runs.return(undefined);
+    this.#cursor?.batches.return(undefined);
     this.#cursor = undefined;
   }
 
@@ -86,12 +86,12 @@ export class StoredLogReader implements LogReader {
 
   #entry(group: GroupName, index: number): Entry {
     const { log } = must(this.#readable(group), () => `no log of group ${groupNameText(group)}`);
-    if (this.#cursor?.log !== log || index < (this.#cursor.run?.first ?? 0)) this.close();
-    this.#cursor ??= { log, runs: log.runs(), run: undefined };
+    if (this.#cursor?.log !== log || index < (this.#cursor.batch?.first ?? 0)) this.close();
+    this.#cursor ??= { log, batches: log.runs(), batch: undefined };
     for (const cursor = this.#cursor; ; ) {
-      const entry = cursor.run?.entries[index - cursor.run.first];
+      const entry = cursor.batch?.entries[index - cursor.batch.first];
       if (entry !== undefined) return entry;
-      const next = cursor.runs.next();
+      const next = cursor.batches.next();
       if (next.done === true || next.value.damage !== undefined) {
         this.close();
         const text = groupNameText(group);
@@ -101,7 +101,7 @@ export class StoredLogReader implements LogReader {
           { cause: next.value?.readError },
         );
       }
-      cursor.run = next.value;
+      cursor.batch = next.value;
     }
   }
 }

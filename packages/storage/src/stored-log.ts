@@ -9,16 +9,16 @@ export interface StoredLog {
   readonly hardState: HardState | undefined;
   /** Problems with the replica record or the hard state. */
   readonly damage: readonly string[];
-  /** Yields the stored runs in order. */
-  runs(): Generator<StoredRun>;
+  /** Yields the stored batches in order. */
+  runs(): Generator<StoredEntryBatch>;
 }
 
 /** Entries that were written at once, under one checksum. */
-export interface StoredRun {
+export interface StoredEntryBatch {
   readonly first: number;
   /** Empty on a checksum mismatch. */
   readonly entries: readonly Entry[];
-  /** Why the entries are corrupt or do not follow the preceding run. */
+  /** Why the entries are corrupt or do not follow the preceding batch. */
   readonly damage: string | undefined;
   /** Set if the damage is an I/O error, so that the entries may be intact. */
   readonly readError?: Error;

@@ -16,8 +16,8 @@ import type { ClientRouter } from './rpc/client-router.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
 import type { TierStats } from './tiering/stats.ts';
+import type { KeyQueueStats } from './transactions/key-queue-service.ts';
 import type { OpenTransactionStats } from './transactions/recovery.ts';
-import type { TurnStats } from './transactions/turn-service.ts';
 import type { WatchStats } from './watch/poll-service.ts';
 
 /** Number of busiest groups that are reported individually. */
@@ -55,7 +55,7 @@ export interface StoreStats {
   /** Client connections that this store relays to another. */
   readonly relayedConnections?: number;
   readonly transactions?: TransactionCounts & OpenTransactionStats;
-  readonly turns?: TurnStats;
+  readonly turns?: KeyQueueStats;
   readonly inFlight: number;
   readonly replicas: number;
   readonly leaders: number;

@@ -26,11 +26,11 @@ function setUp() {
     /** Runs `late` once, right after the first request with this method completes. */
     after(wanted: AdminMethod, late: () => void): void {
       const spy = vi.spyOn(cluster, 'ask').mockImplementation((client, method, params, atMostMs) => {
-        const trouble = ask(client, method, params, atMostMs);
-        if (method !== wanted) return trouble;
+        const problem = ask(client, method, params, atMostMs);
+        if (method !== wanted) return problem;
         spy.mockRestore();
         late();
-        return trouble;
+        return problem;
       });
     },
   };

@@ -347,8 +347,8 @@ export class FinalChecks {
   }
 
   #request<M extends AdminMethod>(method: M, params: Omit<AdminParams[M], 'requestId'>): void {
-    const trouble = this.#cluster.ask(this.#client, method, params, this.#leftMs);
-    if (trouble !== undefined) this.#fail(`${method} did not succeed (${trouble})`);
+    const problem = this.#cluster.ask(this.#client, method, params, this.#leftMs);
+    if (problem !== undefined) this.#fail(`${method} did not succeed (${problem})`);
   }
 
   /**

@@ -129,9 +129,9 @@ export class SimCluster {
     if (!this.world.waitFor(() => this.#knownStores() === this.stores.length, BOOTSTRAP_TIMEOUT_MS)) {
       this.#fail(`the cluster was not bootstrapped within ${BOOTSTRAP_TIMEOUT_MS} ms`);
     }
-    const trouble = this.ask(admin, 'join', { plan: false, groups }, BOOTSTRAP_TIMEOUT_MS);
-    if (trouble !== undefined)
-      this.#fail(`the groups did not join within ${BOOTSTRAP_TIMEOUT_MS} ms: ${trouble}`);
+    const problem = this.ask(admin, 'join', { plan: false, groups }, BOOTSTRAP_TIMEOUT_MS);
+    if (problem !== undefined)
+      this.#fail(`the groups did not join within ${BOOTSTRAP_TIMEOUT_MS} ms: ${problem}`);
     if (!this.world.waitFor(() => this.#unserved() === 0, BOOTSTRAP_TIMEOUT_MS)) {
       this.#fail(
         `${this.#unserved()} shards are not served ${BOOTSTRAP_TIMEOUT_MS} ms after their groups joined`,
@@ -152,17 +152,17 @@ export class SimCluster {
     atMostMs: number,
   ): string | undefined {
     let isGranted = false;
-    let trouble = 'no answer';
+    let problem = 'no answer';
     const full = { requestId: core.requestId(), ...params } as AdminParams[M];
     const attempt = (): void => {
       core.admin(method, full, core.deadlineMs(REQUEST_TIMEOUT_MS), (call) => {
         isGranted = call.failure === undefined;
-        trouble = call.failure?.message ?? '';
+        problem = call.failure?.message ?? '';
         if (!isGranted) timers.set(RETRY_INTERVAL_MS, attempt);
       });
     };
     attempt();
-    return this.world.waitFor(() => isGranted, atMostMs) ? undefined : trouble;
+    return this.world.waitFor(() => isGranted, atMostMs) ? undefined : problem;
   }
 
   /** The newest config committed by the controller. */

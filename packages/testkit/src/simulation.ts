@@ -331,8 +331,8 @@ class Simulation {
     const { moveBytesPerSecond } = this.#schedule.shape;
     const params = { auto: undefined, moveBytesPerSecond, movesPerStore: undefined };
     const client = this.#cluster.addClient('policy');
-    const trouble = this.#cluster.ask(client, 'policy', params, BOOTSTRAP_TIMEOUT_MS);
-    if (trouble !== undefined) throw new CheckFailure('liveness', `no policy could be set: ${trouble}`);
+    const problem = this.#cluster.ask(client, 'policy', params, BOOTSTRAP_TIMEOUT_MS);
+    if (problem !== undefined) throw new CheckFailure('liveness', `no policy could be set: ${problem}`);
   }
 
   /**

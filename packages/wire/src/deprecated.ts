@@ -16,6 +16,14 @@ export {
   emptyCommand as blankCommand,
 } from './data/commands.ts';
 export {
+  /** @deprecated Use `LockWaitRequest`. */
+  type LockWaitRequest as TurnRequest,
+  /** @deprecated Use `readLockWaitRequest`. */
+  readLockWaitRequest as readTurnRequest,
+  /** @deprecated Use `writeLockWaitRequest`. */
+  writeLockWaitRequest as writeTurnRequest,
+} from './data/locks.ts';
+export {
   /** @deprecated Use `emptyRead`. */
   emptyRead as blankRead,
 } from './data/reads.ts';
@@ -31,6 +39,10 @@ export {
   /** @deprecated Use `isAllowedOnFullDisk`. */
   isAllowedOnFullDisk as sparesRoom,
 } from './entries/entry-parts.ts';
+export {
+  /** @deprecated Use `PERIOD_ID_BYTES`. */
+  PERIOD_ID_BYTES as RUN_BYTES,
+} from './evidence/statements.ts';
 export {
   /** @deprecated Use `FrozenState`. */
   type FrozenState as FrozenFacts,
@@ -79,6 +91,24 @@ export {
   /** @deprecated Use `writeHeartbeats`. */
   writeHeartbeats as writeBeats,
 } from './replication/raft-frames.ts';
+export {
+  /** @deprecated Use `SnapshotAckStatus`. */
+  SnapshotAckStatus as SnapshotVerdict,
+} from './replication/snapshot-frames.ts';
+export {
+  /** @deprecated Use `KeyQueueAnswer`. */
+  KeyQueueAnswer as TurnAnswer,
+  /** @deprecated Use `KeyQueueMode`. */
+  KeyQueueMode as TurnMode,
+  /** @deprecated Use `KeyQueueRequest`. */
+  type KeyQueueRequest as KeyTurnRequest,
+  /** @deprecated Use `readKeyQueueRequest`. */
+  readKeyQueueRequest as readKeyTurnRequest,
+  /** @deprecated Use `writeKeyQueueAnswer`. */
+  writeKeyQueueAnswer as writeTurnAnswer,
+  /** @deprecated Use `writeKeyQueueRequest`. */
+  writeKeyQueueRequest as writeKeyTurnRequest,
+} from './transactions/key-queues.ts';
 
 /** @deprecated Use `parseAdminRequest`. */
 export function readVerifyParams(params: Fields): VerifyParams {

@@ -157,9 +157,9 @@ export * from './replication/snapshot-summaries.ts';
 export * from './tiering/claim.ts';
 export * from './tiering/tier-entries.ts';
 export * from './tiering/tiering.ts';
+export * from './transactions/key-queues.ts';
 export * from './transactions/recovery-messages.ts';
 export * from './transactions/transactions.ts';
-export * from './transactions/turns.ts';
 export * from './transactions/updates.ts';
 export {
   entryFormats,

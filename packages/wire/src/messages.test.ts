@@ -46,7 +46,7 @@ import {
   readSnapshotAck,
   readSnapshotChunk,
   readSnapshotOffer,
-  SnapshotVerdict,
+  SnapshotAckStatus,
   writeSnapshotAck,
   writeSnapshotChunk,
   writeSnapshotOffer,
@@ -308,7 +308,7 @@ describe('a snapshot stream', () => {
       const chunk = { stream: 5, number: 0xffff_ffff, last, digest: 0xffff_fffe, items: utf8Encode('items') };
       expect(readSnapshotChunk(written((out) => writeSnapshotChunk(out, chunk)))).toEqual(chunk);
     }
-    for (const verdict of Object.values(SnapshotVerdict)) {
+    for (const verdict of Object.values(SnapshotAckStatus)) {
       const ack = { stream: 5, number: 3, verdict };
       expect(readSnapshotAck(written((out) => writeSnapshotAck(out, ack)))).toEqual(ack);
     }

@@ -3,13 +3,13 @@ import { type Progress, type Sabotage, type Script, sabotagesOf, type World } fr
 
 const applier = changeOf('kv/transactions/applier.ts');
 const contender = changeOf('client/core/transactions/contender.ts');
-const queue = changeOf('store/transactions/turn-queue.ts');
-const service = changeOf('store/transactions/turn-service.ts');
+const queue = changeOf('store/transactions/key-queue.ts');
+const service = changeOf('store/transactions/key-queue-service.ts');
 
 const bank: World = { seconds: 4, thinkMs: 15, faults: [], workload: 'bank' };
 const append: World = { ...bank, workload: 'append' };
 const moving: Progress = { pairs: [['move', 'double']] };
-const turns: Script = { test: 'test/store/transactions/contention.test.ts' };
+const tickets: Script = { test: 'test/store/transactions/contention.test.ts' };
 
 /** Increments and appends in transactions, and the queues of contended keys. */
 export const contention: readonly Sabotage[] = sabotagesOf([
@@ -36,51 +36,54 @@ export const contention: readonly Sabotage[] = sabotagesOf([
   ],
   [
     'turn-granted-to-all',
-    'one writer at a time has the turn on a key',
+    'one writer at a time has the ticket on a key',
     ['progress'],
     moving,
     queue('if (holder !== undefined && (', 'if (false && holder !== undefined && ('),
   ],
   [
     'turn-outlasts-its-commit',
-    'a commit passes the turn on',
+    'a commit passes the ticket on',
     ['progress'],
     moving,
     applier('this.#table.committed.push(priority);', ''),
   ],
   [
     'turn-outlasts-its-connection',
-    'a closed connection passes the turn on',
+    'a closed connection passes the ticket on',
     ['progress', 'a client that closes'],
-    turns,
+    tickets,
     service('if (tickets !== undefined) this.#remove([...tickets]);', ''),
   ],
   [
     'turns-in-order-of-arrival',
     'the oldest waiter is next',
     ['in order of age'],
-    turns,
+    tickets,
     queue('startedAtMs <= waiter.startedAtMs', 'startedAtMs <= Number.POSITIVE_INFINITY'),
   ],
   [
     'silent-client-keeps-its-waiters',
-    'a silent client delays a queue by one turn, however many waiters it has',
+    'a silent client delays a queue by one ticket, however many waiters it has',
     ['a client that is cut off'],
-    turns,
+    tickets,
     service('suspects.set(slow, nowMs);', ''),
   ],
   [
     'turn-awaited-with-a-greater-key',
-    'a transaction releases the turns on greater keys before it waits',
+    'a transaction releases the tickets on greater keys before it waits',
     ['opposite orders'],
-    turns,
-    changeOf('client/core/transactions/turns.ts')('this.#turns.slice(at + 1)', 'this.#turns.slice(0, 0)'),
+    tickets,
+    changeOf('client/core/transactions/tickets.ts')(
+      'this.#tickets.slice(at + 1)',
+      'this.#tickets.slice(0, 0)',
+    ),
   ],
   [
     'turn-awaited-until-the-deadline',
     'a transaction leaves the queue while a commit would still be answered in time',
     ['a queue that is too long'],
-    turns,
+    tickets,
     contender('const COMMIT_SHARE = 0.1;', 'const COMMIT_SHARE = 0;'),
   ],
 ]);

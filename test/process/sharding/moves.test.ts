@@ -120,8 +120,8 @@ test('groups join and leave under load while source, target and controller store
   // Replica data is removed in the background, and the removal must persist after the stores stop.
   for (const id of old) {
     await until(`the end of group 1 on ${id}`, async () => {
-      const { state, logRuns } = await groupOnDisk(cluster.store(id).data, 1);
-      return state + logRuns === 0 ? true : undefined;
+      const { state, logBatches } = await groupOnDisk(cluster.store(id).data, 1);
+      return state + logBatches === 0 ? true : undefined;
     });
     // These stores held all of the filler data, and now hold half of it.
     const bytesMax = 0.75 * filler.records * filler.bytes;
@@ -132,7 +132,7 @@ test('groups join and leave under load while source, target and controller store
     const data = cluster.store(id).data;
     expect([id, await groupOnDisk(data, 1)]).toEqual([
       id,
-      { state: 0, logRuns: 0, hardStates: 0, replicas: 1 },
+      { state: 0, logBatches: 0, hardStates: 0, replicas: 1 },
     ]);
     expect((await groupOnDisk(data, 2)).state).toBeGreaterThan(filler.records / 4);
   }

@@ -36,7 +36,7 @@ async function addOne(tx: Tx, key: string): Promise<void> {
 }
 
 /** Starts a transaction that conflicts once, and resolves when it holds its turn. It continues after `resume`. */
-async function holdTurn(db: Db, key: string) {
+async function holdTicket(db: Db, key: string) {
   const [held, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let runs = 0;
   const done = db.transaction(async (tx) => {
@@ -99,7 +99,7 @@ test.each(Object.entries(bodies))('contenders for %s keep their rate and run abo
 
 test('waiters commit in order of age, whenever they joined the queue', () =>
   withClients(async ({ cluster, db, a }) => {
-    const holder = await holdTurn(db(0), a);
+    const holder = await holdTicket(db(0), a);
     const order: number[] = [];
     const waiters = times(6, async (at) => {
       const client = cluster.client();
@@ -126,7 +126,7 @@ test.each([
 ])('a client that %s with the turn and 20 waiters delays the others by under %i ms', (_, limitMs, fault) =>
   withClients(async (scene) => {
     const { cluster, db, a } = scene;
-    await holdTurn(db(0), a);
+    await holdTicket(db(0), a);
     void times(20, () => queued(db(0), a).catch(() => {}));
     await cluster.advance(50);
     await fault(scene);
@@ -138,7 +138,7 @@ test.each([
 
 test('the waiters of a client that stays silent leave the queue', () =>
   withClients(async ({ cluster, db, a }) => {
-    await holdTurn(db(0), a);
+    await holdTicket(db(0), a);
     void times(3, () => queued(db(0), a).catch(() => {}));
     await cluster.advance(50);
     cluster.partition(['c0'], cluster.stores);
@@ -149,7 +149,7 @@ test('the waiters of a client that stays silent leave the queue', () =>
 
 test('a slow body does not make all waiters of its client ask again', () =>
   withClients(async ({ cluster, db, a }) => {
-    const holder = await holdTurn(db(0), a);
+    const holder = await holdTicket(db(0), a);
     const order: number[] = [];
     const waiters = times(20, async (at) => {
       await cluster.advance(10 * at);
@@ -165,7 +165,7 @@ test('a slow body does not make all waiters of its client ask again', () =>
 
 test('transactions that start in the same millisecond keep separate places in a queue', () =>
   withClients(async ({ cluster, db, a }) => {
-    const holder = await holdTurn(db(0), a);
+    const holder = await holdTicket(db(0), a);
     const first = queued(db(1), a);
     for (let at = 1; at < 1_024; at++) db(1).begin();
     const second = queued(db(1), a);
@@ -177,7 +177,7 @@ test('transactions that start in the same millisecond keep separate places in a 
 
 test('a turn ends at once if its transaction throws, is aborted or only reads', () =>
   withClients(async ({ cluster, db, a }) => {
-    const holder = await holdTurn(db(0), a);
+    const holder = await holdTicket(db(0), a);
     const abort = new AbortController();
     const aborted = queued(db(1), a, { signal: abort.signal }).catch((error) => error);
     const thrown = queued(db(2), a, {}, () => Promise.reject(new Error('no'))).catch((error) => error);

@@ -94,7 +94,7 @@ async function stoppedStateKeys(data: string, gid: number): Promise<string[]> {
 export interface GroupOnDisk {
   /** Number of state keys across all replicas of the group. */
   readonly state: number;
-  readonly logRuns: number;
+  readonly logBatches: number;
   readonly hardStates: number;
   /** Number of replica records. The record of a removed replica is never deleted. */
   readonly replicas: number;
@@ -115,7 +115,7 @@ export async function groupOnDisk(data: string, gid: number): Promise<GroupOnDis
   const state = (await stateKeys(data, gid)).length;
   return withLogs(data, gid, (logs) => ({
     state,
-    logRuns: logs.flatMap((log) => [...log.runs()]).length,
+    logBatches: logs.flatMap((log) => [...log.runs()]).length,
     hardStates: logs.filter(({ hardState }) => hardState !== undefined).length,
     replicas: logs.filter(({ record }) => record !== undefined).length,
   }));

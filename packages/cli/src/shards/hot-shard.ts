@@ -31,8 +31,10 @@ export async function hotShardAdvice(
     (sample) => remedyFor(sample, shardCount),
     (error: Error): Remedy => ({ next: `its keys could not be sampled: ${error.message}`, command: '' }),
   );
-  const evidence = `it serves ${formatCount(hot.operations)} of the cluster's ${formatCount(total)} operations per second`;
-  return [{ severity: 'advice', what: `shard ${hot.shard} is too hot to balance`, evidence, ...remedy }];
+  const details = `it serves ${formatCount(hot.operations)} of the cluster's ${formatCount(total)} operations per second`;
+  return [
+    { severity: 'advice', what: `shard ${hot.shard} is too hot to balance`, evidence: details, ...remedy },
+  ];
 }
 
 function remedyFor({ size, key, keyCount, tag, tagCount }: KeySample, shardCount: number): Remedy {

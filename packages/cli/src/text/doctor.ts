@@ -2,7 +2,7 @@ import { formatBytes, plural } from '@flotilla/base';
 import { problemLines, type StatusInput } from './status.ts';
 import { latencyText } from './top.ts';
 
-/** Renders each finding with its evidence and fix, followed by the measurements. */
+/** Renders each finding with its details and fix, followed by the measurements. */
 export function doctorLines(status: StatusInput): string[] {
   const { headline, problems } = status;
   const lines = [headline, ''];

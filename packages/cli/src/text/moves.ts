@@ -193,8 +193,8 @@ export function outcomeText(moves: readonly MoveInput[]): string {
 
 /** Returns the problem that delays the open moves. Queued moves wait for the others, so their problems come last. */
 function obstacleOf(open: readonly MoveInput[]): string | undefined {
-  const troubled = open.filter(({ problem }) => problem !== '');
-  const move = troubled.find((each) => !isIdle(each)) ?? troubled[0];
+  const delayed = open.filter(({ problem }) => problem !== '');
+  const move = delayed.find((each) => !isIdle(each)) ?? delayed[0];
   if (move !== undefined) return problemText(move);
   const paused = open.find(({ state }) => state === 'paused');
   return paused === undefined ? undefined : `moves are paused: see flotilla resume ${paused.moveId}`;

@@ -91,7 +91,7 @@ function doublingText(shardCount: number, splitShards: number): string {
   return `doubling to ${2 * shardCount} shards: ${splitShards} of ${shardCount} have split`;
 }
 
-/** Renders a finding, its evidence and its fix. The command gets its own line for copying. */
+/** Renders a finding, its details and its fix. The command gets its own line for copying. */
 export function problemLines({ what, evidence, next, command }: ProblemInput): string[] {
   const lines = [sentence(what)];
   if (evidence !== '') lines.push(`  ${sentence(evidence)}`);

@@ -182,13 +182,13 @@ async function committedTransactions(steps: RestoreSteps, source: RestoreSource)
 /** Orders the shards so that concurrent copies go to different groups. */
 function alternateGroups(states: readonly ShardState[], { shards }: ClusterConfig): ShardState[] {
   const counts = new Map<number, number>();
-  const turns = shards.map(({ owner, intent }) => {
+  const ranks = shards.map(({ owner, intent }) => {
     const gid = intent?.target ?? owner;
-    const turn = counts.get(gid) ?? 0;
-    counts.set(gid, turn + 1);
-    return turn;
+    const rank = counts.get(gid) ?? 0;
+    counts.set(gid, rank + 1);
+    return rank;
   });
-  return states.toSorted((left, right) => (turns[left.shard] ?? 0) - (turns[right.shard] ?? 0));
+  return states.toSorted((left, right) => (ranks[left.shard] ?? 0) - (ranks[right.shard] ?? 0));
 }
 
 /**

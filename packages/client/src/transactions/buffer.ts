@@ -94,7 +94,7 @@ export class TransactionBuffer implements ListingTx {
     const known = this.#find(stored);
     if (known !== undefined) return known.record;
     const writes = this.#writesOf(stored);
-    if (this.#contender?.turns.wantHot([stored])) await this.#turns(this.#contender);
+    if (this.#contender?.tickets.wantHot([stored])) await this.#awaitTickets(this.#contender);
     const record = this.reads.addGet(stored, await get(this.#scope, key, this.#callOptions()));
     return this.#view(stored, record, writes);
   }
@@ -105,7 +105,8 @@ export class TransactionBuffer implements ListingTx {
       return { name, key, known: this.#find(key), writes: this.#writesOf(key) };
     });
     const missing = wanted.filter(({ known }) => known === undefined);
-    if (this.#contender?.turns.wantHot(missing.map(({ key }) => key))) await this.#turns(this.#contender);
+    if (this.#contender?.tickets.wantHot(missing.map(({ key }) => key)))
+      await this.#awaitTickets(this.#contender);
     const names = missing.map(({ name }) => name);
     const records = await getMany(this.#scope, names, this.#callOptions());
     let next = 0;
@@ -122,7 +123,8 @@ export class TransactionBuffer implements ListingTx {
       return { name, key, known, cold, writes: this.#writesOf(key) };
     });
     const missing = wanted.filter(({ known, cold }) => known === undefined && cold === undefined);
-    if (this.#contender?.turns.wantHot(missing.map(({ key }) => key))) await this.#turns(this.#contender);
+    if (this.#contender?.tickets.wantHot(missing.map(({ key }) => key)))
+      await this.#awaitTickets(this.#contender);
     const names = missing.map(({ name }) => name);
     const records = await peekMany(this.#scope, names, this.#callOptions());
     const results: (KeyRecord | ColdRecord | undefined)[] = [];
@@ -176,7 +178,7 @@ export class TransactionBuffer implements ListingTx {
       options.limit === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.limit, 'limit', 0);
     if (left === 0) return;
     const start = range.from.slice();
-    if (this.#contender?.turns.wantHot([start])) await this.#turns(this.#contender);
+    if (this.#contender?.tickets.wantHot([start])) await this.#awaitTickets(this.#contender);
     const log = this.reads.beginScan(start, keysOnly);
     for await (const { key, record } of this.#merge(range, reverse, left, log)) {
       log.consumed = reverse ? { from: key, to: range.to } : { from: range.from, to: keyAfter(key) };
@@ -247,8 +249,8 @@ export class TransactionBuffer implements ListingTx {
       });
   }
 
-  #turns(contender: Contender): Promise<void> {
-    return waitOf(contender, this.#callOptions().signal, (done) => contender.turns.acquire(done));
+  #awaitTickets(contender: Contender): Promise<void> {
+    return waitOf(contender, this.#callOptions().signal, (done) => contender.tickets.acquire(done));
   }
 
   /** Yields the stored records of a range merged with the keys that are already known, whose first result stands. */

@@ -24,7 +24,7 @@ export function waitOf(
 
 /** Adds the contended key to the timeout of a transaction. An earlier timeout is that of another call in its body. */
 export function withContendedKey({ core, keys }: Scope, contender: Contender, error: unknown): unknown {
-  const { contendedKey } = contender.turns;
+  const { contendedKey } = contender.tickets;
   // A timer can fire a moment early.
   const isOver = core.ports.clock.monoMs() >= contender.waitsUntilMs - 2;
   if (!(error instanceof DeadlineError) || contendedKey === undefined || !isOver) return error;

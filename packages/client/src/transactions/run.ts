@@ -26,11 +26,11 @@ function finish(
   scope: Scope,
   tx: TransactionBuffer,
   { checks, writes }: Footprint,
-  { priority, turns }: Contender,
+  { priority, tickets }: Contender,
   options: CallOptions,
 ): Promise<Conflict | undefined> {
   const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
-  return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, turns }, options);
+  return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, tickets }, options);
 }
 
 /** Returns a conflict unless the body saw consistent data. If that stays unknown, the error that says why is thrown. */

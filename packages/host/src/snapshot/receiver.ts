@@ -30,10 +30,10 @@ import {
   readSnapshotOffer,
   readSnapshotSummary,
   SNAPSHOT_SUMMARIES_MAX,
+  SnapshotAckStatus,
   type SnapshotChunk,
   type SnapshotOffer,
   type SnapshotSummary,
-  SnapshotVerdict,
   writeSnapshotAck,
   writeSnapshotSummaryReply,
 } from '@flotilla/wire';
@@ -63,7 +63,7 @@ interface Stream {
   /** Bytes staged but not yet durable. */
   pendingBytes: number;
   /**
-   * The chunk to acknowledge next, cumulatively. Never the last chunk, which gets the final verdict instead.
+   * The chunk to acknowledge next, cumulatively. Never the last chunk, which gets the final status instead.
    */
   unacknowledged: number | undefined;
   digest: number;
@@ -168,12 +168,12 @@ export class SnapshotReceiver {
         meta.index <= replica.applied.index
       )
         this.#complete(replica, snapshotMessage(offer, meta));
-      this.#ack(storeId, offer.stream, 0, SnapshotVerdict.refused);
+      this.#ack(storeId, offer.stream, 0, SnapshotAckStatus.refused);
       return;
     }
     for (const [key, stream] of this.#streams) if (stream.replica === replica) this.#drop(key, stream);
     if (this.#streams.size >= this.#tuning.snapshotsInMax) {
-      this.#ack(storeId, offer.stream, 0, SnapshotVerdict.refused);
+      this.#ack(storeId, offer.stream, 0, SnapshotAckStatus.refused);
       return;
     }
     this.#log.log('info', 'snapshot-receive', { group: replica.name, from: storeId, index: meta.index });
@@ -201,7 +201,7 @@ export class SnapshotReceiver {
     const key = `${storeId} ${summary.stream}`;
     const stream = this.#streams.get(key);
     if (stream === undefined) {
-      this.#ack(storeId, summary.stream, summary.number, SnapshotVerdict.refused);
+      this.#ack(storeId, summary.stream, summary.number, SnapshotAckStatus.refused);
       return;
     }
     stream.receivedAt = this.#now();
@@ -227,7 +227,7 @@ export class SnapshotReceiver {
     const stream = this.#streams.get(key);
     if (stream === undefined) {
       // The offer was lost or the stream was aborted. Without a response the sender would keep waiting.
-      this.#ack(storeId, chunk.stream, chunk.number, SnapshotVerdict.refused);
+      this.#ack(storeId, chunk.stream, chunk.number, SnapshotAckStatus.refused);
       return;
     }
     stream.receivedAt = this.#now();
@@ -290,7 +290,7 @@ export class SnapshotReceiver {
 
   #acknowledge(stream: Stream): void {
     if (stream.unacknowledged === undefined || this.#isAhead(stream)) return;
-    this.#ack(stream.storeId, stream.offer.stream, stream.unacknowledged, SnapshotVerdict.next);
+    this.#ack(stream.storeId, stream.offer.stream, stream.unacknowledged, SnapshotAckStatus.next);
     stream.unacknowledged = undefined;
   }
 
@@ -363,13 +363,13 @@ export class SnapshotReceiver {
     this.#streams.delete(key);
     replica.staging.stage({ meta, generation: stream.generation });
     this.#complete(replica, snapshotMessage(offer, meta));
-    this.#ack(stream.storeId, offer.stream, number, SnapshotVerdict.done);
+    this.#ack(stream.storeId, offer.stream, number, SnapshotAckStatus.done);
   }
 
   #refuse(key: string, stream: Stream, number: number, why: string): void {
     this.#log.log('warn', 'snapshot-refused', { group: stream.replica.name, from: stream.storeId, why });
     this.#drop(key, stream);
-    this.#ack(stream.storeId, stream.offer.stream, number, SnapshotVerdict.refused);
+    this.#ack(stream.storeId, stream.offer.stream, number, SnapshotAckStatus.refused);
   }
 
   #drop(key: string, stream: Stream): void {
@@ -377,9 +377,9 @@ export class SnapshotReceiver {
     releaseGeneration(this.#stateStore, stream.replica, stream.generation);
   }
 
-  #ack(storeId: StoreId, stream: number, number: number, verdict: SnapshotVerdict): void {
+  #ack(storeId: StoreId, stream: number, number: number, status: SnapshotAckStatus): void {
     const out = new Writer(16);
-    writeSnapshotAck(out, { stream, number, verdict });
+    writeSnapshotAck(out, { stream, number, verdict: status });
     this.#links.send(storeId, Lane.bulk, FrameKind.snapshotAck, out.take(), 'normal');
   }
 }

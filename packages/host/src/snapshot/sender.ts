@@ -24,7 +24,7 @@ import {
   limits,
   readSnapshotAck,
   readSnapshotSummaryReply,
-  SnapshotVerdict,
+  SnapshotAckStatus,
   supports,
   writeSnapshotChunk,
   writeSnapshotMeta,
@@ -213,7 +213,7 @@ export class SnapshotSender {
     const stream = this.#streams.get(ack.stream);
     if (stream === undefined || stream.storeId !== storeId) return;
     stream.acknowledgedAt = this.#now();
-    if (ack.verdict === SnapshotVerdict.next) {
+    if (ack.verdict === SnapshotAckStatus.next) {
       if (ack.number + 1 > stream.acknowledged)
         stream.acknowledged = Math.min(ack.number + 1, stream.nextChunk);
       const { unacknowledged, window, nextChunk, acknowledged } = stream;
@@ -222,7 +222,7 @@ export class SnapshotSender {
       stream.summarized?.releaseBefore(stream.acknowledged);
       return;
     }
-    const isComplete = ack.verdict === SnapshotVerdict.done;
+    const isComplete = ack.verdict === SnapshotAckStatus.done;
     const { replica, message } = stream;
     if (isComplete) {
       this.sent++;

@@ -69,8 +69,8 @@ export class TimeEntries {
     let left: number = limits.timeEntryItems;
     const { known } = shards;
     const first = known.findIndex((shard) => shard.number >= this.#nextShard);
-    for (let turn = 0; turn < known.length && left > 0; turn++) {
-      const shard = known[(Math.max(first, 0) + turn) % known.length] as Shard;
+    for (let offset = 0; offset < known.length && left > 0; offset++) {
+      const shard = known[(Math.max(first, 0) + offset) % known.length] as Shard;
       const now = Math.max(stamp, group.timeOf(shard));
       if (!mayExpire(shard)) continue;
       const items = this.#countDue(shard, now, left);

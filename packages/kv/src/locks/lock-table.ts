@@ -1,9 +1,9 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import {
   type Command,
+  type LockWaitRequest,
   lockLimits,
   NO_WAITER,
-  type TurnRequest,
   WAITER_BYTES,
   waiterOf,
 } from '@flotilla/wire';
@@ -24,17 +24,17 @@ export class LockTable {
     this.#items = items;
   }
 
-  /** The names of the waiters whose turn has come with the last entry, or whose place it renewed, removed or moved. */
+  /** The names of the waiters that may continue after the last entry, or whose place it renewed, removed or moved. */
   get woken(): ReadonlySet<string> {
     return this.#woken;
   }
 
-  placeOf({ shard, key, waiter }: TurnRequest): ReturnType<ShardQueues['placeOf']> {
+  placeOf({ shard, key, waiter }: LockWaitRequest): ReturnType<ShardQueues['placeOf']> {
     return this.#shards.get(shard)?.queues?.placeOf(key, waiter) ?? 'none';
   }
 
   /** The token of a handover to the waiter, or 0. */
-  tokenOf({ shard, key, waiter }: TurnRequest): number {
+  tokenOf({ shard, key, waiter }: LockWaitRequest): number {
     return this.#shards.get(shard)?.queues?.tokenOf(key, waiter) ?? 0;
   }
 

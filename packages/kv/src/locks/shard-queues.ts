@@ -24,7 +24,7 @@ interface Waiter {
   handoverUntil: number;
 }
 
-/** Says for whom the last release created a lock's record, because that waiter may have missed the answer to its `turn`. */
+/** Says for whom the last release created a lock's record, because that waiter may have missed the answer to its lock wait. */
 interface Handover {
   readonly id: number;
   readonly key: Uint8Array;

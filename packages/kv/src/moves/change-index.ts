@@ -9,7 +9,7 @@ import type { OpenExport } from '../shards/shard.ts';
 
 /**
  * The change index of an export tells the target which items it must fetch again. Every item changed or
- * deleted after revision `r0` has an entry at the revision of its last change. Entries hold names, never
+ * deleted after revision `baseRevision` has an entry at the revision of its last change. Entries hold names, never
  * values; an entry whose item no longer exists is a tombstone.
  *
  *   key: revision u64, big-endian · kind u8 · name      value: size of name and stored item, u32
@@ -79,9 +79,12 @@ export class ChangeIndex {
     const { kind, name, revision: former } = item;
     const revision = stored === undefined ? shardRevision : itemRevision(kind, stored);
     const bytes = name.length + (stored?.length ?? tombstoneBytes(item));
-    assert(revision > open.r0, () => `change at revision ${revision} is not after export start ${open.r0}`);
+    assert(
+      revision > open.baseRevision,
+      () => `change at revision ${revision} is not after export start ${open.baseRevision}`,
+    );
     const length = open.head.length + NAME_AT + name.length;
-    if (former > open.r0) {
+    if (former > open.baseRevision) {
       const key = this.#scratch.take(length);
       this.#writeKey(key, open, former, kind, name);
       this.#store.delete(key, VALUE_BYTES);
@@ -157,11 +160,11 @@ export class ChangeIndex {
   /**
    * Returns an upper bound on the weight of the changes after a revision, without scanning them all. The
    * tally is a running total of the entries after `talliedTo`, which advances as the target consumes changes.
-   * After a restart it catches up from `r0` in steps.
+   * After a restart it catches up from `baseRevision` in steps.
    */
   talliedBytes(open: OpenExport, after: number): number {
-    if (after < open.talliedTo || open.talliedTo < open.r0) {
-      open.talliedTo = open.r0;
+    if (after < open.talliedTo || open.talliedTo < open.baseRevision) {
+      open.talliedTo = open.baseRevision;
       open.tallied = open.bytes;
     }
     // The common case for page requests. Even an empty scan would cost a seek.
@@ -186,13 +189,13 @@ export class ChangeIndex {
     return open.tallied;
   }
 
-  /** Advances `r0` towards `to` over a bounded number of entries, and deletes those entries. */
+  /** Advances `baseRevision` towards `to` over a bounded number of entries, and deletes those entries. */
   trim(open: OpenExport, to: number): void {
     let count = 0;
     let dropped = 0;
-    let at = open.r0;
+    let at = open.baseRevision;
     let end = to;
-    this.#scan(open, open.r0, (revision, weight) => {
+    this.#scan(open, open.baseRevision, (revision, weight) => {
       if (revision > to) return false;
       if (revision !== at && count >= limits.trimEntries) {
         end = at;
@@ -203,9 +206,9 @@ export class ChangeIndex {
       count++;
       return true;
     });
-    this.#store.deleteRange(startKeyAt(open, open.r0 + 1), startKeyAt(open, end + 1));
+    this.#store.deleteRange(startKeyAt(open, open.baseRevision + 1), startKeyAt(open, end + 1));
     open.bytes -= dropped;
-    open.r0 = end;
+    open.baseRevision = end;
   }
 }
 

@@ -39,7 +39,7 @@ export class MoveSource {
     if (open !== undefined) {
       return shard.state === ShardState.frozen
         ? frozen(shard, open, EMPTY_BYTES)
-        : { answer: MoveAnswer.opened, r0: open.r0 };
+        : { answer: MoveAnswer.opened, r0: open.baseRevision };
     }
     const isNewer = shard.openExport === undefined || shard.openExport.moveId < moveId;
     if (!canExport(shard, moveId, step.epoch) || !isNewer) return exportRejected(shard, moveId);
@@ -50,11 +50,11 @@ export class MoveSource {
   trimExport(shard: Shard, step: TrimExport): MoveOutcome {
     const open = exportOf(shard, step.moveId);
     if (shard.state !== ShardState.serving || open === undefined) return exportRejected(shard, step.moveId);
-    if (open.r0 < step.to && step.to <= shard.revision) {
+    if (open.baseRevision < step.to && step.to <= shard.revision) {
       this.#index.trim(open, step.to);
       shard.dirty = true;
     }
-    return { answer: MoveAnswer.trimmed, r0: open.r0 };
+    return { answer: MoveAnswer.trimmed, r0: open.baseRevision };
   }
 
   /**
@@ -68,15 +68,15 @@ export class MoveSource {
     if (shard.state === ShardState.serving) {
       if (!canExport(shard, moveId, step.epoch)) return exportRejected(shard, moveId);
       const exact = this.#index.exactPendingBytes(open, pos);
-      if (exact === undefined || pos < open.r0 || pos > shard.revision) {
+      if (exact === undefined || pos < open.baseRevision || pos > shard.revision) {
         const openBytes = exact ?? this.#index.talliedBytes(open, pos);
-        return { answer: MoveAnswer.notYet, openBytes, r0: open.r0 };
+        return { answer: MoveAnswer.notYet, openBytes, r0: open.baseRevision };
       }
       // Images do not move with the shard.
       if (shard.mark !== undefined) return { answer: MoveAnswer.busy };
       shard.freeze(moveId, step.target, time);
     }
-    const isInside = open.r0 <= pos && pos <= shard.revision;
+    const isInside = open.baseRevision <= pos && pos <= shard.revision;
     const delta = needsOutcome && isInside ? this.#reader.lastChanges(shard, open, pos).delta : EMPTY_BYTES;
     return frozen(shard, open, delta);
   }
@@ -116,7 +116,7 @@ export class MoveSource {
           page: this.#reader.page(shard, request.moveId, request),
         };
       case CopyRequestKind.changes: {
-        if (request.from < open.r0) return { verdict: MoveReplyStatus.gone, r0: open.r0 };
+        if (request.from < open.baseRevision) return { verdict: MoveReplyStatus.gone, r0: open.baseRevision };
         if (shard.revision < request.from)
           return { verdict: MoveReplyStatus.behind, revision: shard.revision };
         const { to, delta } = this.#reader.changes(shard, open, request.from, request.bytesMax);
@@ -158,5 +158,5 @@ function factsOf(shard: Shard): FrozenState {
 }
 
 function frozen(shard: Shard, open: OpenExport, delta: Uint8Array): MoveOutcome {
-  return { answer: MoveAnswer.frozen, r0: open.r0, facts: factsOf(shard), delta };
+  return { answer: MoveAnswer.frozen, r0: open.baseRevision, facts: factsOf(shard), delta };
 }

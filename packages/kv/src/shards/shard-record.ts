@@ -11,7 +11,7 @@ import type { ShardCopy } from './shard-copy.ts';
  *
  *   format u8 · state u8 · fence u53 · hint gid u32 · hint epoch u32, and unless Absent:
  *   move u53 · epoch u32 · generation u53 · revision u53 · time floor u53 · digests of records and rows ·
- *   records u53 · their bytes u53 · rows u53 · has export u8 · [move u53 · r0 u53 · index u53 · bytes u53], and
+ *   records u53 · their bytes u53 · rows u53 · has export u8 · [move u53 · baseRevision u53 · index u53 · bytes u53], and
  *   while Importing: source gid u32 · its incarnation u53 · cursor bytes16 · is complete u8 · pos u53, or
  *   after a backup or during a split (format 2): attempt u53 · is marked u8 · [the fields of the mark], and
  *   during a split: upper shard u16 · generation u53 · cursor bytes16 · digests and counts of each half, as above ·
@@ -41,7 +41,7 @@ export function writeShard(out: Writer, shard: Shard): void {
   out.bool(open !== undefined);
   if (open !== undefined) {
     out.u53(open.moveId);
-    out.u53(open.r0);
+    out.u53(open.baseRevision);
     out.u53(open.index);
     out.u53(open.bytes);
   }

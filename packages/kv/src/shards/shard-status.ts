@@ -91,7 +91,7 @@ export function statusOf(shard: Shard): ShardStatus {
     recordBytes: shard.recordBytes,
     ...(shard.coldBytes > 0 && { coldBytes: shard.coldBytes }),
     rowCount: shard.rowCount,
-    openExport: open && { moveId: open.moveId, r0: open.r0, bytes: open.bytes },
+    openExport: open && { moveId: open.moveId, r0: open.baseRevision, bytes: open.bytes },
     staging: staging && { ...staging },
     ...(depth > 0 && { depth }),
     ...(split && {

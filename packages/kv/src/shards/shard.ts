@@ -26,10 +26,10 @@ import { ShardCopy } from './shard-copy.ts';
 export const ShardState = { absent: 0, importing: 1, serving: 2, frozen: 3 } as const;
 export type ShardState = (typeof ShardState)[keyof typeof ShardState];
 
-/** A source's change index, which lists the items changed after revision `r0` under generation `index`. */
+/** A source's change index, which lists the items changed after revision `baseRevision` under generation `index`. */
 export interface OpenExport {
   readonly moveId: number;
-  r0: number;
+  baseRevision: number;
   readonly index: number;
   /** Total weight of the index entries, including their items. */
   bytes: number;
@@ -107,7 +107,7 @@ export class Shard extends ShardCopy {
    * - Frozen: always set, because the target still needs the last changes. Invariant: `openExport.moveId === moveId`.
    * - Importing, Absent: undefined.
    *
-   * Invariant: `openExport.r0 <= revision`.
+   * Invariant: `openExport.baseRevision <= revision`.
    */
   openExport: OpenExport | undefined = undefined;
   /** Invariant: set exactly while Importing. */
@@ -192,9 +192,9 @@ export class Shard extends ShardCopy {
     this.dirty = true;
   }
 
-  setExport(moveId: number, r0: number, index: number, bytes: number): void {
+  setExport(moveId: number, baseRevision: number, index: number, bytes: number): void {
     const head = this.keys.head(this.number, index, Kind.change);
-    this.openExport = { moveId, r0, index, bytes, head, talliedTo: r0, tallied: bytes };
+    this.openExport = { moveId, baseRevision, index, bytes, head, talliedTo: baseRevision, tallied: bytes };
   }
 
   setMark(fields: MarkFields): void {
@@ -401,7 +401,10 @@ export class Shard extends ShardCopy {
       assert(open.moveId > this.fence, () => `shard ${this.number} exports for closed move ${open.moveId}`);
     }
     if (open === undefined) return;
-    assert(open.r0 <= this.revision, () => `export of shard ${this.number} starts after its revision`);
+    assert(
+      open.baseRevision <= this.revision,
+      () => `export of shard ${this.number} starts after its revision`,
+    );
     assert(open.bytes >= 0, () => `change index of shard ${this.number} has negative size ${open.bytes}`);
   }
 }

@@ -184,8 +184,8 @@ function statusOf(rig: Rig, number: number): ShardStatus {
   return status;
 }
 
-export function expectReply<V extends MoveReply['verdict']>(reply: MoveReply, verdict: V): Reply<V> {
-  assert(reply.verdict === verdict, () => `verdict ${reply.verdict} instead of ${verdict}`);
+export function expectReply<V extends MoveReply['verdict']>(reply: MoveReply, status: V): Reply<V> {
+  assert(reply.verdict === status, () => `status ${reply.verdict} instead of ${status}`);
   return reply as Reply<V>;
 }
 

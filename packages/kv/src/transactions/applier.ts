@@ -269,15 +269,15 @@ export class TransactionApplier {
       return supports(this.#entryFormat, 'recordedColdWaits') ? COLD_OUTCOME : COLD;
     for (const part of parts) {
       const shard = this.#shards.get(part.shard) as Shard;
-      const verdict = this.#validator.validate(shard, part, this.#now(shard));
-      if (verdict === 'valid') continue;
-      if (verdict === 'crowded') return FULL;
-      if (verdict === 'locked') {
+      const validation = this.#validator.validate(shard, part, this.#now(shard));
+      if (validation === 'valid') continue;
+      if (validation === 'crowded') return FULL;
+      if (validation === 'locked') {
         this.#woundYounger(this.#validator.holders, priority);
         return LOCKED;
       }
       if (this.#counts !== undefined) this.#counts.conflicted++;
-      return verdict;
+      return validation;
     }
     return undefined;
   }

@@ -21,7 +21,7 @@ type RangeCheck = Extract<TransactionCheck, { kind: typeof CheckKind.range }>;
  * `locked`: the part met an expired record whose expiry a lock postpones. `crowded`: it exceeded a limit only because of
  * expired records, which time entries are about to remove.
  */
-export type Verdict = 'valid' | 'locked' | 'crowded' | Outcome;
+export type Validation = 'valid' | 'locked' | 'crowded' | Outcome;
 
 function exceedsLimit(count: number, bytes: number): boolean {
   return count > transactionLimits.examinedRecords || bytes > transactionLimits.examinedBytes;
@@ -31,7 +31,7 @@ function exceedsLimit(count: number, bytes: number): boolean {
 export class Validator {
   /** Stored bytes that the current command has examined. */
   bytes = 0;
-  /** The intents behind the last verdict `locked`. */
+  /** The intents behind the last result `locked`. */
   holders: readonly Intent[] = [];
   readonly #store: StateStore;
   readonly #records: RecordTable;
@@ -55,7 +55,7 @@ export class Validator {
     this.#count = 0;
   }
 
-  validate(shard: Shard, part: Part, now: number): Verdict {
+  validate(shard: Shard, part: Part, now: number): Validation {
     for (const [index, check] of part.checks.entries()) {
       const holds =
         check.kind === CheckKind.range
@@ -82,7 +82,7 @@ export class Validator {
     return exceedsLimit(this.#count, this.bytes);
   }
 
-  #overLimit(shard: Shard): Verdict {
+  #overLimit(shard: Shard): Validation {
     const mayFit = !exceedsLimit(this.#count - this.#expiredCount, this.bytes - this.#expiredBytes);
     return mayFit && supports(this.#format, 'throttlingOnExpiredRecords')
       ? 'crowded'

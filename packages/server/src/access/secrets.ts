@@ -63,12 +63,12 @@ export class Secrets {
   conditions(storeCount: number): readonly StatusProblem[] {
     const { config, clock } = this.#options;
     const expiring = expiryProblems(`store ${config.id}`, this.#watcher.certificates, clock.wallMs());
-    const evidence = describeRejections(this.#tls?.rejections ?? {});
-    if (evidence === undefined) return expiring;
+    const details = describeRejections(this.#tls?.rejections ?? {});
+    if (details === undefined) return expiring;
     const unusable: StatusProblem = {
       severity: storeCount > 1 ? 'warning' : 'advice',
       what: `other stores cannot verify the certificate of store ${config.id}`,
-      evidence,
+      evidence: details,
       next: `correct ${config.tlsCert} or ${config.tlsCa}; no restart is needed`,
       command: '',
     };

@@ -38,9 +38,9 @@ export function reportLog(log: StoredLog): LogReport {
   let first: number | undefined;
   let last = compacted;
   try {
-    for (const run of log.runs()) {
-      if (run.damage !== undefined) damage.push(run.damage);
-      for (const entry of run.entries) {
+    for (const batch of log.runs()) {
+      if (batch.damage !== undefined) damage.push(batch.damage);
+      for (const entry of batch.entries) {
         if (entry.index <= compacted) continue;
         first ??= entry.index;
         last = entry.index;

@@ -32,7 +32,7 @@ export class DirectoryDriver implements ObjectDriver {
   }
 
   put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
-    return this.#inTurn(signal, async () => {
+    return this.#withThread(signal, async () => {
       const path = join(this.#root, name);
       if (isProbeName(name)) this.#probeDirectories.set(name, await createDirectory(dirname(path)));
       else await this.#requireClusterDirectory(name);
@@ -41,7 +41,7 @@ export class DirectoryDriver implements ObjectDriver {
   }
 
   read(name: string, offset: number, length: number, signal: AbortSignal): Promise<Uint8Array> {
-    return this.#inTurn(signal, async () => {
+    return this.#withThread(signal, async () => {
       const file = await unlessAbsent(open(join(this.#root, name), 'r'));
       if (file === undefined) {
         await this.#requireClusterDirectory(name);
@@ -63,7 +63,7 @@ export class DirectoryDriver implements ObjectDriver {
 
   /** Deletes an object without a sync: the next collection deletes one that a crash has brought back. */
   delete(name: string, signal: AbortSignal): Promise<void> {
-    return this.#inTurn(signal, async () => {
+    return this.#withThread(signal, async () => {
       await this.#requireClusterDirectory(name);
       await rm(join(this.#root, name), { force: true });
       // Another probe or cluster may use a directory by now.
@@ -74,7 +74,7 @@ export class DirectoryDriver implements ObjectDriver {
 
   /** Lists a page of objects. It also removes abandoned temporary files, which the caller never sees. */
   list(prefix: string, after: string, signal: AbortSignal): Promise<ObjectPage> {
-    return this.#inTurn(signal, async () => {
+    return this.#withThread(signal, async () => {
       await this.#requireClusterDirectory(prefix);
       const objects: ObjectPage['objects'][number][] = [];
       const resumed =
@@ -117,7 +117,7 @@ export class DirectoryDriver implements ObjectDriver {
       throw new Error(`the directory ${path} does not exist: mount the volume that the stores share`);
   }
 
-  async #inTurn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  async #withThread<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     if (this.#freeThreads > 0) this.#freeThreads--;
     else await this.#nextThread(signal);
     try {

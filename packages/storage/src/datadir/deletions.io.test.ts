@@ -15,7 +15,7 @@ import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harnes
 import { breakFileBlocks, repairDisk } from '../testing/bad-blocks.ts';
 import { BLOCK_BYTES } from '../wal/frame.ts';
 import { segmentPath } from '../wal/segment.ts';
-import { allEntries, commit, entriesOf, storedRun } from '../wal/test-harness.ts';
+import { allEntries, commit, entriesOf, storedBatch } from '../wal/test-harness.ts';
 import { contentsOf, filesOf, fill, keyOf, withDirectory } from './test-harness.ts';
 
 const CATALOG = 'state/tables/data.mdb';
@@ -136,7 +136,7 @@ test('a read error ends the rollback of the log, and the next one is complete', 
   const group = { gid: 1, incarnation: 1 };
   const entries = entriesOf(10, 10, 1, 4 * BLOCK_BYTES);
   await withDirectory(path, ({ logStore }) => commit(logStore, { group, entries }));
-  const { segment, offset } = storedRun(join(path, 'wal'), group, -1);
+  const { segment, offset } = storedBatch(join(path, 'wal'), group, -1);
   breakFileBlocks(segmentPath(join(path, 'wal'), segment), Math.floor(offset / BLOCK_BYTES) + 2);
   await expect(rollBackDirectory(path)).rejects.toThrow(/could not be converted.*Check the disk/);
   repairDisk();

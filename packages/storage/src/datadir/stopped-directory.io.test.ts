@@ -10,8 +10,8 @@ import {
   type TemporaryDirectory,
   temporaryDirectory,
 } from '../lmdb/test-harness.ts';
-import type { StoredRun } from '../stored-log.ts';
-import { changeSegment, flipBit, storedRun } from '../wal/test-harness.ts';
+import type { StoredEntryBatch } from '../stored-log.ts';
+import { changeSegment, flipBit, storedBatch } from '../wal/test-harness.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DataDirectoryError } from './errors.ts';
 import {
@@ -98,7 +98,7 @@ async function inspect<S extends StoppedStore, T>(
   return seen;
 }
 
-function summarize(runs: Iterable<StoredRun>): unknown[] {
+function summarize(runs: Iterable<StoredEntryBatch>): unknown[] {
   return [...runs].map(({ first, entries, damage }) => [first, entries.length, damage]);
 }
 
@@ -143,8 +143,8 @@ describe('inspection of a corrupt directory shows', () => {
 
   test('the entries after a corrupt or lost run', async () => {
     const log = join(directory.path, 'wal');
-    flipBit(log, storedRun(log, group, 1));
-    const { offset } = storedRun(log, other, 1);
+    flipBit(log, storedBatch(log, group, 1));
+    const { offset } = storedBatch(log, other, 1);
     changeSegment(log, 1, (file) => file.fill(0, offset - (offset % 4096), offset - (offset % 4096) + 4096));
     await inspect(openStoppedLogs, (stopped) => {
       expect(stopped.damage).toEqual([expect.stringMatching(/0000000001\.wal has no valid frame before/)]);
@@ -163,7 +163,7 @@ describe('inspection of a corrupt directory shows', () => {
 
   test('the entries of a group whose replica record is lost', async () => {
     const log = join(directory.path, 'wal');
-    const { offset } = storedRun(log, other, 0);
+    const { offset } = storedBatch(log, other, 0);
     changeSegment(log, 1, (file) => file.fill(0, offset - (offset % 4096) - 4096, offset - (offset % 4096)));
     await inspect(openStoppedLogs, (stopped) => {
       const [second] = [...stopped.logs(other.gid)];

@@ -26,7 +26,7 @@ import {
   temporaryDirectory,
 } from '../lmdb/test-harness.ts';
 import { LogWriter } from '../wal/log-writer.ts';
-import { allEntries, commit, entriesOf, flipBit, replicaOf, storedRun } from '../wal/test-harness.ts';
+import { allEntries, commit, entriesOf, flipBit, replicaOf, storedBatch } from '../wal/test-harness.ts';
 import { GROUP_KEY_BYTES } from './log/format.ts';
 import { rollBackDirectory, rollbackVersion } from './roll-back.ts';
 
@@ -132,7 +132,7 @@ test.each(['wal', 'log'])(
     await withDirectory(({ logStore }) =>
       commit(logStore, { group, compactTo: 2, entries: entriesOf(7, 12, 3) }),
     );
-    flipBit(join(path, 'wal'), storedRun(join(path, 'wal'), other, 1));
+    flipBit(join(path, 'wal'), storedBatch(join(path, 'wal'), other, 1));
     const view = ({ logStore }: { readonly logStore: LogReader }): unknown => {
       expect(() => logStore.span(other)).toThrow(CorruptionError);
       const terms = [13, 12, 7, 6, 3, 2, 1].map((index) => logStore.term(group, index));
@@ -261,7 +261,7 @@ async function expectOnlyGroupCorrupt(): Promise<void> {
 
 test('a corrupt group stays corrupt through a rollback', async () => {
   await fill();
-  flipBit(join(path, 'wal'), storedRun(join(path, 'wal'), group, 1));
+  flipBit(join(path, 'wal'), storedBatch(join(path, 'wal'), group, 1));
   await rollBackDirectory(path);
   await expectOnlyGroupCorrupt();
 });
@@ -294,7 +294,7 @@ describe('corruption in the LMDB log', () => {
     await expectOnlyGroupCorrupt();
   });
 
-  test('disables only the affected group: a run whose predecessor is stale', async () => {
+  test('disables only the affected group: a batch whose predecessor is stale', async () => {
     const values: Uint8Array[] = [];
     await tamper('runs', (value) => {
       values.push(value);
@@ -313,7 +313,7 @@ describe('corruption in the LMDB log', () => {
     ['replicas', 0, 0],
     ['hard', 0, 0],
     ['runs', 2, 0],
-    // Moves the run to an obsolete epoch.
+    // Moves the batch to an obsolete epoch.
     ['runs', 0, 1],
   ])('in a key of table %s also marks the group that owns the value', async (name, which, epoch) => {
     const environment = new LmdbEnvironment(join(path, 'log'));
@@ -338,7 +338,7 @@ describe('corruption in the LMDB log', () => {
     const stopped = await openStoppedLogs(path);
     const logs = [...stopped.logs()].map((log) => [
       ...log.damage,
-      ...Array.from(log.runs(), (run) => run.damage),
+      ...Array.from(log.runs(), (batch) => batch.damage),
     ]);
     await stopped.close();
     const mismatch = expect.stringContaining('the checksum does not match');

@@ -69,9 +69,9 @@ export function openLmdbReader(
 
 /** Returns all logs, or those of every incarnation of `gid`. */
 export function inspectLmdbLogs(reader: LmdbReader, gid: number | undefined): Iterable<StoredLog> {
-  const [replicas, hardStates, runs] = ['replicas', 'hard', 'runs'].map((name) => reader.table(name));
-  if (!replicas || !hardStates || !runs) return [];
-  return storedLmdbLogs(reader, { replicas, hardStates, runs }, new Xxh64(), gid);
+  const [replicas, hardStates, batches] = ['replicas', 'hard', 'runs'].map((name) => reader.table(name));
+  if (!replicas || !hardStates || !batches) return [];
+  return storedLmdbLogs(reader, { replicas, hardStates, batches }, new Xxh64(), gid);
 }
 
 /** Returns a view of the intact records, or undefined if the file has no table of records. */

@@ -2,7 +2,7 @@ import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } 
 import { dirname, relative, resolve } from 'node:path';
 import { rootAt } from '../btree/tree.ts';
 import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
-import { FileVerdict } from '../datadir/file-verdict.ts';
+import { FileStatus } from '../datadir/file-status.ts';
 import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from './meta-pages.ts';
 
 /**
@@ -14,7 +14,7 @@ export class FileGuard {
   readonly #fd: number;
   readonly #opened: BigIntStats;
   readonly #pageNumber = new Uint8Array(8);
-  readonly #verdict = new FileVerdict();
+  readonly #status = new FileStatus();
   #size = 0;
   #transactionId = 0;
   #usedBytes = 0;
@@ -34,7 +34,7 @@ export class FileGuard {
 
   /** Why the latest check was incomplete. */
   get checkError(): Error | undefined {
-    return this.#verdict.checkError;
+    return this.#status.checkError;
   }
 
   /** Checks that the file is still the one that was opened. It may be called at any time. A fault is permanent. */
@@ -53,8 +53,8 @@ export class FileGuard {
   }
 
   #check(recordsCommit: boolean): DataDirectoryError | undefined {
-    if (this.#isClosed) return this.#verdict.fault;
-    return this.#verdict.check([
+    if (this.#isClosed) return this.#status.fault;
+    return this.#status.check([
       () => this.#faultOf(this.#pathChange()),
       () => this.#faultOf(this.#sizeChange() ?? this.#contentChange(recordsCommit)),
     ]);

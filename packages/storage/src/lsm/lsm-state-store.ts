@@ -75,7 +75,7 @@ export class LsmStateStore extends TableStateStore {
   }
 
   get isCold(): boolean {
-    return this.#file.tree.version.length > 0 && this.#loader?.isCold() === true;
+    return this.#file.tree.version.length > 0 && this.#loader?.isUncached() === true;
   }
 
   prefetch(keys: readonly Uint8Array[], done: () => void, dryRuns: readonly DryRun[] = []): boolean {
@@ -161,7 +161,7 @@ class TreeFile implements StateFile {
         () => this.#lengthReader.get(this.tree.version, key, true)?.length ?? NO_FORMER,
       );
     // An exact count is not worth a wait on the event loop.
-    return this.#options.loader?.isCold() === true ? readers.unlessUncached(lookUp) : lookUp();
+    return this.#options.loader?.isUncached() === true ? readers.unlessUncached(lookUp) : lookUp();
   }
 
   walk(...[from, to, reverse, visit, isBulk]: Parameters<StateFile['walk']>): void {

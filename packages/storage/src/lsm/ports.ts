@@ -41,7 +41,7 @@ export interface BlockRead {
 /** Reads blocks without blocking the caller. */
 export interface BlockLoader {
   /** True while reads often wait for the disk. */
-  isCold(): boolean;
+  isUncached(): boolean;
   /** Reads at least one block. Calls `done` later, when all have ended. One that has failed leaves any bytes. */
   load(reads: readonly BlockRead[], done: () => void): void;
 }

@@ -12,7 +12,7 @@ export interface MemoryLsmOptions
   /** @deprecated Has no effect. */
   readonly pageCache?:
     | {
-        isCold(lookups: number): boolean;
+        isUncached(lookups: number): boolean;
         readonly parallelLoadsMax: number;
         load(block: FileSpan, done: () => void): void;
       }

@@ -79,7 +79,7 @@ test('a small cached entry does not retain a large frame', async () => {
   const buffersOf = (first: number, last: number): ArrayBufferLike[] =>
     store.entries(group, first, last + 1, 1e9).map(({ data }) => data.buffer);
 
-  // Entries that fill most of the frame are not copied, even if they are stored as several runs.
+  // Entries that fill most of the frame are not copied, even if they are stored as several batches.
   const most = [part(1, 0, 200_000), part(2, 200_000, 400_000), part(3, 400_000, 600_000)];
   await new Promise((resolve) => store.commit([{ group, entries: most }], resolve));
   expect(buffersOf(1, 3).every((buffer) => buffer === frame.buffer)).toBe(true);

@@ -1,8 +1,8 @@
 import { DecodeError, putU32, putU53, Reader, u32At, Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
+  type NewBatchRecord,
   type NewRecord,
-  type NewRunRecord,
   payloadBytesOf,
   readRecords,
   type StoredRecord,
@@ -47,15 +47,15 @@ export interface FrameHeader extends FramePosition {
 }
 
 export interface Frame extends FrameHeader {
-  /** Undefined if both copies of the directory are corrupt. Corrupt payloads are marked in their runs. */
+  /** Undefined if both copies of the directory are corrupt. Corrupt payloads are marked in their batches. */
   readonly records: readonly StoredRecord[] | undefined;
   /** The directory and all payloads match their checksums. */
   readonly isComplete: boolean;
 }
 
-/** A run record and the offset of its payload in the frame. */
+/** A batch record and the offset of its payload in the frame. */
 export interface Placement {
-  readonly record: NewRunRecord;
+  readonly record: NewBatchRecord;
   readonly at: number;
   readonly sumAt: number;
 }
@@ -74,28 +74,28 @@ export class FrameEncoder {
   encode(records: readonly NewRecord[]): { readonly frame: Uint8Array; readonly placed: Placement[] } {
     const out = this.#directory;
     out.reset();
-    const runs: { readonly record: NewRunRecord; at: number; readonly sumAt: number }[] = [];
+    const batches: { readonly record: NewBatchRecord; at: number; readonly sumAt: number }[] = [];
     let payloadBytes = 0;
     for (const record of records) {
       writeRecord(out, record);
-      if (!('run' in record)) continue;
-      runs.push({ record, at: payloadBytes, sumAt: out.length - 4 });
+      if (!('batch' in record)) continue;
+      batches.push({ record, at: payloadBytes, sumAt: out.length - 4 });
       payloadBytes += payloadBytesOf(record);
     }
     const edgeBytes = FRAME_HEADER_BYTES + out.length;
     const frame = this.#take(Math.ceil((2 * edgeBytes + payloadBytes) / BLOCK_BYTES) * BLOCK_BYTES);
-    for (const placed of runs) {
+    for (const placed of batches) {
       const { record } = placed;
       placed.at += edgeBytes;
       writePayload(frame, placed.at, record.source);
-      record.run.sum = this.#hasher.hash(frame.subarray(placed.at, placed.at + payloadBytesOf(record))) | 0;
-      out.patchU32(placed.sumAt, record.run.sum);
+      record.batch.sum = this.#hasher.hash(frame.subarray(placed.at, placed.at + payloadBytesOf(record))) | 0;
+      out.patchU32(placed.sumAt, record.batch.sum);
     }
     const directory = out.bytes.subarray(0, out.length);
     frame.set(directory, FRAME_HEADER_BYTES);
     frame.fill(0, edgeBytes + payloadBytes, frame.length - edgeBytes);
     frame.set(directory, frame.length - edgeBytes);
-    return { frame, placed: runs };
+    return { frame, placed: batches };
   }
 
   /** Adds the headers to the frame that was encoded last. */
@@ -201,10 +201,10 @@ export class FrameScanner {
       directory && unlessInvalid(() => readRecords(directory, this.#segment, payloadsAt, payloadsEnd));
     let isComplete = records !== undefined && offset + bytes <= this.#file.length;
     for (const record of records ?? []) {
-      if (!('run' in record)) continue;
-      const { run } = record;
-      if (this.#verified(run.offset, run.bytes, run.sum) !== undefined) continue;
-      run.isCorrupt = true;
+      if (!('batch' in record)) continue;
+      const { batch } = record;
+      if (this.#verified(batch.offset, batch.bytes, batch.sum) !== undefined) continue;
+      batch.isCorrupt = true;
       isComplete = false;
     }
     return { ...header, records, isComplete };

@@ -19,7 +19,7 @@ const hasher = new Xxh64();
 /** Under this hasher every checksum matches, so that changed bytes reach the decoders. */
 const blindHasher: Hasher = { hash: () => 0, high: 0, low: 0 };
 
-/** A closed log with truncations, compactions, resets, moved runs and recycled files. */
+/** A closed log with truncations, compactions, resets, moved batches and recycled files. */
 async function written(using: Hasher): Promise<Files> {
   const random = new Prng(SEED);
   const directory = temporaryDirectory();
@@ -65,8 +65,8 @@ function recover(files: Files, using: Hasher): RecoveredLog {
   );
 }
 
-function contentsOf(files: Files, { record, hardState, runs }: LogGroup): string {
-  const payloads = runs.map(({ first, count, term, segment, offset, bytes }) => [
+function contentsOf(files: Files, { record, hardState, batches }: LogGroup): string {
+  const payloads = batches.map(({ first, count, term, segment, offset, bytes }) => [
     first,
     count,
     term,
@@ -143,15 +143,18 @@ test('arbitrary contents under valid checksums give a consistent index or a repo
     for (const { log } of recover(files, blindHasher).groups) {
       if (log.corruption !== undefined) continue;
       let next = log.first;
-      for (const run of log.runs) {
-        const payload = must(files.get(run.segment), 'a file').subarray(run.offset, run.offset + run.bytes);
-        const count = unlessInvalid(() => readPayload(payload, run))?.length ?? run.count;
-        expect([payload.length, count, run.first <= next], `round ${round}`).toEqual([
-          run.bytes,
-          run.count,
+      for (const batch of log.batches) {
+        const payload = must(files.get(batch.segment), 'a file').subarray(
+          batch.offset,
+          batch.offset + batch.bytes,
+        );
+        const count = unlessInvalid(() => readPayload(payload, batch))?.length ?? batch.count;
+        expect([payload.length, count, batch.first <= next], `round ${round}`).toEqual([
+          batch.bytes,
+          batch.count,
           true,
         ]);
-        next = run.first + run.count;
+        next = batch.first + batch.count;
       }
       expect(next - 1, `round ${round}`).toBe(log.last);
     }

@@ -10,24 +10,24 @@ import {
 import { type LogWrite, type ReplicaRecord, UnreadableStateError } from '@flotilla/ports';
 import { LogCache } from './log-cache.ts';
 import {
+  type EntryBatch,
+  type NewBatchRecord,
   type NewRecord,
-  type NewRunRecord,
-  newRun,
+  newBatch,
   RecordKind,
-  type Run,
   type StateRecord,
   storedBytesOf,
 } from './records.ts';
 import { segmentName } from './segment.ts';
 
-/** Maximum size of a run with several entries. Reading one entry reads its whole run. */
-const RUN_BYTES_MAX = 256 * 1024;
-/** Index overhead per run, in memory and on disk. */
-const RUN_COST_BYTES = 160;
+/** Maximum size of a batch with several entries. Reading one entry reads its whole batch. */
+const BATCH_BYTES_MAX = 256 * 1024;
+/** Index overhead per batch, in memory and on disk. */
+const BATCH_COST_BYTES = 160;
 
-/** The size that a run counts for. The host limits the sum, and thereby the size of the index. */
-function costOf(run: Run): number {
-  return run.bytes + RUN_COST_BYTES;
+/** The size that a batch counts for. The host limits the sum, and thereby the size of the index. */
+function costOf(batch: EntryBatch): number {
+  return batch.bytes + BATCH_COST_BYTES;
 }
 
 export function corruptLog(group: GroupName, what: string): CorruptionError {
@@ -39,7 +39,7 @@ export function corruptLog(group: GroupName, what: string): CorruptionError {
 }
 
 /** The result stops a replica only until the next start. */
-export function unreadableRun({ group, first, segment }: Run, cause: unknown): CorruptionError {
+export function unreadableBatch({ group, first, segment }: EntryBatch, cause: unknown): CorruptionError {
   const text = groupNameText(group);
   return new UnreadableStateError(
     `log of group ${text}: entries from ${first} on cannot be read from ${segmentName(segment)} (${String(cause)})`,
@@ -48,21 +48,21 @@ export function unreadableRun({ group, first, segment }: Run, cause: unknown): C
   );
 }
 
-/** Splits consecutive entries into runs. */
-export function appendRecords(group: GroupName, entries: readonly Entry[]): NewRunRecord[] {
-  const records: NewRunRecord[] = [];
+/** Splits consecutive entries into batches. */
+export function appendRecords(group: GroupName, entries: readonly Entry[]): NewBatchRecord[] {
+  const records: NewBatchRecord[] = [];
   for (let from = 0; from < entries.length; ) {
     const { index, term } = entries[from] as Entry;
     let bytes = 0;
     let to = from;
     for (; to < entries.length; to++) {
       const entry = entries[to] as Entry;
-      if (to > from && (entry.term !== term || bytes + storedBytesOf(entry) > RUN_BYTES_MAX)) break;
+      if (to > from && (entry.term !== term || bytes + storedBytesOf(entry) > BATCH_BYTES_MAX)) break;
       bytes += storedBytesOf(entry);
     }
     const count = to - from;
-    const run = newRun(group, index, term, count, bytes);
-    records.push({ kind: RecordKind.append, group, run, count, source: entries.slice(from, to) });
+    const batch = newBatch(group, index, term, count, bytes);
+    records.push({ kind: RecordKind.append, group, batch, count, source: entries.slice(from, to) });
     from = to;
   }
   return records;
@@ -75,20 +75,20 @@ export class LogGroup {
   record: ReplicaRecord;
   hardState: HardState | undefined;
   corruption: CorruptionError | undefined;
-  /** Set unless the corruption follows from the runs, which each start reads again. */
+  /** Set unless the corruption follows from the batches, which each start reads again. */
   recordedCorruption: string | undefined;
   /** The latest state record is in this segment or a later one. */
   stateSegment = 0;
-  /** The cost of all runs. */
+  /** The cost of all batches. */
   bytes = 0;
   /** In order, and without gaps unless the group is corrupt. The first may begin before `first`. */
-  readonly runs: Run[];
+  readonly batches: EntryBatch[];
 
-  constructor(record: ReplicaRecord, runs: Run[] = []) {
+  constructor(record: ReplicaRecord, batches: EntryBatch[] = []) {
     this.name = record.group;
     this.record = record;
-    this.runs = runs;
-    for (const run of runs) this.bytes += costOf(run);
+    this.batches = batches;
+    for (const batch of batches) this.bytes += costOf(batch);
     this.cache = new LogCache(this.last + 1);
   }
 
@@ -97,8 +97,8 @@ export class LogGroup {
   }
 
   get last(): number {
-    const run = this.runs.at(-1);
-    return run === undefined ? this.record.start.index : run.first + run.count - 1;
+    const batch = this.batches.at(-1);
+    return batch === undefined ? this.record.start.index : batch.first + batch.count - 1;
   }
 
   get text(): string {
@@ -108,11 +108,11 @@ export class LogGroup {
   term(index: number): number | undefined {
     const { start } = this.record;
     if (index === start.index) return start.term;
-    return index < start.index || index > this.last ? undefined : this.runOf(index).term;
+    return index < start.index || index > this.last ? undefined : this.batchOf(index).term;
   }
 
-  runOf(index: number): Run {
-    return must(this.runs[this.#runAt(index)], () => `${this.text}: no run holds ${index}`);
+  batchOf(index: number): EntryBatch {
+    return must(this.batches[this.#batchAt(index)], () => `${this.text}: no batch holds ${index}`);
   }
 
   /** Adds the records that store the write to `records`. They will go to `segment` or a later one. */
@@ -147,7 +147,7 @@ export class LogGroup {
       () => `${this.text}: raft id ${record.raftId} cannot follow ${old.raftId}; ids are never used again`,
     );
     if (isCorrupt || record.raftId !== old.raftId || record.removed) this.hardState = undefined;
-    this.#drop(0, this.runs.length);
+    this.#drop(0, this.batches.length);
     this.corruption = undefined;
     this.recordedCorruption = undefined;
     this.record = record;
@@ -173,8 +173,8 @@ export class LogGroup {
     }
     if (from <= this.last) this.#truncate(from);
     for (const record of appendRecords(this.name, entries)) {
-      this.runs.push(record.run);
-      this.bytes += costOf(record.run);
+      this.batches.push(record.batch);
+      this.bytes += costOf(record.batch);
       records.push(record);
     }
     this.cache.append(entries);
@@ -182,9 +182,9 @@ export class LogGroup {
 
   /** Removes the entries from `index` on. */
   #truncate(index: number): void {
-    const kept = index === this.first ? 0 : this.#runAt(index - 1) + 1;
-    this.#drop(kept, this.runs.length);
-    const last = this.runs.at(-1);
+    const kept = index === this.first ? 0 : this.#batchAt(index - 1) + 1;
+    this.#drop(kept, this.batches.length);
+    const last = this.batches.at(-1);
     if (last !== undefined) last.count = index - last.first;
     this.cache.truncate(index);
   }
@@ -194,26 +194,26 @@ export class LogGroup {
       index <= this.last,
       () => `${this.text}: cannot compact to ${index}, the log ends at ${this.last}`,
     );
-    const { term } = this.runOf(index);
-    this.#drop(0, index === this.last ? this.runs.length : this.#runAt(index + 1));
+    const { term } = this.batchOf(index);
+    this.#drop(0, index === this.last ? this.batches.length : this.#batchAt(index + 1));
     this.record = { ...this.record, start: { ...this.record.start, index, term } };
     this.cache.dropBelow(index + 1);
   }
 
   #drop(from: number, to: number): void {
-    for (const run of this.runs.splice(from, to - from)) {
-      run.isLive = false;
-      this.bytes -= costOf(run);
+    for (const batch of this.batches.splice(from, to - from)) {
+      batch.isLive = false;
+      this.bytes -= costOf(batch);
     }
   }
 
-  #runAt(index: number): number {
-    let high = this.runs.length - 1;
+  #batchAt(index: number): number {
+    let high = this.batches.length - 1;
     // Most lookups are near the end of the log.
-    let low = high >= 0 && (this.runs[high] as Run).first <= index ? high : 0;
+    let low = high >= 0 && (this.batches[high] as EntryBatch).first <= index ? high : 0;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
-      if ((this.runs[middle] as Run).first <= index) low = middle;
+      if ((this.batches[middle] as EntryBatch).first <= index) low = middle;
       else high = middle - 1;
     }
     return low;

@@ -171,22 +171,22 @@ export class LogWriter {
     if (this.#isRunning) return;
     const isClosing = this.#drained !== undefined;
     if (this.#failure === undefined && (this.#queue.length > 0 || (isClosing && this.#needsEmptyFrame())))
-      this.#run();
+      this.#batch();
     else this.#drained?.();
   }
 
   /** Writes one frame, which is empty if nothing is queued. */
-  #run(): void {
+  #batch(): void {
     this.#isRunning = true;
     const { end, capacity } = this.active;
     if (this.#next === undefined && end > capacity + this.#options.segmentBytes) {
       // Recovery reads a segment at once, so it must not grow without limit.
       void this.#prepare().then((problem) => {
-        if (problem === undefined) this.#run();
+        if (problem === undefined) this.#batch();
         // Not a store timer, because those have stopped during a shutdown.
         else if (isResourceShortage(problem.cause) && this.isWritable)
-          setTimeout(() => this.#run(), RETRY_MS);
-        else if (!this.#retries(problem.cause, BLOCK_BYTES, () => this.#run())) this.#fail([], problem);
+          setTimeout(() => this.#batch(), RETRY_MS);
+        else if (!this.#retries(problem.cause, BLOCK_BYTES, () => this.#batch())) this.#fail([], problem);
       });
       return;
     }
@@ -256,9 +256,9 @@ export class LogWriter {
   #durable(works: readonly LogWork[], position: FramePosition, bytes: number, placed: Placement[]): void {
     const { active } = this;
     for (const { record, at } of placed) {
-      record.run.segment = active.number;
-      record.run.offset = active.end + at;
-      active.runs.push(record.run);
+      record.batch.segment = active.number;
+      record.batch.offset = active.end + at;
+      active.batches.push(record.batch);
     }
     active.end += bytes;
     this.#position = position;
@@ -300,7 +300,7 @@ export class LogWriter {
     this.#confirmTimer = this.#options.timers.set(logLimits.confirmMs, () => {
       this.#confirmTimer = undefined;
       if (this.#position.sequence !== sequence) this.#confirmLater();
-      else if (!this.#isRunning && this.isWritable) this.#run();
+      else if (!this.#isRunning && this.isWritable) this.#batch();
     });
   }
 

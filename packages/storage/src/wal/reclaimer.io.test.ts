@@ -18,7 +18,7 @@ import {
   openLog,
   recover,
   replicaOf,
-  storedRun,
+  storedBatch,
 } from './test-harness.ts';
 
 const segmentBytes = 65_536;
@@ -42,7 +42,7 @@ afterEach(() => {
 
 const open = (): Promise<SegmentedLogStore> => openLog(path, { timers, segmentBytes, cacheBytesMax: 0 });
 
-/** The idle group has a partly compacted run, a truncated one and a whole one. */
+/** The idle group has a partly compacted batch, a truncated one and a whole one. */
 async function created(): Promise<SegmentedLogStore> {
   const store = await open();
   await commit(
@@ -103,7 +103,7 @@ test('files are recycled, and their former frames are not replayed', async () =>
   expect(recover(path)).toMatchObject({ problems: [], tornBlocks: [], last: { commits } });
 });
 
-test('a moved run can be truncated', async () => {
+test('a moved batch can be truncated', async () => {
   const store = await created();
   await writePast(store, 3);
   await commit(store, { group: idle, entries: entriesOf(4, 4, 5) });
@@ -114,10 +114,10 @@ test('a moved run can be truncated', async () => {
 });
 
 test.each(['open', 'closed'])(
-  'a run that is corrupted while the log is %s is reported, and keeps its segment',
+  'a batch that is corrupted while the log is %s is reported, and keeps its segment',
   async (state) => {
     let store = await created();
-    flipBit(path, storedRun(path, idle, 1));
+    flipBit(path, storedBatch(path, idle, 1));
     if (state === 'closed') {
       await store.close();
       store = await open();
@@ -136,10 +136,10 @@ test.each(['open', 'closed'])(
 
 const largeEntries = entriesOf(9, 9, 3, 4 * BLOCK_BYTES);
 
-/** Adds a run to the idle group, and makes a block in its middle unreadable. Returns its segment. */
-async function addUnreadableRun(store: SegmentedLogStore): Promise<number> {
+/** Adds a batch to the idle group, and makes a block in its middle unreadable. Returns its segment. */
+async function addUnreadableBatch(store: SegmentedLogStore): Promise<number> {
   await commit(store, { group: idle, entries: largeEntries });
-  const { segment, offset } = storedRun(path, idle, -1);
+  const { segment, offset } = storedBatch(path, idle, -1);
   breakFileBlocks(segmentPath(path, segment), Math.floor(offset / BLOCK_BYTES) + 2);
   return segment;
 }
@@ -157,7 +157,7 @@ test.each(['while the log is open', 'at startup'])(
   'a temporary read error %s loses no entry',
   async (when) => {
     let store = await created();
-    const segment = await addUnreadableRun(store);
+    const segment = await addUnreadableBatch(store);
     if (when === 'at startup') {
       await store.close();
       store = await open();
@@ -179,10 +179,10 @@ test.each(['while the log is open', 'at startup'])(
 
 test('a temporary wrong checksum loses no entry', async () => {
   const store = await created();
-  const run = storedRun(path, idle, 1);
-  flipBit(path, run);
+  const batch = storedBatch(path, idle, 1);
+  flipBit(path, batch);
   await writeDuring(store, 3);
-  flipBit(path, run);
+  flipBit(path, batch);
   timers.advance(logLimits.readRetryMs);
   await writePast(store, 10);
   expect(allEntries(store, idle)).toEqual(idleEntries);
@@ -191,7 +191,7 @@ test('a temporary wrong checksum loses no entry', async () => {
 
 test('a read of entries waits for the end of a read error', async () => {
   const store = await created();
-  await addUnreadableRun(store);
+  await addUnreadableBatch(store);
   let pauses = 0;
   using _wait = vi.spyOn(Atomics, 'wait').mockImplementation(() => {
     if (++pauses === 3) repairDisk();
@@ -201,9 +201,9 @@ test('a read of entries waits for the end of a read error', async () => {
   await store.close();
 });
 
-test('a run that stays unreadable is reported, and keeps its segment until its replica is removed', async () => {
+test('a batch that stays unreadable is reported, and keeps its segment until its replica is removed', async () => {
   const store = await created();
-  const segment = await addUnreadableRun(store);
+  const segment = await addUnreadableBatch(store);
   await writeDuring(store, logLimits.readRetries - 1);
   expect(store.readFault()).toBeUndefined();
   await writeDuring(store, 1);

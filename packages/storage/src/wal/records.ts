@@ -19,7 +19,7 @@ const ENTRY_HEAD_BYTES = 5;
 const CORRUPTION_BYTES_MAX = 65_536;
 
 /** Consecutive entries of one term under one checksum, and where they are stored. */
-export interface Run {
+export interface EntryBatch {
   readonly group: GroupName;
   readonly first: number;
   readonly term: number;
@@ -27,11 +27,11 @@ export interface Run {
   readonly bytes: number;
   /** A truncation lowers the count and leaves the payload as it is. */
   count: number;
-  /** The checksum, segment and offset are valid once the run is durable. */
+  /** The checksum, segment and offset are valid once the batch is durable. */
   sum: number;
   segment: number;
   offset: number;
-  /** False once the run is compacted, truncated away or discarded. */
+  /** False once the batch is compacted, truncated away or discarded. */
   isLive: boolean;
   /** The payload could not be verified when the log was recovered. A later read may succeed. */
   isCorrupt: boolean;
@@ -53,39 +53,39 @@ interface HardStateRecord {
   readonly hardState: HardState;
 }
 
-/** `append` replaces the log from `run.first` on. `move` gives an existing run a new location. */
-interface RunRecord {
+/** `append` replaces the log from `batch.first` on. `move` gives an existing batch a new location. */
+interface BatchRecord {
   readonly kind: typeof RecordKind.append | typeof RecordKind.move;
   readonly group: GroupName;
-  readonly run: Run;
+  readonly batch: EntryBatch;
 }
 
-export interface NewRunRecord extends RunRecord {
-  /** The count when the record was queued. A later commit may have lowered that of the run. */
+export interface NewBatchRecord extends BatchRecord {
+  /** The count when the record was queued. A later commit may have lowered that of the batch. */
   readonly count: number;
-  /** Entries, or an encoded payload. The payload of a corrupt run is empty. */
+  /** Entries, or an encoded payload. The payload of a corrupt batch is empty. */
   readonly source: readonly Entry[] | Uint8Array;
 }
 
-export type StoredRecord = StateRecord | HardStateRecord | RunRecord;
-export type NewRecord = StateRecord | HardStateRecord | NewRunRecord;
+export type StoredRecord = StateRecord | HardStateRecord | BatchRecord;
+export type NewRecord = StateRecord | HardStateRecord | NewBatchRecord;
 
 export function storedBytesOf(entry: Entry): number {
   return ENTRY_HEAD_BYTES + entry.data.length;
 }
 
-export function payloadBytesOf({ run, source }: NewRunRecord): number {
-  return source instanceof Uint8Array ? source.length : run.bytes;
+export function payloadBytesOf({ batch, source }: NewBatchRecord): number {
+  return source instanceof Uint8Array ? source.length : batch.bytes;
 }
 
-/** Encodes a record. A run record ends with four bytes for the checksum of its payload, which the caller fills in. */
+/** Encodes a record. A batch record ends with four bytes for the checksum of its payload, which the caller fills in. */
 export function writeRecord(out: Writer, record: NewRecord): void {
   out.u8(record.kind);
   out.u32(record.group.gid);
   out.u53(record.group.incarnation);
-  if ('run' in record) {
-    out.u53(record.run.first);
-    out.u53(record.run.term);
+  if ('batch' in record) {
+    out.u53(record.batch.first);
+    out.u53(record.batch.term);
     out.u32(record.count);
     out.u32(payloadBytesOf(record));
     out.u32(0);
@@ -109,7 +109,7 @@ export function readRecords(
   const records: StoredRecord[] = [];
   for (let at = offset; from.remaining > 0; ) {
     const record = readRecord(from, segment, at);
-    if ('run' in record) at += record.run.bytes;
+    if ('batch' in record) at += record.batch.bytes;
     if (at > end) throw new DecodeError('the payloads exceed their frame');
     records.push(record);
   }
@@ -135,23 +135,29 @@ function readRecord(from: Reader, segment: number, offset: number): StoredRecord
       const count = from.u32();
       const bytes = from.u32();
       if (count === 0) throw new DecodeError('a run has no entries');
-      const run = newRun(group, first, term, count, bytes);
-      run.sum = from.u32() | 0;
-      run.segment = segment;
-      run.offset = offset;
-      run.isCorrupt = bytes === 0;
-      return { kind, group, run };
+      const batch = newBatch(group, first, term, count, bytes);
+      batch.sum = from.u32() | 0;
+      batch.segment = segment;
+      batch.offset = offset;
+      batch.isCorrupt = bytes === 0;
+      return { kind, group, batch };
     }
     default:
       throw new DecodeError(`unknown record kind ${kind}`);
   }
 }
 
-export function newRun(group: GroupName, first: number, term: number, count: number, bytes: number): Run {
+export function newBatch(
+  group: GroupName,
+  first: number,
+  term: number,
+  count: number,
+  bytes: number,
+): EntryBatch {
   return { group, first, term, bytes, count, sum: 0, segment: 0, offset: 0, isLive: true, isCorrupt: false };
 }
 
-export function writePayload(into: Uint8Array, offset: number, source: NewRunRecord['source']): void {
+export function writePayload(into: Uint8Array, offset: number, source: NewBatchRecord['source']): void {
   if (source instanceof Uint8Array) {
     into.set(source, offset);
     return;
@@ -166,7 +172,7 @@ export function writePayload(into: Uint8Array, offset: number, source: NewRunRec
 }
 
 /** Decodes the entries of a payload. The data of the entries are views of `payload`. Throws `DecodeError`. */
-export function readPayload(payload: Uint8Array, { first, count, term }: Run): Entry[] {
+export function readPayload(payload: Uint8Array, { first, count, term }: EntryBatch): Entry[] {
   const from = new Reader(payload);
   const entries: Entry[] = [];
   while (entries.length < count) {

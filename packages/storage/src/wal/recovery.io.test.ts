@@ -16,7 +16,7 @@ import {
   openLog,
   recover,
   replicaOf,
-  storedRun,
+  storedBatch,
 } from './test-harness.ts';
 
 const group = { gid: 3, incarnation: 9 };
@@ -32,7 +32,7 @@ beforeEach(() => {
 });
 afterEach(() => directory.remove());
 
-/** Two groups with the runs 1..4, 5..8 and 9..9. The last frame is the last run of `group`, in three blocks. */
+/** Two groups with the batches 1..4, 5..8 and 9..9. The last frame is the last batch of `group`, in three blocks. */
 async function filled(): Promise<SegmentedLogStore> {
   const store = await openLog(path, { timers, cacheBytesMax: 0 });
   for (const name of [other, group]) {
@@ -63,10 +63,10 @@ function zeroBlock(segment: number, offset: number): void {
 }
 
 test.each([0, 1, 2])(
-  'a flipped bit in run %i disables only its group, until the replica is replaced',
-  async (run) => {
+  'a flipped bit in batch %i disables only its group, until the replica is replaced',
+  async (batch) => {
     await (await filled()).close();
-    flipBit(path, storedRun(path, group, run));
+    flipBit(path, storedBatch(path, group, batch));
     const store = await openLog(path);
     expect(store.damaged()).toEqual([group]);
     for (const read of [
@@ -91,9 +91,9 @@ test.each([0, 1, 2])(
   },
 );
 
-test('a bit that flips under an open log fails the reads of its run, and is harmless once compacted', async () => {
+test('a bit that flips under an open log fails the reads of its batch, and is harmless once compacted', async () => {
   const store = await filled();
-  flipBit(path, storedRun(path, other, 0));
+  flipBit(path, storedBatch(path, other, 0));
   expect(() => store.entries(other, 1, 2, 100)).toThrow(CorruptionError);
   expect(store.entries(other, 5, 10, 1e9)).toEqual(entriesOf(5, 9));
   await commit(store, { group: other, compactTo: 4 });
@@ -108,7 +108,7 @@ describe('an incomplete last commit', () => {
 
   test.each(subsets)('is a torn write if nothing follows it (lost blocks %i)', async (lost) => {
     await crash(await filled());
-    const { offset } = storedRun(path, group, 2);
+    const { offset } = storedBatch(path, group, 2);
     for (const block of [0, 1, 2]) if (lost & (1 << block)) zeroBlock(1, offset + block * BLOCK_BYTES);
     const store = await openLog(path, { timers });
     expect([store.damaged(), store.transactions, allEntries(store, group)]).toEqual([[], 7, entriesOf(1, 8)]);
@@ -126,7 +126,7 @@ describe('an incomplete last commit', () => {
     await vi.waitFor(() => expect(recover(path).last?.directoryBytes).toBe(0));
     expect(store.transactions).toBe(8);
     await crash(store);
-    flipBit(path, storedRun(path, group, 2));
+    flipBit(path, storedBatch(path, group, 2));
     const again = await openLog(path);
     expect(again.damaged()).toEqual([group]);
     await again.close();
@@ -135,9 +135,9 @@ describe('an incomplete last commit', () => {
 
 test('a lost frame before the last one is never taken for the end of the log', async () => {
   await crash(await filled());
-  zeroBlock(1, storedRun(path, group, 1).offset);
+  zeroBlock(1, storedBatch(path, group, 1).offset);
   expect(recover(path).problems).toEqual([expect.stringContaining('has no valid frame before')]);
-  flipBit(path, storedRun(path, group, -1));
+  flipBit(path, storedBatch(path, group, -1));
   expect(recover(path).problems).toEqual([expect.stringContaining('has lost the frames after')]);
 });
 
@@ -170,8 +170,8 @@ describe('in a log of several segments', () => {
 
   test('the loss of the last frame of an earlier segment is detected', () => {
     const [, segment] = recover(path).segments;
-    const run = segment?.runs.at(-1);
-    changeSegment(path, run?.segment ?? 0, (file) => file.fill(0, (run?.offset ?? 0) & -BLOCK_BYTES));
+    const batch = segment?.batches.at(-1);
+    changeSegment(path, batch?.segment ?? 0, (file) => file.fill(0, (batch?.offset ?? 0) & -BLOCK_BYTES));
     expect(recover(path).problems).not.toEqual([]);
   });
 });

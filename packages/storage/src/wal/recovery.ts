@@ -34,7 +34,7 @@ export interface RecoveredLog {
  * corruption, and never shortens a log. Neither does an unreadable block, which may hold an intact frame.
  */
 export function recoverLog(source: SegmentSource, hasher: Hasher): RecoveredLog {
-  return new Recovery(source, hasher).run();
+  return new Recovery(source, hasher).batch();
 }
 
 interface ScannedSegment {
@@ -66,7 +66,7 @@ class Recovery {
     this.#hasher = hasher;
   }
 
-  run(): RecoveredLog {
+  batch(): RecoveredLog {
     const { numbers } = this.#source;
     const tail = this.#findTail();
     const last = tail?.frames.at(-1);
@@ -93,7 +93,8 @@ class Recovery {
     }
     const groups = this.#replay.finish();
     const byNumber = new Map(segments.map((segment) => [segment.number, segment]));
-    for (const { log } of groups) for (const run of log.runs) byNumber.get(run.segment)?.runs.push(run);
+    for (const { log } of groups)
+      for (const batch of log.batches) byNumber.get(batch.segment)?.batches.push(batch);
     const released = numbers.filter((number) => number < oldest);
     const unreadableBlocks = [...this.#unreadable].flatMap(([segment, offsets]) =>
       offsets.map((offset) => ({ segment, offset })),
@@ -176,7 +177,7 @@ class Recovery {
       last !== undefined && mayBeTorn(last, file.length, unreadable)
         ? scanner.blocksWithHeaders(last.offset)
         : undefined;
-    return { segment: { ...header, end: BLOCK_BYTES, runs: [] }, frames, tornBlocks };
+    return { segment: { ...header, end: BLOCK_BYTES, batches: [] }, frames, tornBlocks };
   }
 
   #replaySegment({ segment, frames }: ScannedSegment): void {

@@ -2,11 +2,11 @@ import { CorruptionError, type GroupName, groupNameText, type HardState } from '
 import { GroupMap } from '../group-map.ts';
 import { unknownReplica } from '../replica-codec.ts';
 import { corruptLog, LogGroup } from './log-group.ts';
-import { RecordKind, type Run, type StateRecord, type StoredRecord } from './records.ts';
+import { type EntryBatch, RecordKind, type StateRecord, type StoredRecord } from './records.ts';
 
 /**
- * One group during a replay. The replay begins in the middle of its history, and moved runs follow newer
- * ones, so the state and the runs are complete only at the end.
+ * One group during a replay. The replay begins in the middle of its history, and moved batches follow newer
+ * ones, so the state and the batches are complete only at the end.
  */
 interface PartialGroup {
   readonly name: GroupName;
@@ -14,14 +14,14 @@ interface PartialGroup {
   stateSegment: number;
   hardState: HardState | undefined;
   /** By first index. */
-  readonly runs: Map<number, Run>;
-  /** No run reaches this index. */
+  readonly batches: Map<number, EntryBatch>;
+  /** No batch reaches this index. */
   end: number;
 }
 
 export interface ReplayedGroup {
   readonly log: LogGroup;
-  /** Problems other than those that `runProblem` reports. */
+  /** Problems other than those that `batchProblem` reports. */
   readonly damage: readonly string[];
 }
 
@@ -31,11 +31,11 @@ export class Replay {
 
   take(record: StoredRecord, segment: number): void {
     const group = this.#groupOf(record.group);
-    if ('run' in record) {
-      const { run } = record;
-      if (record.kind === RecordKind.append && run.first < group.end) truncate(group, run.first);
-      group.runs.set(run.first, run);
-      group.end = Math.max(group.end, run.first + run.count);
+    if ('batch' in record) {
+      const { batch } = record;
+      if (record.kind === RecordKind.append && batch.first < group.end) truncate(group, batch.first);
+      group.batches.set(batch.first, batch);
+      group.end = Math.max(group.end, batch.first + batch.count);
       return;
     }
     group.hardState = record.hardState;
@@ -52,23 +52,30 @@ export class Replay {
   #groupOf(name: GroupName): PartialGroup {
     const known = this.#groups.get(name);
     if (known !== undefined) return known;
-    const group = { name, state: undefined, stateSegment: 0, hardState: undefined, runs: new Map(), end: 0 };
+    const group = {
+      name,
+      state: undefined,
+      stateSegment: 0,
+      hardState: undefined,
+      batches: new Map(),
+      end: 0,
+    };
     this.#groups.add(name, group);
     return group;
   }
 }
 
 function truncate(group: PartialGroup, index: number): void {
-  for (const run of group.runs.values()) {
-    if (run.first >= index) group.runs.delete(run.first);
-    else run.count = Math.min(run.count, index - run.first);
+  for (const batch of group.batches.values()) {
+    if (batch.first >= index) group.batches.delete(batch.first);
+    else batch.count = Math.min(batch.count, index - batch.first);
   }
   group.end = index;
 }
 
-function finishGroup({ name, state, stateSegment, hardState, runs }: PartialGroup): ReplayedGroup {
+function finishGroup({ name, state, stateSegment, hardState, batches }: PartialGroup): ReplayedGroup {
   const record = state?.replica ?? unknownReplica(name);
-  const live = [...runs.values()].filter(({ first, count }) => first + count > record.start.index + 1);
+  const live = [...batches.values()].filter(({ first, count }) => first + count > record.start.index + 1);
   live.sort((left, right) => left.first - right.first);
   const log = new LogGroup(record, live);
   log.hardState = hardState;
@@ -80,24 +87,24 @@ function finishGroup({ name, state, stateSegment, hardState, runs }: PartialGrou
   log.recordedCorruption = log.corruption?.message;
   const damage = log.corruption === undefined ? [] : [log.corruption.message];
   for (let at = 0; at < live.length && log.corruption === undefined; at++) {
-    const problem = runProblem(log, at);
+    const problem = batchProblem(log, at);
     if (problem !== undefined) log.corruption = corruptLog(name, problem);
   }
   return { log, damage };
 }
 
-/** Why the run at this position is corrupt or cannot follow its predecessor. */
-export function runProblem({ runs, record: { start } }: LogGroup, at: number): string | undefined {
-  const run = runs[at] as Run;
-  const before = runs[at - 1];
+/** Why the batch at this position is corrupt or cannot follow its predecessor. */
+export function batchProblem({ batches, record: { start } }: LogGroup, at: number): string | undefined {
+  const batch = batches[at] as EntryBatch;
+  const before = batches[at - 1];
   const end = before === undefined ? start.index : before.first + before.count - 1;
   const term = before?.term ?? start.term;
   let problem: string | undefined;
-  if (run.isCorrupt) problem = 'the checksum does not match';
-  else if (before === undefined ? run.first > end + 1 : run.first !== end + 1) {
+  if (batch.isCorrupt) problem = 'the checksum does not match';
+  else if (before === undefined ? batch.first > end + 1 : batch.first !== end + 1) {
     problem = `the preceding entries end at ${end}`;
-  } else if (run.term < term || (run.first <= start.index && run.term !== term)) {
-    problem = `they have term ${run.term}, and entry ${end} has term ${term}`;
+  } else if (batch.term < term || (batch.first <= start.index && batch.term !== term)) {
+    problem = `they have term ${batch.term}, and entry ${end} has term ${term}`;
   }
-  return problem && `entries from ${run.first} on: ${problem}`;
+  return problem && `entries from ${batch.first} on: ${problem}`;
 }

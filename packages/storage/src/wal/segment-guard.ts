@@ -2,7 +2,7 @@ import { fstatSync, readSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { equalBytes } from '@flotilla/base';
 import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
-import { FileVerdict } from '../datadir/file-verdict.ts';
+import { FileStatus } from '../datadir/file-status.ts';
 import { FRAME_HEADER_BYTES } from './frame.ts';
 import type { OpenSegment } from './open-segment.ts';
 import { type Segment, segmentName, segmentPath } from './segment.ts';
@@ -17,7 +17,7 @@ export class SegmentGuard {
   readonly #expected = new Uint8Array(FRAME_HEADER_BYTES);
   readonly #found = new Uint8Array(FRAME_HEADER_BYTES);
   #expectedAt = 0;
-  readonly #verdict = new FileVerdict();
+  readonly #status = new FileStatus();
   #active: OpenSegment | undefined;
 
   constructor(path: string) {
@@ -26,7 +26,7 @@ export class SegmentGuard {
 
   /** Why the latest check was incomplete. */
   get checkError(): Error | undefined {
-    return this.#verdict.checkError;
+    return this.#status.checkError;
   }
 
   /** Expects `bytes` at `offset` of the active segment: its last frame, or its header. */
@@ -39,8 +39,8 @@ export class SegmentGuard {
   /** Checks the active file, and that the files of the other segments exist in full. */
   check(others: readonly Segment[]): DataDirectoryError | undefined {
     const active = this.#active;
-    if (active === undefined) return this.#verdict.fault;
-    return this.#verdict.check([
+    if (active === undefined) return this.#status.fault;
+    return this.#status.check([
       () => this.#faultOf(active.segment, pathChange(active)),
       () => this.#faultOf(active.segment, this.#contentChange(active)),
       ...others.map((segment) => () => this.#faultOf(segment, this.#closedChange(segment))),

@@ -5,7 +5,7 @@ import { assert, plainBytes, Reader, Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { pathExists } from '../datadir/path-exists.ts';
 import { BLOCK_BYTES, SALT_BYTES, unlessInvalid } from './frame.ts';
-import type { Run } from './records.ts';
+import type { EntryBatch } from './records.ts';
 
 /** A segment is one file of the log. Its first block holds two copies of its header, and frames follow. */
 
@@ -26,13 +26,13 @@ export interface SegmentHeader {
 export interface Segment extends SegmentHeader {
   /** The offset after the last durable frame. */
   end: number;
-  /** The runs that were stored here, live or not. */
-  readonly runs: Run[];
+  /** The batches that were stored here, live or not. */
+  readonly batches: EntryBatch[];
 }
 
 export function newSegment(number: number, capacity: number, incarnation: string): Segment {
   const salt = plainBytes(randomBytes(SALT_BYTES));
-  return { number, capacity, salt, incarnation, end: BLOCK_BYTES, runs: [] };
+  return { number, capacity, salt, incarnation, end: BLOCK_BYTES, batches: [] };
 }
 
 export function segmentName(number: number): string {

@@ -12,16 +12,16 @@ import type { SpaceRetry } from '../datadir/disk-reserve.ts';
 import { GroupMap } from '../group-map.ts';
 import { logLimits, storageTuning } from '../limits.ts';
 import { unknownReplica } from '../replica-codec.ts';
-import { LogGroup, unreadableRun } from './log-group.ts';
+import { BatchReader } from './batch-reader.ts';
+import { LogGroup, unreadableBatch } from './log-group.ts';
 import { LogWriter } from './log-writer.ts';
 import { ReadPages } from './read-pages.ts';
 import { Reclaimer } from './reclaimer.ts';
-import type { NewRecord, Run } from './records.ts';
+import type { EntryBatch, NewRecord } from './records.ts';
 import type { RecoveredLog } from './recovery.ts';
-import { RunReader } from './run-reader.ts';
 
-/** Runs that one call reads from disk: about 1 ms of work. The caller continues with another call. */
-const RUNS_READ_MAX = 256;
+/** Batches that one call reads from disk: about 1 ms of work. The caller continues with another call. */
+const BATCHES_READ_MAX = 256;
 /** Above 1, so that old segments are freed faster than new ones fill under any load. */
 const MOVED_PER_WRITTEN = 2;
 
@@ -50,7 +50,7 @@ export class SegmentedLogStore implements LogStore {
   readonly #ready: (() => boolean) | undefined;
   readonly #groups = new GroupMap<LogGroup>();
   readonly #writer: LogWriter;
-  readonly #reader: RunReader;
+  readonly #reader: BatchReader;
   readonly #reclaimer: Reclaimer;
   readonly #cacheBytesMax: number;
   #cacheBytes = 0;
@@ -72,7 +72,7 @@ export class SegmentedLogStore implements LogStore {
       this.#groups.add(log.name, log);
       this.#liveBytes += log.bytes;
     }
-    this.#reader = new RunReader(path, hasher);
+    this.#reader = new BatchReader(path, hasher);
     this.#writer = new LogWriter(path, recovered, {
       timers,
       hasher,
@@ -142,13 +142,13 @@ export class SegmentedLogStore implements LogStore {
     };
     let reads = 0;
     for (let index = lo + found.length; index < hi; ) {
-      // An oversized entry has already exceeded the limit, so do not read the next run.
+      // An oversized entry has already exceeded the limit, so do not read the next batch.
       if (bytes > bytesMax) return end();
       const cached = index >= log.cache.first;
-      if (!cached && reads++ === RUNS_READ_MAX) return end();
-      const run = cached ? undefined : log.runOf(index);
-      const source = run === undefined ? log.cache.entries : this.#readRun(run);
-      const offset = run?.first ?? log.cache.first;
+      if (!cached && reads++ === BATCHES_READ_MAX) return end();
+      const batch = cached ? undefined : log.batchOf(index);
+      const source = batch === undefined ? log.cache.entries : this.#readBatch(batch);
+      const offset = batch?.first ?? log.cache.first;
       for (let at = index - offset; at < source.length && index < hi; at++) {
         const entry = must(source[at], 'an entry');
         if (bytes + entry.data.length > bytesMax && found.length > 0) return end();
@@ -198,9 +198,12 @@ export class SegmentedLogStore implements LogStore {
     return this.#cacheBytes;
   }
 
-  /** Number of runs that are no longer needed but still occupy a segment. */
+  /** Number of batches that are no longer needed but still occupy a segment. */
   get leftOverRuns(): number {
-    return this.#writer.segments.reduce((sum, { runs }) => sum + runs.filter((run) => !run.isLive).length, 0);
+    return this.#writer.segments.reduce(
+      (sum, { batches }) => sum + batches.filter((batch) => !batch.isLive).length,
+      0,
+    );
   }
 
   /** Durable writes with at least one commit since the data directory was created. */
@@ -257,9 +260,9 @@ export class SegmentedLogStore implements LogStore {
     return log;
   }
 
-  #readRun(run: Run): readonly Entry[] {
-    const entries = this.#reader.awaitEntries(run);
-    if (entries instanceof Error) throw unreadableRun(run, entries);
+  #readBatch(batch: EntryBatch): readonly Entry[] {
+    const entries = this.#reader.awaitEntries(batch);
+    if (entries instanceof Error) throw unreadableBatch(batch, entries);
     return entries;
   }
 
@@ -318,6 +321,6 @@ export class SegmentedLogStore implements LogStore {
 
 function payloadBytes(records: readonly NewRecord[]): number {
   let bytes = 0;
-  for (const record of records) if ('run' in record) bytes += record.run.bytes;
+  for (const record of records) if ('batch' in record) bytes += record.batch.bytes;
   return bytes;
 }

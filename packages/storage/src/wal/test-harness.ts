@@ -4,7 +4,7 @@ import type { Hasher, LogReader, LogStore, LogWrite, ReplicaRecord } from '@flot
 import { logLimits } from '../limits.ts';
 import { realTimers } from '../lmdb/test-harness.ts';
 import { unknownReplica } from '../replica-codec.ts';
-import type { Run } from './records.ts';
+import type { EntryBatch } from './records.ts';
 import { type RecoveredLog, recoverLog } from './recovery.ts';
 import { segmentPath } from './segment.ts';
 import { SegmentFiles } from './segment-files.ts';
@@ -57,10 +57,10 @@ export function allEntries(store: LogReader, group: GroupName): Entry[] {
   return entries;
 }
 
-/** The live run at this position in the group's log. */
-export function storedRun(path: string, { gid }: GroupName, at: number): Run {
+/** The live batch at this position in the group's log. */
+export function storedBatch(path: string, { gid }: GroupName, at: number): EntryBatch {
   const found = recover(path).groups.find(({ log }) => log.name.gid === gid);
-  return must(found?.log.runs.at(at), 'a run');
+  return must(found?.log.batches.at(at), 'a batch');
 }
 
 export function changeSegment(path: string, segment: number, change: (file: Buffer) => unknown): void {
@@ -69,6 +69,6 @@ export function changeSegment(path: string, segment: number, change: (file: Buff
   writeFileSync(segmentPath(path, segment), file, { flag: 'r+' });
 }
 
-export function flipBit(path: string, { segment, offset }: Pick<Run, 'segment' | 'offset'>): void {
+export function flipBit(path: string, { segment, offset }: Pick<EntryBatch, 'segment' | 'offset'>): void {
   changeSegment(path, segment, (file) => file.writeUInt8(file.readUInt8(offset) ^ 4, offset));
 }

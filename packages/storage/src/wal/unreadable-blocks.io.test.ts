@@ -16,7 +16,7 @@ import {
   openLog,
   recover,
   replicaOf,
-  storedRun,
+  storedBatch,
 } from './test-harness.ts';
 
 const group = { gid: 3, incarnation: 9 };
@@ -108,7 +108,7 @@ test.each([
 
 test('an incomplete last frame is torn unless an unreadable block may hold its successor', async () => {
   await crashedLog(1);
-  flipBit(path, storedRun(path, group, 0));
+  flipBit(path, storedBatch(path, group, 0));
   breakBlocks(1, 5);
   expect(recover(path)).toMatchObject({
     problems: [],

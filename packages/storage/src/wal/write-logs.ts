@@ -30,7 +30,7 @@ export async function writeSegmentedLogs(
   try {
     for (const record of recordsOf(logs)) {
       records.push(record);
-      if ('run' in record) bytes += record.run.bytes;
+      if ('batch' in record) bytes += record.batch.bytes;
       if (bytes >= logLimits.frameBytesMax || records.length >= logLimits.frameRecordsMax) await flush();
     }
     await flush();

@@ -80,7 +80,7 @@ const transacts: Rule<Command> = (rights, { op, value }) => {
 };
 
 /** Whether a user may queue for a key. That delays other transactions no more than a reservation or an intent does. */
-export function mayTakeTurn({ read, write }: Rights, key: Uint8Array): boolean {
+export function mayQueue({ read, write }: Rights, key: Uint8Array): boolean {
   return read.has(key) || write.has(key);
 }
 

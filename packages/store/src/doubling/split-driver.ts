@@ -40,7 +40,7 @@ const remedies = {
 type Obstacle = keyof typeof remedies;
 
 /** The split of one shard. */
-interface ShardRun {
+interface ShardTask {
   readonly shard: number;
   /** The expected progress of the steps in flight. */
   inFlightBytes: number;
@@ -53,12 +53,12 @@ interface ShardRun {
 }
 
 /** The progress of one group while this store leads it. */
-interface Run {
+interface GroupTask {
   readonly id: number;
   readonly replica: DataReplica;
   /** The shards that have not been opened; the last one is next. */
   readonly shards: number[];
-  open: ShardRun[];
+  open: ShardTask[];
   readonly window: TransferWindow;
   /** Infinite while a report is in flight. */
   reportAtMs: number;
@@ -71,7 +71,7 @@ interface Run {
  */
 export class SplitDriver {
   readonly #context: StoreContext;
-  #runs = new Map<Replica, Run>();
+  #tasks = new Map<Replica, GroupTask>();
   #hasTimer = false;
 
   constructor(context: StoreContext) {
@@ -82,71 +82,71 @@ export class SplitDriver {
     const { host } = this.#context;
     const config = this.#context.config();
     const doubling = config.extensions?.doubling;
-    if (doubling === undefined && this.#runs.size === 0) return;
-    const former = this.#runs;
-    this.#runs = new Map();
+    if (doubling === undefined && this.#tasks.size === 0) return;
+    const former = this.#tasks;
+    this.#tasks = new Map();
     for (const gid of doubling?.pending ?? []) {
       const replica = host.replica(gid);
       if (doubling === undefined || !isLedGroup(replica) || !supports(replica.machine.format, 'doubling'))
         continue;
       const known = former.get(replica);
-      const run = known?.id === doubling.id ? known : this.#newRun(config, doubling, replica);
-      this.#runs.set(replica, run);
-      this.#advance(run, false);
+      const task = known?.id === doubling.id ? known : this.#newTask(config, doubling, replica);
+      this.#tasks.set(replica, task);
+      this.#advance(task, false);
     }
-    for (const [replica, run] of former) {
-      if (this.#runs.get(replica) !== run) host.background.cancel('move', run.scheduled);
+    for (const [replica, task] of former) {
+      if (this.#tasks.get(replica) !== task) host.background.cancel('move', task.scheduled);
     }
   }
 
   conditions(): readonly StatusProblem[] {
-    return [...this.#runs.values()].flatMap(({ id, replica, open }): StatusProblem[] => {
+    return [...this.#tasks.values()].flatMap(({ id, replica, open }): StatusProblem[] => {
       const { shard, wait } = open.find((each) => each.wait !== undefined) ?? {};
       const waitedMs = wait === undefined ? 0 : this.#context.now() - wait.sinceMs;
       if (wait === undefined || waitedMs < STALL_MS) return [];
       const what = `doubling ${id} is waiting for ${wait.obstacle} in group ${replica.group.gid}`;
-      const evidence = `the split of shard ${shard} has waited for ${formatRoundedDuration(waitedMs)}`;
-      return [{ severity: 'warning', what, evidence, next: remedies[wait.obstacle], command: '' }];
+      const details = `the split of shard ${shard} has waited for ${formatRoundedDuration(waitedMs)}`;
+      return [{ severity: 'warning', what, evidence: details, next: remedies[wait.obstacle], command: '' }];
     });
   }
 
   /** What the splits are waiting for at this moment; undefined if none is copying. */
   limit(): CopyLimit | undefined {
-    if (this.#runs.size === 0) return undefined;
+    if (this.#tasks.size === 0) return undefined;
     const { background } = this.#context.host;
     const wait = background.waitOf('move');
-    const busy = [...this.#runs.values()].find(({ window }) => window.inFlightBytes > 0);
+    const busy = [...this.#tasks.values()].find(({ window }) => window.inFlightBytes > 0);
     if (wait !== undefined || busy === undefined) return wait;
     if (background.isContended) return 'clients';
     return busy.window.isAtMax ? 'round-trip' : 'replication';
   }
 
-  #newRun(config: ClusterConfig, { id }: DoublingRecord, replica: DataReplica): Run {
+  #newTask(config: ClusterConfig, { id }: DoublingRecord, replica: DataReplica): GroupTask {
     const { gid } = replica.group;
     const shards = config.shards.flatMap(({ owner }, shard) => (owner === gid ? [shard] : [])).reverse();
     const window = new TransferWindow(COPY_WINDOW_BYTES_MAX);
-    const scheduled = (): number => this.#advance(run, true);
-    const run: Run = { id, replica, shards, open: [], window, reportAtMs: 0, scheduled };
-    return run;
+    const scheduled = (): number => this.#advance(task, true);
+    const task: GroupTask = { id, replica, shards, open: [], window, reportAtMs: 0, scheduled };
+    return task;
   }
 
-  /** Proposes the steps that are due. One that must be charged needs a turn from the scheduler. Returns its charge. */
-  #advance(run: Run, hasTurn: boolean): number {
+  /** Proposes the steps that are due. One that must be charged waits for the scheduler. Returns its charge. */
+  #advance(task: GroupTask, isScheduled: boolean): number {
     const { host, now, config } = this.#context;
     const { depth = 0, extensions } = config();
-    if (extensions?.doubling?.id !== run.id || !isLedGroup(run.replica)) return 0;
-    this.#openShards(run, depth);
-    if (run.open.length === 0 && now() >= run.reportAtMs) this.#report(run);
+    if (extensions?.doubling?.id !== task.id || !isLedGroup(task.replica)) return 0;
+    this.#openShards(task, depth);
+    if (task.open.length === 0 && now() >= task.reportAtMs) this.#report(task);
     let chargedBytes = 0;
-    for (const each of run.open) {
-      const status = run.replica.machine.shard(each.shard);
-      const obstacle = this.#obstacleOf(run.replica, each.shard, status?.split);
+    for (const each of task.open) {
+      const status = task.replica.machine.shard(each.shard);
+      const obstacle = this.#obstacleOf(task.replica, each.shard, status?.split);
       if (obstacle !== each.wait?.obstacle) each.wait = obstacle && { obstacle, sinceMs: now() };
       if (obstacle === 'unfinished transactions') {
         // A copied shard holds off new transactions, so its last step is neither paused nor scheduled.
         if (status?.split?.hasWoundedIntent === true) this.#tickAfter(RETRY_MS);
         else if (each.inFlightBytes === 0 && now() >= each.dueAtMs)
-          this.#step(run, each, depth, STEP_BYTES_MIN);
+          this.#step(task, each, depth, STEP_BYTES_MIN);
         continue;
       }
       if (obstacle !== undefined || extensions.doubling.paused) {
@@ -154,41 +154,41 @@ export class SplitDriver {
         continue;
       }
       for (
-        let bytes = this.#nextBytes(run, each, status);
+        let bytes = this.#nextBytes(task, each, status);
         bytes > 0;
-        bytes = this.#nextBytes(run, each, status)
+        bytes = this.#nextBytes(task, each, status)
       ) {
         // Writes ahead of the copy are free, like the mirrored ones behind it. Otherwise ascending inserts could outrun it.
         const progressBytes = (status?.split?.progressBytes ?? 0) + each.inFlightBytes;
         each.chargedBytes ??= progressBytes;
         const dueBytes = Math.max(0, progressBytes + bytes - each.chargedBytes);
-        const { window } = run;
+        const { window } = task;
         if (dueBytes > 0 ? !window.fits(bytes) : window.inFlightBytes >= COPY_WINDOW_BYTES_MAX) break;
-        if (dueBytes > 0 && (!hasTurn || chargedBytes > 0)) {
-          host.background.schedule('move', run.scheduled);
+        if (dueBytes > 0 && (!isScheduled || chargedBytes > 0)) {
+          host.background.schedule('move', task.scheduled);
           break;
         }
         each.chargedBytes += dueBytes;
         chargedBytes += dueBytes;
-        this.#step(run, each, depth, bytes);
+        this.#step(task, each, depth, bytes);
       }
     }
     return chargedBytes;
   }
 
-  #openShards(run: Run, depth: number): void {
-    const { machine } = run.replica;
+  #openShards(task: GroupTask, depth: number): void {
+    const { machine } = task.replica;
     const hasSplit = (shard: number): boolean => (machine.shard(shard)?.depth ?? 0) > depth;
-    const isLarge = (shard: number): boolean => weightOf(machine.shard(shard)) > this.#stepBytes(run);
-    run.open = run.open.filter(({ shard }) => !hasSplit(shard));
-    for (let shard = run.shards.at(-1); shard !== undefined; shard = run.shards.at(-1)) {
+    const isLarge = (shard: number): boolean => weightOf(machine.shard(shard)) > this.#stepBytes(task);
+    task.open = task.open.filter(({ shard }) => !hasSplit(shard));
+    for (let shard = task.shards.at(-1); shard !== undefined; shard = task.shards.at(-1)) {
       if (!hasSplit(shard)) {
-        const isBlocked = run.open.some((each) => each.wait !== undefined || isLarge(each.shard));
-        if (isBlocked || run.open.length >= OPEN_SHARDS_MAX) return;
+        const isBlocked = task.open.some((each) => each.wait !== undefined || isLarge(each.shard));
+        if (isBlocked || task.open.length >= OPEN_SHARDS_MAX) return;
         const unknown = { seenBytes: undefined, chargedBytes: undefined, wait: undefined };
-        run.open.push({ shard, inFlightBytes: 0, dueAtMs: 0, ...unknown });
+        task.open.push({ shard, inFlightBytes: 0, dueAtMs: 0, ...unknown });
       }
-      run.shards.pop();
+      task.shards.pop();
     }
   }
 
@@ -198,7 +198,7 @@ export class SplitDriver {
     return this.#context.host.hasFullDisk(replica) ? 'disk space' : undefined;
   }
 
-  #stepBytes({ window }: Run): number {
+  #stepBytes({ window }: GroupTask): number {
     const { host, options } = this.#context;
     return Math.min(
       host.background.stepBytes('move'),
@@ -208,21 +208,21 @@ export class SplitDriver {
   }
 
   /** The expected progress of the shard's next step; 0 if it must wait for the steps in flight. */
-  #nextBytes(run: Run, each: ShardRun, status: ShardStatus | undefined): number {
+  #nextBytes(task: GroupTask, each: ShardTask, status: ShardStatus | undefined): number {
     const isFirst = each.inFlightBytes === 0 && status?.split === undefined;
     const weight = Math.max(STEP_BYTES_MIN, weightOf(status));
-    const bytes = isFirst ? Math.min(weight, this.#stepBytes(run)) : this.#stepBytes(run);
+    const bytes = isFirst ? Math.min(weight, this.#stepBytes(task)) : this.#stepBytes(task);
     // A shard that has exceeded the estimate may hold as much again.
     const leftBytes = Math.abs(weight - (status?.split?.progressBytes ?? 0)) - each.inFlightBytes;
     const isNeeded = each.inFlightBytes === 0 || leftBytes > 0;
     return isNeeded && this.#context.now() >= each.dueAtMs ? bytes : 0;
   }
 
-  #step(run: Run, each: ShardRun, depth: number, bytes: number): void {
+  #step(task: GroupTask, each: ShardTask, depth: number, bytes: number): void {
     const { host, now } = this.#context;
-    const { replica, window } = run;
+    const { replica, window } = task;
     const { shard } = each;
-    const entry = splitEntry({ id: run.id, shard, depth, bytesMax: this.#stepBytes(run) });
+    const entry = splitEntry({ id: task.id, shard, depth, bytesMax: this.#stepBytes(task) });
     const part = window.send(Math.max(bytes, STEP_BYTES_MIN), now());
     each.inFlightBytes += bytes;
     const onApplied = (ms: number): void => host.background.recordApply('move', bytes, ms);
@@ -247,11 +247,11 @@ export class SplitDriver {
     );
   }
 
-  #report(run: Run): void {
+  #report(task: GroupTask): void {
     const { command, now } = this.#context;
-    run.reportAtMs = Number.POSITIVE_INFINITY;
-    command({ kind: 'groupSplit', id: run.id, gid: run.replica.group.gid }, () => {
-      run.reportAtMs = now() + REPORT_MS;
+    task.reportAtMs = Number.POSITIVE_INFINITY;
+    command({ kind: 'groupSplit', id: task.id, gid: task.replica.group.gid }, () => {
+      task.reportAtMs = now() + REPORT_MS;
     });
   }
 

@@ -6,7 +6,7 @@ import {
   FrameKind,
   fingerprintOf,
   KEY_BYTES,
-  RUN_BYTES,
+  PERIOD_ID_BYTES,
   readEvidenceFindings,
   type StatusProblem,
   type VoteStatement,
@@ -16,7 +16,7 @@ import { controlReport } from '../admin/survey.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import { chainsAfter } from './chains.ts';
 import { mergeFindings } from './findings.ts';
-import { type EvidenceOptions, SigningRun } from './signing-run.ts';
+import { type EvidenceOptions, SigningPeriod } from './signing-period.ts';
 
 /** The private key is outside the ranges of the replicas, so no snapshot or backup contains it. */
 const PRIVATE_KEY = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x20);
@@ -39,7 +39,7 @@ export interface EvidenceStats {
   readonly verified: number;
 }
 
-/** Signed evidence (decision 106). Owns the store's key, and starts and ends a `SigningRun` as the policy says. */
+/** Signed evidence (decision 106). Owns the store's key, and starts and ends a `SigningPeriod` as the policy says. */
 export class Evidence {
   readonly #options: EvidenceOptions;
   readonly #random: Random;
@@ -48,7 +48,7 @@ export class Evidence {
   readonly #lastVotes = new WeakMap<Replica, readonly VoteStatement[]>();
   #signer: Signer | undefined;
   #hasOtherKey = false;
-  #run: SigningRun | undefined;
+  #period: SigningPeriod | undefined;
   /** A false config could return to an epoch and restart its chain, so a process signs in each epoch only once. */
   #lastEpoch = 0;
 
@@ -75,15 +75,15 @@ export class Evidence {
     );
     this.#hasOtherKey = own?.publicKey !== undefined && own.publicKey !== hexEncode(signer.publicKey);
     const epoch = config().extensions?.evidenceEpoch;
-    if (this.#hasOtherKey || epoch !== this.#lastEpoch) this.#run = undefined;
+    if (this.#hasOtherKey || epoch !== this.#lastEpoch) this.#period = undefined;
     if (!this.#hasOtherKey && epoch !== undefined && epoch > this.#lastEpoch) {
       this.#lastEpoch = epoch;
-      this.#run = new SigningRun({
+      this.#period = new SigningPeriod({
         ...this.#options,
         signing,
         signer,
         epoch,
-        runId: this.#randomBytes(RUN_BYTES),
+        periodId: this.#randomBytes(PERIOD_ID_BYTES),
         lastVotes: (replica) => this.#lastVotes.get(replica) ?? [],
       });
     }
@@ -94,7 +94,7 @@ export class Evidence {
     const { signing } = ports;
     if (this.#signer === undefined && signing !== undefined && config().policy.evidence === true)
       this.#keyAttempts.runIfDue((done) => this.#loadKey(signing, done));
-    this.#run?.tick();
+    this.#period?.tick();
   }
 
   /**
@@ -107,40 +107,40 @@ export class Evidence {
   }
 
   applied(replica: Replica): void {
-    this.#run?.applied(replica);
+    this.#period?.applied(replica);
   }
 
   onVote(replica: Replica, message: Message): void {
     const { group, raftId } = replica;
     const { from, to: candidate, term } = message;
     if (from !== raftId) {
-      this.#run?.receivedVote(replica, message);
+      this.#period?.receivedVote(replica, message);
       return;
     }
     const vote = { kind: 'vote', group, raftId, term, candidate } as const;
     this.#lastVotes.set(replica, [...(this.#lastVotes.get(replica) ?? []), vote].slice(-VOTES_KEPT));
-    this.#run?.voted(replica, vote);
+    this.#period?.voted(replica, vote);
   }
 
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
     if (!frameKinds.has(kind)) return false;
-    this.#run?.enqueue(from, kind, body);
+    this.#period?.enqueue(from, kind, body);
     return true;
   }
 
   peerDown(storeId: StoreId): void {
-    this.#run?.peerDown(storeId);
+    this.#period?.peerDown(storeId);
   }
 
   #findings(): EvidenceFindings {
-    const { suspicions = [], proofs = [] } = this.#run?.findings ?? {};
+    const { suspicions = [], proofs = [] } = this.#period?.findings ?? {};
     const { keys, config } = this.#options;
     const unconfirmed = keys.missingFrom(config()).map(({ storeId }) => storeId);
     return { suspicions, proofs, unconfirmed, unanswered: [] };
   }
 
   conditions(): readonly StatusProblem[] {
-    if (!this.#hasOtherKey) return this.#run?.findings.conditions() ?? [];
+    if (!this.#hasOtherKey) return this.#period?.findings.conditions() ?? [];
     return [
       {
         severity: 'warning',
@@ -155,7 +155,7 @@ export class Evidence {
   storeStats(): { readonly evidence: EvidenceStats } {
     const { suspicions, proofs } = this.#findings();
     const recorded = this.#options.proven(this.#options.config());
-    const verified = this.#run?.verified ?? 0;
+    const verified = this.#period?.verified ?? 0;
     return { evidence: { proofs: recorded.length + proofs.length, suspicions: suspicions.length, verified } };
   }
 

@@ -129,7 +129,7 @@ export function mergeFindings(
   reports: ReadonlyMap<StoreId, EvidenceFindings>,
   unconfirmed: readonly StoreId[],
 ): EvidenceFindings {
-  const inTurns = <T>(lists: readonly (readonly T[])[], max: number): T[] =>
+  const interleave = <T>(lists: readonly (readonly T[])[], max: number): T[] =>
     Array.from({ length: max }, (_, at) => lists.flatMap((list) => list.slice(at, at + 1)))
       .flat()
       .slice(0, max);
@@ -140,8 +140,8 @@ export function mergeFindings(
     report.proofs.filter(({ length }) => length <= evidenceLimits.proofBytes),
   );
   return {
-    suspicions: inTurns(suspicions, evidenceLimits.suspicions),
-    proofs: inTurns(proofs, evidenceLimits.proofs),
+    suspicions: interleave(suspicions, evidenceLimits.suspicions),
+    proofs: interleave(proofs, evidenceLimits.proofs),
     unconfirmed,
     unanswered: config.stores.map(({ storeId }) => storeId).filter((storeId) => !reports.has(storeId)),
   };

@@ -11,7 +11,7 @@ import { DigestSampler } from './digest-sampler.ts';
 import { handleLostRanges, lostMetadata } from './lost-ranges.ts';
 import { Rebuilder } from './rebuilder.ts';
 import { IntegrityStats } from './stats.ts';
-import { VerifyRuns } from './verify-runs.ts';
+import { Verifications } from './verifications.ts';
 
 const PERIOD_MS = 1_000;
 /** The schedule is not persistent, so the first pass comes early: a store that restarts daily is still scrubbed. */
@@ -31,7 +31,7 @@ export class Integrity {
     this.#context = context;
     this.#sampler = new DigestSampler(context);
     this.#checker = new Checker(context, this.#sampler, this.stats);
-    const runs = new VerifyRuns(context, this.#checker, this.stats);
+    const runs = new Verifications(context, this.#checker, this.stats);
     this.#rebuilder = new Rebuilder(context, this.#checker, this.stats);
     const { clock, random } = context.ports;
     const { scrubIntervalMs, scrubBytesPerSecond, verifyBytesPerSecond } = context.tuning;
@@ -87,10 +87,10 @@ export class Integrity {
    * reports them.
    */
   conditions(): StatusProblem[] {
-    const problem = (gid: number, state: string, evidence: string): StatusProblem => ({
+    const problem = (gid: number, state: string, details: string): StatusProblem => ({
       severity: 'warning',
       what: `the replica of ${formatGroup(gid)} on ${this.#context.storeId} ${state}`,
-      evidence,
+      evidence: details,
       next: 'check the disk and keep the data directory; a replica is rebuilt only when the others form a verified quorum',
       command: shell`flotilla verify --group ${gid}`,
     });

@@ -92,11 +92,11 @@ export class MoveCalls {
   ask(
     storeId: StoreId,
     group: GroupName,
-    question: CopyRequestBody,
+    request: CopyRequestBody,
     done: ReplyCallback<MoveReply>,
     slowMs = 0,
   ): void {
-    this.#copies.call(storeId, { group, question }, COPY_TIMEOUT_MS + slowMs, done);
+    this.#copies.call(storeId, { group, question: request }, COPY_TIMEOUT_MS + slowMs, done);
   }
 
   /** Finds the group's leader and sends it a step. */

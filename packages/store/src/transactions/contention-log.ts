@@ -37,7 +37,7 @@ function mostContended(entries: readonly ContendedKey[]): ContendedKey[] {
     .slice(0, CONTENDED_KEYS_MAX);
 }
 
-/** Counts the recent waits for turns on this store, by key. */
+/** Counts the recent waits for tickets on this store, by key. */
 export class ContentionLog {
   readonly #now: () => number;
   #period = 0;

@@ -68,16 +68,16 @@ export function checkKey(
   operations: readonly Operation[],
   options: LinearizabilityOptions,
 ): void {
-  const trouble = search(operations, options);
-  if (trouble === undefined) return;
-  if (trouble.kind === 'too large') {
+  const failure = search(operations, options);
+  if (failure === undefined) return;
+  if (failure.kind === 'too large') {
     throw new CheckFailure(
       'linearizability',
-      `key ${key}: the history is too large to decide around position ${trouble.windowFrom}`,
-      describeFailure(trouble, operations),
+      `key ${key}: the history is too large to decide around position ${failure.windowFrom}`,
+      describeFailure(failure, operations),
     );
   }
-  const { history, trouble: smallest } = shrink(operations, trouble, options);
+  const { history, failure: smallest } = shrink(operations, failure, options);
   throw new CheckFailure(
     'linearizability',
     `key ${key}: no order of the operations explains "${formatOperation(smallest.item.operation)}"`,
@@ -111,7 +111,7 @@ function search(
         windowFrom = item.operation.invokedAt;
         window = situations;
       }
-      if (open.length === SLOTS_MAX) return trouble('too large', item, situations, windowFrom, window);
+      if (open.length === SLOTS_MAX) return searchFailure('too large', item, situations, windowFrom, window);
       item.slot = 31 - Math.clz32(~used & -~used);
       used |= bit(item.slot);
       open.push(item);
@@ -122,7 +122,7 @@ function search(
     const after = explain(situations, open, answer, longest, options.situationsMax ?? SEARCH_NODES_MAX);
     if (after === undefined || after.size === 0) {
       const kind = after === undefined ? 'too large' : 'contradiction';
-      return trouble(kind, answer, before, windowFrom, window);
+      return searchFailure(kind, answer, before, windowFrom, window);
     }
     open.splice(open.indexOf(answer), 1);
     used &= ~bit(answer.slot);
@@ -132,7 +132,7 @@ function search(
   return undefined;
 }
 
-function trouble(
+function searchFailure(
   kind: SearchFailure['kind'],
   item: Item,
   before: SearchNodes,
@@ -310,18 +310,18 @@ function shrink(
   operations: readonly Operation[],
   first: SearchFailure,
   options: LinearizabilityOptions,
-): { readonly history: readonly Operation[]; readonly trouble: SearchFailure } {
+): { readonly history: readonly Operation[]; readonly failure: SearchFailure } {
   let history = operations.filter((operation) => operation.invokedAt <= first.item.until);
-  let trouble = first;
+  let failure = first;
   for (const operation of history.toReversed()) {
     if (mayChange(operation) || history.length > 2_000) continue;
     const without = history.filter((other) => other !== operation);
     const found = search(without, options);
     if (found?.kind !== 'contradiction') continue;
     history = without;
-    trouble = found;
+    failure = found;
   }
-  return { history, trouble };
+  return { history, failure };
 }
 
 /** A write that may have left the key in this state. */
@@ -338,7 +338,7 @@ function writerOf(
   });
 }
 
-function describeFailure(trouble: SearchFailure, operations: readonly Operation[]): string[] {
+function describeFailure(failure: SearchFailure, operations: readonly Operation[]): string[] {
   const someStates = (states: readonly RegisterState[]): string[] => {
     const words = states.slice(0, 5).map((state) => {
       const writer = writerOf(state, operations);
@@ -346,18 +346,18 @@ function describeFailure(trouble: SearchFailure, operations: readonly Operation[
     });
     return states.length > 5 ? [...words, `  and ${states.length - 5} more`] : words;
   };
-  const until = trouble.item.until;
+  const until = failure.item.until;
   const open = (operation: Operation): boolean =>
-    operation.invokedAt < trouble.windowFrom && isUnknown(operation) && mayChange(operation);
+    operation.invokedAt < failure.windowFrom && isUnknown(operation) && mayChange(operation);
   return [
     'at the last moment with no answer outstanding the key may have been:',
-    ...someStates(trouble.windowStates),
+    ...someStates(failure.windowStates),
     ...operations.filter(open).map((operation) => `still open: ${formatOperation(operation)}`),
     'then:',
     ...operations
-      .filter((operation) => operation.invokedAt >= trouble.windowFrom && operation.invokedAt <= until)
+      .filter((operation) => operation.invokedAt >= failure.windowFrom && operation.invokedAt <= until)
       .map((operation) => `  ${formatOperation(operation)}`),
     'just before the inconsistent response, the key may have been:',
-    ...someStates(trouble.states),
+    ...someStates(failure.states),
   ];
 }

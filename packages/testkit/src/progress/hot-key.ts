@@ -6,15 +6,15 @@ import type { Step } from './traffic.ts';
 
 const HOT = 'app/hot';
 const CONTENDERS_PER_CLIENT = 4;
-/** One optimistic run and one in its turn. A move or a new leader can cause another. */
+/** One optimistic run and one with a ticket. A move or a new leader can cause another. */
 const MEAN_RUNS_MAX = 3;
 
 async function readCount(from: Db | Tx): Promise<number> {
   return Number((await from.get(HOT))?.text() ?? 0);
 }
 
-/** A client whose connections close when it gets its turn, as they do when its process is killed. */
-async function crashInTurn(db: Db): Promise<void> {
+/** A client whose connections close when it gets its ticket, as they do when its process is killed. */
+async function crashWithTicket(db: Db): Promise<void> {
   let runs = 0;
   try {
     await db.transaction(async (tx) => {
@@ -45,7 +45,7 @@ export function hotKey(cluster: ApiCluster, clients: readonly Db[]): Step {
         }),
       );
     const calls = clients.flatMap((db) => new Array<Db>(CONTENDERS_PER_CLIENT).fill(db)).map(contend);
-    const crash = random.chance(0.3) && crashInTurn(cluster.client(`crash${++crashes}`, 'app').db);
+    const crash = random.chance(0.3) && crashWithTicket(cluster.client(`crash${++crashes}`, 'app').db);
     await Promise.allSettled([...calls, crash]);
     await Promise.all([...calls, crash]);
     const added = (await readCount(clients[0] as Db)) - before;

@@ -178,14 +178,14 @@ export class TierRun {
     const full = { requestId: core.requestId(), ...params } as AdminParams[M];
     for (;;) {
       let result: AdminResults[M] | undefined;
-      let trouble: string | undefined;
+      let problem: string | undefined;
       core.admin(method, full, core.deadlineMs(REQUEST_MS), (call) => {
         result = call.result;
-        trouble = call.failure?.message ?? '';
+        problem = call.failure?.message ?? '';
       });
-      this.#cluster.world.waitFor(() => trouble !== undefined, 2 * REQUEST_MS);
+      this.#cluster.world.waitFor(() => problem !== undefined, 2 * REQUEST_MS);
       if (result !== undefined) return result;
-      this.#wait(`${method} did not succeed (${trouble})`);
+      this.#wait(`${method} did not succeed (${problem})`);
     }
   }
 
@@ -198,9 +198,9 @@ export class TierRun {
   }
 
   /** Pauses before the next attempt, or fails if the time is up. */
-  #wait(trouble: string): void {
+  #wait(problem: string): void {
     const { time } = this.#cluster.world;
-    if (time.monoMs() >= this.#dueMs) this.#fail(`after ${LIVENESS_MS / 1000} s, ${trouble}`);
+    if (time.monoMs() >= this.#dueMs) this.#fail(`after ${LIVENESS_MS / 1000} s, ${problem}`);
     time.advance(RETRY_MS);
   }
 

@@ -133,7 +133,7 @@ export class Dialler {
         ? !peer.bulkFailureLogged && peer.slots[Lane.consensus].link !== undefined
         : slot.backoff.failures === 1;
     if (slot.lane === Lane.bulk) peer.bulkFailureLogged ||= isFirstFailure;
-    else if (link.wasOpen || !peer.trouble.startsWith(FATAL_PREFIX)) peer.trouble = reason;
+    else if (link.wasOpen || !peer.lastError.startsWith(FATAL_PREFIX)) peer.lastError = reason;
     this.#options.log.log(isFirstFailure ? 'info' : 'debug', 'peer-unreachable', {
       storeId,
       lane: laneName(link.lane),

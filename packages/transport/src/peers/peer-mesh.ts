@@ -525,7 +525,7 @@ export class PeerMesh implements PeerLinks {
     };
     this.#log.log('info', 'peer-down', fields);
     if (slot.lane === Lane.bulk) this.#handler?.onBulkDown(peer.storeId);
-    else Object.assign(peer, { trouble: reason, lastReceivedAtMs: link.lastReceivedAtMs });
+    else Object.assign(peer, { lastError: reason, lastReceivedAtMs: link.lastReceivedAtMs });
     if (!peer.announced || slot.lane !== Lane.consensus) return;
     peer.announced = false;
     this.#handler?.onDown(peer.storeId);

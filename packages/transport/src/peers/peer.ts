@@ -26,7 +26,7 @@ export class Peer {
   /** A dial failure of the bulk lane alone has been logged since that lane was last up. */
   bulkFailureLogged = false;
   /** Why the consensus lane is down: the last close reason or dial error. */
-  trouble = '';
+  lastError = '';
   lineageConflict: LineageConflict | undefined;
   /** The last receive time of the previous consensus link; initially, when the peer became known. */
   lastReceivedAtMs: number;
@@ -91,7 +91,7 @@ export function laneStatus(
 ): Omit<PeerStatus, 'storeId' | 'address' | 'wanted' | 'clockOffsetMs'> {
   const links = peer?.links ?? [];
   const consensus = peer?.slots[Lane.consensus].link;
-  const trouble = peer?.lineageConflict === undefined ? (peer?.trouble ?? '') : LINEAGE_CONFLICT;
+  const lastError = peer?.lineageConflict === undefined ? (peer?.lastError ?? '') : LINEAGE_CONFLICT;
   return {
     consensusUp: consensus !== undefined,
     bulkUp: peer?.slots[Lane.bulk].link !== undefined,
@@ -99,7 +99,7 @@ export function laneStatus(
     silentMs: nowMs - (consensus?.lastReceivedAtMs ?? peer?.lastReceivedAtMs ?? nowMs),
     unansweredMs: consensus && nowMs - consensus.lastPongAtMs,
     queuedBytes: links.reduce((sum, link) => sum + link.queuedBytes, 0),
-    trouble: consensus === undefined ? trouble : '',
+    trouble: consensus === undefined ? lastError : '',
     lineageConflict: peer?.lineageConflict,
   };
 }

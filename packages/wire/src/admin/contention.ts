@@ -5,7 +5,7 @@ import { bytes, count, listOf, record, resultOf } from '../control-fields.ts';
 export type ContendedKey = {
   /** The key, or the start of a range that the transactions scanned. */
   readonly key: Uint8Array;
-  /** How often a transaction had to wait for its turn. */
+  /** How often a transaction had to wait for its ticket. */
   readonly waits: number;
   /** The longest of the waits that have ended. */
   readonly longestWaitMs: number;

@@ -23,11 +23,11 @@ import { limits } from '../limits.ts';
 export const severities = ['critical', 'warning', 'advice'] as const;
 export type Severity = (typeof severities)[number];
 
-/** A problem, the evidence for it, and the suggested fix. */
+/** A problem, its details, and the suggested fix. */
 export type StatusProblem = {
   readonly severity: Severity;
   readonly what: string;
-  /** Empty if `what` needs no evidence. */
+  /** The details of the problem; empty if `what` needs none. */
   readonly evidence: string;
   /** The suggested action. */
   readonly next: string;

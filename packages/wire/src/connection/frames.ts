@@ -67,13 +67,13 @@ export const FrameKind = {
   adminReply: 52,
   /** Asks for the events of a watch, and is answered by a `reply`. Since protocol 2. */
   poll: 58,
-  /** A transaction asks for its turn on a key, and is answered by a `reply`. Since format 3. */
+  /** A transaction asks for a ticket in the queue of a key, and is answered by a `reply`. Since format 3. */
   keyTurn: 59,
   /** Ends a standing poll: its request u32. Sent only in a cluster of format 3. */
   pollCancel: 61,
   /** One step of a backup in one group, answered by a `reply`. Since protocol 2. */
   backup: 60,
-  /** Waits for a waiter's turn at a lock, and is answered by a `reply`. Since format 3. */
+  /** Waits until a lock's waiter may continue, and is answered by a `reply`. Since format 3. */
   turn: 62,
   /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
   recovery: 56,

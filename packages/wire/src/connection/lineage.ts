@@ -46,7 +46,7 @@ export type Lineage = ValueOf<typeof lineage>;
 export const writeLineage = lineage.write;
 export const readLineage = lineage.read;
 
-/** The refusal code, and the `trouble` that a link report shows. */
+/** The refusal code, and the last error that a link report shows. */
 export const LINEAGE_CONFLICT = 'lineage-conflict';
 
 /** The advice that logs, readiness and status give about a store that is refused for its lineage. */

@@ -2,15 +2,15 @@ import { EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 
 /**
- * Lock queues. The `value` of their commands, and the body of a `turn` frame:
+ * Lock queues. The `value` of their commands, and the body of a lock wait (`FrameKind.turn`):
  *
  *   acquire:    waiter u48 · value of the record
  *   leaveQueue: waiter u48
- *   turn:       request u32 · gid u32 · shard u16 · waiter u48 · key bytes16
+ *   lock wait:  request u32 · gid u32 · shard u16 · waiter u48 · key bytes16
  *
  * The client chooses a waiter's ID at random. An `acquire` that must wait has a conflict with the shard's revision.
  *
- * The results of a `turn` are: may continue u8 · token u53. The token is that of a handover to the waiter. If it is 0, the
+ * The results of a wait are: may continue u8 · token u53. The token is that of a handover to the waiter. If it is 0, the
  * waiter repeats its `acquire`: at once if it may continue, and otherwise after a backoff.
  */
 
@@ -28,7 +28,7 @@ export const lockLimits = {
   handoverWithin: 0.1,
 } as const;
 
-export interface TurnRequest {
+export interface LockWaitRequest {
   readonly request: number;
   readonly gid: number;
   readonly shard: number;
@@ -57,15 +57,15 @@ export function waiterOf(bytes: Uint8Array): number {
   return readWaiter(new Reader(bytes));
 }
 
-export function writeTurnRequest(out: Writer, turn: TurnRequest): void {
-  out.u32(turn.request);
-  out.u32(turn.gid);
-  out.u16(turn.shard);
-  writeWaiter(out, turn.waiter);
-  out.bytes16(turn.key);
+export function writeLockWaitRequest(out: Writer, lockWait: LockWaitRequest): void {
+  out.u32(lockWait.request);
+  out.u32(lockWait.gid);
+  out.u16(lockWait.shard);
+  writeWaiter(out, lockWait.waiter);
+  out.bytes16(lockWait.key);
 }
 
-export function readTurnRequest(from: Reader): TurnRequest {
+export function readLockWaitRequest(from: Reader): LockWaitRequest {
   const head = { request: from.u32(), gid: from.u32(), shard: from.u16(), waiter: readWaiter(from) };
   const key = new Uint8Array(from.bytes16(limits.keyBytes));
   from.expectEnd();

@@ -27,7 +27,7 @@ export const evidenceLimits = {
 } as const;
 
 export const KEY_BYTES = 32;
-export const RUN_BYTES = 16;
+export const PERIOD_ID_BYTES = 16;
 export const DIGEST_BYTES = 32;
 const SIGNATURE_BYTES = 64;
 /** Precedes the signed bytes, so that a signature is valid for no other purpose or format. */
@@ -61,7 +61,7 @@ const batchBody = message(
     incarnation: text32(64),
     publicKey: fixedBytes(KEY_BYTES),
     /** Drawn whenever a process begins to sign. */
-    run: fixedBytes(RUN_BYTES),
+    run: fixedBytes(PERIOD_ID_BYTES),
     statements: list(statement, evidenceLimits.statementsPerBatch),
   }),
 );

@@ -54,10 +54,10 @@ export type SnapshotChunk = ValueOf<typeof chunk>;
 export const writeSnapshotChunk = chunk.write;
 export const readSnapshotChunk = chunk.decode;
 
-export const SnapshotVerdict = { next: 0, done: 1, refused: 2 } as const;
-export type SnapshotVerdict = (typeof SnapshotVerdict)[keyof typeof SnapshotVerdict];
+export const SnapshotAckStatus = { next: 0, done: 1, refused: 2 } as const;
+export type SnapshotAckStatus = (typeof SnapshotAckStatus)[keyof typeof SnapshotAckStatus];
 
-const ack = extensibleMessage(struct({ stream: u53, number: u32, verdict: u8 as Layout<SnapshotVerdict> }));
+const ack = extensibleMessage(struct({ stream: u53, number: u32, verdict: u8 as Layout<SnapshotAckStatus> }));
 export type SnapshotAck = ValueOf<typeof ack>;
 export const writeSnapshotAck = ack.write;
 export const readSnapshotAck = ack.decode;

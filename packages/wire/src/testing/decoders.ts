@@ -40,7 +40,7 @@ import {
   RelayEvent,
 } from '../connection/relay.ts';
 import { emptyCommand, Op, readCommand, writeCommand } from '../data/commands.ts';
-import { readTurnRequest, writeTurnRequest } from '../data/locks.ts';
+import { readLockWaitRequest, writeLockWaitRequest } from '../data/locks.ts';
 import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../data/reads.ts';
 import {
   BatchStatus,
@@ -106,6 +106,7 @@ import {
   writeSnapshotSummary,
   writeSnapshotSummaryReply,
 } from '../replication/snapshot-summaries.ts';
+import { KeyQueueMode, readKeyQueueRequest, writeKeyQueueRequest } from '../transactions/key-queues.ts';
 import {
   decodeRecoveryReply,
   decodeRecoveryRequest,
@@ -113,7 +114,6 @@ import {
   encodeRecoveryRequest,
 } from '../transactions/recovery-messages.ts';
 import { decodeTransactionCommand, encodeTransactionCommand } from '../transactions/transactions.ts';
-import { readKeyTurnRequest, TurnMode, writeKeyTurnRequest } from '../transactions/turns.ts';
 import { outcomes, replies, requests, stepReplies, steps } from './move-samples.ts';
 import { transactionSamples } from './transaction-samples.ts';
 
@@ -414,10 +414,10 @@ export const decoders: readonly Decoder[] = [
   ),
   [
     'key turn',
-    (bytes) => readKeyTurnRequest(new Reader(bytes)),
+    (bytes) => readKeyQueueRequest(new Reader(bytes)),
     written((out) => {
-      const turn = { request: 1, gid: 2, shard: 3, priority: 4, mode: TurnMode.shared, ageMs: 5 };
-      writeKeyTurnRequest(out, { ...turn, key: utf8Encode('k') });
+      const turn = { request: 1, gid: 2, shard: 3, priority: 4, mode: KeyQueueMode.shared, ageMs: 5 };
+      writeKeyQueueRequest(out, { ...turn, key: utf8Encode('k') });
     }),
   ],
   [
@@ -431,9 +431,9 @@ export const decoders: readonly Decoder[] = [
   ],
   [
     'turn',
-    (bytes) => readTurnRequest(new Reader(bytes)),
+    (bytes) => readLockWaitRequest(new Reader(bytes)),
     written((out) =>
-      writeTurnRequest(out, { request: 1, gid: 2, shard: 3, waiter: 4, key: utf8Encode('k') }),
+      writeLockWaitRequest(out, { request: 1, gid: 2, shard: 3, waiter: 4, key: utf8Encode('k') }),
     ),
   ],
   [

@@ -103,7 +103,7 @@ export const copies: readonly Variant[] = [
     rule: 'a source does not serve changes that it has trimmed',
     harm: 'wrong content',
     bounds: 'trimmed',
-    patches: [patch(source, 'if (request.from < open.r0) return', 'if (false) return'), noDigest],
+    patches: [patch(source, 'if (request.from < open.baseRevision) return', 'if (false) return'), noDigest],
   },
   {
     name: 'index-not-stored',

@@ -39,11 +39,11 @@ export function outcomeOf(operation: Operation): Outcome {
 function goesFirst(operation: Operation, isRetry: boolean): boolean {
   if (!(operation instanceof WriteOperation)) return isRetry;
   if (!hasSession(operation.op)) return true;
-  return isRetry && (operation.session !== undefined || operation.trouble !== retryReasons.cold);
+  return isRetry && (operation.session !== undefined || operation.retryReason !== retryReasons.cold);
 }
 
 function endFallback(operation: Operation): void {
-  operation.detour = undefined;
+  operation.fallback = undefined;
 }
 
 /**
@@ -212,10 +212,10 @@ export class Dispatcher implements DispatchContext {
     const lane = isWrite ? group.writeLane() : this.#readLane(group, operation as ReadOperation);
     const isRetry = operation.phase !== Phase.idle;
     operation.phase = Phase.queued;
-    if (operation.detour !== undefined) lane.hasFallbacks = true;
+    if (operation.fallback !== undefined) lane.hasFallbacks = true;
     if (isRetry) {
       this.retries++;
-      const reason = operation.trouble?.kind ?? 'route';
+      const reason = operation.retryReason?.kind ?? 'route';
       this.ports.observe?.({ event: 'retry', shard: operation.shard, gid, reason });
     }
     (goesFirst(operation, isRetry) ? lane.retries : lane.fresh).push(operation);
@@ -227,7 +227,7 @@ export class Dispatcher implements DispatchContext {
 
   /** Retries the operation after `delayMs`, without blocking its lane. */
   pause(operation: Operation, delayMs: number, retryReason: RetryReason): void {
-    operation.trouble = retryReason;
+    operation.retryReason = retryReason;
     operation.phase = Phase.waiting;
     operation.redirects = 0;
     operation.retryAtMs = this.ports.clock.monoMs() + Math.max(1, delayMs);
@@ -275,7 +275,7 @@ export class Dispatcher implements DispatchContext {
     // End the backoff of operations whose shard now has a new route.
     this.#waiting.each((operation) => {
       const isFound = this.routes.epochFor(operation) !== operation.epoch;
-      if (operation.trouble === retryReasons.moved && isFound) operation.retryAtMs = 0;
+      if (operation.retryReason === retryReasons.moved && isFound) operation.retryAtMs = 0;
     });
     this.#endWaits();
     this.wake();
@@ -353,7 +353,7 @@ export class Dispatcher implements DispatchContext {
   }
 
   #park(operation: Operation, retryReason: RetryReason): void {
-    operation.trouble = retryReason;
+    operation.retryReason = retryReason;
     operation.phase = Phase.waiting;
     this.#parked.push(operation);
     this.needConfig();
@@ -537,7 +537,7 @@ export class Dispatcher implements DispatchContext {
   }
 
   #expire(operation: Operation, lane: Lane | undefined): void {
-    const retryReason = lane?.retryReason ?? operation.trouble;
+    const retryReason = lane?.retryReason ?? operation.retryReason;
     const where =
       lane === undefined ? `shard ${operation.shard}` : `shard ${operation.shard}, group ${lane.group.gid}`;
     const outcome = outcomeOf(operation);

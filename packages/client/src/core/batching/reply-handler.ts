@@ -190,8 +190,8 @@ export class ReplyHandler implements BatchOwner {
   #retry(operations: readonly Operation[], retryReason: RetryReason, keepFallback = false): void {
     for (const operation of operations) {
       if (operation.phase === Phase.done) continue;
-      operation.trouble = retryReason;
-      if (!keepFallback) operation.detour = undefined;
+      operation.retryReason = retryReason;
+      if (!keepFallback) operation.fallback = undefined;
       this.#dispatcher.route(operation);
     }
   }
@@ -202,10 +202,10 @@ export class ReplyHandler implements BatchOwner {
 
   /** Ends an operation's fallback, whatever its result. If the target served the shard, the route is updated to it. */
   #endFallback(operation: Operation, result: Result): void {
-    const { detour, shard } = operation;
-    if (detour === undefined) return;
-    operation.detour = undefined;
-    if (isServed(result)) this.#dispatcher.routes.patch(shard, detour.gid, detour.epoch);
+    const { fallback, shard } = operation;
+    if (fallback === undefined) return;
+    operation.fallback = undefined;
+    if (isServed(result)) this.#dispatcher.routes.patch(shard, fallback.gid, fallback.epoch);
   }
 
   /**
@@ -218,7 +218,7 @@ export class ReplyHandler implements BatchOwner {
     if (retryAfterMs === 0) {
       // The read did not fit in the reply, or the write exceeded the entry's work limit. The operations ahead
       // of it have finished, so it retries immediately and keeps its position.
-      operation.trouble = retryReasons.crowded;
+      operation.retryReason = retryReasons.crowded;
       dispatcher.route(operation);
       return;
     }
@@ -283,7 +283,7 @@ export class ReplyHandler implements BatchOwner {
     dispatcher.routes.split(operation, batch.lane.group.gid, result.epoch);
     if (operation.isKeyed) {
       operation.shard = BY_KEY;
-      operation.trouble = retryReasons.moved;
+      operation.retryReason = retryReasons.moved;
       dispatcher.route(operation);
       return;
     }
@@ -299,7 +299,7 @@ export class ReplyHandler implements BatchOwner {
     routes.patch(operation.shard, gid, epoch);
     const owner = routes.owner[operation.shard] as number;
     const learned = owner !== batch.lane.group.gid || routes.epoch[operation.shard] !== operation.epoch;
-    operation.trouble = retryReasons.moved;
+    operation.retryReason = retryReasons.moved;
     if (learned && operation.redirects < tuning.redirectsMax) {
       operation.redirects++;
       dispatcher.route(operation);
@@ -335,7 +335,7 @@ export class ReplyHandler implements BatchOwner {
       return;
     }
     this.#dispatcher.forgetSession(operation);
-    operation.trouble = retryReasons.noSession;
+    operation.retryReason = retryReasons.noSession;
     this.#dispatcher.route(operation);
   }
 

@@ -3,7 +3,7 @@ import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { WriteOperation } from '../operations/operation.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
-import { TurnCall } from './turn-call.ts';
+import { LockWaitCall } from './lock-wait-call.ts';
 
 /** The share of its lifetime after which a place is renewed. */
 const RENEW_AT = 1 / 3;
@@ -46,7 +46,7 @@ export function hasLockQueues({ routes }: ClientCore): boolean {
 
 /**
  * Waits for a lock in its queue. One command, `acquire`, joins the queue, renews the place and takes the lock. Between two
- * of them, the waiter asks the leader to report its turn, or that a release has handed it the lock.
+ * of them, the waiter asks the leader to report that it may continue, or that a release has handed it the lock.
  * If that report is lost, the next renewal takes the lock.
  */
 export class LockWaiter {
@@ -110,7 +110,7 @@ export class LockWaiter {
       this.#listener.onGranted(token, sentAtMs);
     } else if (result?.status === Status.conflict) {
       this.#listener.onQueued(sentAtMs);
-      this.#awaitTurn(shard, result.version, sentAtMs);
+      this.#waitAtLeader(shard, result.version, sentAtMs);
     } else if (reason?.retry === 'backoff') {
       this.#backOff();
     } else {
@@ -124,7 +124,7 @@ export class LockWaiter {
    * Waits at the leader until the waiter may continue. The last attempt was sent at `sentAtMs`, and renewed the
    * place at this revision of the shard.
    */
-  #awaitTurn(shard: number, revision: number, sentAtMs: number): void {
+  #waitAtLeader(shard: number, revision: number, sentAtMs: number): void {
     const core = this.#core;
     const gid = core.routes.owner[shard] as number;
     const link = core.leaderLink(gid);
@@ -132,7 +132,7 @@ export class LockWaiter {
       this.#backOff();
       return;
     }
-    const call = new TurnCall(core.ports, sentAtMs + RENEW_AT * this.#placeTtl, (hasWaited, token) => {
+    const call = new LockWaitCall(core.ports, sentAtMs + RENEW_AT * this.#placeTtl, (hasWaited, token) => {
       // A former leader may report a handover that has ended since.
       if (token > revision) return this.#listener.onGranted(token, sentAtMs);
       if (!hasWaited) return this.#backOff();

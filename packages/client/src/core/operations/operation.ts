@@ -15,7 +15,7 @@ export type Phase = (typeof Phase)[keyof typeof Phase];
 /** Shard number meaning that the shard is derived from the key. */
 export const BY_KEY = -1;
 
-/** An attempt at the target of a move whose source is unreachable; see `chooseDetours`. */
+/** An attempt at the target of a move whose source is unreachable; see `chooseFallbacks`. */
 export interface MoveFallback {
   readonly gid: number;
   readonly epoch: number;
@@ -40,12 +40,12 @@ export abstract class Operation {
   lockWaits = 0;
   /** When the current group first reported the shard as not ready, or -1. */
   arrivingSinceMs = -1;
-  detour: MoveFallback | undefined;
+  fallback: MoveFallback | undefined;
   /** When the current backoff ends. */
   retryAtMs = 0;
   /** Size charged against the client's memory limit. */
   bytes = 0;
-  trouble: RetryReason | undefined;
+  retryReason: RetryReason | undefined;
   /** Byte fields are views of the reply frame: copy them to retain them. */
   result: Result | undefined;
   failure: ClientFailure | undefined;
@@ -55,6 +55,24 @@ export abstract class Operation {
   behind: Operation | undefined;
 
   abstract settled(): void;
+
+  /** @deprecated Use `fallback`. */
+  get detour(): MoveFallback | undefined {
+    return this.fallback;
+  }
+
+  set detour(value: MoveFallback | undefined) {
+    this.fallback = value;
+  }
+
+  /** @deprecated Use `retryReason`. */
+  get trouble(): RetryReason | undefined {
+    return this.retryReason;
+  }
+
+  set trouble(value: RetryReason | undefined) {
+    this.retryReason = value;
+  }
 }
 
 export abstract class WriteOperation extends Operation implements Command {

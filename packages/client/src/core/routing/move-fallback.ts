@@ -35,8 +35,8 @@ export function chooseFallbacks(group: Group, routes: Routes, random: Random, no
   const visit = (operation: Operation): void => {
     const { shard } = operation;
     if (shards.size >= tuning.fallbacksMax || shards.has(shard)) return;
-    operation.detour = fallbackOf(shard, routes.config);
-    if (operation.detour !== undefined) shards.add(shard);
+    operation.fallback = fallbackOf(shard, routes.config);
+    if (operation.fallback !== undefined) shards.add(shard);
   };
   for (const lane of group.lanes.values()) {
     lane.retries.each(visit);

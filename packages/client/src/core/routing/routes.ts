@@ -142,16 +142,16 @@ export class Routes {
 
   /** Returns the group for an operation. A fallback ends as soon as the shard's epoch changes. */
   gidFor(operation: Operation): number {
-    const { detour, shard } = operation;
-    if (detour !== undefined) {
-      if (this.epoch[shard] === detour.epoch - 1) return detour.gid;
-      operation.detour = undefined;
+    const { fallback, shard } = operation;
+    if (fallback !== undefined) {
+      if (this.epoch[shard] === fallback.epoch - 1) return fallback.gid;
+      operation.fallback = undefined;
     }
     return this.owner[shard] as number;
   }
 
   /** Returns the shard epoch to send with the operation. */
   epochFor(operation: Operation): number {
-    return operation.detour?.epoch ?? (this.epoch[operation.shard] as number);
+    return operation.fallback?.epoch ?? (this.epoch[operation.shard] as number);
   }
 }

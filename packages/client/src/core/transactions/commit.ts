@@ -26,7 +26,7 @@ import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
 import { busiestKey, homeOf, partsByShard, type TransactionRequest } from './parts.ts';
 import { Step } from './step.ts';
-import type { Turns } from './turns.ts';
+import type { Tickets } from './tickets.ts';
 
 const TOO_LARGE =
   `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group, ` +
@@ -83,7 +83,7 @@ export class TransactionCommit {
     done: (commit: TransactionCommit) => void,
   ) {
     this.#core = core;
-    this.#request = request;
+    this.#request = request.turns === undefined ? request : { tickets: request.turns, ...request };
     this.#deadlineMs = deadlineMs;
     this.#done = done;
   }
@@ -146,9 +146,9 @@ export class TransactionCommit {
     const isLocal = ({ shard }: Part): boolean => !this.#preparesAll && owner[shard] === owner[home.shard];
     const others = this.#parts.filter((part) => part !== home);
     const remote = others.filter((part) => !isLocal(part));
-    const { priority, turns } = this.#request;
-    if (remote.length > 0 && turns?.wantHot(remote.flatMap(({ writes }) => writes.map(({ key }) => key)))) {
-      this.#startInTurn(turns);
+    const { priority, tickets } = this.#request;
+    if (remote.length > 0 && tickets?.wantHot(remote.flatMap(({ writes }) => writes.map(({ key }) => key)))) {
+      this.#startWhenGranted(tickets);
       return;
     }
     const attempt: OpenAttempt = {
@@ -191,7 +191,7 @@ export class TransactionCommit {
     step.doubtful = isDoubtful;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
     const key = command.op === Op.prepare ? busiestKey(command.part) : undefined;
-    if (key !== undefined && this.#request.turns?.canAdd(key) === true) step.turnKey = key;
+    if (key !== undefined && this.#request.tickets?.canAdd(key) === true) step.queueKey = key;
     this.#steps.add(step);
     this.#core.submit(step);
   }
@@ -199,19 +199,19 @@ export class TransactionCommit {
   #settled(step: Step): void {
     const attempt = this.#attempt;
     if (!this.#steps.delete(step) || attempt === undefined) return;
-    const { result, turnKey } = step;
-    const { turns } = this.#request;
+    const { result, queueKey } = step;
+    const { tickets } = this.#request;
     if (step.failure !== undefined) {
-      if (turns !== undefined && step.trouble === retryReasons.locked) this.#noteLocked(turns, step);
+      if (tickets !== undefined && step.retryReason === retryReasons.locked) this.#noteLocked(tickets, step);
       if (step.failure.code === 'denied' && !step.doubtful) attempt.mayCommit = false;
       this.#fail(step.failure);
     } else if (result?.status === Status.notReady && result.retryAfterMs === tierLimits.recallRetry) {
       this.#retryAfterRecall(attempt);
-    } else if (result?.status === Status.notReady && turns !== undefined && turnKey !== undefined) {
+    } else if (result?.status === Status.notReady && tickets !== undefined && queueKey !== undefined) {
       // Polling the lock would put every contender's prepare into the log, again and again.
       this.#endAttempt();
-      turns.want(turnKey, true);
-      this.#startInTurn(turns);
+      tickets.want(queueKey, true);
+      this.#startWhenGranted(tickets);
     } else if (result?.status === Status.transactionFailed) {
       this.#refused(attempt, step, result);
     } else if (result?.status !== Status.ok) {
@@ -226,17 +226,17 @@ export class TransactionCommit {
     }
   }
 
-  #startInTurn(turns: Turns): void {
-    turns.acquire((reason) => {
+  #startWhenGranted(tickets: Tickets): void {
+    tickets.acquire((reason) => {
       if (this.#isDone) return;
       if (reason === undefined) this.start();
       else this.#fail(reason);
     });
   }
 
-  #noteLocked(turns: Turns, { shard }: Step): void {
+  #noteLocked(tickets: Tickets, { shard }: Step): void {
     const part = this.#parts.find((each) => each.shard === shard);
-    turns.contendedKey ??= part && (busiestKey(part) ?? part.checks[0]?.key);
+    tickets.contendedKey ??= part && (busiestKey(part) ?? part.checks[0]?.key);
   }
 
   #refused(attempt: OpenAttempt, step: Step, { reason, shard, index, number }: FailedTransaction): void {
@@ -310,14 +310,14 @@ export class TransactionCommit {
 
   /**
    * Starts a new attempt after a delay for the recall of a cold value. The shard has recorded that the attempt
-   * failed. The transaction waits without locks, turns or a sequence number.
+   * failed. The transaction waits without locks, tickets or a sequence number.
    */
   #retryAfterRecall(attempt: OpenAttempt): void {
     const { clock, random } = this.#core.ports;
     const nowMs = clock.monoMs();
     attempt.mayCommit = false;
     this.#endAttempt();
-    this.#request.turns?.release(failure('aborted', 'the attempt has ended'));
+    this.#request.tickets?.release(failure('aborted', 'the attempt has ended'));
     this.#coldSinceMs ??= nowMs;
     const delayMs = coldDelayMs(random, tierLimits.recallRetry, nowMs - this.#coldSinceMs);
     if (nowMs + delayMs < this.#deadlineMs) this.#after(delayMs, () => this.start());

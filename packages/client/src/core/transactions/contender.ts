@@ -3,10 +3,10 @@ import { CheckKind } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type FailureCode, failure } from '../failure.ts';
 import { conflictDelayMs } from '../retry/backoff.ts';
+import type { TicketOwner } from './key-queue-call.ts';
 import { newPriority, type PlacedCheck, type TransactionRequest } from './parts.ts';
 import { Reservation } from './reserve.ts';
-import type { TurnOwner } from './turn-call.ts';
-import { type Done, Turns } from './turns.ts';
+import { type Done, Tickets } from './tickets.ts';
 
 /** After this many conflicts a transaction counts as starved, and reserves its keys. */
 const RESERVE_AFTER = 3;
@@ -22,34 +22,34 @@ const ENDED = failure('aborted', 'the transaction has ended');
 /** What one run of a transaction read and wrote. */
 export type Footprint = Pick<TransactionRequest, 'checks' | 'writes'>;
 
-function turnKeyOf(check: PlacedCheck): Uint8Array {
+function queueKeyOf(check: PlacedCheck): Uint8Array {
   return check.scanStart ?? check.key;
 }
 
 /** Whether the run wrote the key, or a key in a range that it scanned from there. */
-function modifies({ checks, writes }: Footprint, turnKey: Uint8Array): boolean {
+function modifies({ checks, writes }: Footprint, queueKey: Uint8Array): boolean {
   const isWrittenIn = (from: Uint8Array, to: Uint8Array): boolean =>
     writes.some(({ key }) => compareBytes(key, from) >= 0 && (to.length === 0 || compareBytes(key, to) < 0));
   return (
-    writes.some(({ key }) => equalBytes(key, turnKey)) ||
+    writes.some(({ key }) => equalBytes(key, queueKey)) ||
     checks.some(
       (check) =>
         check.kind === CheckKind.range &&
-        equalBytes(turnKeyOf(check), turnKey) &&
+        equalBytes(queueKeyOf(check), queueKey) &&
         isWrittenIn(check.key, check.to),
     )
   );
 }
 
 /**
- * One transaction over all its runs, and what it does about conflicts. Turns order it among other transactions. A
- * reservation protects it from writers that take no turns.
+ * One transaction over all its runs, and what it does about conflicts. Tickets order it among other transactions. A
+ * reservation protects it from writers that take no tickets.
  */
-export class Contender implements TurnOwner {
+export class Contender implements TicketOwner {
   readonly priority: number;
   readonly startedAtMs: number;
   readonly waitsUntilMs: number;
-  readonly turns: Turns;
+  readonly tickets: Tickets;
   conflicts = 0;
   readonly #core: ClientCore;
   #reservation: Reservation | undefined;
@@ -59,16 +59,21 @@ export class Contender implements TurnOwner {
     this.priority = priority;
     this.startedAtMs = core.ports.clock.monoMs();
     this.waitsUntilMs = this.startedAtMs + timeoutMs - Math.min(COMMIT_SHARE * timeoutMs, COMMIT_MS_MAX);
-    this.turns = new Turns(core, this, () => this.#reservation?.release());
+    this.tickets = new Tickets(core, this, () => this.#reservation?.release());
+  }
+
+  /** @deprecated Use `tickets`. */
+  get turns(): Tickets {
+    return this.tickets;
   }
 
   /** Calls `done` when the transaction should run again. `stale` is the read of `run` that did not hold. */
   afterConflict(run: Footprint, stale: PlacedCheck, done: Done): void {
     const { random, timers } = this.#core.ports;
-    const key = turnKeyOf(stale);
-    const isQueued = this.turns.want(key, modifies(run, key));
+    const key = queueKeyOf(stale);
+    const isQueued = this.tickets.want(key, modifies(run, key));
     this.conflicts++;
-    this.turns.acquire((reason) => {
+    this.tickets.acquire((reason) => {
       if (reason !== undefined) {
         done(reason);
       } else if (this.conflicts >= RESERVE_AFTER) {
@@ -83,23 +88,26 @@ export class Contender implements TurnOwner {
   }
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
-    this.turns.release(failure(code, message, 'not-applied', {}, cause));
+    this.tickets.release(failure(code, message, 'not-applied', {}, cause));
   }
 
   /** Releases what the transaction holds. `committed` is the last run, if it has committed. */
   end(committed: Footprint | undefined): void {
     this.#reservation?.release();
-    if (this.turns.all.length === 0) return;
+    if (this.tickets.all.length === 0) return;
     const { hotKeys } = this.#core;
     const { checks = [], writes = [] } = committed ?? {};
-    for (const { key, isExclusive, call } of this.turns.all) {
+    for (const { key, isExclusive, call } of this.tickets.all) {
       if (committed === undefined || !isExclusive) continue;
       // Otherwise transactions that only read the key would keep queueing for it, because they wait for each other.
       if (!modifies(committed, key)) hotKeys.delete(key);
       else if (call?.hasWaited === true) hotKeys.add(key);
     }
-    // The group of such a key ends the turn when it installs the writes. Until then the key may be locked.
+    // The group of such a key ends the ticket when it installs the writes. Until then the key may be locked.
     const used = writes.length === 0 ? [] : [...writes, ...checks.filter(({ place }) => place === undefined)];
-    this.turns.release(ENDED, (turn) => turn.isHeld && used.some(({ key }) => equalBytes(key, turn.key)));
+    this.tickets.release(
+      ENDED,
+      (ticket) => ticket.isHeld && used.some(({ key }) => equalBytes(key, ticket.key)),
+    );
   }
 }

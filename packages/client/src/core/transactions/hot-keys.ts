@@ -4,7 +4,7 @@ import type { Clock } from '@flotilla/ports';
 const HOT_MS = 1_000;
 const KEYS_MAX = 1_024;
 
-/** The keys for which this client's writers have just contended. A transaction awaits its turn before it uses one. */
+/** The keys for which this client's writers have just contended. A transaction awaits its ticket before it uses one. */
 export class HotKeys {
   readonly #clock: Clock;
   /** In ascending order of time. */

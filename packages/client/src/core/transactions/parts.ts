@@ -9,7 +9,7 @@ import {
 import type { ClientCore } from '../client-core.ts';
 import type { ScannedPage } from '../operations/scan.ts';
 import type { ShardId } from '../routing/routes.ts';
-import type { Turns } from './turns.ts';
+import type { Tickets } from './tickets.ts';
 
 /** A check of a range names its shard; the shard of any other follows from its key. */
 export type PlacedCheck = TransactionCheck & {
@@ -25,7 +25,9 @@ export interface TransactionRequest {
   /** From {@link newPriority}. It stays the same across retries, so that a transaction ages. */
   readonly priority: number;
   /** Lets the transaction queue for keys that others lock. */
-  readonly turns?: Turns;
+  readonly tickets?: Tickets;
+  /** @deprecated Use `tickets`. */
+  readonly turns?: Tickets;
 }
 
 const PRIORITIES_PER_MS = 1024;

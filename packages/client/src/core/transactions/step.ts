@@ -4,7 +4,7 @@ import { WriteOperation } from '../operations/operation.ts';
 /** One command of a transaction. The dispatcher routes and repeats it like a write. */
 export class Step extends WriteOperation {
   /** Set for a prepare whose transaction would rather queue for this key than poll a lock. */
-  turnKey: Uint8Array | undefined;
+  queueKey: Uint8Array | undefined;
   readonly #done: (step: Step) => void;
 
   constructor(shard: number, command: TransactionCommand, deadlineMs: number, done: (step: Step) => void) {
@@ -17,7 +17,7 @@ export class Step extends WriteOperation {
   }
 
   override yieldsToLocks(): boolean {
-    return this.turnKey !== undefined;
+    return this.queueKey !== undefined;
   }
 
   settled(): void {

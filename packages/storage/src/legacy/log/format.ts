@@ -17,30 +17,30 @@ import { readHardState, readReplica, writeHardState, writeReplica } from '../../
 /**
  * The LMDB log of storage format 1. It is read for conversion and inspection, and written only by a rollback.
  *
- * Key   = gid (4), group incarnation (8), and for runs: epoch (4), first index (8). Big-endian, so that
- *         runs sort by index. The epoch counts resets of the log; runs of an earlier epoch than the
+ * Key   = gid (4), group incarnation (8), and for batches: epoch (4), first index (8). Big-endian, so that
+ *         batches sort by index. The epoch counts resets of the log; batches of an earlier epoch than the
  *         replica record's are garbage.
  * Value = xxh64 (8) of the rest; version (1); kind (1); gid (4); incarnation (8); body.
  *         The checksummed group name detects misdirected reads and writes.
  */
 const LOG_FORMAT_VERSION = 1;
 
-const Kind = { replica: 1, hardState: 2, run: 3 } as const;
+const Kind = { replica: 1, hardState: 2, batch: 3 } as const;
 type Kind = (typeof Kind)[keyof typeof Kind];
 
 export const GROUP_KEY_BYTES = 12;
-export const RUN_KEY_BYTES = 24;
+export const BATCH_KEY_BYTES = 24;
 const CHECKSUM_BYTES = 8;
 
-/** A run's position, with its predecessor's last term and the low half of its predecessor's checksum. */
-export interface RunHead {
+/** A batch's position, with its predecessor's last term and the low half of its predecessor's checksum. */
+export interface BatchHead {
   readonly epoch: number;
   readonly first: number;
   readonly prevTerm: number;
   readonly prevSum: number;
 }
 
-export interface Run extends RunHead {
+export interface EntryBatch extends BatchHead {
   readonly sum: number;
   readonly entries: readonly Entry[];
 }
@@ -58,15 +58,15 @@ export function groupKey(group: GroupName): Uint8Array {
   return key;
 }
 
-/** LMDB copies keys at once, so one buffer serves all run keys. */
-const runKeyBuffer = new Uint8Array(RUN_KEY_BYTES);
-const runKeyView = viewOf(runKeyBuffer);
+/** LMDB copies keys at once, so one buffer serves all batch keys. */
+const batchKeyBuffer = new Uint8Array(BATCH_KEY_BYTES);
+const batchKeyView = viewOf(batchKeyBuffer);
 
-export function runKey(group: Uint8Array, epoch: number, first: number): Uint8Array {
-  runKeyBuffer.set(group);
-  runKeyView.setUint32(GROUP_KEY_BYTES, epoch);
-  putCountBigEndian(runKeyView, GROUP_KEY_BYTES + 4, first);
-  return runKeyBuffer;
+export function batchKey(group: Uint8Array, epoch: number, first: number): Uint8Array {
+  batchKeyBuffer.set(group);
+  batchKeyView.setUint32(GROUP_KEY_BYTES, epoch);
+  putCountBigEndian(batchKeyView, GROUP_KEY_BYTES + 4, first);
+  return batchKeyBuffer;
 }
 
 export function groupOfKey(key: Uint8Array): GroupName {
@@ -74,7 +74,7 @@ export function groupOfKey(key: Uint8Array): GroupName {
   return { gid: view.getUint32(0), incarnation: countBigEndian(view, 4) };
 }
 
-export function positionOfRunKey(key: Uint8Array): { readonly epoch: number; readonly first: number } {
+export function positionOfBatchKey(key: Uint8Array): { readonly epoch: number; readonly first: number } {
   const view = viewOf(key);
   return { epoch: view.getUint32(GROUP_KEY_BYTES), first: countBigEndian(view, GROUP_KEY_BYTES + 4) };
 }
@@ -85,20 +85,20 @@ export function originalKeyOf(hasher: Hasher, value: Uint8Array): Uint8Array | u
     const from = openAny(value, hasher);
     const kind = from.u8();
     const group = groupKey({ gid: from.u32(), incarnation: from.u53() });
-    return kind === Kind.run ? runKey(group, from.u32(), from.u53()).slice() : group;
+    return kind === Kind.batch ? batchKey(group, from.u32(), from.u53()).slice() : group;
   } catch (error) {
     if (error instanceof DecodeError) return undefined;
     throw error;
   }
 }
 
-export function encodeRun(
+export function encodeBatch(
   hasher: Hasher,
   group: GroupName,
-  head: RunHead,
+  head: BatchHead,
   entries: readonly Entry[],
 ): Uint8Array {
-  return encodeValue(hasher, Kind.run, group, (out) => {
+  return encodeValue(hasher, Kind.batch, group, (out) => {
     out.u32(head.epoch);
     out.u53(head.first);
     out.u53(head.prevTerm);
@@ -112,18 +112,18 @@ export function encodeRun(
   });
 }
 
-/** The low half of the checksum, which the next run repeats. */
+/** The low half of the checksum, which the next batch repeats. */
 export function sumOf(value: Uint8Array): number {
   return viewOf(value).getUint32(0, true);
 }
 
 /** Decodes and verifies a batch of entries. The payloads of the entries are views of `bytes`. */
-export function decodeRun(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Run {
+export function decodeBatch(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): EntryBatch {
   const group = groupOfKey(key);
-  const position = positionOfRunKey(key);
+  const position = positionOfBatchKey(key);
   const where = `log of group ${groupNameText(group)}, entries from ${position.first} on`;
   return guard(where, { ...position, group: groupNameText(group) }, () => {
-    const from = open(bytes, hasher, Kind.run, group);
+    const from = open(bytes, hasher, Kind.batch, group);
     const epoch = from.u32();
     const first = from.u53();
     if (epoch !== position.epoch || first !== position.first)

@@ -13,34 +13,34 @@ import { attempt } from '../../attempt.ts';
 import { GroupMap } from '../../group-map.ts';
 import type { LmdbTable } from '../../lmdb/environment.ts';
 import { unknownReplica } from '../../replica-codec.ts';
-import type { StoredLog, StoredRun } from '../../stored-log.ts';
+import type { StoredEntryBatch, StoredLog } from '../../stored-log.ts';
 import { guardRead, guardWalk } from '../reader/range.ts';
 import {
+  BATCH_KEY_BYTES,
+  batchKey,
+  decodeBatch,
   decodeHardState,
   decodeReplica,
-  decodeRun,
+  type EntryBatch,
   GROUP_KEY_BYTES,
   groupKey,
   groupOfKey,
   originalKeyOf,
-  positionOfRunKey,
-  RUN_KEY_BYTES,
-  type Run,
-  runKey,
+  positionOfBatchKey,
   type StoredReplica,
 } from './format.ts';
 
 export interface LogTables {
   readonly replicas: LmdbTable;
   readonly hardStates: LmdbTable;
-  readonly runs: LmdbTable;
+  readonly batches: LmdbTable;
 }
 
 interface FoundGroup extends StoredReplica {
   hardState?: HardState;
   corruption?: CorruptionError;
-  /** The first index of each live run. */
-  readonly runs: number[];
+  /** The first index of each live batch. */
+  readonly batches: number[];
 }
 
 /**
@@ -58,7 +58,8 @@ export function recoverLmdbLogs(hasher: Hasher, tables: LogTables): StoredLog[] 
     const name = groupOfKey(originalKey);
     const group = groups.get(name);
     // A removed or replaced replica no longer needs the value.
-    const isObsolete = table === tables.runs && positionOfRunKey(originalKey).epoch < (group?.epoch ?? 0);
+    const isObsolete =
+      table === tables.batches && positionOfBatchKey(originalKey).epoch < (group?.epoch ?? 0);
     if (!isObsolete && group?.record.removed !== true) incomplete.push(name);
   };
 
@@ -68,7 +69,7 @@ export function recoverLmdbLogs(hasher: Hasher, tables: LogTables): StoredLog[] 
     if (stored instanceof CorruptionError) {
       groups.add(name, unreadable(name, stored));
       recordMisplaced(tables.replicas, value);
-    } else groups.add(name, { ...stored, runs: [] });
+    } else groups.add(name, { ...stored, batches: [] });
   }
 
   for (const { key, value } of wholeTable(tables.hardStates, 'hard states', GROUP_KEY_BYTES)) {
@@ -80,27 +81,27 @@ export function recoverLmdbLogs(hasher: Hasher, tables: LogTables): StoredLog[] 
     } else group.hardState = state;
   }
 
-  let chain: { readonly group: FoundGroup; readonly run: Run } | undefined;
-  for (const { key, value } of wholeTable(tables.runs, 'entries', RUN_KEY_BYTES)) {
+  let chain: { readonly group: FoundGroup; readonly batch: EntryBatch } | undefined;
+  for (const { key, value } of wholeTable(tables.batches, 'entries', BATCH_KEY_BYTES)) {
     const group = groupFor(groups, groupOfKey(key), 'entries');
-    const { epoch, first } = positionOfRunKey(key);
-    const run = attempt(() => decodeRun(hasher, key, plainBytes(value)));
-    // Check garbage too: a corrupt key can make a live run look unreferenced.
-    if (run instanceof CorruptionError) recordMisplaced(tables.runs, value);
+    const { epoch, first } = positionOfBatchKey(key);
+    const batch = attempt(() => decodeBatch(hasher, key, plainBytes(value)));
+    // Check garbage too: a corrupt key can make a live batch look unreferenced.
+    if (batch instanceof CorruptionError) recordMisplaced(tables.batches, value);
     if (group.corruption !== undefined || epoch < group.epoch) continue;
-    if (run instanceof CorruptionError) {
-      group.corruption = run;
+    if (batch instanceof CorruptionError) {
+      group.corruption = batch;
       continue;
     }
-    const before = chain?.group === group ? chain.run : undefined;
-    chain = { group, run };
-    const last = first + run.entries.length - 1;
+    const before = chain?.group === group ? chain.batch : undefined;
+    chain = { group, batch };
+    const last = first + batch.entries.length - 1;
     if (last <= group.record.start.index && epoch === group.epoch) {
       chain = undefined;
       continue;
     }
-    const wrong = chainMismatch(group, run, before);
-    if (wrong === undefined) group.runs.push(first);
+    const wrong = chainMismatch(group, batch, before);
+    if (wrong === undefined) group.batches.push(first);
     else group.corruption = inconsistentLog(group.record.group, `entries from ${first} on: ${wrong}`);
   }
 
@@ -116,19 +117,19 @@ export function recoverLmdbLogs(hasher: Hasher, tables: LogTables): StoredLog[] 
     record: found.record.raftId === 0 ? undefined : found.record,
     hardState: found.hardState,
     damage: found.corruption === undefined ? [] : [found.corruption.message],
-    runs: () => liveRuns(hasher, tables.runs, found),
+    runs: () => liveBatches(hasher, tables.batches, found),
   }));
 }
 
-function* liveRuns(
+function* liveBatches(
   hasher: Hasher,
   table: LmdbTable,
-  { record, epoch, runs }: FoundGroup,
-): Generator<StoredRun> {
-  for (const first of runs) {
-    const key = runKey(groupKey(record.group), epoch, first);
+  { record, epoch, batches }: FoundGroup,
+): Generator<StoredEntryBatch> {
+  for (const first of batches) {
+    const key = batchKey(groupKey(record.group), epoch, first);
     const value = guardRead(table, () => table.getBinary(key)) ?? EMPTY_BYTES;
-    yield { first, entries: decodeRun(hasher, key, plainBytes(value)).entries, damage: undefined };
+    yield { first, entries: decodeBatch(hasher, key, plainBytes(value)).entries, damage: undefined };
   }
 }
 
@@ -158,25 +159,29 @@ function* wholeTable(
   }
 }
 
-/** Returns why the run cannot follow its predecessor, or undefined if it can. */
-export function chainMismatch(group: StoredReplica, run: Run, before: Run | undefined): string | undefined {
+/** Returns why the batch cannot follow its predecessor, or undefined if it can. */
+export function chainMismatch(
+  group: StoredReplica,
+  batch: EntryBatch,
+  before: EntryBatch | undefined,
+): string | undefined {
   const { start } = group.record;
-  if (run.epoch !== group.epoch)
-    return `they have epoch ${run.epoch}, but the replica record has epoch ${group.epoch}`;
+  if (batch.epoch !== group.epoch)
+    return `they have epoch ${batch.epoch}, but the replica record has epoch ${group.epoch}`;
   if (before === undefined) {
-    if (run.first > start.index + 1) return `the log begins after ${start.index}`;
-    if (run.first === start.index + 1 && run.prevTerm !== start.term)
-      return `they follow an entry of term ${run.prevTerm}, the log begins after one of term ${start.term}`;
+    if (batch.first > start.index + 1) return `the log begins after ${start.index}`;
+    if (batch.first === start.index + 1 && batch.prevTerm !== start.term)
+      return `they follow an entry of term ${batch.prevTerm}, the log begins after one of term ${start.term}`;
   } else {
     const last = must(before.entries.at(-1), 'an entry');
-    if (run.first !== last.index + 1) return `the preceding entries end at ${last.index}`;
-    if (run.prevTerm !== last.term)
-      return `they follow an entry of term ${run.prevTerm}, entry ${last.index} has term ${last.term}`;
-    if (run.prevSum !== before.sum)
+    if (batch.first !== last.index + 1) return `the preceding entries end at ${last.index}`;
+    if (batch.prevTerm !== last.term)
+      return `they follow an entry of term ${batch.prevTerm}, entry ${last.index} has term ${last.term}`;
+    if (batch.prevSum !== before.sum)
       return 'the checksum of the preceding run does not match the one they record';
   }
   let term = before === undefined ? 0 : must(before.entries.at(-1), 'an entry').term;
-  for (const entry of run.entries) {
+  for (const entry of batch.entries) {
     if (entry.index === start.index && entry.term !== start.term)
       return `entry ${entry.index} has term ${entry.term}, the log begins after term ${start.term}`;
     if (entry.term < term) return `the term decreases from ${term} to ${entry.term} at entry ${entry.index}`;
@@ -207,5 +212,5 @@ function inconsistentLog(group: GroupName, what: string): CorruptionError {
 }
 
 function unreadable(name: GroupName, corruption: CorruptionError): FoundGroup {
-  return { record: unknownReplica(name), epoch: 0, corruption, runs: [] };
+  return { record: unknownReplica(name), epoch: 0, corruption, batches: [] };
 }

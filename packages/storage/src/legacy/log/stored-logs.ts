@@ -2,17 +2,17 @@ import { type CorruptionError, compareBytes, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { attempt } from '../../attempt.ts';
 import type { LmdbTable } from '../../lmdb/environment.ts';
-import type { StoredLog, StoredRun } from '../../stored-log.ts';
+import type { StoredEntryBatch, StoredLog } from '../../stored-log.ts';
 import type { LmdbReader } from '../reader/reader.ts';
 import {
+  decodeBatch,
   decodeHardState,
   decodeReplica,
-  decodeRun,
+  type EntryBatch,
   GROUP_KEY_BYTES,
   groupKey,
   groupOfKey,
-  positionOfRunKey,
-  type Run,
+  positionOfBatchKey,
   type StoredReplica,
 } from './format.ts';
 import { chainMismatch, type LogTables } from './recovery.ts';
@@ -31,7 +31,7 @@ export function* storedLmdbLogs(
 ): Generator<StoredLog> {
   const begin = gid === undefined ? new Uint8Array(1) : gidKey(gid);
   const end = gid === undefined ? undefined : prefixEnd(begin);
-  const keys = [tables.replicas, tables.hardStates, tables.runs].flatMap((table) =>
+  const keys = [tables.replicas, tables.hardStates, tables.batches].flatMap((table) =>
     groupKeys(reader, table, begin, end),
   );
   keys.sort(compareBytes);
@@ -82,39 +82,39 @@ function storedLog(reader: LmdbReader, tables: LogTables, hasher: Hasher, key: U
     record: replica?.record,
     hardState,
     damage,
-    runs: () => storedRuns(reader, tables.runs, hasher, key, replica),
+    runs: () => storedBatches(reader, tables.batches, hasher, key, replica),
   };
 }
 
-function* storedRuns(
+function* storedBatches(
   reader: LmdbReader,
   table: LmdbTable,
   hasher: Hasher,
   group: Uint8Array,
   replica: StoredReplica | undefined,
-): Generator<StoredRun> {
-  let before: Run | undefined;
-  /** False after a corrupt run, whose successor cannot be checked against it. */
+): Generator<StoredEntryBatch> {
+  let before: EntryBatch | undefined;
+  /** False after a corrupt batch, whose successor cannot be checked against it. */
   let isChained = replica !== undefined;
   for (const { key, value } of reader.range(table, group, prefixEnd(group))) {
-    const { epoch, first } = positionOfRunKey(key);
+    const { epoch, first } = positionOfBatchKey(key);
     // Garbage from before a reset of the log.
     if (replica !== undefined && epoch < replica.epoch) continue;
-    const run = attempt(() => decodeRun(hasher, key, value));
-    if (isCorruption(run)) {
-      yield { first, entries: [], damage: run.message };
+    const batch = attempt(() => decodeBatch(hasher, key, value));
+    if (isCorruption(batch)) {
+      yield { first, entries: [], damage: batch.message };
       isChained = false;
       continue;
     }
-    if (replica !== undefined && isCompacted(run, replica)) continue;
-    const wrong = isChained && replica !== undefined ? chainMismatch(replica, run, before) : undefined;
-    yield { first, entries: run.entries, damage: wrong && `entries from ${first} on: ${wrong}` };
-    before = run;
+    if (replica !== undefined && isCompacted(batch, replica)) continue;
+    const wrong = isChained && replica !== undefined ? chainMismatch(replica, batch, before) : undefined;
+    yield { first, entries: batch.entries, damage: wrong && `entries from ${first} on: ${wrong}` };
+    before = batch;
     isChained = replica !== undefined;
   }
 }
 
-function isCompacted({ first, entries }: Run, { record }: StoredReplica): boolean {
+function isCompacted({ first, entries }: EntryBatch, { record }: StoredReplica): boolean {
   return first + entries.length - 1 <= record.start.index;
 }
 

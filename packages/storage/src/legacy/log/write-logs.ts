@@ -3,7 +3,7 @@ import type { Hasher, ReplicaRecord } from '@flotilla/ports';
 import { putCommit } from '../../lmdb/commit-record.ts';
 import type { LmdbEnvironment, LmdbTable } from '../../lmdb/environment.ts';
 import type { StoredLog } from '../../stored-log.ts';
-import { encodeHardState, encodeReplica, encodeRun, groupKey, runKey, sumOf } from './format.ts';
+import { batchKey, encodeBatch, encodeHardState, encodeReplica, groupKey, sumOf } from './format.ts';
 import type { LogTables } from './recovery.ts';
 
 const EPOCH = 1;
@@ -17,7 +17,7 @@ export function logTablesOf(environment: LmdbEnvironment): LogTables {
   return {
     replicas: environment.table('replicas'),
     hardStates: environment.table('hard'),
-    runs: environment.table('runs'),
+    batches: environment.table('runs'),
   };
 }
 
@@ -55,12 +55,14 @@ function* putsOf(hasher: Hasher, tables: LogTables, log: StoredLog): Generator<P
   if (record !== undefined) yield [tables.replicas, key, encodeReplica(hasher, record, EPOCH)];
   if (hardState !== undefined) yield [tables.hardStates, key, encodeHardState(hasher, group, hardState)];
   const isIntact =
-    record !== undefined && log.damage.length === 0 && (yield* runPuts(hasher, tables.runs, log, record));
+    record !== undefined &&
+    log.damage.length === 0 &&
+    (yield* batchPuts(hasher, tables.batches, log, record));
   if (!isIntact) yield [tables.hardStates, key, INVALID_HARD_STATE];
 }
 
-/** Stops and returns false at a corrupt run. */
-function* runPuts(
+/** Stops and returns false at a corrupt batch. */
+function* batchPuts(
   hasher: Hasher,
   table: LmdbTable,
   log: StoredLog,
@@ -71,8 +73,8 @@ function* runPuts(
   for (const { first, entries, damage, readError } of log.runs()) {
     if (readError !== undefined) throw readError;
     if (damage !== undefined) return false;
-    const value = encodeRun(hasher, group, { epoch: EPOCH, first, prevTerm, prevSum }, entries);
-    yield [table, runKey(groupKey(group), EPOCH, first).slice(), value];
+    const value = encodeBatch(hasher, group, { epoch: EPOCH, first, prevTerm, prevSum }, entries);
+    yield [table, batchKey(groupKey(group), EPOCH, first).slice(), value];
     prevTerm = (entries.at(-1) as Entry).term;
     prevSum = sumOf(value);
   }

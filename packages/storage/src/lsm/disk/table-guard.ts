@@ -1,7 +1,7 @@
 import { type Stats, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { changedWhileOpen, type DataDirectoryError } from '../../datadir/errors.ts';
-import { FileVerdict } from '../../datadir/file-verdict.ts';
+import { FileStatus } from '../../datadir/file-status.ts';
 import { isIntactBlock, type TableInfo } from '../table/format.ts';
 import { tablesOf, type Version } from '../tree/version.ts';
 import { DirectoryFiles } from './directory-files.ts';
@@ -26,7 +26,7 @@ export class TableGuard {
   readonly #directory: string;
   readonly #files: DirectoryFiles;
   readonly #catalog: { readonly version: Version };
-  readonly #verdict = new FileVerdict();
+  readonly #status = new FileStatus();
   readonly #watched = new Map<number, Watched>();
   /** An iterator of a map follows later changes. */
   #hand = this.#watched.values();
@@ -37,7 +37,7 @@ export class TableGuard {
     this.#directory = resolve(directory);
     this.#files = new DirectoryFiles(this.#directory);
     this.#catalog = catalog;
-    this.#verdict.check(
+    this.#status.check(
       this.#addTables().map((watched) => () => {
         watched.stamp = stampOf(this.#stat(watched.table));
         return undefined;
@@ -47,12 +47,12 @@ export class TableGuard {
 
   /** Why the latest check was incomplete. */
   get checkError(): Error | undefined {
-    return this.#verdict.checkError;
+    return this.#status.checkError;
   }
 
   /** Checks the new tables, and the others in turn. A fault is permanent. */
   check(): DataDirectoryError | undefined {
-    if (this.#isClosed) return this.#verdict.fault;
+    if (this.#isClosed) return this.#status.fault;
     const due = new Set(this.#addTables());
     for (let left = Math.min(TABLES_PER_CHECK, this.#watched.size); left > 0; ) {
       const next = this.#hand.next().value;
@@ -62,7 +62,7 @@ export class TableGuard {
         left--;
       }
     }
-    return this.#verdict.check([...due].map((watched) => () => this.#faultOf(watched)));
+    return this.#status.check([...due].map((watched) => () => this.#faultOf(watched)));
   }
 
   close(): void {

@@ -12,7 +12,7 @@ import { TableReaders } from '../table/table-reader.ts';
 import { TableWriter, type WrittenTable } from '../table/table-writer.ts';
 import { MergeCursor } from '../tree/merge-cursor.ts';
 import { CorruptRangeError } from '../tree/run-cursor.ts';
-import type { Run } from '../tree/version.ts';
+import type { SortedRun } from '../tree/version.ts';
 import type { TableShape } from '../tuning.ts';
 import { withReadAhead } from './read-ahead.ts';
 
@@ -45,7 +45,7 @@ interface WriteJob extends Output {
 interface MergeJob extends Output {
   readonly kind: 'merge';
   /** Newest first. */
-  readonly inputs: readonly Pick<Run, 'slices'>[];
+  readonly inputs: readonly Pick<SortedRun, 'slices'>[];
   readonly range: KeyRange;
   readonly dropsTombstones: boolean;
 }

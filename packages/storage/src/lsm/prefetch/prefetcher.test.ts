@@ -6,7 +6,7 @@ const keyOf = (at: number) => `k${1_000 + at}`;
 const keys = Array.from({ length: 40 }, (_, at) => keyOf(7 * at));
 
 /** A restarted store with two runs, whose loads complete when the test says so. */
-function coldStore() {
+function uncachedStore() {
   const rig = new Rig(
     1,
     { idleMs: 1e9, excessMax: 100 },
@@ -19,7 +19,7 @@ function coldStore() {
         into.set(rig.disk.contentsOf(table).subarray(offset, offset + into.length));
       done();
     });
-  rig.loader = { isCold: () => true, load };
+  rig.loader = { isUncached: () => true, load };
   rig.write(Array.from({ length: 300 }, (_, at) => [keyOf(at), 'old']));
   rig.write(Array.from({ length: 30 }, (_, at) => [keyOf(14 * at), 'new']));
   rig.reopen();
@@ -33,7 +33,7 @@ function coldStore() {
 }
 
 test('after a prefetch, lookups read no file', () => {
-  const { rig, loads, misses, finishLoads } = coldStore();
+  const { rig, loads, misses, finishLoads } = uncachedStore();
   const done = vi.fn();
   expect(rig.store.prefetch(keys.map(bytes), done)).toBe(true);
   rig.time.advance(100);
@@ -45,7 +45,7 @@ test('after a prefetch, lookups read no file', () => {
 });
 
 test('a key in a memtable or the record cache does not wait for other batches', () => {
-  const { rig } = coldStore();
+  const { rig } = uncachedStore();
   rig.store.put(bytes(keyOf(1)), bytes('x'));
   for (let read = 0; read < 2; read++) rig.get(keyOf(2));
   expect(rig.store.prefetch(keys.map(bytes), () => {})).toBe(true);
@@ -53,7 +53,7 @@ test('a key in a memtable or the record cache does not wait for other batches', 
 });
 
 test('a prefetch ends once, even if the disk hangs', () => {
-  const { rig, finishLoads } = coldStore();
+  const { rig, finishLoads } = uncachedStore();
   const done = vi.fn();
   for (const part of [keys.slice(0, 20), keys.slice(20)]) rig.store.prefetch(part.map(bytes), done);
   rig.time.advance(5_001);
@@ -66,7 +66,7 @@ test.each<[string, (rig: Rig) => void]>([
   ['is corrupt', (rig) => rig.disk.list().map((number) => rig.disk.contentsOf(number).fill(1))],
   ['is replaced by a merge', (rig) => rig.mergeAll()],
 ])('a prefetch ends if a table %s', (_, change) => {
-  const { rig, finishLoads } = coldStore();
+  const { rig, finishLoads } = uncachedStore();
   const done = vi.fn();
   rig.store.prefetch(keys.map(bytes), done);
   change(rig);
@@ -76,7 +76,7 @@ test.each<[string, (rig: Rig) => void]>([
 });
 
 test('keys that were cached are loaded again if a merge replaces their table during the prefetch', () => {
-  const { rig, misses, finishLoads } = coldStore();
+  const { rig, misses, finishLoads } = uncachedStore();
   rig.store.prefetch(keys.slice(0, 20).map(bytes), () => {});
   finishLoads();
   rig.store.prefetch(keys.map(bytes), () => {});

@@ -5,8 +5,8 @@ const COPIED_BYTES_PER_MS = 500_000;
 const COUNTED_MS_MAX = 1;
 const WINDOW_READS = 256;
 /** A prefetch costs about as much as the first of these mean waits. The second ends prefetching. */
-const COLD_MS = 0.015;
-const WARM_MS = 0.005;
+const UNCACHED_MS = 0.015;
+const CACHED_MS = 0.005;
 const QUIET_MS = 5_000;
 
 /** Judges from the durations of table reads whether they wait for the disk. */
@@ -15,7 +15,7 @@ export class ReadLatency {
   waitMs = 0;
   readonly #now: () => number;
   #waitedAtMs = 0;
-  #isCold = false;
+  #isUncached = false;
 
   constructor(now: () => number) {
     this.#now = now;
@@ -25,12 +25,12 @@ export class ReadLatency {
     const hasWaited = ms > CACHED_MS_MAX + bytes / COPIED_BYTES_PER_MS;
     if (hasWaited) this.#waitedAtMs = this.#now();
     this.waitMs += ((hasWaited ? Math.min(ms, COUNTED_MS_MAX) : 0) - this.waitMs) / WINDOW_READS;
-    this.#isCold = this.waitMs > (this.#isCold ? WARM_MS : COLD_MS);
+    this.#isUncached = this.waitMs > (this.#isUncached ? CACHED_MS : UNCACHED_MS);
   }
 
   /** Called for each batch. The store's own caches may serve all of them, so after a quiet time a batch counts as a fast read. */
-  isCold(): boolean {
-    if (this.#isCold && this.#now() - this.#waitedAtMs > QUIET_MS) this.record(0, 0);
-    return this.#isCold;
+  isUncached(): boolean {
+    if (this.#isUncached && this.#now() - this.#waitedAtMs > QUIET_MS) this.record(0, 0);
+    return this.#isUncached;
   }
 }

@@ -46,8 +46,8 @@ export class ThreadLoader implements BlockLoader {
     });
   }
 
-  isCold(): boolean {
-    if (!this.#latency.isCold()) return false;
+  isUncached(): boolean {
+    if (!this.#latency.isUncached()) return false;
     const isStalled =
       this.#waitingSinceMs !== undefined && performance.now() - this.#waitingSinceMs > STALL_MS;
     if (this.#threads.count > 0 && !isStalled) return true;

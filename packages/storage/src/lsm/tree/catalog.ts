@@ -17,7 +17,7 @@ import {
 import { BOUND_BYTES_MAX } from '../keys.ts';
 import type { CatalogEntry, CommitCatalog } from '../ports.ts';
 import { TableFormat, type TableInfo } from '../table/format.ts';
-import type { Run, Slice, Version } from './version.ts';
+import type { Slice, SortedRun, Version } from './version.ts';
 
 const FORMAT = 1;
 const ROOT_KEY = Uint8Array.of(0);
@@ -138,7 +138,7 @@ function missingFrom(other: Version, version: Version): Uint8Array[] {
   });
 }
 
-function encodeSlice({ id }: Run, { from, to, start, end, table, usage }: Slice): Uint8Array {
+function encodeSlice({ id }: SortedRun, { from, to, start, end, table, usage }: Slice): Uint8Array {
   const out = new Writer();
   out.u53(id);
   out.bytes16(from);

@@ -4,7 +4,7 @@ import { type TableEntry, TOMBSTONE } from '../table/entries.ts';
 import { NOT_CACHED, type TableReaders } from '../table/table-reader.ts';
 import { RunCursor } from './run-cursor.ts';
 import type { ScanWork } from './scan-costs.ts';
-import type { Run } from './version.ts';
+import type { SortedRun } from './version.ts';
 
 interface Source {
   readonly cursor: RunCursor;
@@ -46,7 +46,11 @@ export class MergeCursor implements ScanWork {
   }
 
   /** Returns the first entry of a range that is not empty. An entry is valid until the next call. */
-  open(runs: readonly Pick<Run, 'slices'>[], range: KeyRange, isReverse: boolean): TableEntry | undefined {
+  open(
+    runs: readonly Pick<SortedRun, 'slices'>[],
+    range: KeyRange,
+    isReverse: boolean,
+  ): TableEntry | undefined {
     this.#queue.length = 0;
     this.#direction = isReverse ? -1 : 1;
     this.openedRuns = 0;
@@ -58,7 +62,7 @@ export class MergeCursor implements ScanWork {
       this.#sources[age] ??= { cursor: new RunCursor(this.#readers, this.#fillsCache), age, oldestAge: age };
       const source = this.#sources[age] as Source;
       try {
-        if (!source.cursor.open((runs[age] as Run).slices, range, isReverse)) continue;
+        if (!source.cursor.open((runs[age] as SortedRun).slices, range, isReverse)) continue;
         this.openedRuns++;
         this.#enqueue(source);
       } catch (error) {

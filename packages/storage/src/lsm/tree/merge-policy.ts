@@ -3,7 +3,7 @@
  * for each factor of `mergeWidth` by which its run grows. `space-policy.ts` bounds the space that old entries take.
  */
 import type { LsmTuning } from '../tuning.ts';
-import { bytesOf, type Run, type RunSpan, type Version } from './version.ts';
+import { bytesOf, type RunSpan, type SortedRun, type Version } from './version.ts';
 
 /** An older run joins a merge if it is at most this many times larger than the largest so far. */
 const SIMILAR_SIZE = 2;
@@ -12,12 +12,12 @@ const SIZE_RATIO_MAX = 3;
 /** Some seconds of work. The host takes a flush that waits far longer for a stuck disk. */
 const STEPS_BEFORE_FLUSH_MAX = 16;
 
-export function spanOf(runs: readonly Pick<Run, 'id'>[]): RunSpan {
-  return { newest: (runs[0] as Run).id, oldest: (runs.at(-1) as Run).id };
+export function spanOf(runs: readonly Pick<SortedRun, 'id'>[]): RunSpan {
+  return { newest: (runs[0] as SortedRun).id, oldest: (runs.at(-1) as SortedRun).id };
 }
 
 /** As many of the first runs as possible, of which the largest is at most `ratioMax` times as large as the others together. */
-export function runsWorthMerging(runs: readonly Run[], ratioMax: number): RunSpan | undefined {
+export function runsWorthMerging(runs: readonly SortedRun[], ratioMax: number): RunSpan | undefined {
   let [total, largest, count] = [0, 0, 0];
   for (const [at, { slices }] of runs.entries()) {
     const bytes = bytesOf(slices);
@@ -30,7 +30,7 @@ export function runsWorthMerging(runs: readonly Run[], ratioMax: number): RunSpa
 
 /** Chooses among `runs`, the newest ones of the version that no merge is using. */
 export function runsToMerge(
-  runs: readonly Run[],
+  runs: readonly SortedRun[],
   version: Version,
   isIdle: boolean,
   tuning: LsmTuning,

@@ -6,7 +6,7 @@ import { isCrowded, runsToMerge, spanOf } from './merge-policy.ts';
 import { type MergeStep, nextStep } from './merge-step.ts';
 import { mostProfitable, uncountedDeletes } from './space-policy.ts';
 import type { MergeScope } from './unreadable-ranges.ts';
-import { bytesOf, overlapping, type Run, type RunSpan, runsIn, type Version } from './version.ts';
+import { bytesOf, overlapping, type RunSpan, runsIn, type SortedRun, type Version } from './version.ts';
 
 const RANGE_MERGES_MAX = 8;
 
@@ -32,7 +32,7 @@ export interface FullMerge {
 
 export interface PlannedStep extends MergeStep {
   readonly runs: RunSpan;
-  readonly inputs: readonly Run[];
+  readonly inputs: readonly SortedRun[];
   readonly dropsTombstones: boolean;
   /** Records that the keys below `end` are merged. */
   advance(end: Uint8Array): void;

@@ -1,7 +1,14 @@
 import { compareBytes, must } from '@flotilla/base';
 import type { KeyRange } from '../../key-range.ts';
 import { higherKey, isEmptyRange, lowerKey, overlaps } from '../keys.ts';
-import { bytesOf, dataBytesOf, firstEndingAbove, overlapping, type Run, type Slice } from './version.ts';
+import {
+  bytesOf,
+  dataBytesOf,
+  firstEndingAbove,
+  overlapping,
+  type Slice,
+  type SortedRun,
+} from './version.ts';
 
 /** A table below this fraction of the full size is rewritten together with its neighbours. */
 export const SMALL_TABLE: number = 1 / 4;
@@ -25,7 +32,7 @@ interface StepRules {
  * `dropsTombstones`, no older run exists. No step overlaps an `excluded` range. These are in order.
  */
 export function nextStep(
-  runs: readonly Run[],
+  runs: readonly SortedRun[],
   { from: start, to }: KeyRange,
   rules: StepRules,
 ): MergeStep | undefined {
@@ -39,12 +46,12 @@ export function nextStep(
 }
 
 function firstStep(
-  runs: readonly Run[],
+  runs: readonly SortedRun[],
   { from: start, to }: KeyRange,
   { dropsTombstones, tableBytes, formatMin, excluded }: StepRules,
 ): MergeStep | undefined {
   /** A large table that overlaps no other need not be rewritten. */
-  const movable = (run: Run, at: number): MergeStep | undefined => {
+  const movable = (run: SortedRun, at: number): MergeStep | undefined => {
     const first = run.slices[at] as Slice;
     const table = must(first.table, 'corrupt ranges are excluded');
     if (first.start > 0 || table.format < formatMin) return undefined;
@@ -63,7 +70,7 @@ function firstStep(
   for (let from = start; !isEmptyRange({ from, to }); ) {
     let firstKey = to;
     let end = to;
-    let move: { readonly run: Run; readonly step: MergeStep } | undefined;
+    let move: { readonly run: SortedRun; readonly step: MergeStep } | undefined;
     for (const run of runs) {
       let bytes = 0;
       for (let at = firstEndingAbove(run.slices, from); at < run.slices.length; at++) {
@@ -90,6 +97,6 @@ function firstStep(
   return undefined;
 }
 
-function isAlone(runs: readonly Run[], run: Run, range: KeyRange): boolean {
+function isAlone(runs: readonly SortedRun[], run: SortedRun, range: KeyRange): boolean {
   return runs.every((other) => other === run || overlapping(other.slices, range).length === 0);
 }

@@ -11,7 +11,7 @@ import { spanOf } from './merge-policy.ts';
 import { SMALL_TABLE } from './merge-step.ts';
 import { type RangeUsage, totalUsage, trimmedBytes, usageByRange } from './space-usage.ts';
 import type { MergeScope } from './unreadable-ranges.ts';
-import type { Run, RunSpan, Slice, Version } from './version.ts';
+import type { RunSpan, Slice, SortedRun, Version } from './version.ts';
 
 /** While disk space is short, almost any gain is worth a merge. */
 const SHORT_EXCESS_MAX = 1 / 256;
@@ -52,7 +52,7 @@ export function uncountedDeletes(
  */
 export function mostProfitable(
   scope: MergeScope,
-  unused: readonly Run[],
+  unused: readonly SortedRun[],
   need: SpaceNeed,
   tuning: LsmTuning,
 ): SpaceMerge | undefined {
@@ -122,7 +122,7 @@ function newerRunsFirst(range: RangeUsage, excessMax: number): RunSpan | undefin
 
 /** Slices of one of `runs` whose files are to a large part unused. A copy of the slices frees those files. */
 function trimmedRange(
-  runs: readonly Run[],
+  runs: readonly SortedRun[],
   version: Version,
   need: SpaceNeed,
   tuning: LsmTuning,
@@ -133,7 +133,7 @@ function trimmedRange(
     const bytes = table === undefined ? 0 : (trimmed.get(table.number) ?? 0);
     return table !== undefined && bytes > gainMin ? bytes / Math.max(1, table.footerAt - bytes) : 0;
   };
-  let best: { readonly run: Run; readonly slice: Slice } | undefined;
+  let best: { readonly run: SortedRun; readonly slice: Slice } | undefined;
   let excess = excessMax;
   for (const run of runs) {
     for (const slice of run.slices) {

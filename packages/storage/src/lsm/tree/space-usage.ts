@@ -3,7 +3,7 @@ import { compareBytes } from '@flotilla/base';
 import type { KeyRange } from '../../key-range.ts';
 import { ALL_KEYS } from '../keys.ts';
 import type { Usage } from '../table/table-writer.ts';
-import { dataBytesOf, type Run, type Slice, tablesOf, type Version } from './version.ts';
+import { dataBytesOf, type Slice, type SortedRun, tablesOf, type Version } from './version.ts';
 
 interface RunUsage extends Usage {
   readonly id: number;
@@ -75,7 +75,7 @@ export function trimmedBytes(version: Version): Map<number, number> {
 
 function divide(version: Version, rangeBytes: number): KeyRange[] {
   const sizes = version.map(({ slices }) => dataBytesOf(slices));
-  const largest: Run | undefined = version[sizes.indexOf(Math.max(...sizes))];
+  const largest: SortedRun | undefined = version[sizes.indexOf(Math.max(...sizes))];
   const ranges: KeyRange[] = [];
   let { from } = ALL_KEYS;
   let bytes = 0;

@@ -17,14 +17,14 @@ export interface Slice extends Extent {
   readonly table: TableInfo | undefined;
 }
 
-export interface Run {
+export interface SortedRun {
   /** A newer run has a higher ID. */
   readonly id: number;
   /** At least one slice, without overlaps. */
   readonly slices: readonly Slice[];
 }
 
-export type Version = readonly Run[];
+export type Version = readonly SortedRun[];
 
 /** The runs with these IDs and all between them. */
 export interface RunSpan {
@@ -52,7 +52,7 @@ export function corruptSlice({ from, to }: KeyRange): Slice {
   return { from, to, start: 0, end: 0, usage: undefined, table: undefined };
 }
 
-export function runsIn(version: Version, { newest, oldest }: RunSpan): Run[] {
+export function runsIn(version: Version, { newest, oldest }: RunSpan): SortedRun[] {
   return version.filter(({ id }) => id <= newest && id >= oldest);
 }
 

@@ -62,7 +62,7 @@ test.each([
   ['a;b:7402', 'a;b'],
 ])('the command for a partition probes the host of %s', (address, host) => {
   const cutOffFrom = (storeId: string): StoreReport => {
-    const links = [{ storeId, isUp: false, rttMs: 0, silentMs: 9_000, unansweredMs: 0, trouble: '' }];
+    const links = [{ storeId, isUp: false, rttMs: 0, silentMs: 9_000, unansweredMs: 0, lastError: '' }];
     return { vitals: { links, conditions: [] }, replicas: [], stuck: [] } as unknown as StoreReport;
   };
   const reports = new Map([

@@ -99,11 +99,11 @@ function unassignedShards({ config, addProblem }: FindingContext): void {
   if (unowned.length === 0 || config.number === 0) return;
   const what = `${unowned.length} of ${shards.length} shards belong to no group yet`;
   if (unowned.every(({ intent }) => intent !== undefined)) {
-    const evidence = 'each is being assigned to its first group';
+    const details = 'each is being assigned to its first group';
     addProblem({
       severity: 'warning',
       what,
-      evidence,
+      evidence: details,
       next: 'wait for the assignments to finish',
       command: 'flotilla moves',
     });

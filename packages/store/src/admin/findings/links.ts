@@ -65,11 +65,11 @@ function partition(forward: LinkEnd, back: LinkEnd, { config, addProblem }: Find
   if (!isDown(forward) || !isDown(back)) return;
   const address = config.stores.find(({ storeId }) => storeId === forward.to)?.address ?? '';
   const [host = '', port = ''] = address.split(/:(?=\d+$)/);
-  const withErrors = [forward, back].filter(({ link }) => link.trouble !== '');
+  const withErrors = [forward, back].filter(({ link }) => link.lastError !== '');
   addProblem({
     severity: 'warning',
     what: `stores ${forward.from} and ${forward.to} are running but cannot reach each other`,
-    evidence: withErrors.map(({ from, link }) => `${from} says: ${link.trouble}`).join('; '),
+    evidence: withErrors.map(({ from, link }) => `${from} says: ${link.lastError}`).join('; '),
     next: `check the network between them; on the machine of ${forward.from}, try`,
     command: shell`nc -vz ${host.replace(/^\[|\]$/g, '')} ${port}`,
   });

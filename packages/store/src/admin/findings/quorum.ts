@@ -38,7 +38,7 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, context: Finding
   );
   const fact = (ids: readonly StoreId[], state: string): string[] =>
     ids.length === 0 ? [] : [`${ids.length} of its ${stores.length} replicas ${state}: ${formatList(ids)}`];
-  const evidence = [
+  const details = [
     ...fact(lost, 'restarted with an empty data directory'),
     ...fact(stopped, 'stopped'),
     ...fact(down, 'do not answer'),
@@ -52,7 +52,7 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, context: Finding
     return {
       severity,
       what: `${formatGroup(gid)} has lost the disks of a quorum`,
-      evidence,
+      evidence: details,
       next: `waiting will not help: restart ${formatList(lost)} on the original data directories if they still exist${keep}; otherwise follow ${QUORUM_RUNBOOK}`,
       command: '',
     };
@@ -60,7 +60,7 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, context: Finding
   const missing = lost.length + stopped.length + down.length - toleratedFailures(record);
   if (missing > down.length) {
     const next = 'too few replicas can vote: keep all data directories, and see why the replicas stopped';
-    return { severity, what, evidence, next, command: 'flotilla doctor' };
+    return { severity, what, evidence: details, next, command: 'flotilla doctor' };
   }
   if (missing > 0) {
     const some = missing === down.length ? '' : `at least ${missing === 1 ? 'one' : missing} of `;
@@ -68,7 +68,7 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, context: Finding
     return {
       severity,
       what,
-      evidence,
+      evidence: details,
       next: `start ${some}${formatList(down)}; if the disks are lost, follow ${QUORUM_RUNBOOK}`,
       command,
     };

@@ -41,7 +41,7 @@ function conditions({ reports, addProblem }: FindingContext): void {
  */
 function hasLineageConflict(storeId: StoreId, { reports }: FindingContext): boolean {
   return [...reports.values()].some(({ vitals }) =>
-    vitals.links.some((link) => link.storeId === storeId && link.trouble === LINEAGE_CONFLICT),
+    vitals.links.some((link) => link.storeId === storeId && link.lastError === LINEAGE_CONFLICT),
   );
 }
 
@@ -58,8 +58,8 @@ function unresponsive(storeId: StoreId, context: FindingContext): void {
   const facts = [`it holds replicas of ${formatGroups(used.map(({ gid }) => gid))}`];
   if (atRisk.length > 0)
     facts.push(`${formatGroups(atRisk.map(({ gid }) => gid))} cannot tolerate another failure`);
-  const { how, next, trouble } = diagnoseSilence(storeId, context);
-  if (trouble !== '') facts.push(trouble);
+  const { how, next, details } = diagnoseSilence(storeId, context);
+  if (details !== '') facts.push(details);
   addProblem({
     severity: 'warning',
     what: `store ${storeId} (${address}) ${how}`,
@@ -73,26 +73,26 @@ function unresponsive(storeId: StoreId, context: FindingContext): void {
 function diagnoseSilence(
   storeId: StoreId,
   { reports }: FindingContext,
-): Record<'how' | 'next' | 'trouble', string> {
+): Record<'how' | 'next' | 'details', string> {
   const seen = [...reports].flatMap(([from, { vitals }]) =>
     vitals.links.filter((link) => link.storeId === storeId).map((link) => ({ from, link })),
   );
   const open = seen.filter(({ link }) => link.isUp);
   if (open.some(({ link }) => link.silentMs < SILENT_MS)) {
     const next = 'check again; if this persists, check its log and the load on its machine';
-    return { how: 'is running but too busy to answer', next, trouble: '' };
+    return { how: 'is running but too busy to answer', next, details: '' };
   }
   if (open.length > 0) {
     const next = 'resume its process if it is suspended; otherwise restart it';
     const silentMs = Math.min(...open.map(({ link }) => link.silentMs));
-    const trouble = `its connections are open, but it has sent nothing for ${formatRoundedDuration(silentMs)}`;
-    return { how: 'hangs', next, trouble };
+    const details = `its connections are open, but it has sent nothing for ${formatRoundedDuration(silentMs)}`;
+    return { how: 'hangs', next, details };
   }
-  const withError = seen.find(({ link }) => link.trouble !== '');
+  const withError = seen.find(({ link }) => link.lastError !== '');
   return {
     how: 'does not answer',
     next: 'restart it with the same settings',
-    trouble: withError === undefined ? '' : `${withError.from} says: ${withError.link.trouble}`,
+    details: withError === undefined ? '' : `${withError.from} says: ${withError.link.lastError}`,
   };
 }
 

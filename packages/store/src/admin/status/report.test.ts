@@ -16,8 +16,8 @@ const report: StoreReport = {
     readMs: 0.25,
     conditions: [],
     links: [
-      { storeId: 's2', isUp: true, rttMs: 0.5, silentMs: 12, unansweredMs: 900, trouble: '' },
-      { storeId: 's3', isUp: false, rttMs: 0, silentMs: 7_000, unansweredMs: 0, trouble: 'refused' },
+      { storeId: 's2', isUp: true, rttMs: 0.5, silentMs: 12, unansweredMs: 900, lastError: '' },
+      { storeId: 's3', isUp: false, rttMs: 0, silentMs: 7_000, unansweredMs: 0, lastError: 'refused' },
     ],
   },
   replicas: [

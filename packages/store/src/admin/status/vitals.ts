@@ -12,7 +12,7 @@ import {
   type ValueOf,
 } from '@flotilla/wire/layout';
 
-const TROUBLE_MAX = 200;
+const LAST_ERROR_MAX = 200;
 
 /** Free space levels: unrestricted; no new replicas; no writes that consume space. */
 const diskSpaceLevels = ['enough', 'low', 'none'] as const;
@@ -27,7 +27,7 @@ const linkReport = struct({
   /** Time since the peer last acknowledged this store; 0 while the link is down. */
   unansweredMs: f64,
   /** Why the link is down. */
-  trouble: text32(4 * TROUBLE_MAX),
+  lastError: text32(4 * LAST_ERROR_MAX),
 });
 export type LinkReport = ValueOf<typeof linkReport>;
 
@@ -94,7 +94,7 @@ export function makeVitals({ disk, tuning, peers, ...measured }: VitalsParts): V
         rttMs,
         silentMs,
         unansweredMs,
-        trouble: trouble.slice(0, TROUBLE_MAX),
+        lastError: trouble.slice(0, LAST_ERROR_MAX),
       })),
   };
 }

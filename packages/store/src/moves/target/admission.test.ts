@@ -51,7 +51,7 @@ test('paused and cancelling moves are suspended and occupy no slot', () => {
     candidate({}, { isCancelling: true }),
     candidate(),
   ];
-  expect(admitMoves(all, 1)).toEqual(['held-back', 'held-back', 'runs']);
+  expect(admitMoves(all, 1)).toEqual(['suspended', 'suspended', 'runs']);
 });
 
 test('a stalled move occupies no slot and blocks other moves from its source', () => {

@@ -30,7 +30,7 @@ export function concurrentMoves(
   return Math.max(LARGE_MOVES_MAX, Math.floor(bytesMax / Math.max(1, shardBytes)));
 }
 
-export type Admission = 'runs' | 'held-back' | 'full' | 'source-stalled';
+export type Admission = 'runs' | 'suspended' | 'full' | 'source-stalled';
 
 /**
  * Decides which of the candidates, sorted by (move, shard), may run.
@@ -47,7 +47,7 @@ export function admitMoves(candidates: readonly Candidate[], movesMax: number): 
   for (const [at, { order, isRunning, isUrgent, isStalled }] of candidates.entries()) {
     const isSuspended = order.isPaused || order.isCancelling;
     if (isStalled && !isSuspended) stalledSources.add(order.source);
-    if (isSuspended) admissions[at] = isUrgent ? 'runs' : 'held-back';
+    if (isSuspended) admissions[at] = isUrgent ? 'runs' : 'suspended';
     else if (isUrgent || (isRunning && (isStalled || running < movesMax))) {
       admissions[at] = 'runs';
       if (!isStalled) running++;

@@ -302,7 +302,7 @@ describe('a copy', () => {
     expect(requests).toHaveLength(1);
   });
 
-  test('sends no request that the run has withdrawn', () => {
+  test('sends no request that the task has withdrawn', () => {
     copier.copy('page', source, start);
     copier.withdraw();
     time.advance(0);

@@ -35,7 +35,7 @@ const DELTAS_MIN = 4;
 /** The most that earlier latencies add to the timeout of a request. */
 const SLOW_MS_MAX = 2_000;
 
-/** The run's decision to copy, which holds until its next event. */
+/** The task's decision to copy, which holds until its next event. */
 interface Wanted {
   readonly kind: 'page' | 'changes';
   readonly source: GroupRecord;
@@ -58,7 +58,7 @@ export interface CopierOptions {
   readonly facts: MoveFacts;
   /** Proposes a chunk to the target. May call `done` synchronously. */
   readonly propose: (chunk: Chunk, done: (reply: MoveStepResult) => void) => void;
-  /** Schedules the run's next step asynchronously. */
+  /** Schedules the task's next step asynchronously. */
   readonly wake: () => void;
 }
 
@@ -165,7 +165,7 @@ export class Copier {
     return background.isContended ? 'clients' : 'replication';
   }
 
-  /** Withdraws the last call of `copy`, because the run is about to decide again. */
+  /** Withdraws the last call of `copy`, because the task is about to decide again. */
   withdraw(): void {
     this.#wanted = undefined;
   }

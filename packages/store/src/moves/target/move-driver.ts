@@ -17,7 +17,7 @@ import { FirstAssignments } from './first-assignments.ts';
 import { FreezeWatch, SourceProbe } from './freeze-watch.ts';
 import { MoveLog } from './move-log.ts';
 import { EndedMoves, progressOf, type Stage, stateOf } from './move-progress.ts';
-import { MoveRun } from './move-run.ts';
+import { MoveTask } from './move-task.ts';
 import { copyPositionOf } from './next-step.ts';
 
 /** An open move into a group that this store leads. */
@@ -25,7 +25,7 @@ interface TrackedMove {
   order: MoveOrder;
   readonly log: MoveLog;
   readonly probe: SourceProbe;
-  run: MoveRun | undefined;
+  task: MoveTask | undefined;
   /** The config number under which the source or target closed the move. */
   closedAt: number;
   /** As of the last planning pass. */
@@ -34,8 +34,8 @@ interface TrackedMove {
 }
 
 /**
- * Drives moves into the groups that this store leads. Starts and stops runs according to the config and
- * admission, and steps a run after each of its events.
+ * Drives moves into the groups that this store leads. Starts and stops tasks according to the config and
+ * admission, and steps a task after each of its events.
  */
 export class MoveDriver {
   readonly #context: MoveContext;
@@ -67,13 +67,13 @@ export class MoveDriver {
     this.#done = new MoveReports(context, 'done');
   }
 
-  /** Steps the runs that have pending events. Returns true if a planning pass is due. */
+  /** Steps the tasks that have pending events. Returns true if a planning pass is due. */
   work(): boolean {
     const due = [...this.#due];
     this.#due.clear();
     for (const each of due) {
       this.#step(each);
-      if (each.run?.hasEnded === true) this.#isPlanDue = true;
+      if (each.task?.hasEnded === true) this.#isPlanDue = true;
     }
     return this.#isPlanDue;
   }
@@ -114,8 +114,8 @@ export class MoveDriver {
   }
 
   limit(): CopyLimit | undefined {
-    for (const { run } of this.#tracked.values()) {
-      const limit = run?.limit();
+    for (const { task } of this.#tracked.values()) {
+      const limit = task?.limit();
       if (limit !== undefined) return limit;
     }
     return undefined;
@@ -165,7 +165,7 @@ export class MoveDriver {
         order,
         log,
         probe: new SourceProbe(this.#context.now()),
-        run: undefined,
+        task: undefined,
         closedAt: 0,
         led,
         shard,
@@ -180,7 +180,7 @@ export class MoveDriver {
   }
 
   #untrack(key: string, each: TrackedMove): void {
-    each.run?.stop();
+    each.task?.stop();
     this.#tracked.delete(key);
     this.#due.delete(each);
   }
@@ -194,19 +194,19 @@ export class MoveDriver {
     const nowMs = this.#context.now();
     this.#predictShardBytes();
     for (const each of moving) {
-      if (each.run?.hasEnded !== true) continue;
-      each.run = undefined;
+      if (each.task?.hasEnded !== true) continue;
+      each.task = undefined;
       each.closedAt = configNumber;
     }
     const open = moving.filter((each) => each.closedAt !== configNumber);
-    const candidates = open.map(({ order, run, shard, probe }): Candidate => {
+    const candidates = open.map(({ order, task, shard, probe }): Candidate => {
       const place = copyPositionOf(shard, order.moveId);
       return {
         order,
-        isRunning: run !== undefined,
+        isRunning: task !== undefined,
         isBegun: place !== undefined,
-        isUrgent: probe.frozen !== undefined || run?.isPastFreeze === true || place?.isComplete === true,
-        isStalled: run?.isStalled(nowMs) === true,
+        isUrgent: probe.frozen !== undefined || task?.isPastFreeze === true || place?.isComplete === true,
+        isStalled: task?.isStalled(nowMs) === true,
       };
     });
     const { background } = this.#context.host;
@@ -225,42 +225,42 @@ export class MoveDriver {
 
   /** Estimates the size of a shard from the running moves. Keys are hashed, so shards have similar sizes. */
   #predictShardBytes(): void {
-    const sizes = [...this.#tracked.values()].flatMap(({ run }) => run?.shardBytes ?? []);
+    const sizes = [...this.#tracked.values()].flatMap(({ task }) => task?.shardBytes ?? []);
     if (sizes.length > 0) this.#shardBytes = Math.max(...sizes);
     else if (this.#tracked.size === 0) this.#shardBytes = undefined;
   }
 
   #applyAdmission(each: TrackedMove, admission: Admission, movesMax: number): void {
     if (admission === 'runs') {
-      if (each.run !== undefined && this.#context.failpoints?.take('move-run-begun-anew') === true) {
-        each.run.stop();
-        each.run = undefined;
+      if (each.task !== undefined && this.#context.failpoints?.take('move-run-begun-anew') === true) {
+        each.task.stop();
+        each.task = undefined;
       }
-      each.run ??= this.#start(each);
+      each.task ??= this.#start(each);
       return;
     }
-    const { log, order, run } = each;
-    if (run !== undefined && admission === 'held-back') log.suspended();
-    run?.stop();
-    each.run = undefined;
+    const { log, order, task } = each;
+    if (task !== undefined && admission === 'suspended') log.suspended();
+    task?.stop();
+    each.task = undefined;
     if (admission === 'full')
       log.problem = `queued: the limit on concurrent moves into one store is ${movesMax}`;
     else if (admission === 'source-stalled') log.problem = `source group ${order.source} is not responding`;
     else log.problem = '';
   }
 
-  #start(each: TrackedMove): MoveRun | undefined {
+  #start(each: TrackedMove): MoveTask | undefined {
     const { order, log } = each;
-    const led = this.#runInputs(each);
+    const led = this.#taskInputs(each);
     if (led === undefined) return undefined;
     log.problem = '';
-    return new MoveRun(order, led, {
+    return new MoveTask(order, led, {
       context: this.#context,
       calls: this.#calls,
       log,
       frozen: each.probe.frozen,
       wake: () => {
-        if (each.run === undefined) return;
+        if (each.task === undefined) return;
         this.#due.add(each);
         this.#onWake();
       },
@@ -275,19 +275,19 @@ export class MoveDriver {
   }
 
   /** Returns undefined if this store does not lead the target or the source is not in the config. */
-  #runInputs({ order }: TrackedMove) {
+  #taskInputs({ order }: TrackedMove) {
     const config = this.#context.config();
     const source = groupOf(config, order.source);
     const led = this.#ledGroup(config, order.target);
     if (led === undefined || source === undefined) return undefined;
-    return { replica: led, source, isHeldBack: order.isPaused || order.isCancelling };
+    return { replica: led, source, isSuspended: order.isPaused || order.isCancelling };
   }
 
   #step(each: TrackedMove): void {
-    const led = each.run === undefined ? undefined : this.#runInputs(each);
+    const led = each.task === undefined ? undefined : this.#taskInputs(each);
     if (led === undefined) return;
-    const { run } = each;
-    this.#context.host.attempt(led.replica, () => run?.step(led));
+    const { task } = each;
+    this.#context.host.attempt(led.replica, () => task?.step(led));
   }
 
   #count(): void {
@@ -306,8 +306,8 @@ function isServed({ order, shard }: TrackedMove): boolean {
 
 function stageOf(each: TrackedMove): Stage {
   if (isServed(each)) return 'serving';
-  if (each.run === undefined) return 'waiting';
-  if (each.run.isPastFreeze) return 'cutting-over';
+  if (each.task === undefined) return 'waiting';
+  if (each.task.isPastFreeze) return 'cutting-over';
   return copyPositionOf(each.shard, each.order.moveId)?.isComplete === true ? 'catching-up' : 'copying';
 }
 

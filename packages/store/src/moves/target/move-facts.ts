@@ -7,7 +7,7 @@ import type { MoveLog } from './move-log.ts';
  */
 export class MoveFacts {
   readonly log: MoveLog;
-  r0: number | undefined;
+  baseRevision: number | undefined;
   frozen: FrozenState | undefined;
   /** When the first freeze that may have been applied was sent. */
   freezeSentAtMs: number | undefined;
@@ -32,8 +32,8 @@ export class MoveFacts {
   }
 
   /** Records where the source's change index starts. Trimming only moves that revision forward. */
-  opened(r0: number, nowMs: number): void {
-    this.r0 = Math.max(r0, this.r0 ?? 0);
+  opened(baseRevision: number, nowMs: number): void {
+    this.baseRevision = Math.max(baseRevision, this.baseRevision ?? 0);
     this.progressed(nowMs);
   }
 

@@ -45,7 +45,7 @@ export class SimTransaction {
     const records: (Found | undefined)[] = [];
     for (const some of caller.random.chance(0.7) ? [keys] : keys.map((key) => [key])) {
       if (records.length > 0) yield* caller.sleep(20 * caller.random.unit());
-      yield* this.#awaitTurns(some);
+      yield* this.#awaitTickets(some);
       records.push(...(yield* caller.getMany(some)));
     }
     for (const [at, key] of keys.entries())
@@ -58,7 +58,7 @@ export class SimTransaction {
     const caller = this.#caller;
     const range = prefixRange(utf8Encode(prefix));
     const reverse = caller.random.chance(0.5);
-    yield* this.#awaitTurns([prefix]);
+    yield* this.#awaitTickets([prefix]);
     const pages: ScannedPage[] = [];
     const records: Found[] = [];
     const cursor = new ScanCursor(caller.core, range, {
@@ -130,10 +130,10 @@ export class SimTransaction {
     return conflict === undefined || this.#conditions.includes(conflict) ? undefined : conflict;
   }
 
-  *#awaitTurns(keys: readonly string[]): Task {
-    const { turns } = this.#contender;
-    if (!turns.wantHot(keys.map(utf8Encode))) return;
-    const failure = yield* resultOf<ClientFailure | undefined>((done) => turns.acquire(done));
+  *#awaitTickets(keys: readonly string[]): Task {
+    const { tickets } = this.#contender;
+    if (!tickets.wantHot(keys.map(utf8Encode))) return;
+    const failure = yield* resultOf<ClientFailure | undefined>((done) => tickets.acquire(done));
     if (failure !== undefined) this.#caller.failRead(failure);
   }
 
@@ -148,8 +148,8 @@ export class SimTransaction {
   *#send(deadlineMs: number): Task<PlacedCheck | undefined> {
     const caller = this.#caller;
     const { core } = caller;
-    const { priority, turns } = this.#contender;
-    const request = { ...this.footprint, priority, turns };
+    const { priority, tickets } = this.#contender;
+    const request = { ...this.footprint, priority, tickets };
     this.outcome = 'unknown';
     caller.onCommit();
     const { failure, conflict, failedUpdate } = yield* resultOf<TransactionCommit>((done) =>

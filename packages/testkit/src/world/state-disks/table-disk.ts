@@ -78,7 +78,7 @@ export class TableDisk implements StateDisk {
       loadMsMax === undefined
         ? undefined
         : {
-            isCold: () => true,
+            isUncached: () => true,
             load: (reads, done) =>
               timers.set(random.unit() * loadMsMax, () => {
                 this.#disk.load(reads);

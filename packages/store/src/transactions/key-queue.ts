@@ -3,8 +3,8 @@ export interface Contestant {
   readonly startedAtMs: number;
 }
 
-/** The transactions that hold or await the turn on one key. The oldest is next, and consecutive readers share a turn. */
-export class TurnQueue<T extends Contestant> {
+/** The transactions that hold or await a ticket for one key. The oldest is next, and consecutive readers hold theirs together. */
+export class KeyQueue<T extends Contestant> {
   readonly holders: Set<T> = new Set();
   #waiters: T[] = [];
 

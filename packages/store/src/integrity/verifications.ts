@@ -10,11 +10,11 @@ import type { Checker } from './checker.ts';
 import { type IntegrityContext, localGids, type Problem, schedule } from './context.ts';
 import type { IntegrityStats } from './stats.ts';
 
-const RUNS_MAX = 64;
+const VERIFICATIONS_MAX = 64;
 /** The reply about an incomplete run is delayed by this much, which paces the caller's polling. */
 const REPLY_DELAY_MS = 200;
 
-interface Run {
+interface Verification {
   readonly total: number;
   readonly scrubbedBytesAtStart: number;
   readonly findings: VerifyProblem[];
@@ -23,12 +23,12 @@ interface Run {
 }
 
 /** Serves the `verify` requests for this store. */
-export class VerifyRuns {
+export class Verifications {
   readonly #context: IntegrityContext;
   readonly #checker: Checker;
   readonly #stats: IntegrityStats;
   /** By id, oldest first. */
-  readonly #runs = new Map<string, Run>();
+  readonly #verifications = new Map<string, Verification>();
 
   constructor(context: IntegrityContext, checker: Checker, stats: IntegrityStats) {
     this.#context = context;
@@ -37,10 +37,14 @@ export class VerifyRuns {
   }
 
   request(params: VerifyParams, reply: Respond): void {
-    const run = this.#runs.get(params.run) ?? this.#start(params);
+    const run = this.#verifications.get(params.run) ?? this.#start(params);
     if (run === undefined) {
       reply(
-        failure('overloaded', `${RUNS_MAX} verify runs are in progress: wait for them to finish`, 'backoff'),
+        failure(
+          'overloaded',
+          `${VERIFICATIONS_MAX} verify runs are in progress: wait for them to finish`,
+          'backoff',
+        ),
       );
       return;
     }
@@ -49,22 +53,22 @@ export class VerifyRuns {
     );
   }
 
-  #start(params: VerifyParams): Run | undefined {
-    if (this.#runs.size === RUNS_MAX) {
-      const finished = [...this.#runs].find(([, { done, total }]) => done === total);
+  #start(params: VerifyParams): Verification | undefined {
+    if (this.#verifications.size === VERIFICATIONS_MAX) {
+      const finished = [...this.#verifications].find(([, { done, total }]) => done === total);
       if (finished === undefined) return undefined;
-      this.#runs.delete(finished[0]);
+      this.#verifications.delete(finished[0]);
     }
     const context = this.#context;
     const gids = localGids(context).filter((gid) => params.gid === undefined || gid === params.gid);
-    const run: Run = {
+    const run: Verification = {
       total: gids.length,
       scrubbedBytesAtStart: this.#stats.scrubbedBytes,
       findings: [],
       unchecked: [],
       done: 0,
     };
-    this.#runs.set(params.run, run);
+    this.#verifications.set(params.run, run);
     // The scrub reads only durable state, so the memtables are flushed first.
     context.ports.stateStore.commit((cause) => {
       if (context.isStopped()) return;
@@ -74,7 +78,7 @@ export class VerifyRuns {
     return run;
   }
 
-  #status({ total, done, findings, unchecked, scrubbedBytesAtStart }: Run): VerifyStatus {
+  #status({ total, done, findings, unchecked, scrubbedBytesAtStart }: Verification): VerifyStatus {
     return {
       total,
       done,
@@ -85,7 +89,7 @@ export class VerifyRuns {
   }
 }
 
-function addResult(run: Run, gid: number, problem: Problem | undefined): void {
+function addResult(run: Verification, gid: number, problem: Problem | undefined): void {
   run.done++;
   if (problem === undefined) return;
   const list = problem.kind === 'unchecked' ? run.unchecked : run.findings;

@@ -28,45 +28,45 @@ const COMMIT_FRESH_MS = 1_000;
 /** A move without progress for this long gives up its admission slot. */
 const STALLED_MS = 3_000;
 
-export interface MoveRunOptions {
+export interface MoveTaskOptions {
   readonly context: MoveContext;
   readonly calls: MoveCalls;
   readonly log: MoveLog;
   /** A freeze that was discovered while the move was queued. */
   readonly frozen: FrozenState | undefined;
-  /** Schedules the run's next step asynchronously. */
+  /** Schedules the task's next step asynchronously. */
   readonly wake: () => void;
 }
 
 /** The target's leader replica and the move's state in the current config. */
-export interface RunInputs {
+export interface TaskInputs {
   readonly replica: DataReplica;
   readonly source: GroupRecord;
   /** The move is paused or being cancelled, which suspends copying and freezing. */
-  readonly isHeldBack: boolean;
+  readonly isSuspended: boolean;
 }
 
 /**
  * Executes one move on the target's leader; `nextStep` makes the decisions. All state here is disposable,
  * because another leader can reconstruct it.
  */
-export class MoveRun {
+export class MoveTask {
   readonly order: MoveOrder;
   readonly log: MoveLog;
-  /** The run can do nothing more under the current config. */
+  /** The task can do nothing more under the current config. */
   hasEnded = false;
-  readonly #options: MoveRunOptions;
+  readonly #options: MoveTaskOptions;
   readonly #facts: MoveFacts;
   readonly #copier: Copier;
   readonly #throttle: ThrottleRequester;
   readonly #backOff = new BackOff();
-  #inputs: RunInputs;
+  #inputs: TaskInputs;
   /** A step is in flight in either group. Only one is allowed at a time. */
   #isStepping = false;
   #committedAtMs: number = Number.NEGATIVE_INFINITY;
   #wasComplete: boolean;
 
-  constructor(order: MoveOrder, inputs: RunInputs, options: MoveRunOptions) {
+  constructor(order: MoveOrder, inputs: TaskInputs, options: MoveTaskOptions) {
     const { context, calls, log, wake } = options;
     this.order = order;
     this.log = log;
@@ -105,14 +105,14 @@ export class MoveRun {
     return nowMs - this.#facts.progressAtMs > STALLED_MS;
   }
 
-  /** Stops the run and ignores outstanding responses. */
+  /** Stops the task and ignores outstanding responses. */
   stop(): void {
     this.hasEnded = true;
     this.#copier.stop();
   }
 
   /** Takes the next possible step. Called after each response and applied entry, and on every tick. */
-  step(inputs: RunInputs): void {
+  step(inputs: TaskInputs): void {
     if (this.hasEnded) return;
     this.#inputs = inputs;
     this.#copier.withdraw();
@@ -171,17 +171,17 @@ export class MoveRun {
   }
 
   #view(): MoveView {
-    const { replica, isHeldBack } = this.#inputs;
+    const { replica, isSuspended } = this.#inputs;
     const shard = replica.machine.shard(this.order.shard);
     const isComplete = copyPositionOf(shard, this.order.moveId)?.isComplete === true;
     if (isComplete && !this.#wasComplete) this.log.copyComplete(this.#now);
     this.#wasComplete = isComplete;
-    const { r0, frozen, freezeSentAtMs, isSourceUnsure } = this.#facts;
+    const { baseRevision, frozen, freezeSentAtMs, isSourceUnsure } = this.#facts;
     return {
       moveId: this.order.moveId,
       shard,
-      isHeldBack,
-      r0,
+      isHeldBack: isSuspended,
+      r0: baseRevision,
       frozen,
       isSourceUnsure,
       isFreezeInDoubt: freezeSentAtMs !== undefined,
@@ -208,9 +208,9 @@ export class MoveRun {
   #throttleWriters(): void {
     const { rounds } = this.#copier;
     // A backlog that grows during a pause does not mean that writers are too fast.
-    if (this.#inputs.isHeldBack) rounds.restart();
+    if (this.#inputs.isSuspended) rounds.restart();
     const { writeLimit } = rounds;
-    if (writeLimit === undefined || this.#inputs.isHeldBack || this.isPastFreeze) return;
+    if (writeLimit === undefined || this.#inputs.isSuspended || this.isPastFreeze) return;
     const isFirst = !this.#throttle.isOn;
     this.#throttle.renew(this.#inputs.source, this.order, writeLimit, this.#now);
     if (isFirst) this.log.throttled(writeLimit);

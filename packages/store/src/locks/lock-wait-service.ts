@@ -5,8 +5,8 @@ import {
   beginResults,
   endResults,
   FrameKind,
-  readTurnRequest,
-  type TurnRequest,
+  type LockWaitRequest,
+  readLockWaitRequest,
   writeBatchDenied,
 } from '@flotilla/wire';
 import type { FeatureContext } from '../node/context.ts';
@@ -16,12 +16,12 @@ import type { ClientRouter } from '../rpc/client-router.ts';
 
 interface Wait {
   readonly connection: ClientConnection;
-  readonly turn: TurnRequest;
+  readonly lockWait: LockWaitRequest;
 }
 
-function answer({ connection, turn }: Wait, mayContinue: boolean, token = 0): void {
+function answer({ connection, lockWait }: Wait, mayContinue: boolean, token = 0): void {
   if (!connection.isOpen) return;
-  const lengthAt = beginResults(connection.replies, turn.request);
+  const lengthAt = beginResults(connection.replies, lockWait.request);
   connection.replies.bool(mayContinue);
   connection.replies.u53(token);
   endResults(connection.replies, lengthAt);
@@ -29,10 +29,10 @@ function answer({ connection, turn }: Wait, mayContinue: boolean, token = 0): vo
 }
 
 /**
- * Holds the request of a lock's waiter until its turn has come. The answer reports only applied entries, so it needs no
+ * Holds the request of a lock's waiter until it may continue. The answer reports only applied entries, so it needs no
  * confirmation of leadership. Each place in a queue has at most one request, which ends with the place, so the queues bound their number.
  */
-export class TurnService {
+export class LockWaitService {
   readonly #host: Host;
   readonly #clients: ClientRouter;
   /** By the name of the waiter. */
@@ -46,26 +46,26 @@ export class TurnService {
 
   /** Handles a `turn` frame. Throws `DecodeError` if it is malformed. */
   #onRequest(connection: ClientConnection, body: Uint8Array): void {
-    const turn = readTurnRequest(new Reader(body));
+    const lockWait = readLockWaitRequest(new Reader(body));
     const { access, replies } = connection;
-    if (!access.rights.read.has(turn.key)) {
-      writeBatchDenied(replies, turn.request, access.deny('turn', 'read'));
+    if (!access.rights.read.has(lockWait.key)) {
+      writeBatchDenied(replies, lockWait.request, access.deny('turn', 'read'));
       connection.repliedToWait();
       return;
     }
-    const wait = { connection, turn };
-    const replica = this.#host.replica(turn.gid);
+    const wait = { connection, lockWait };
+    const replica = this.#host.replica(lockWait.gid);
     if (!isLedGroup(replica)) {
       answer(wait, false);
       return;
     }
-    const place = replica.machine.locks.placeOf(turn);
+    const place = replica.machine.locks.placeOf(lockWait);
     if (place !== 'waiting') {
-      answer(wait, place === 'due', replica.machine.locks.tokenOf(turn));
+      answer(wait, place === 'due', replica.machine.locks.tokenOf(lockWait));
       return;
     }
     const waits = this.#waits.get(replica) ?? new Map<string, Wait>();
-    const name = waiterName(turn.key, turn.waiter);
+    const name = waiterName(lockWait.key, lockWait.waiter);
     const replaced = waits.get(name);
     if (replaced !== undefined) answer(replaced, false);
     this.#waits.set(replica, waits.set(name, wait));
@@ -79,7 +79,7 @@ export class TurnService {
       const wait = waits.get(name);
       if (wait === undefined) continue;
       waits.delete(name);
-      answer(wait, true, replica.machine.locks.tokenOf(wait.turn));
+      answer(wait, true, replica.machine.locks.tokenOf(wait.lockWait));
     }
     if (waits.size === 0) this.#waits.delete(replica);
   }

@@ -1,10 +1,16 @@
-import { type BatchReply, BatchStatus, FrameKind, type TurnRequest, writeTurnRequest } from '@flotilla/wire';
+import {
+  type BatchReply,
+  BatchStatus,
+  FrameKind,
+  type LockWaitRequest,
+  writeLockWaitRequest,
+} from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { UnbatchedCall } from '../connection/unbatched-call.ts';
 import type { ClientPorts } from '../options.ts';
 
-/** Waits at a group's leader for a waiter's turn, until the deadline at the latest. */
-export class TurnCall extends UnbatchedCall {
+/** Waits at a group's leader until a waiter may continue, or until the deadline. */
+export class LockWaitCall extends UnbatchedCall {
   readonly #done: (hasWaited: boolean, token: number) => void;
 
   /** `done` receives false if the store could not hold the request, and the token of a handover or 0. */
@@ -13,8 +19,8 @@ export class TurnCall extends UnbatchedCall {
     this.#done = done;
   }
 
-  start(link: Link, turn: Omit<TurnRequest, 'request'>): void {
-    this.send(link, FrameKind.turn, (out, request) => writeTurnRequest(out, { ...turn, request }));
+  start(link: Link, lockWait: Omit<LockWaitRequest, 'request'>): void {
+    this.send(link, FrameKind.turn, (out, request) => writeLockWaitRequest(out, { ...lockWait, request }));
   }
 
   cancel(): void {

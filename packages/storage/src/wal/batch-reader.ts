@@ -5,11 +5,11 @@ import { Arena } from '../arena.ts';
 import { pauseThread, probeFile } from '../read-errors/system-disk.ts';
 import { failureOf, waitForRead } from '../read-errors/wait-for-read.ts';
 import { BLOCK_BYTES, unlessInvalid } from './frame.ts';
-import { type Run, readPayload } from './records.ts';
+import { type EntryBatch, readPayload } from './records.ts';
 import { segmentPath } from './segment.ts';
 
-/** Reads durable runs. It keeps only one file open, because a log can have hundreds. */
-export class RunReader {
+/** Reads durable batches. It keeps only one file open, because a log can have hundreds. */
+export class BatchReader {
   readonly #path: string;
   readonly #hasher: Hasher;
   readonly #arena = new Arena();
@@ -21,21 +21,21 @@ export class RunReader {
   }
 
   /** Returns the entries, or undefined if they are corrupt. */
-  entries(run: Run): Entry[] | undefined {
-    const payload = this.payload(run);
-    return payload && unlessInvalid(() => readPayload(payload, run));
+  entries(batch: EntryBatch): Entry[] | undefined {
+    const payload = this.payload(batch);
+    return payload && unlessInvalid(() => readPayload(payload, batch));
   }
 
-  /** Like `entries`, but waits for a failing disk. Returns the last failure if the run is lost. */
-  awaitEntries(run: Run): Entry[] | Error {
+  /** Like `entries`, but waits for a failing disk. Returns the last failure if the batch is lost. */
+  awaitEntries(batch: EntryBatch): Entry[] | Error {
     let entries: Entry[] = [];
     const read = (): void => {
-      const found = this.entries(run);
+      const found = this.entries(batch);
       if (found === undefined) throw new CorruptionError('the checksum does not match');
       entries = found;
     };
     if (failureOf(read) === undefined) return entries;
-    const path = segmentPath(this.#path, run.segment);
+    const path = segmentPath(this.#path, batch.segment);
     const failure = waitForRead({
       what: path,
       read: () => {
@@ -45,7 +45,7 @@ export class RunReader {
       isIsolated: (each) =>
         each instanceof CorruptionError ||
         probeFile(path, 0) ||
-        probeFile(path, run.offset + run.bytes + BLOCK_BYTES),
+        probeFile(path, batch.offset + batch.bytes + BLOCK_BYTES),
       pause: pauseThread,
     });
     return failure ?? entries;
@@ -55,16 +55,16 @@ export class RunReader {
    * Returns the verified payload, or undefined if it is corrupt. Throws on an error that says nothing about the
    * data, which includes `EIO`.
    */
-  payload(run: Run): Uint8Array | undefined {
-    if (run.bytes === 0) return undefined;
-    const bytes = this.#arena.take(run.bytes);
+  payload(batch: EntryBatch): Uint8Array | undefined {
+    if (batch.bytes === 0) return undefined;
+    const bytes = this.#arena.take(batch.bytes);
     // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
     for (let at = 0; at < bytes.length; ) {
-      const count = readSync(this.#fdOf(run.segment), bytes, at, bytes.length - at, run.offset + at);
+      const count = readSync(this.#fdOf(batch.segment), bytes, at, bytes.length - at, batch.offset + at);
       if (count === 0) return undefined;
       at += count;
     }
-    return (this.#hasher.hash(bytes) | 0) === run.sum ? bytes : undefined;
+    return (this.#hasher.hash(bytes) | 0) === batch.sum ? bytes : undefined;
   }
 
   /**

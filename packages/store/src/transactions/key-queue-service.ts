@@ -5,40 +5,40 @@ import {
   BatchStatus,
   depthOfField,
   FrameKind,
-  type KeyTurnRequest,
-  readKeyTurnRequest,
+  KeyQueueAnswer,
+  KeyQueueMode,
+  type KeyQueueRequest,
+  readKeyQueueRequest,
   shardOfField,
-  TurnAnswer,
-  TurnMode,
   writeBatchDenied,
   writeBatchWait,
-  writeTurnAnswer,
+  writeKeyQueueAnswer,
 } from '@flotilla/wire';
-import { mayTakeTurn } from '../auth/rules.ts';
+import { mayQueue } from '../auth/rules.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { isDataReplica, isLedGroup } from '../node/data-replicas.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import { ContentionLog, serveContention } from './contention-log.ts';
-import { type Contestant, TurnQueue } from './turn-queue.ts';
+import { type Contestant, KeyQueue } from './key-queue.ts';
 
 /** The longest that one transaction can delay the others. */
-const TURN_MS = 1_000;
+const TICKET_MS = 1_000;
 /** How long the waiters of a client that may be frozen keep their places. */
 const SUSPECT_MS = 5_000;
 const TICKETS_MAX = 65_536;
 const TICKETS_PER_CONNECTION_MAX = 16_384;
 const OVERLOADED_RETRY_MS = 500;
 
-export interface TurnStats {
+export interface KeyQueueStats {
   readonly waiting: number;
   readonly waits: number;
   readonly expired: number;
 }
 
-interface Line extends Pick<KeyTurnRequest, 'gid' | 'shard' | 'key'> {
+interface Line extends Pick<KeyQueueRequest, 'gid' | 'shard' | 'key'> {
   readonly name: string;
-  readonly queue: TurnQueue<Ticket>;
-  /** The connections that let a turn expire and have sent no request for this key since, and when that happened. */
+  readonly queue: KeyQueue<Ticket>;
+  /** The connections that let a ticket expire and have sent no request for this key since, and when that happened. */
   readonly suspects: Map<ClientConnection, number>;
 }
 
@@ -55,9 +55,9 @@ interface Ticket extends Contestant {
 
 /**
  * Lets the transactions that contend for a key run one after another. The queues are not replicated, and a commit needs
- * no turn: losing a queue causes conflicts, but cannot change a result.
+ * no ticket: losing a queue causes conflicts, but cannot change a result.
  */
-export class KeyTurnService {
+export class KeyQueueService {
   readonly #contention: ContentionLog;
   readonly #context: FeatureContext;
   readonly #lines = new Map<string, Line>();
@@ -75,7 +75,7 @@ export class KeyTurnService {
     context.clients.onClosed((connection) => this.#onClosed(connection));
   }
 
-  storeStats(): { readonly turns: TurnStats } {
+  storeStats(): { readonly turns: KeyQueueStats } {
     const waiting = [...this.#lines.values()].reduce((sum, { queue }) => sum + queue.waiters.length, 0);
     return { turns: { waiting, waits: this.#waits, expired: this.#expired } };
   }
@@ -84,38 +84,38 @@ export class KeyTurnService {
     return { turns: this.#tickets };
   }
 
-  /** Handles a turn frame. Throws `DecodeError` if it is malformed. */
+  /** Handles a `keyTurn` frame. Throws `DecodeError` if it is malformed. */
   #onRequest(connection: ClientConnection, body: Uint8Array): void {
-    const turn = readKeyTurnRequest(new Reader(body));
-    const { request, gid, shard, priority, mode } = turn;
-    const name = `${gid} ${shard} ${binaryText(turn.key)}`;
+    const wanted = readKeyQueueRequest(new Reader(body));
+    const { request, gid, shard, priority, mode } = wanted;
+    const name = `${gid} ${shard} ${binaryText(wanted.key)}`;
     const known = this.#lines.get(name);
     if (known?.suspects.delete(connection) === true) this.#advance(known);
     const earlier = [...(this.#byPriority.get(priority) ?? [])].filter(
       (ticket) => ticket.connection === connection && ticket.line.name === name,
     );
-    const isExclusive = mode === TurnMode.exclusive;
-    if (mode === TurnMode.none) {
+    const isExclusive = mode === KeyQueueMode.exclusive;
+    if (mode === KeyQueueMode.none) {
       this.#remove(earlier);
       return;
     }
-    // A holder that asks again keeps its turn, without an extension.
+    // A holder that asks again keeps its ticket, without an extension.
     if (earlier[0]?.grantedAtMs !== undefined && earlier[0].isExclusive === isExclusive) {
-      answer(connection, request, TurnAnswer.granted);
+      answer(connection, request, KeyQueueAnswer.granted);
       return;
     }
     this.#remove(earlier);
-    if (!this.#admit(connection, turn)) return;
+    if (!this.#admit(connection, wanted)) return;
     const line = this.#lines.get(name) ?? {
       name,
       gid,
       shard,
-      key: Uint8Array.from(turn.key),
-      queue: new TurnQueue(),
+      key: Uint8Array.from(wanted.key),
+      queue: new KeyQueue(),
       suspects: new Map(),
     };
     const askedAtMs = this.#context.now();
-    const startedAtMs = askedAtMs - turn.ageMs;
+    const startedAtMs = askedAtMs - wanted.ageMs;
     const ticket: Ticket = {
       line,
       connection,
@@ -160,7 +160,7 @@ export class KeyTurnService {
     if (this.#tickets === 0) return;
     for (const line of [...this.#lines.values()]) {
       if (this.#serves(line)) this.#expire(line);
-      else this.#remove([...line.queue.holders, ...line.queue.waiters], TurnAnswer.elsewhere);
+      else this.#remove([...line.queue.holders, ...line.queue.waiters], KeyQueueAnswer.elsewhere);
     }
     this.#context.clients.flush();
   }
@@ -177,7 +177,7 @@ export class KeyTurnService {
       suspects.delete(suspect);
       this.#remove(queue.waiters.filter(({ connection }) => connection === suspect));
     }
-    const overdue = [...queue.holders].filter(({ grantedAtMs = 0 }) => nowMs - grantedAtMs >= TURN_MS);
+    const overdue = [...queue.holders].filter(({ grantedAtMs = 0 }) => nowMs - grantedAtMs >= TICKET_MS);
     if (overdue.length === 0) return;
     this.#expired += overdue.length;
     const youngest: Ticket[] = [];
@@ -190,23 +190,23 @@ export class KeyTurnService {
     this.#remove([...overdue, ...youngest]);
   }
 
-  #serves({ gid, shard: field }: Pick<KeyTurnRequest, 'gid' | 'shard'>): boolean {
+  #serves({ gid, shard: field }: Pick<KeyQueueRequest, 'gid' | 'shard'>): boolean {
     const replica = this.#context.host.replica(gid);
     const shard = isLedGroup(replica) ? replica.machine.shard(shardOfField(field)) : undefined;
     return shard?.state === ShardState.serving && (shard.depth ?? 0) === depthOfField(field);
   }
 
   /** Answers the request unless it may join a queue. */
-  #admit(connection: ClientConnection, turn: KeyTurnRequest): boolean {
+  #admit(connection: ClientConnection, wanted: KeyQueueRequest): boolean {
     const { access, replies } = connection;
     const own = this.#byConnection.get(connection)?.size ?? 0;
-    if (!mayTakeTurn(access.rights, turn.key)) {
-      writeBatchDenied(replies, turn.request, access.deny('transaction', 'read'));
-    } else if (!this.#serves(turn)) {
-      writeTurnAnswer(replies, turn.request, TurnAnswer.elsewhere);
+    if (!mayQueue(access.rights, wanted.key)) {
+      writeBatchDenied(replies, wanted.request, access.deny('transaction', 'read'));
+    } else if (!this.#serves(wanted)) {
+      writeKeyQueueAnswer(replies, wanted.request, KeyQueueAnswer.elsewhere);
     } else if (this.#tickets >= TICKETS_MAX || own >= TICKETS_PER_CONNECTION_MAX) {
       const why = 'too many transactions wait for their turns';
-      writeBatchWait(replies, turn.request, BatchStatus.overloaded, OVERLOADED_RETRY_MS, why);
+      writeBatchWait(replies, wanted.request, BatchStatus.overloaded, OVERLOADED_RETRY_MS, why);
     } else {
       connection.vouch();
       return true;
@@ -219,7 +219,7 @@ export class KeyTurnService {
    * Removes tickets from their queues. Sending an answer can close its connection, which removes tickets too, so the
    * state is updated first.
    */
-  #remove(tickets: readonly Ticket[], why: TurnAnswer = TurnAnswer.dropped): void {
+  #remove(tickets: readonly Ticket[], why: KeyQueueAnswer = KeyQueueAnswer.dropped): void {
     const byLine = groupBy(tickets, ({ line }) => line);
     for (const [line, leaving] of byLine) {
       line.queue.remove(leaving);
@@ -238,19 +238,19 @@ export class KeyTurnService {
     const granted = queue.advance(({ connection }) => suspects.has(connection));
     for (const ticket of granted) ticket.grantedAtMs = this.#context.now();
     for (const ticket of granted) {
-      if (ticket === newcomer) answer(ticket.connection, ticket.request, TurnAnswer.granted);
-      else this.#endWait(ticket, TurnAnswer.grantedAfterWait);
+      if (ticket === newcomer) answer(ticket.connection, ticket.request, KeyQueueAnswer.granted);
+      else this.#endWait(ticket, KeyQueueAnswer.grantedAfterWait);
     }
   }
 
-  #endWait({ line, connection, request, askedAtMs }: Ticket, why: TurnAnswer): void {
+  #endWait({ line, connection, request, askedAtMs }: Ticket, why: KeyQueueAnswer): void {
     this.#contention.waitEnded(line.key, this.#context.now() - askedAtMs);
     answer(connection, request, why);
   }
 }
 
-function answer(connection: ClientConnection, request: number, what: TurnAnswer): void {
-  writeTurnAnswer(connection.replies, request, what);
+function answer(connection: ClientConnection, request: number, what: KeyQueueAnswer): void {
+  writeKeyQueueAnswer(connection.replies, request, what);
   connection.repliedToWait();
 }
 

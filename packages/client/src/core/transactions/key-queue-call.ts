@@ -4,11 +4,11 @@ import {
   BatchStatus,
   beginFrame,
   FrameKind,
-  type KeyTurnRequest,
+  KeyQueueAnswer,
+  KeyQueueMode,
+  type KeyQueueRequest,
   shardField,
-  TurnAnswer,
-  TurnMode,
-  writeKeyTurnRequest,
+  writeKeyQueueRequest,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { Link } from '../connection/link.ts';
@@ -18,32 +18,32 @@ import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
 
-const TURN_TIMEOUT = 'its turn did not come in time; nothing was applied';
+const WAIT_TIMEOUT = 'its turn did not come in time; nothing was applied';
 
 const AGE_MS_MAX = 0xffff_ffff;
 
 /** The transaction that asks. */
-export interface TurnOwner {
+export interface TicketOwner {
   readonly priority: number;
   readonly startedAtMs: number;
   readonly waitsUntilMs: number;
 }
 
-/** Waits for the turn on one key, at whichever store leads its shard, and then holds it until `release`. */
-export class KeyTurnCall extends UnbatchedCall {
+/** Waits for the ticket on one key, at whichever store leads its shard, and then holds it until `release`. */
+export class KeyQueueCall extends UnbatchedCall {
   hasWaited = false;
   readonly #core: ClientCore;
-  readonly #owner: TurnOwner;
+  readonly #owner: TicketOwner;
   readonly #key: Uint8Array;
-  readonly #mode: TurnMode;
+  readonly #mode: KeyQueueMode;
   readonly #done: (failure: ClientFailure | undefined) => void;
-  #asked: { readonly link: Link; readonly turn: Omit<KeyTurnRequest, 'request'> } | undefined;
+  #asked: { readonly link: Link; readonly wanted: Omit<KeyQueueRequest, 'request'> } | undefined;
   #probe: ShardProbe | undefined;
   #failures = 0;
 
   constructor(
     core: ClientCore,
-    owner: TurnOwner,
+    owner: TicketOwner,
     key: Uint8Array,
     isExclusive: boolean,
     done: (failure: ClientFailure | undefined) => void,
@@ -52,12 +52,12 @@ export class KeyTurnCall extends UnbatchedCall {
     this.#core = core;
     this.#owner = owner;
     this.#key = key;
-    this.#mode = isExclusive ? TurnMode.exclusive : TurnMode.shared;
+    this.#mode = isExclusive ? KeyQueueMode.exclusive : KeyQueueMode.shared;
     this.#done = done;
   }
 
-  /** Takes over from an earlier call for the same key, whose turn must be released even if this one sends nothing. */
-  replace(earlier: KeyTurnCall): void {
+  /** Takes over from an earlier call for the same key, whose ticket must be released even if this one sends nothing. */
+  replace(earlier: KeyQueueCall): void {
     this.#asked = earlier.#asked;
   }
 
@@ -75,12 +75,12 @@ export class KeyTurnCall extends UnbatchedCall {
     }
     const { priority, startedAtMs } = this.#owner;
     const ageMs = Math.min(AGE_MS_MAX, Math.floor(this.ports.clock.monoMs() - startedAtMs));
-    const turn = { gid, shard: shardField(place), priority, mode: this.#mode, ageMs, key: this.#key };
-    this.#asked = { link, turn };
-    this.send(link, FrameKind.keyTurn, (out, request) => writeKeyTurnRequest(out, { ...turn, request }));
+    const wanted = { gid, shard: shardField(place), priority, mode: this.#mode, ageMs, key: this.#key };
+    this.#asked = { link, wanted };
+    this.send(link, FrameKind.keyTurn, (out, request) => writeKeyQueueRequest(out, { ...wanted, request }));
   }
 
-  /** Ends the wait or the turn. If the message is lost, the store ends the turn by itself. */
+  /** Ends the wait or the ticket. If the message is lost, the store ends the ticket by itself. */
   release(): void {
     this.finish();
     if (this.#probe !== undefined) this.#core.giveUp(this.#probe, 'aborted', 'the transaction has ended');
@@ -89,17 +89,21 @@ export class KeyTurnCall extends UnbatchedCall {
     if (asked?.link.isOpen !== true) return;
     const out = new Writer(64 + this.#key.length);
     beginFrame(out);
-    writeKeyTurnRequest(out, { ...asked.turn, request: asked.link.nextRequest(), mode: TurnMode.none });
+    writeKeyQueueRequest(out, {
+      ...asked.wanted,
+      request: asked.link.nextRequest(),
+      mode: KeyQueueMode.none,
+    });
     asked.link.notify(out, FrameKind.keyTurn);
   }
 
   override onReply(reply: BatchReply): void {
     const answer = reply.status === BatchStatus.results && reply.results.remaining > 0 && reply.results.u8();
-    this.hasWaited ||= answer === TurnAnswer.grantedAfterWait;
-    // A denied transaction runs without a turn, and its reads or its commit report what it lacks.
-    const isGranted = answer === TurnAnswer.granted || answer === TurnAnswer.grantedAfterWait;
+    this.hasWaited ||= answer === KeyQueueAnswer.grantedAfterWait;
+    // A denied transaction runs without a ticket, and its reads or its commit report what it lacks.
+    const isGranted = answer === KeyQueueAnswer.granted || answer === KeyQueueAnswer.grantedAfterWait;
     if (isGranted || reply.status === BatchStatus.denied) this.#end(undefined);
-    else if (answer === TurnAnswer.dropped) this.start();
+    else if (answer === KeyQueueAnswer.dropped) this.start();
     else if ('retryAfterMs' in reply) this.wait(reply.retryAfterMs, () => this.start());
     else this.#findLeader();
   }
@@ -109,7 +113,7 @@ export class KeyTurnCall extends UnbatchedCall {
   }
 
   protected onDeadline(): void {
-    this.#end(failure('deadline', TURN_TIMEOUT));
+    this.#end(failure('deadline', WAIT_TIMEOUT));
   }
 
   #place(): ShardId {

@@ -4,7 +4,7 @@ import type { DataDirectoryError } from './errors.ts';
  * The result of checking open data files. Only proof of a change is a fault, which is permanent and stops the store.
  * An exception proves nothing about the data, so it is kept for reporting and the next check tries again.
  */
-export class FileVerdict {
+export class FileStatus {
   #fault: DataDirectoryError | undefined;
   #checkError: Error | undefined;
 

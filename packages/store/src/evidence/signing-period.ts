@@ -59,11 +59,11 @@ export interface EvidenceOptions extends FeatureContext {
   readonly commitFailed: (cause: Error) => void;
 }
 
-export interface RunOptions extends EvidenceOptions {
+export interface PeriodOptions extends EvidenceOptions {
   readonly signing: Signing;
   readonly signer: Signer;
   readonly epoch: number;
-  readonly runId: Uint8Array;
+  readonly periodId: Uint8Array;
   readonly lastVotes: (replica: Replica) => readonly VoteStatement[];
 }
 
@@ -73,11 +73,11 @@ interface Frame {
 }
 
 /** Signs and checks statements, from when evidence is turned on or the store starts until either ends. */
-export class SigningRun {
+export class SigningPeriod {
   readonly findings: Findings;
   /** Batches of other stores that passed verification. */
   verified = 0;
-  readonly #options: RunOptions;
+  readonly #options: PeriodOptions;
   readonly #context: AuditContext;
   readonly #rounds: PeriodicTask;
   readonly #keyExchange: KeyExchange;
@@ -86,9 +86,9 @@ export class SigningRun {
   readonly #audits = new Map<Replica, ReplicaAudit>();
   readonly #inboxes = new Map<StoreId, BoundedQueue<Frame>>();
 
-  constructor(options: RunOptions) {
-    const { storeId, incarnation, links, ports, signer, runId } = options;
-    const author = { clusterId: options.clusterId(), storeId, incarnation, run: runId };
+  constructor(options: PeriodOptions) {
+    const { storeId, incarnation, links, ports, signer, periodId } = options;
+    const author = { clusterId: options.clusterId(), storeId, incarnation, run: periodId };
     this.#options = options;
     this.findings = new Findings({ ...options, wallMs: () => ports.clock.wallMs() });
     this.#context = {
