@@ -115,7 +115,7 @@ async function runRound(
   } finally {
     log('heal');
     proxies.release();
-    for (const each of cluster.ids) process.kill(cluster.store(each).pid, 'SIGCONT');
+    for (const { running } of cluster.stores) running?.signal('SIGCONT');
   }
   await cluster.revive(...cluster.down);
 }
