@@ -12,7 +12,8 @@ import {
 
 /**
  * Declares binary control messages. One declaration gives a message its writer, its reader and its type. Fields are
- * encoded in the order of their declaration, without names, so that order is part of the format.
+ * encoded in the order of their declaration, without names, so that order is part of the format. A layout that defines a
+ * log entry, a file or an object may change only behind a row in `features`.
  *
  * Commands, results, Raft frames and stored records have hand-written codecs, which are faster.
  */

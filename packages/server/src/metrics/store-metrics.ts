@@ -183,17 +183,17 @@ export const metricAreas: readonly MetricArea[] = [
     ],
     [
       'transaction_waits_total',
-      'Times that a transaction had to wait for its turn on a key.',
+      'Times that a transaction had to wait in the queue of a key.',
       ({ stats }) => stats.turns?.waits ?? 0,
     ],
     [
       'transactions_waiting',
-      'Transactions that wait for their turn on a key.',
+      'Transactions that wait in the queue of a key.',
       ({ stats }) => stats.turns?.waiting ?? 0,
     ],
     [
       'transaction_turns_expired_total',
-      'Turns that a slow or missing client did not end within 1 s.',
+      'Keys that a slow or missing client did not free within 1 s.',
       ({ stats }) => stats.turns?.expired ?? 0,
     ],
     [

@@ -12,7 +12,7 @@ export interface MemoryLsmOptions
   /** @deprecated Has no effect. */
   readonly pageCache?:
     | {
-        isUncached(lookups: number): boolean;
+        isCold(lookups: number): boolean;
         readonly parallelLoadsMax: number;
         load(block: FileSpan, done: () => void): void;
       }

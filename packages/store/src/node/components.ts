@@ -248,7 +248,6 @@ export class StoreComponents {
       new Tiering(context, {
         durableConfig: () => holder.durableNumber,
         logTime,
-        forwarding,
         changes,
         reports,
       }),
