@@ -17,6 +17,8 @@ export interface Bundle {
   readonly programs: Entries;
   /** Packages that are installed instead of bundled. */
   readonly dependencies: readonly string[];
+  /** Omits the directory `cjs`, whose declarations take longest to build. */
+  readonly isEsmOnly?: boolean;
 }
 
 /** Native accelerators that `ws` uses if they are installed. */
@@ -134,6 +136,8 @@ export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
     plugins: [staticResolution, builtinsWithoutImports],
     output: { dir: join(directory, 'esm'), keepNames: true, codeSplitting: { groups } },
   });
+  const sources = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+  if (bundle.isEsmOnly === true) return sources;
   await build({
     ...inputOptions(libraries, bundle),
     plugins: [staticResolution],
@@ -147,5 +151,5 @@ export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
     },
   });
   await writeDeclarations(bundle);
-  return output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+  return sources;
 }

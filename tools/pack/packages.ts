@@ -25,11 +25,11 @@ const programs = {
   'sim-worker': 'packages/testkit/src/sim-worker.ts',
 };
 
-export async function bundleFlotilla(packageDirectory: string): Promise<void> {
+export async function bundleFlotilla(packageDirectory: string, { isEsmOnly = false } = {}): Promise<void> {
   const directory = join(packageDirectory, 'dist', 'bundle');
   rmSync(directory, { recursive: true, force: true });
   const dependencies = Object.keys(flotillaManifest().dependencies ?? {});
-  const files = await writeBundle({ directory, libraries, programs, dependencies });
+  const files = await writeBundle({ directory, libraries, programs, dependencies, isEsmOnly });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
   // The Lua runtime looks for these files beside the module that contains it.
   const lua = join(root, 'packages', 'gateway', 'node_modules', 'lua-redis-wasm', 'dist');

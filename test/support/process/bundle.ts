@@ -13,7 +13,7 @@ export async function setup({ config }: TestProject): Promise<(() => void) | und
   const directory = must(config.env.FLOTILLA_TEST_PACKAGE, 'a directory for the package');
   // Several projects share the bundle. The first one builds and removes it.
   if (existsSync(directory)) return undefined;
-  await bundleFlotilla(directory);
+  await bundleFlotilla(directory, { isEsmOnly: true });
   writeFileSync(join(directory, 'package.json'), JSON.stringify(flotillaManifest()));
   return () => rmSync(directory, { recursive: true, force: true });
 }
