@@ -432,7 +432,7 @@ describe('an importing shard', () => {
     const move = copied((rig) => rig.put('a', 'x'));
     for (let at = 0; at < 5; at++) move.source.put('b', `${at}`);
     move.trim(4);
-    expect(() => move.changes()).toThrow(/verdict/);
+    expect(() => move.changes()).toThrow('status 6 instead of 2');
     expect(move.freeze()).toMatchObject({ answer: MoveAnswer.notYet, r0: 4 });
     move.beginImport(4);
     move.copy();
