@@ -1,3 +1,4 @@
+import { Console } from 'node:console';
 // Bundles workspace sources with Rolldown. All entry points of one format share their chunks, and so their classes.
 import { writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -108,7 +109,7 @@ async function writeDeclarations(bundle: Bundle): Promise<void> {
   // The types of control messages are inferred from their layouts, which takes the compiler.
   const tsconfig = join(root, 'tsconfig.pack.json');
   // Standard output is for the paths of the tarballs.
-  const logger = new console.Console(process.stderr);
+  const logger = new Console(process.stderr);
   await build({
     ...inputOptions(bundle.libraries, bundle),
     plugins: [
