@@ -1,5 +1,5 @@
-import { Console } from 'node:console';
 // Bundles workspace sources with Rolldown. All entry points of one format share their chunks, and so their classes.
+import { Console } from 'node:console';
 import { writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';

@@ -70,5 +70,5 @@ test('the first program in the README prints the documented output', async () =>
   const text = program.replace(/endpoints: \[.*?\]/, `endpoints: [${endpoints}]`);
   expect(text).not.toBe(program);
   const output = await runProgram(makeShellContext(cluster.endpoints), text);
-  expect(output).toEqual(['7', 'tea']);
+  expect(output).toEqual(['7', "{ item: 'tea', count: 3 }"]);
 });
