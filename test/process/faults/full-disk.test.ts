@@ -84,15 +84,15 @@ test.runIf(canMount)(
     await expect(db.put('refused', 'x', { timeout: 500 })).rejects.toThrow(/disk of the leader/);
     expect((await run(['status'])).out).toMatch(/disk of store s1 is full/);
 
-    // The other program takes whatever the store frees.
-    await until('a refused delete', async () => {
+    // The other program takes whatever the store frees. Until it does, a waiting write can use that space and resume.
+    await until('a refused delete and its status', async () => {
       fill(other);
       const keys = Array.from({ length: 100 }, (_, at) => `${performance.now()}/${at}`.padEnd(1_000, 'k'));
       const failure = await db.deleteMany(keys, { timeout: 1_000 }).then(() => '', String);
-      return /even for deletes/.test(failure) ? true : undefined;
+      if (!/even for deletes/.test(failure)) return undefined;
+      await expectReads(db);
+      return /Store s1 has used up its disk reserve/.test((await run(['status'])).out) || undefined;
     });
-    await expectReads(db);
-    expect((await run(['status'])).out).toMatch(/Store s1 has used up its disk reserve/);
 
     await store.stop('SIGKILL');
     fill(other);
