@@ -248,6 +248,7 @@ export class StoreComponents {
       new Tiering(context, {
         durableConfig: () => holder.durableNumber,
         logTime,
+        forwarding,
         changes,
         reports,
       }),

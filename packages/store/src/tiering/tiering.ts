@@ -1,5 +1,7 @@
 import { formatRoundedDuration } from '@flotilla/base';
 import type { StatusProblem, TieringConfig } from '@flotilla/wire';
+import type { Forwarding } from '../admin/forwarding.ts';
+import { Relay } from '../admin/relay.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
@@ -32,6 +34,7 @@ export interface TieringOptions extends Pick<TierAdminOptions, 'reports' | 'chan
   readonly logTime: () => number;
   /** The number of the last config that this store has persisted. */
   readonly durableConfig: () => number;
+  readonly forwarding: Forwarding;
 }
 
 /** Tiered storage in one store. It does nothing until the config names a destination. */
@@ -49,7 +52,10 @@ export class Tiering {
   #isOn = false;
   #loss: { readonly why: string; readonly atMs: number } | undefined;
 
-  constructor(store: FeatureContext, { logTime, durableConfig, reports, changes }: TieringOptions) {
+  constructor(
+    store: FeatureContext,
+    { logTime, durableConfig, forwarding, reports, changes }: TieringOptions,
+  ) {
     const tiering = (): TieringConfig | undefined => store.config().extensions?.tiering;
     const context: TierContext = {
       ...store,
@@ -60,7 +66,7 @@ export class Tiering {
       counters: new TierCounters(),
       reportLoss: (why) => this.#reportLoss(why),
     };
-    const { relay } = store.admin;
+    const relay = new Relay({ ...store, forwarding });
     const reader = new ValueReader(context, BACKGROUND_REQUESTS_MAX);
     this.#context = context;
     this.#cache = new ValueCache(context);
