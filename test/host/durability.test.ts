@@ -191,17 +191,6 @@ describe('acknowledged writes', () => {
     },
   );
 
-  test('a leader with a slow disk commits through two followers but applies only durable entries', () => {
-    const cluster = new HostCluster().withLeader();
-    const leader = cluster.leader();
-    leader.diskMs = 200;
-    const line = leader.propose('a');
-    cluster.run(100);
-    expect(leader.replica().raft.commitIndex).toBe(leader.replica().raft.lastIndex);
-    expect(line.outcome).toBe('open');
-    cluster.until(() => line.outcome === 'applied');
-  });
-
   test('proposals of a partitioned leader are reported as lost and never applied', () => {
     const cluster = new HostCluster().withLeader();
     const old = cluster.leader();
@@ -310,17 +299,17 @@ describe('storage failures', () => {
     expect(faulty.fatal[0]).toMatch(/^70 a commit of the state has been pending for \d+ ms$/);
   });
 
-  test('a hung log commit transfers leadership after 3 s and exits after 20 s', () => {
+  test('a hung log commit transfers leadership after 2 s and exits after 20 s', () => {
     const cluster = new HostCluster().withLeader();
     const faulty = cluster.leader();
     faulty.log.stall();
     faulty.propose('a');
     expect(
       cluster.until(() => cluster.leaderOf() !== faulty && cluster.leaderOf() !== undefined),
-    ).toBeLessThan(3_300);
+    ).toBeLessThan(2_300);
     expect(faulty.fatal).toEqual([]);
     cluster.write('b');
-    cluster.run(17_500);
+    cluster.run(18_500);
     expect(faulty.fatal).toHaveLength(1);
     expect(faulty.fatal[0]).toMatch(/^70 a log commit has been pending for \d+ ms$/);
     faulty.crash();

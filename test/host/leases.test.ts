@@ -478,16 +478,17 @@ describe('no stale read', () => {
   });
 
   test('leader staleness is the age of its first committed but unapplied entry', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, { replayBytesMax: 1 }).withLeader();
     const leader = cluster.leader();
     const age = (): number => leader.replica().stalenessMs(cluster.time.monoMs());
     cluster.run(500);
     leader.diskMs = 900;
+    cluster.write('stalls apply');
     const line = leader.propose('a');
     cluster.until(() => leader.replica().raft.commitIndex > leader.replica().applied.index);
     expect(age()).toBeLessThan(170);
     cluster.run(600);
-    expect(cluster.followers().map((store) => store.lines())).toEqual([['a'], ['a']]);
+    expect(cluster.followers().map((store) => store.lines().at(-1))).toEqual(['a', 'a']);
     expect(age()).toBeGreaterThan(600);
     cluster.until(() => line.outcome === 'applied');
     expect(age()).toBeLessThan(120);

@@ -144,3 +144,57 @@ test('a permanent backlog rejects no writes if no entry waits for a second', () 
   }
   expect(new Set(lines.map(({ outcome }) => outcome))).toEqual(new Set(['applied', 'open']));
 });
+
+describe('a follower that cannot apply', () => {
+  const BACKLOG_BYTES = 50_000;
+
+  /** Returns a cluster that has written four times the bound, and its followers. */
+  function withBacklog(logKeepBytes: number): [HostCluster, slow: HostStore, quick: HostStore] {
+    const tuning = { replayBytesMax: REPLAY_BYTES, applyBacklogBytesMax: BACKLOG_BYTES, logKeepBytes };
+    const cluster = new HostCluster(3, tuning).withLeader();
+    const [slow, quick] = cluster.followers() as [HostStore, HostStore];
+    slow.state.stall();
+    expect(load(cluster, 10_000)).toBe(1);
+    return [cluster, slow, quick];
+  }
+
+  const logBytes = (store: HostStore): number => store.log.bytes(store.replica().group);
+
+  test('has a bounded log, and takes one snapshot when it has recovered', () => {
+    const [cluster, slow] = withBacklog(20_000);
+    const snapshots = (): string[] =>
+      cluster.leader().events.filter((event) => event.startsWith('snapshot-send'));
+    expect(logBytes(slow)).toBeLessThan(1.2 * (BACKLOG_BYTES + REPLAY_BYTES));
+    expect([slow.host.stats().isBacklogFull, snapshots()]).toEqual([true, []]);
+    slow.state.resume();
+    expect(cluster.settle()).toHaveLength(200);
+    expect(slow.lines()).toHaveLength(200);
+    expect([slow.host.stats().isBacklogFull, snapshots().length]).toEqual([false, 1]);
+  });
+
+  test.each([
+    ['crashes', (store: HostStore) => store.crash()],
+    ['is paused', (store: HostStore) => store.pause()],
+    ['cannot write its log', (store: HostStore) => store.log.stall()],
+  ])('receives entries again when the other follower %s', (_, harm) => {
+    const [cluster, , quick] = withBacklog(1_000_000);
+    harm(quick);
+    load(cluster, 1_000);
+    expect(load(cluster, 3_000)).toBe(1);
+  });
+
+  test('receives a snapshot when the quorum needs it', () => {
+    const [cluster, slow, quick] = withBacklog(20_000);
+    quick.crash();
+    cluster.run(200);
+    expect(cluster.leader().events.join()).toContain('snapshot-send');
+    slow.state.resume();
+    cluster.write('a');
+  });
+
+  test('does not stop the group if the other follower is as slow', () => {
+    const [cluster, , quick] = withBacklog(1_000_000);
+    quick.state.stall();
+    expect(load(cluster, 6_000)).toBe(1);
+  });
+});

@@ -19,10 +19,17 @@ export const READ_ERRORS_FLAG = 'read-errors';
 /** While this file exists, store s1 reads its tables slowly. */
 export const SLOW_READS_FLAG = 'slow-reads';
 export const DELAYED_READS_FILE = 'delayed-reads';
+/** While this file exists, store s1 delays its log writes by the milliseconds in it. */
+export const SLOW_LOG_FLAG = 'slow-log';
 const DISK_FAULTS = {
-  NODE_OPTIONS: ['../support/process/failing-merges.ts', '../support/process/slow-reads.ts']
+  NODE_OPTIONS: [
+    '../support/process/failing-merges.ts',
+    '../support/process/slow-reads.ts',
+    '../support/process/slow-log.ts',
+  ]
     .map((file) => `--import=${import.meta.resolve(file)}`)
     .join(' '),
+  SLOW_LOG: SLOW_LOG_FLAG,
   SLOW_READS: SLOW_READS_FLAG,
   DELAYED_READS: DELAYED_READS_FILE,
   FAILING_MERGES: READ_ERRORS_FLAG,

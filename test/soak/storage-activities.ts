@@ -3,7 +3,7 @@ import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '@flotilla/wire';
 import { type Activity, type Context, together } from './context.ts';
-import { DELAYED_READS_FILE, SLOW_READS_FLAG, STORES } from './deployment.ts';
+import { DELAYED_READS_FILE, SLOW_LOG_FLAG, SLOW_READS_FLAG, STORES } from './deployment.ts';
 import { assertValue, checkRecords, makeValue } from './values.ts';
 
 const MIXED = 'soak/mixed/';
@@ -108,7 +108,31 @@ async function slowReads({ deployment, db, random, scale }: Context): Promise<vo
   assert(statSync(delays).size > 0, 'no read was delayed');
 }
 
+/** Increments counters until a leader with a slow log has given up its leadership, and waits until it may lead again. */
+async function slowLog({ deployment, db }: Context, signal: AbortSignal): Promise<void> {
+  const flag = deployment.pathOf(SLOW_LOG_FLAG);
+  const keys = Array.from({ length: CALLERS }, (_, at) => `${SLOW}${at}`);
+  const isLeader = async (): Promise<boolean> =>
+    (await db.admin.status()).groups.some(({ gid, leader }) => gid === 1 && leader === 's1');
+  const isReported = async (): Promise<boolean> =>
+    (await db.admin.status()).problems.some(({ what }) => what === 'store s1 cannot keep up with writes');
+  await db.admin.transferLeader(1, 's1');
+  writeFileSync(flag, '500');
+  try {
+    for (let round = 1; await isLeader(); round++) {
+      const counts = await Promise.all(keys.map((key) => db.increment(key)));
+      assert.deepEqual(new Set(counts.map(({ value }) => Number(value))), new Set([round]));
+      await sleep(100, undefined, { signal });
+    }
+  } finally {
+    rmSync(flag);
+  }
+  await db.deleteMany(keys);
+  while (await isReported()) await sleep(1_000, undefined, { signal });
+}
+
 export const storageActivities: Readonly<Record<string, Activity>> = {
   'mixed sizes': mixedSizes,
+  'slow log': slowLog,
   'slow reads': slowReads,
 };

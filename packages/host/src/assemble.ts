@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import { noFailpoints, type PeerIdentity } from '@flotilla/ports';
 import { BackgroundScheduler } from './background/background-scheduler.ts';
+import { ApplyBacklog } from './disk/apply-backlog.ts';
 import { FreeSpace } from './disk/free-space.ts';
 import { DiskMonitor } from './disk/monitor.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
@@ -10,6 +11,7 @@ import { LeadershipTracker } from './leadership/tracker.ts';
 import { LeadershipTransfer } from './leadership/transfer.ts';
 import { Applier } from './loop/applier.ts';
 import { Committer } from './loop/committer.ts';
+import { EarlyApply } from './loop/early-apply.ts';
 import { ReadyProcessor } from './loop/ready-processor.ts';
 import { TurnScheduler } from './loop/scheduler.ts';
 import { StallGuard } from './loop/stall-guard.ts';
@@ -83,8 +85,10 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const act = runner.act.bind(runner);
 
   // Replicas and their storage
-  const pacer = new AppendPacer(links, tuning, act, now, failpoints);
-  const registry = new ReplicaRegistry(ports, options, tuning, pacer, fatal);
+  const backlog = new ApplyBacklog(links, tuning, now);
+  const pacer = new AppendPacer(links, backlog, tuning, act, now, failpoints);
+  const gates = { gateOf: pacer.gateOf.bind(pacer), mayApplyUnstable: (): boolean => earlyApply.isAllowed };
+  const registry = new ReplicaRegistry(ports, options, tuning, gates, fatal);
   const stateCommitFailed = (cause: Error): void => fatal('a commit of the state failed', cause);
   const committer: Committer = new Committer({
     logStore,
@@ -111,7 +115,8 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     failpoints,
   });
   const space = new FreeSpace(disk, links, tuning, now);
-  const disks = new DiskMonitor({ space, committer, applier, links, log, tuning, now });
+  const earlyApply = new EarlyApply(committer, stateStore, space);
+  const disks = new DiskMonitor({ space, backlog, committer, applier, links, log, tuning, now });
 
   // Reads
   const stalls = new StallGuard(clock, tuning);
@@ -146,6 +151,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const streaming = { links, stateStore, hasher, tuning, log, background, guard, now, failpoints };
   const sender = new SnapshotSender({
     ...streaming,
+    backlog,
     reported: schedule,
     formatOf: (storeId) => peers.get(storeId)?.formats[1] ?? 1,
   });
@@ -184,7 +190,6 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     peers,
     links,
     log,
-    tuning,
     now,
     failpoints,
   });
@@ -208,6 +213,8 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     observer,
     committer,
     applier,
+    earlyApply,
+    now,
     installer,
     logStore,
     onVote: options.onVote,
@@ -273,6 +280,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     waker,
     reads,
     applier,
+    committer,
     receiver,
     tuning,
     now,

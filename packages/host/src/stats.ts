@@ -38,6 +38,10 @@ export interface HostStats {
   readonly statePendingMs: number;
   /** The state store lags the write rate, so this store leads only where no faster replica is available. */
   readonly isStateSlow: boolean;
+  /** The log is much slower than those of the peers, with the same effect. */
+  readonly isLogSlow?: boolean;
+  /** So many entries wait for apply that leaders pause replication to this store. */
+  readonly isBacklogFull?: boolean;
   readonly inboxBytes: number;
   /** Frames dropped because the inbox was full. */
   readonly inboxDropped: number;
@@ -88,6 +92,8 @@ export function collectStats(sources: StatsSources, now: number): HostStats {
     logPendingMs: committer.pendingMs(now),
     statePendingMs: applier.pendingMs(now),
     isStateSlow: sources.disks.isStateSlow,
+    isLogSlow: sources.disks.isLogSlow,
+    isBacklogFull: sources.disks.isBacklogFull,
     inboxBytes: dispatcher.inbox.bytes,
     inboxDropped: dispatcher.inbox.dropped,
     uncommittedBytes: registry.budget.bytes,

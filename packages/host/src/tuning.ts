@@ -32,7 +32,7 @@ export interface HostTuning {
   readonly gatherBytesMin: number;
   /** @deprecated Has no effect. */
   readonly gatherBytesMax: number;
-  /** A slower log commit makes the store transfer its leaderships. */
+  /** A store transfers its leaderships once its log has been much slower than a quorum of its followers for this long. */
   readonly commitSlowMs: number;
   /** A slower log commit terminates the process. */
   readonly commitStuckMs: number;
@@ -87,6 +87,8 @@ export interface HostTuning {
   readonly logKeepBytes: number;
   /** Log retained for a follower that receives a snapshot, in addition to the size of that snapshot. */
   readonly logHoldBytes: number;
+  /** Unapplied entries of all groups, above which leaders pause replication to this store. 256 MiB by default. */
+  readonly applyBacklogBytesMax?: number;
   readonly inboxBytesMax: number;
   /** Free space below which new replicas and snapshots are rejected. */
   readonly diskLowBytes: number;
@@ -123,7 +125,7 @@ export const hostTuning: HostTuning = {
   gatherMs: 0,
   gatherBytesMin: 0,
   gatherBytesMax: 0,
-  commitSlowMs: 3_000,
+  commitSlowMs: 2_000,
   commitStuckMs: 20_000,
   stateSlowMs: 20_000,
   stateStuckMs: 180_000,

@@ -104,6 +104,11 @@ export interface StateStore extends StateView {
    * commit atomically with the other writes. The hook may only put and delete.
    */
   beforeCommit(writeBack: () => void): void;
+  /**
+   * Registers the single hook that delays flushes. No part of the commits so far is written until the hook calls `proceed`,
+   * which it must do in order. Commits that still wait when the store closes are lost.
+   */
+  beforeFlush?(wait: (proceed: () => void) => void): void;
   /** Ends the open transaction; `done` when it is durable, or with the failure (the process must stop). */
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void;
   /** Memory used by writes that are not yet durable. */

@@ -62,6 +62,11 @@ export interface RaftConfig {
   readonly inflightBytesMax: number;
   /** Lets the host delay appends. Without a gate, only each follower's in-flight window limits appends. */
   readonly gate?: AppendGate | undefined;
+  /**
+   * With asynchronous writes, returns whether a leader may now apply committed entries that its own log has not made
+   * durable. The host must then not persist their effects before the entries.
+   */
+  readonly mayApplyUnstable?: (() => boolean) | undefined;
   /** A uniform random number in [0, limit), for election timeouts only. */
   readonly random: (limit: number) => number;
   readonly logger?: RaftLogger | undefined;

@@ -196,6 +196,11 @@ export class RaftNode {
     return this.#core.log.lastIndex;
   }
 
+  /** The last index that is known to be durable in this node's log. */
+  get stableIndex(): number {
+    return this.#core.log.unstable.offset - 1;
+  }
+
   get lastTerm(): number {
     return this.#core.log.lastTerm;
   }

@@ -194,7 +194,11 @@ class Simulation {
       ...shape,
       hasTinyTables: true,
       regions: regionsOf(shape, options.clients),
-      tuning: { logKeepBytes: shape.logKeepBytes, incrementalSnapshots: shape.learnersMax !== undefined },
+      tuning: {
+        logKeepBytes: shape.logKeepBytes,
+        applyBacklogBytesMax: shape.logKeepBytes,
+        incrementalSnapshots: shape.learnersMax !== undefined,
+      },
       sabotage: isDiskSabotage(options.sabotage) ? options.sabotage : undefined,
     });
     const { world } = this.#cluster;

@@ -5,6 +5,7 @@ import { still } from './worlds.ts';
 const applier = changeOf('host/loop/applier.ts');
 const appends = changeOf('host/loop/log-write.ts');
 const committer = changeOf('host/loop/committer.ts');
+const earlyApply = changeOf('host/loop/early-apply.ts');
 const ready = changeOf('host/loop/ready-processor.ts');
 const quorum = changeOf('raft/tracker/quorum.ts');
 const replication = changeOf('raft/replication/replication.ts');
@@ -22,13 +23,16 @@ const rows: readonly Row[] = [
     ['durable before sent', 'durability'],
     still,
     committer(
-      '        if (failure === undefined) this.#durable(work);\n        else this.#failed(failure);',
-      '        if (failure !== undefined) this.#failed(failure);',
+      'this.syncMs.observe(this.lastSyncMs);\n      this.#complete(work);\n    });',
+      'this.start();\n    });\n    this.#complete(work);',
     ),
-    committer(
-      '      // Reads of the log may show a part of these writes already: only a new start knows what is there.\n      this.#failed(cause);\n    }',
-      '      this.#failed(cause);\n    }\n    this.#durable(work);',
-    ),
+  ],
+  [
+    'state-durable-before-the-log',
+    'a flush waits for the log writes of the entries that a leader has applied',
+    ['durability'],
+    { ...checkpoints, checkpointMs: 50, faults: ['crash', 'power-cut', 'disk', 'stall'] },
+    earlyApply('if (next.required > this.#committer.durableCount) return;', ''),
   ],
   [
     'answers-before-the-commit',

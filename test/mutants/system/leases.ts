@@ -79,8 +79,8 @@ const rows: readonly Row[] = [
   [
     'leader-as-fresh-as-its-quorum',
     'the staleness of a leader accounts for unapplied entries',
-    ['stale reads'],
-    { ...still, thinkMs: 20, faults: ['disk', 'stall'] },
+    ['leader staleness is the age of its first committed but unapplied entry'],
+    { test: 'test/host/leases.test.ts' },
     staleness('this.noteLeaderCommit(replica.raft.commitIndex, ', 'this.noteLeaderCommit(0, '),
   ],
   [

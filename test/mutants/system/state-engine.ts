@@ -77,8 +77,8 @@ const rows: readonly Row[] = [
   [
     'table-ingested-under-tombstones',
     'an ingested range is removed from all newer runs',
-    ['the store agrees with a map'],
-    { test: 'packages/storage/src/lsm/model.test.ts' },
+    ['the tombstones of a newer run do not hide ingested records'],
+    { test: 'packages/storage/src/lsm/ingestion.test.ts' },
     tree(
       'runs: ALL_RUNS, range, slices: overlapping',
       'runs: { ...ALL_RUNS, newest: this.version.at(-1)?.id ?? Infinity }, range, slices: overlapping',

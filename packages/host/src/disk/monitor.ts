@@ -3,13 +3,17 @@ import type { LogSink, PeerLinks } from '@flotilla/ports';
 import { FrameKind } from '@flotilla/wire';
 import type { Applier } from '../loop/applier.ts';
 import type { Committer } from '../loop/committer.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
+import type { ApplyBacklog } from './apply-backlog.ts';
 import { ConditionBroadcast } from './condition-broadcast.ts';
 import type { FreeSpace } from './free-space.ts';
+import { SlowLog } from './slow-log.ts';
 import { DiskWaitTimes } from './wait-times.ts';
 
 interface Dependencies {
   readonly space: FreeSpace;
+  readonly backlog: ApplyBacklog;
   readonly committer: Committer;
   readonly applier: Applier;
   readonly links: PeerLinks;
@@ -22,13 +26,15 @@ interface Dependencies {
 export class DiskMonitor {
   readonly #deps: Dependencies;
   readonly #waits: DiskWaitTimes;
-  readonly #slowState: ConditionBroadcast;
+  readonly #slowness: ConditionBroadcast;
+  readonly #slowLog: SlowLog;
   #wasExhausted = false;
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
+    this.#slowLog = new SlowLog(deps.committer, deps.tuning);
     this.#waits = new DiskWaitTimes(deps.tuning);
-    this.#slowState = new ConditionBroadcast(deps.links, deps.now, FrameKind.stateSlow, FrameKind.stateQuick);
+    this.#slowness = new ConditionBroadcast(deps.links, deps.now, FrameKind.stateSlow, FrameKind.stateQuick);
   }
 
   get isFull(): boolean {
@@ -49,35 +55,59 @@ export class DiskMonitor {
     return this.#waits.isStateSlow;
   }
 
-  /** How long a commit has been pending, if that exceeds the slow-disk threshold. */
-  get slowCommitMs(): number | undefined {
-    return this.#waits.slowMs;
+  /** Whether the log is much slower than those of the peers. */
+  get isLogSlow(): boolean {
+    return this.#slowLog.isSlow;
+  }
+
+  /** Whether leaders are asked to pause replication to this store. */
+  get isBacklogFull(): boolean {
+    return this.#deps.backlog.isFull;
+  }
+
+  /** Whether this store should lead only where no faster one can. */
+  get isSlow(): boolean {
+    return this.isStateSlow || this.isLogSlow;
+  }
+
+  get isStalled(): boolean {
+    return this.#waits.isStalled;
   }
 
   /** Whether the peer reports a full or slow disk. */
   isDegraded(storeId: StoreId): boolean {
-    return this.isFullAt(storeId) || this.#slowState.holdsAt(storeId);
+    return (
+      this.isFullAt(storeId) ||
+      this.#slowness.holdsAt(storeId) ||
+      this.#deps.backlog.condition.holdsAt(storeId)
+    );
   }
 
   broadcast(peers: readonly StoreId[]): void {
     this.#deps.space.shortage.broadcast(peers, this.isFull);
-    this.#slowState.broadcast(peers, this.isStateSlow);
+    this.#slowness.broadcast(peers, this.isSlow);
+    this.#deps.backlog.condition.broadcast(peers, this.isBacklogFull);
   }
 
   /** Returns false if the frame is not a disk condition. */
   onFrame(storeId: StoreId, kind: number): boolean {
-    return this.#deps.space.shortage.onFrame(storeId, kind) || this.#slowState.onFrame(storeId, kind);
+    return (
+      this.#deps.space.shortage.onFrame(storeId, kind) ||
+      this.#slowness.onFrame(storeId, kind) ||
+      this.#deps.backlog.condition.onFrame(storeId, kind)
+    );
   }
 
   dropped(storeId: StoreId): void {
     this.#deps.space.shortage.dropped(storeId);
-    this.#slowState.dropped(storeId);
+    this.#slowness.dropped(storeId);
+    this.#deps.backlog.condition.dropped(storeId);
   }
 
   /** Samples the pending commits. If one is stuck, returns the reason why the process must exit. */
-  tick(now: number): string | undefined {
-    const { committer, applier, log } = this.#deps;
-    const wasSlow = this.isStateSlow;
+  tick(now: number, replicas: readonly Replica[]): string | undefined {
+    const { committer, applier, backlog, log } = this.#deps;
+    const { isStateSlow: wasStateSlow, isLogSlow: wasLogSlow, isBacklogFull: wasBacklogFull } = this;
     const { isExhausted } = this;
     if (isExhausted && !this.#wasExhausted) log.log('error', 'disk-exhausted', {});
     if (this.#wasExhausted && !isExhausted) log.log('info', 'disk-exhausted-over', {});
@@ -87,10 +117,20 @@ export class DiskMonitor {
       ? { log: 0, state: 0 }
       : { log: committer.pendingMs(now), state: applier.pendingMs(now) };
     this.#waits.tick(now, waits, applier.hasCapacity);
-    const { whyStuck, isStateSlow } = this.#waits;
+    const { whyStuck } = this.#waits;
     if (whyStuck !== undefined) return whyStuck;
-    if (isStateSlow && !wasSlow) log.log('warn', 'slow-state', {});
-    if (wasSlow && !isStateSlow) log.log('info', 'slow-state-over', {});
+    this.#slowLog.tick(now, replicas);
+    backlog.tick(replicas);
+    this.#logChange('slow-state', wasStateSlow, this.isStateSlow);
+    this.#logChange('slow-disk', wasLogSlow, this.isLogSlow, {
+      pendingMs: Math.round(Math.max(waits.log, committer.lastSyncMs)),
+    });
+    this.#logChange('apply-backlog', wasBacklogFull, this.isBacklogFull);
     return undefined;
+  }
+
+  #logChange(event: string, held: boolean, holds: boolean, fields: Record<string, number> = {}): void {
+    if (holds && !held) this.#deps.log.log('warn', event, fields);
+    if (held && !holds) this.#deps.log.log('info', `${event}-over`, {});
   }
 }

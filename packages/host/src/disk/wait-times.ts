@@ -38,11 +38,10 @@ export class DiskWaitTimes {
     else if (this.#congestedMs === 0) this.#isStateSlow = false;
   }
 
-  /** The wait of a commit that is slow enough to give up all leaderships; undefined if there is none. */
-  get slowMs(): number | undefined {
+  /** Whether a single commit has been pending for as long as it takes to detect a slow disk. */
+  get isStalled(): boolean {
     const { log, state } = this.#waits;
-    if (log > this.#tuning.commitSlowMs) return log;
-    return state > this.#tuning.stateSlowMs ? state : undefined;
+    return log > this.#tuning.commitSlowMs || state > this.#tuning.stateSlowMs;
   }
 
   /**

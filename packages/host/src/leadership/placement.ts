@@ -5,12 +5,9 @@ import type { DiskMonitor } from '../disk/monitor.ts';
 import type { Applier } from '../loop/applier.ts';
 import type { ReplicaRegistry } from '../replica/registry.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { HostTuning } from '../tuning.ts';
 import { isInLeaderRegion, preferredLeaders } from './preferred-leaders.ts';
 import type { LeadershipTransfer } from './transfer.ts';
 
-/** Delay between attempts of a slow store, in election timeouts. Its peers may be as slow and transfer everything back. */
-const SLOW_DISK_RETRY = 10;
 /** Partitioned stores may see different clock medians, so two can each distrust only their own clock and alternate. */
 const CLOCK_RETRY_MS = 5_000;
 const BALANCE_INTERVAL_MS = 30_000;
@@ -64,7 +61,6 @@ interface Dependencies {
   readonly peers: ReadonlyMap<StoreId, PeerIdentity>;
   readonly links: PeerLinks;
   readonly log: LogSink;
-  readonly tuning: HostTuning;
   readonly now: () => number;
   readonly failpoints: Failpoints;
 }
@@ -73,7 +69,7 @@ interface Dependencies {
  * Decides when this store gives up a leadership, and to which follower. `LeadershipTransfer` executes the decision.
  *
  * - `drain`: the process is about to stop.
- * - `shedIfDiskSlow`: a commit is slow, or the state store falls behind.
+ * - `shedIfDiskSlow`: the log is slower than those of the peers, or the state store falls behind.
  * - `reconcile`: the store is draining, has a full disk or a skewed clock, is outside a group's leader region, or
  *   leads more than its share.
  * - `beforeRemoval`: a membership change is about to remove the leader.
@@ -86,7 +82,6 @@ export class LeaderPlacement {
   #leaving: ReadonlyMap<number, RaftId> = new Map();
   #config: ClusterConfig | undefined;
   #nextRegionCheckAt = Number.NEGATIVE_INFINITY;
-  #slowDiskRetryAt = 0;
   #clockRetryAt = Number.NEGATIVE_INFINITY;
   #nextBalanceAt = Number.NEGATIVE_INFINITY;
   /** Rotates, so that a group whose transfer fails does not block the others. */
@@ -124,19 +119,13 @@ export class LeaderPlacement {
 
   /** Called at each tick of the host. */
   shedIfDiskSlow(): void {
-    const { disks, applier, registry, tuning, log, now } = this.#deps;
-    const { slowCommitMs, isStateSlow } = disks;
-    if (slowCommitMs === undefined) this.#slowDiskRetryAt = 0;
-    else if (now() >= this.#slowDiskRetryAt) {
-      this.#slowDiskRetryAt = now() + SLOW_DISK_RETRY * tuning.electionMs;
-      log.log('warn', 'slow-disk', { pendingMs: Math.round(slowCommitMs) });
-      this.#transferAll();
-    }
-    if (!isStateSlow && applier.hasCapacity) return;
+    const { disks, applier, registry } = this.#deps;
+    const { isSlow, isStalled } = disks;
+    if (!isSlow && applier.hasCapacity) return;
     for (const replica of registry.all()) {
       // Elections compare only logs, so the winner may have a long apply backlog before it can serve.
-      if (replica.isLeader && (isStateSlow || (!replica.isServing && applier.isBehind(replica))))
-        this.transferToBest(replica, 'none');
+      if (replica.isLeader && (isSlow || (!replica.isServing && applier.isBehind(replica))))
+        this.transferToBest(replica, isStalled ? 'sound-disks' : 'none');
     }
   }
 

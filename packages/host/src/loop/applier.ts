@@ -228,6 +228,7 @@ export class Applier {
     const begunAt = this.#now();
     while (replica.applyQueue.length > 0) this.#applyOne(replica);
     replica.applyMs += this.#now() - begunAt;
+    replica.unappliedBytes = 0;
     this.#dequeue(replica);
     if (this.#uncommitted.has(replica)) this.commit();
   }
@@ -253,12 +254,15 @@ export class Applier {
       bytes += entry.data.length;
       this.#bytesOpen += entry.data.length;
       this.#bytesPending += entry.data.length;
+      replica.unappliedBytes = Math.max(0, replica.unappliedBytes - entry.data.length);
       this.#onApplied?.(replica, entry);
       if (entry.index % this.#tuning.stateCommitEntries === 0) this.commit();
       // A callback or the commit may have stopped the replica and rolled its state back.
       if (replica.broken !== undefined) return bytes;
     }
     for (const response of message.responses) replica.raft.step(response);
+    if (replica.unappliedBytes > 0 && replica.applied.index === replica.raft.lastIndex)
+      replica.unappliedBytes = 0;
     this.#applied(replica);
     return bytes;
   }

@@ -1,4 +1,4 @@
-import { CorruptionError, Histogram, type Message } from '@flotilla/base';
+import { CorruptionError, Histogram, type Message, sameGroup } from '@flotilla/base';
 import { type Failpoints, type LogStore, type LogWrite, noFailpoints, type Timers } from '@flotilla/ports';
 import { entriesBytes } from '@flotilla/raft';
 import type { Replica } from '../replica/replica.ts';
@@ -6,6 +6,10 @@ import type { HostTuning } from '../tuning.ts';
 
 /** The delay of the failpoint `log-commit-later`. */
 const LATER_MS = 1;
+/** The queue has a backlog if it needs more commits than this. */
+const BACKLOG_COMMITS = 4;
+/** The entries and the hard state. */
+const RECORDS_PER_WRITE = 2;
 
 /** A log write of one replica, and the messages that may be sent once it is durable. */
 export interface AppendWork {
@@ -22,6 +26,10 @@ export interface AppendWork {
 export class Committer {
   /** Time from submitting a commit until it is durable. */
   readonly syncMs: Histogram = new Histogram();
+  lastSyncMs = 0;
+  /** The writes that were queued, and those that are durable. They complete in order. */
+  addedCount = 0;
+  durableCount = 0;
   readonly #logStore: LogStore;
   readonly #tuning: HostTuning;
   readonly #now: () => number;
@@ -31,6 +39,9 @@ export class Committer {
   readonly #failpoints: Failpoints;
   #queue: AppendWork[] = [];
   #startedAt: number | undefined;
+  #queuedBytes = 0;
+  /** Commits of `drop` in progress. */
+  #finalCommits = 0;
   #delaying = false;
   #stopped = false;
 
@@ -53,7 +64,35 @@ export class Committer {
   }
 
   add(work: AppendWork): void {
-    if (!this.#stopped) this.#queue.push(work);
+    this.addedCount++;
+    if (this.#stopped) return;
+    this.#queue.push(work);
+    this.#queuedBytes += bytesOf(work);
+  }
+
+  get hasBacklog(): boolean {
+    const { commitBytesMax, commitWritesMax } = this.#tuning;
+    const records = RECORDS_PER_WRITE * this.#queue.length;
+    return Math.max(this.#queuedBytes / commitBytesMax, records / commitWritesMax) > BACKLOG_COMMITS;
+  }
+
+  /**
+   * Called when a replica stops. Its queued writes will be skipped, but its state may include their entries. Those entries
+   * are submitted now, before a tombstone can follow them.
+   */
+  drop(replica: Replica): void {
+    const { group, applied } = replica;
+    if (this.#logStore.damaged().some((each) => sameGroup(each, group))) return;
+    if (applied.index <= this.#logStore.span(group).last) return;
+    const writes = this.#queue
+      .flatMap((work) => (work.replica === replica ? (work.write ?? []) : []))
+      .filter(({ entries }) => entries?.some(({ index }) => index <= applied.index));
+    if (writes.length === 0) return;
+    this.#finalCommits++;
+    this.#submit(writes, () => {
+      this.#finalCommits--;
+      this.start();
+    });
   }
 
   /** Discards the queued writes and accepts no more. */
@@ -85,7 +124,8 @@ export class Committer {
   }
 
   start(): void {
-    if (this.#startedAt !== undefined || this.#queue.length === 0 || this.#shouldDelay()) return;
+    const isBusy = this.#startedAt !== undefined || this.#finalCommits > 0;
+    if (isBusy || this.#queue.length === 0 || this.#shouldDelay()) return;
     const work = this.#take();
     const writes: LogWrite[] = [];
     for (const { replica, write } of work) {
@@ -93,18 +133,27 @@ export class Committer {
       if (write !== undefined && replica.broken === undefined) writes.push(write);
     }
     if (writes.length === 0) {
-      this.#durable(work);
+      this.#complete(work);
       return;
     }
     const startedAt = this.#now();
     this.#startedAt = startedAt;
+    this.#submit(writes, () => {
+      this.#startedAt = undefined;
+      this.lastSyncMs = this.#now() - startedAt;
+      this.syncMs.observe(this.lastSyncMs);
+      this.#complete(work);
+    });
+  }
+
+  #complete(work: readonly AppendWork[]): void {
+    this.durableCount += work.length;
+    this.#durable(work);
+  }
+
+  #submit(writes: readonly LogWrite[], done: () => void): void {
     try {
-      this.#logStore.commit(writes, (failure) => {
-        this.#startedAt = undefined;
-        this.syncMs.observe(this.#now() - startedAt);
-        if (failure === undefined) this.#durable(work);
-        else this.#failed(failure);
-      });
+      this.#logStore.commit(writes, (failure) => (failure === undefined ? done() : this.#failed(failure)));
     } catch (cause) {
       if (!(cause instanceof CorruptionError)) throw cause;
       // Some of these writes may already be visible to reads. Only a restart can establish the log's
@@ -120,12 +169,18 @@ export class Committer {
     let count = 0;
     const isOne = this.#failpoints.take('log-commit-of-one');
     for (const work of this.#queue) {
-      bytes += entriesBytes(work.write?.entries ?? []);
-      writes += 2;
+      const size = bytesOf(work);
+      bytes += size;
+      writes += RECORDS_PER_WRITE;
       const isFull = bytes > this.#tuning.commitBytesMax || writes > this.#tuning.commitWritesMax;
       if (count > 0 && (isOne || isFull)) break;
+      this.#queuedBytes -= size;
       count++;
     }
     return this.#queue.splice(0, count);
   }
+}
+
+function bytesOf({ write }: AppendWork): number {
+  return write?.entries === undefined ? 0 : entriesBytes(write.entries);
 }

@@ -10,6 +10,7 @@ import type { StateObserver } from '../replica/state-observer.ts';
 import type { SnapshotInstaller } from '../snapshot/installer.ts';
 import type { Applier } from './applier.ts';
 import type { AppendWork, Committer } from './committer.ts';
+import type { EarlyApply } from './early-apply.ts';
 import { makeLogWrite } from './log-write.ts';
 import type { TurnScheduler } from './scheduler.ts';
 
@@ -22,6 +23,8 @@ interface Dependencies {
   readonly observer: StateObserver;
   readonly committer: Committer;
   readonly applier: Applier;
+  readonly earlyApply: EarlyApply;
+  readonly now: () => number;
   readonly installer: SnapshotInstaller;
   readonly logStore: LogStore;
   readonly onVote?: HostOptions['onVote'];
@@ -63,6 +66,7 @@ export class ReadyProcessor {
       });
       scheduler.markDirty(replica);
     }
+    this.#deps.earlyApply.releaseFlushes();
     scheduler.runTurn();
     applier.releaseHeld();
   }
@@ -84,19 +88,27 @@ export class ReadyProcessor {
       for (const message of ready.messages) this.#route(replica, message);
       leadership.update(replica);
     }
+    if (replica.isLeader) replica.writeLag.observe(raft, this.#deps.now);
     observer.observe(raft, replica.seen);
   }
 
   #route(replica: Replica, message: Message): void {
     if (message.to === APPEND_THREAD) this.#append(replica, message);
-    else if (message.to === APPLY_THREAD) this.#deps.applier.enqueue(replica, message);
+    else if (message.to === APPLY_THREAD) this.#apply(replica, message);
     else this.#deps.outbound.send(replica, message);
+  }
+
+  #apply(replica: Replica, message: Message): void {
+    const { applier, earlyApply } = this.#deps;
+    if ((message.entries.at(-1)?.index ?? 0) > replica.raft.stableIndex) earlyApply.requireQueuedWrites();
+    applier.enqueue(replica, message);
   }
 
   #append(replica: Replica, message: Message): void {
     const { applier, committer, logStore, failpoints } = this.#deps;
     // Entries committed before a snapshot belong to the old state, so they are applied first.
     if (message.snapshot !== undefined) applier.finish(replica);
+    for (const { data } of message.entries) replica.unappliedBytes += data.length;
     const write = makeLogWrite(replica, message, logStore, failpoints);
     if (write === undefined && message.responses.length === 0) return;
     committer.add({ replica, write, responses: message.responses });

@@ -71,7 +71,7 @@ export class Ticker {
     disks.broadcast([...peers.keys()]);
     sender.tick();
     receiver.tick();
-    const whyStuck = disks.tick(now);
+    const whyStuck = disks.tick(now, registry.awake());
     if (whyStuck === undefined) placement.shedIfDiskSlow();
     else this.#deps.fatal(whyStuck);
     waker.tick(now);

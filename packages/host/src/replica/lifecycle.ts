@@ -4,6 +4,7 @@ import type { ReplicaPlace } from '@flotilla/wire';
 import type { Failover } from '../leadership/failover.ts';
 import type { LeadershipTracker } from '../leadership/tracker.ts';
 import type { Applier } from '../loop/applier.ts';
+import type { Committer } from '../loop/committer.ts';
 import type { TurnScheduler } from '../loop/scheduler.ts';
 import type { ReadScheduler } from '../read/read-scheduler.ts';
 import type { GroupWaker } from '../replication/waker.ts';
@@ -21,6 +22,7 @@ interface Dependencies {
   readonly waker: GroupWaker;
   readonly reads: ReadScheduler;
   readonly applier: Applier;
+  readonly committer: Committer;
   readonly receiver: SnapshotReceiver;
   readonly tuning: HostTuning;
   readonly now: () => number;
@@ -102,6 +104,7 @@ export class ReplicaLifecycle {
     replica.proposals.refuseWaiting();
     reads.drop(replica);
     applier.drop(replica);
+    this.#deps.committer.drop(replica);
     receiver.forget(replica);
     failover.forget(replica);
     scheduler.forget(replica);

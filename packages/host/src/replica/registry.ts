@@ -12,7 +12,6 @@ import {
 import { noFailpoints, type ReplicaRecord, type StateStore, UnreadableStateError } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
 import type { HostOptions, HostPorts } from '../host-ports.ts';
-import type { AppendPacer } from '../replication/append-pacer.ts';
 import type { HostTuning } from '../tuning.ts';
 import { isNewerFormat, isReplicaFault, waitingReason } from './faults.ts';
 import {
@@ -27,12 +26,15 @@ import {
 import { initialMembership } from './membership.ts';
 import { hasUsedState, removeOrphanedState } from './orphaned-state.ts';
 import { ReplicaRemoval } from './removal.ts';
-import { Replica } from './replica.ts';
+import { Replica, type ReplicaOptions } from './replica.ts';
 
 const FIRST_GENERATION = 1;
 /** More snapshots than any replica is ever sent. */
 const UNREADABLE_GENERATIONS = 1_000_000;
 const REASON_LENGTH_MAX = 500;
+
+/** The flow control of each Raft core. */
+type Gates = Pick<ReplicaOptions, 'gateOf' | 'mayApplyUnstable'>;
 
 /** A replica that is recorded in the log store but could not be opened. */
 export interface UnopenedReplica {
@@ -59,7 +61,7 @@ export class ReplicaRegistry {
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #tuning: HostTuning;
-  readonly #pacer: AppendPacer;
+  readonly #gates: Gates;
   readonly #failed: (what: string, cause: Error) => void;
   readonly #replicas = new Map<number, Replica>();
   /** Cached; undefined after a change. */
@@ -76,10 +78,10 @@ export class ReplicaRegistry {
     ports: HostPorts,
     options: HostOptions,
     tuning: HostTuning,
-    pacer: AppendPacer,
+    gates: Gates,
     failed: (what: string, cause: Error) => void,
   ) {
-    this.#pacer = pacer;
+    this.#gates = gates;
     this.#failed = failed;
     this.#ports = ports;
     this.#options = options;
@@ -205,7 +207,7 @@ export class ReplicaRegistry {
       holdBackUntil,
       generationsUsed,
       budget: this.budget,
-      gateOf: (leader) => this.#pacer.gateOf(leader),
+      ...this.#gates,
       quietChanged: () => this.#quietChanged(replica),
       failpoints: this.#ports.failpoints ?? this.#ports.rare ?? noFailpoints,
     });

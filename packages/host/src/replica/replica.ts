@@ -15,6 +15,7 @@ import {
 import type { Failpoints, LogStore, Random, ReplicaRecord, StateStore } from '@flotilla/ports';
 import { type AppendGate, decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
+import { WriteLag } from '../disk/write-lag.ts';
 import { FailoverState, LeadershipState, TransferState } from '../leadership/state.ts';
 import type { LogWriteState } from '../loop/log-write.ts';
 import { LeaderLease, VotePromise } from '../read/lease.ts';
@@ -47,6 +48,7 @@ export interface ReplicaOptions {
   /** Bytes proposed but not applied, shared by all groups of the store. */
   readonly budget: { bytes: number };
   readonly gateOf: (replica: Replica) => AppendGate;
+  readonly mayApplyUnstable?: (() => boolean) | undefined;
   readonly quietChanged: () => void;
   readonly failpoints: Failpoints;
 }
@@ -76,10 +78,13 @@ export class Replica extends DeprecatedReplicaMembers {
   durableIndex: number;
   /** Total apply time since the replica was opened, for load reports. */
   applyMs = 0;
+  /** The size of the entries after the applied index. After a restart or a truncation, it is an estimate until all are applied. */
+  unappliedBytes: number;
 
   // Per-replica state of the subsystems. Each belongs to the directory that declares its type, and none imports this class.
   readonly proposals: ProposalQueue;
   readonly logWrites: LogWriteState = { lazyHardState: undefined };
+  readonly writeLag: WriteLag = new WriteLag();
   readonly appends: AppendHistory = { withEntries: new Map(), emptyAt: new Map() };
   readonly heartbeats: HeartbeatState = new HeartbeatState();
   readonly trail: CommitHistory;
@@ -133,9 +138,13 @@ export class Replica extends DeprecatedReplicaMembers {
       uncommittedBytesMax: tuning.groupUncommittedBytesMax,
       inflightMessagesMax: tuning.inflightMessagesMax,
       inflightBytesMax: tuning.inflightBytesMax,
+      mayApplyUnstable: options.mayApplyUnstable,
       gate: options.gateOf(this),
       random: (limit) => random.below(limit),
     });
+    const { firstIndex, lastIndex } = this.raft;
+    const meanBytes = options.logStore.bytes(this.group) / Math.max(1, lastIndex - firstIndex + 1);
+    this.unappliedBytes = Math.round(meanBytes * (lastIndex - this.applied.index));
     this.proposals = new ProposalQueue({
       gid: this.group.gid,
       raft: this.raft,

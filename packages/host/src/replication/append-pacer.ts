@@ -1,6 +1,7 @@
 import { backoffMs, must, type RaftId, type StoreId } from '@flotilla/base';
 import { type Failpoints, Lane, type PeerLinks } from '@flotilla/ports';
 import type { AppendGate } from '@flotilla/raft';
+import type { ApplyBacklog } from '../disk/apply-backlog.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
 import { StoreWindow } from './store-window.ts';
@@ -37,6 +38,7 @@ interface PeerFlow {
  */
 export class AppendPacer {
   readonly #links: PeerLinks;
+  readonly #backlog: ApplyBacklog;
   readonly #tuning: HostTuning;
   readonly #act: (replica: Replica, work: () => void) => void;
   readonly #now: () => number;
@@ -47,12 +49,14 @@ export class AppendPacer {
 
   constructor(
     links: PeerLinks,
+    backlog: ApplyBacklog,
     tuning: HostTuning,
     act: (replica: Replica, work: () => void) => void,
     now: () => number,
     failpoints: Failpoints,
   ) {
     this.#links = links;
+    this.#backlog = backlog;
     this.#tuning = tuning;
     this.#act = act;
     this.#now = now;
@@ -119,6 +123,7 @@ export class AppendPacer {
    * disk drops them all. Repeats therefore back off.
    */
   #admits(replica: Replica, to: RaftId, index: number): boolean {
+    if (this.#backlog.isPaused(replica, to)) return false;
     const now = this.#now();
     const { term } = replica.raft;
     const last = replica.appends.withEntries.get(to);

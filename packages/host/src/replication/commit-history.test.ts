@@ -4,7 +4,7 @@ import { CommitHistory } from './commit-history.ts';
 
 /** A leader that commits one entry between two ticks. */
 function leader() {
-  const raft = { term: 1, commitIndex: 100 };
+  const raft = { term: 1, commitIndex: 100, lastIndex: 0 };
   const history = new CommitHistory(raft, hostTuning);
   const tick = (): void => {
     history.tick();

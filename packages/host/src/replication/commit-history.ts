@@ -1,6 +1,8 @@
 import type { RaftNode } from '@flotilla/raft';
 import type { HostTuning } from '../tuning.ts';
 
+type Log = Pick<RaftNode, 'term' | 'commitIndex' | 'lastIndex'>;
+
 /**
  * Remembers a leader's commit index from a quarter to half of an election timeout ago, to measure follower
  * lag in time. An entry count would mislead: under load a distant follower lacks thousands of entries but has
@@ -8,14 +10,17 @@ import type { HostTuning } from '../tuning.ts';
  * lag.
  */
 export class CommitHistory {
-  readonly #raft: Pick<RaftNode, 'term' | 'commitIndex'>;
+  readonly #raft: Log;
   readonly #ticksPerSample: number;
   #term = 0;
   #ticks = 0;
   #older = 0;
   #newer = 0;
+  /** The last index of the log at the same two times. */
+  #olderLast = 0;
+  #newerLast = 0;
 
-  constructor(raft: Pick<RaftNode, 'term' | 'commitIndex'>, { electionMs, heartbeatMs }: HostTuning) {
+  constructor(raft: Log, { electionMs, heartbeatMs }: HostTuning) {
     this.#raft = raft;
     this.#ticksPerSample = Math.ceil(electionMs / heartbeatMs / 4);
   }
@@ -26,8 +31,16 @@ export class CommitHistory {
     if (term === this.#term && ++this.#ticks < this.#ticksPerSample) return;
     this.#older = term === this.#term ? this.#newer : commitIndex;
     this.#newer = commitIndex;
+    const { lastIndex } = this.#raft;
+    this.#olderLast = term === this.#term ? this.#newerLast : lastIndex;
+    this.#newerLast = lastIndex;
     this.#term = term;
     this.#ticks = 0;
+  }
+
+  /** Whether a member has the entries that were appended by then. Unlike `keepsUp`, this fails for one that blocks the commit. */
+  hasOlderEntries(match: number): boolean {
+    return this.#raft.term !== this.#term || match >= this.#olderLast;
   }
 
   /** Whether a follower at `match` is close enough to be promoted or to take over leadership. */

@@ -32,6 +32,7 @@ import {
   writeSnapshotSummary,
 } from '@flotilla/wire';
 import type { BackgroundScheduler } from '../background/background-scheduler.ts';
+import type { ApplyBacklog } from '../disk/apply-backlog.ts';
 import { decodeMeta, generationPrefix, metaKey, type ReplicaMeta } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
@@ -83,6 +84,7 @@ export class SnapshotSender {
   readonly #links: PeerLinks;
   readonly #stateStore: StateStore;
   readonly #hasher: Hasher;
+  readonly #backlog: ApplyBacklog;
   readonly #tuning: HostTuning;
   readonly #log: LogSink;
   readonly #reported: (replica: Replica) => void;
@@ -96,6 +98,7 @@ export class SnapshotSender {
 
   constructor(options: {
     readonly links: PeerLinks;
+    readonly backlog: ApplyBacklog;
     readonly stateStore: StateStore;
     readonly hasher: Hasher;
     readonly tuning: HostTuning;
@@ -111,6 +114,7 @@ export class SnapshotSender {
     readonly failpoints?: Failpoints | undefined;
   }) {
     this.#links = options.links;
+    this.#backlog = options.backlog;
     this.#stateStore = options.stateStore;
     this.#hasher = options.hasher;
     this.#tuning = options.tuning;
@@ -133,7 +137,8 @@ export class SnapshotSender {
     }
     const isFull = !this.#hasSlot(replica, message.to) || this.#failpoints.take('snapshot-no-view');
     const isBackingOff = this.#now() < (replica.snapshotBackoffs.get(message.to)?.until ?? 0);
-    const mayBegin = !isFull && !isBackingOff && this.#links.isUp(storeId);
+    const isPaused = this.#backlog.isPaused(replica, message.to);
+    const mayBegin = !isFull && !isPaused && !isBackingOff && this.#links.isUp(storeId);
     const view = mayBegin ? this.#stateStore.snapshot() : undefined;
     const meta = view === undefined ? undefined : metaIn(view, replica);
     if (view === undefined || meta === undefined) {

@@ -192,7 +192,7 @@ export class RaftLog {
     return true;
   }
 
-  /** The last index that may be applied. With asynchronous writes, an entry must first be durable locally. */
+  /** The last index that may be applied. */
   appliableIndex(allowUnstable: boolean): number {
     if (allowUnstable) return this.#committed;
     return Math.min(this.#committed, this.unstable.offset - 1);

@@ -211,3 +211,46 @@ describe('synchronous writes', () => {
     expect(cluster.member(1).last?.mustSync).toBe(true);
   });
 });
+
+describe('applying before the local write', () => {
+  /** Returns a leader whose writes are pending, and a function that commits its log and returns what may be applied. */
+  function leader(mayApplyUnstable: () => boolean) {
+    const cluster = new TestCluster(3, { config: { ...config, mayApplyUnstable } });
+    cluster.elect(1);
+    const node = cluster.node(1);
+    const commit = (): number => {
+      const { term, lastIndex: index } = node;
+      for (const from of [2, 3])
+        node.step(messageOf({ kind: MessageKind.appResp, from, to: 1, term, index }));
+      return node.ready().committedEntries.length;
+    };
+    return { node, commit };
+  }
+
+  test('a leader does so while its host allows it', () => {
+    let isAllowed = false;
+    const { node, commit } = leader(() => isAllowed);
+    node.propose([Uint8Array.of(1)]);
+    expect(commit()).toBe(0);
+    isAllowed = true;
+    expect([node.hasReady(), commit(), node.stableIndex]).toEqual([true, 1, node.lastIndex - 1]);
+  });
+
+  test('a conf change waits', () => {
+    const { node, commit } = leader(() => true);
+    node.proposeConfChange({
+      transition: 'auto',
+      changes: [{ kind: 'add-voter', id: 4 }],
+      context: EMPTY_BYTES,
+    });
+    expect([commit(), node.commitIndex]).toEqual([0, node.stableIndex + 1]);
+  });
+
+  test('a follower waits', () => {
+    const { node } = leader(() => true);
+    const { term, lastIndex: index } = node;
+    const append = { term: term + 1, index, logTerm: term, entries: [entryOf(index + 1, term + 1)] };
+    node.step(messageOf({ kind: MessageKind.app, from: 2, to: 1, ...append, commit: index + 1 }));
+    expect([node.commitIndex, node.ready().committedEntries]).toEqual([index + 1, []]);
+  });
+});

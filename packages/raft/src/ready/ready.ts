@@ -103,7 +103,7 @@ export class ReadyMaker {
       core.log.unstable.hasNextEntries() ||
       core.log.unstable.nextSnapshot() !== undefined ||
       core.readStates.length > 0 ||
-      core.log.hasNextCommitted(!this.#async)
+      core.log.hasNextCommitted(this.#allowsUnstable())
     );
   }
 
@@ -115,9 +115,8 @@ export class ReadyMaker {
     const hardState = this.#hardStateChanged() ? core.hardState() : undefined;
     const entries = unstable.nextEntries();
     const snapshot = unstable.nextSnapshot();
-    // In synchronous mode entries may be applied in the Ready that persists them. In asynchronous mode the
-    // write may still be in progress while they are applied, so they wait until it is durable.
-    const committedEntries = core.log.nextCommitted(!this.#async);
+    const allowsUnstable = this.#allowsUnstable();
+    const committedEntries = core.log.nextCommitted(allowsUnstable);
     const mustSync = entries.length > 0 || core.term !== this.#term || core.vote !== this.#vote;
     const readStates = core.readStates.length === 0 ? NO_READ_STATES : core.readStates;
 
@@ -138,7 +137,7 @@ export class ReadyMaker {
       this.#advanceDue = true;
     }
 
-    this.#accept(committedEntries);
+    this.#accept(committedEntries, allowsUnstable);
     return { softState, hardState, entries, snapshot, committedEntries, readStates, messages, mustSync };
   }
 
@@ -151,6 +150,18 @@ export class ReadyMaker {
     for (const message of messages) step(this.#core, message);
   }
 
+  /**
+   * Whether committed entries may be applied before they are durable here. In synchronous mode, the same Ready persists
+   * them first. A conf change always waits, so that a node never acts on a configuration that its log could lose.
+   */
+  #allowsUnstable(): boolean {
+    if (!this.#async) return true;
+    const { role, log, config } = this.#core;
+    const { offset } = log.unstable;
+    if (role !== 'leader' || log.committed < offset || log.confIndexMax >= offset) return false;
+    return config.mayApplyUnstable?.() === true;
+  }
+
   #softStateChanged(): boolean {
     return this.#core.leaderId !== this.#leaderId || this.#core.role !== this.#role;
   }
@@ -160,7 +171,7 @@ export class ReadyMaker {
     return core.term !== this.#term || core.vote !== this.#vote || core.log.committed !== this.#commit;
   }
 
-  #accept(committedEntries: readonly Entry[]): void {
+  #accept(committedEntries: readonly Entry[], allowsUnstable: boolean): void {
     const core = this.#core;
     this.#leaderId = core.leaderId;
     this.#role = core.role;
@@ -172,7 +183,8 @@ export class ReadyMaker {
     if (core.readStates.length > 0) core.readStates = [];
     core.log.unstable.acceptInProgress();
     const last = committedEntries[committedEntries.length - 1];
-    if (last !== undefined) core.log.acceptApplying(last.index, entriesBytes(committedEntries), !this.#async);
+    if (last !== undefined)
+      core.log.acceptApplying(last.index, entriesBytes(committedEntries), allowsUnstable);
   }
 
   #appendOrder(

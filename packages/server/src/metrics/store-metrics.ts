@@ -474,6 +474,16 @@ export const metricAreas: readonly MetricArea[] = [
       '1 while the disk cannot keep up with state changes, so leadership should move elsewhere.',
       ({ stats }) => Number(stats.host.isStateSlow),
     ],
+    [
+      'log_slow',
+      '1 while log writes are much slower than on other stores, so leadership should move.',
+      ({ stats }) => Number(stats.host.isLogSlow === true),
+    ],
+    [
+      'apply_backlog_full',
+      '1 while so many entries wait for apply that leaders pause replication to this store.',
+      ({ stats }) => Number(stats.host.isBacklogFull === true),
+    ],
   ]),
   area('Shard moves', [
     [

@@ -47,6 +47,18 @@ test('concurrent copies are written once, however many flushes they take', () =>
   expect(runs).toBe(1);
 });
 
+test('the tombstones of a newer run do not hide ingested records', () => {
+  const rig = opened();
+  rig.write([...recordsIn(1, 0, 1), ...[2, 3, 4, 5, 6].flatMap((shard) => recordsIn(shard, 0, PAGE))]);
+  rig.time.advance(60_000);
+  rig.store.delete(bytes(keyOf(1, 0)));
+  rig.write([]);
+  expect(rig.store.compactor.stats?.().runs).toBeGreaterThan(1);
+  addPage(rig, [1], 0);
+  rig.write([]);
+  expectPages(rig, [1, 2, 3, 4, 5, 6], 1);
+});
+
 test('small shards share one table, and the smallest share that of the memtable', () => {
   const rig = opened();
   const create = vi.spyOn(rig.disk, 'create');

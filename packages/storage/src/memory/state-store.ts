@@ -60,6 +60,7 @@ export class MemoryStateStore implements StateStore {
    */
   #lastRead: Uint8Array | undefined;
   #writeBack: (() => void) | undefined;
+  #beforeFlush = (proceed: () => void): void => proceed();
   /** A view for observers that ignores corruption. */
   readonly raw: StateView = {
     get: (key) => this.#applied.get(keyText(key))?.value,
@@ -131,6 +132,10 @@ export class MemoryStateStore implements StateStore {
     this.#writeBack = writeBack;
   }
 
+  beforeFlush(wait: (proceed: () => void) => void): void {
+    this.#beforeFlush = wait;
+  }
+
   commit(done: (failure: Error | undefined) => void): void {
     this.#writeBack?.();
     const changes = this.#open;
@@ -139,11 +144,12 @@ export class MemoryStateStore implements StateStore {
     this.#openBytes = 0;
     this.#sealedBytes += bytes;
     this.#sealed++;
-    this.#commits.push(() => {
+    const makeDurable = (): void => {
       this.#synced++;
       this.#sealedBytes -= bytes;
       for (const change of changes) applyChange(this.#durable, change);
-    }, done);
+    };
+    this.#beforeFlush(() => this.#commits.push(makeDurable, done));
   }
 
   get pendingBytes(): number {

@@ -68,6 +68,7 @@ export class TableStateStore implements StateStore {
   #durableTransaction = 0;
   #visiting = false;
   #writeBack: (() => void) | undefined;
+  #beforeFlush = (proceed: () => void): void => proceed();
 
   /** `paceMs` is the default interval between the starts of two flushes. */
   constructor(file: StateFile, timers: Timers, paceMs: number, sizes: StateSizes = fixedStateSizes) {
@@ -139,6 +140,10 @@ export class TableStateStore implements StateStore {
 
   beforeCommit(writeBack: () => void): void {
     this.#writeBack = writeBack;
+  }
+
+  beforeFlush(wait: (proceed: () => void) => void): void {
+    this.#beforeFlush = wait;
   }
 
   commit(done: (failure: Error | undefined) => void, urgency: CommitUrgency = 'relaxed'): void {
@@ -241,7 +246,7 @@ export class TableStateStore implements StateStore {
     this.#pendingCommits = [];
     this.#deletions = 0;
     this.#pace.begun();
-    this.#file.write({
+    const flush: Flush = {
       table: this.#memtables.seal(),
       done: (failure) => {
         if (failure === undefined) {
@@ -252,7 +257,8 @@ export class TableStateStore implements StateStore {
         for (const done of commits) done(failure);
         this.#flushIfDue();
       },
-    });
+    };
+    this.#beforeFlush(() => this.#file.write(flush));
   }
 
   /** Releases a range only once all writes to it are durable; a later write would survive the removal. */

@@ -26,6 +26,7 @@ interface Unsynced {
  * - a replica acts as leader only in a term that it has made durable;
  * - term and commit index never decrease, and a vote never changes within a term;
  * - an entry applied by any replica is never overwritten, and a leader only appends to its log;
+ * - the durable log reaches the applied index of the durable state;
  * - the log is compacted only up to the durable applied index.
  */
 export class ReplicaWatch {
@@ -134,13 +135,23 @@ export class ReplicaWatch {
         `${this.name} lost its state after ${applied}, but the durable applied index was ${this.durableApplied}`,
       );
     }
+    this.#checkLogReaches(applied);
     this.applied = applied;
     this.durableApplied = applied;
+  }
+
+  #checkLogReaches(applied: number): void {
+    if (applied <= this.durable.last) return;
+    this.group.fail(
+      'durability',
+      `${this.name} has a durable state at ${applied}, but its durable log ends at ${this.durable.last}`,
+    );
   }
 
   stateSynced(applied: number): void {
     // A state commit that was in flight when the tombstone became durable is discarded too.
     if (this.#finalLog !== undefined) return;
+    this.#checkLogReaches(applied);
     this.durableApplied = Math.max(this.durableApplied, applied);
   }
 
@@ -193,7 +204,9 @@ export class ReplicaWatch {
   /** Records that the state machine has applied all entries up to `index`. */
   appliesTo(index: number): void {
     for (let next = this.applied + 1; next <= index; next++) {
-      const term = this.written.termAt(next);
+      // Only a leader applies entries whose write is still queued, and they are of its own term.
+      const isQueued = next > this.written.last && this.group.leaderOf(this.written.term) === this.name;
+      const term = isQueued ? this.written.term : this.written.termAt(next);
       // Entries covered by a snapshot were applied by its sender.
       if (term === undefined || next <= this.written.startIndex) continue;
       this.group.applies(this, next, term);

@@ -8,6 +8,7 @@ import { type ApiClient, ApiCluster, pick } from './api-cluster.ts';
 import { expiringRecord } from './expiry.ts';
 import { hotKey } from './hot-key.ts';
 import { type Pair, Pairs } from './pairs.ts';
+import { checkSlowStore } from './slow-store.ts';
 import { Traffic } from './traffic.ts';
 import { checkAccounts, overlappingTransactions } from './transactions.ts';
 
@@ -136,4 +137,5 @@ async function program(
   await traffic.stop();
   await checkAccounts(root);
   await checkSecret(root);
+  await checkSlowStore(cluster, root);
 }

@@ -118,6 +118,10 @@ export class ObservedStateStore implements StateStore {
     this.#writeBack = writeBack;
   }
 
+  beforeFlush(wait: (proceed: () => void) => void): void {
+    this.#inner.beforeFlush?.(wait);
+  }
+
   get pendingBytes(): number {
     return this.#inner.pendingBytes;
   }

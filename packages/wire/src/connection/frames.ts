@@ -49,7 +49,7 @@ export const FrameKind = {
   /** Bulk lane: the comparison that makes a snapshot incremental. Since protocol 2. */
   snapshotSummary: 37,
   snapshotSummaryReply: 38,
-  /** The sender's state store lags behind its writes, or has recovered. Consensus lane, like `diskShort`. */
+  /** The sender's state store or log is too slow to lead, or has recovered. Consensus lane, like `diskShort`. */
   stateSlow: 40,
   stateQuick: 41,
   /** Answers a hello when the lineages conflict. The body is a welcome, so the dialler can verify the conflict. */
@@ -59,6 +59,9 @@ export const FrameKind = {
   /** Bulk lane: a relayed client connection, towards the store that serves it and back. Since protocol 2. */
   relayRequest: 44,
   relayReply: 45,
+  /** The sender has too many unapplied entries, or accepts entries again. Consensus lane, like `diskShort`. */
+  backlogFull: 46,
+  backlogDrained: 47,
   /** Between client and store. */
   write: 48,
   read: 49,

@@ -1,5 +1,5 @@
 import type { Histogram } from '@flotilla/base';
-import { hostTuning } from '@flotilla/host';
+import { type HostStats, hostTuning } from '@flotilla/host';
 import type { LogClock } from '../../log-clock.ts';
 import type { StoreContext } from '../../node/context.ts';
 import { type ConditionSource, collectConditions } from '../conditions.ts';
@@ -50,7 +50,7 @@ export class VitalsCollector {
       node: options.node,
       version: options.version,
       aheadMs: this.#sources.logClock.aheadMs,
-      isStateSlow: host.stats().isStateSlow,
+      isStateSlow: cannotKeepUp(host.stats()),
       syncMs: this.#syncLatency.meanMs,
       writeMs: this.#writeLatency.p99Ms,
       readMs: this.#readLatency.p99Ms,
@@ -60,4 +60,8 @@ export class VitalsCollector {
       conditions: collectConditions(this.#sources.conditions),
     });
   }
+}
+
+function cannotKeepUp({ isStateSlow, isLogSlow, isBacklogFull }: HostStats): boolean {
+  return isStateSlow || isLogSlow === true || isBacklogFull === true;
 }

@@ -39,7 +39,7 @@ export const baseVitals = struct({
   diskFreeBytes: u53,
   diskTotalBytes: u53,
   diskRoom: enumeration(diskSpaceLevels, 'enough'),
-  /** Checkpoints cannot keep up with writes. */
+  /** The state or the log cannot keep up with writes. */
   isStateSlow: bool,
   /** Recent mean latency of a log commit; 0 without samples. */
   syncMs: f64,
