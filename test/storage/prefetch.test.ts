@@ -45,6 +45,7 @@ test.each<[string, (group: StoredGroup) => Partial<Read>]>([
   ['a get of a large value', () => ({ kind: ReadKind.get, ...at(500) })],
   ['exists', () => ({ kind: ReadKind.exists, ...at(500) })],
   ['a scan of one shard', () => ({ kind: ReadKind.scan, shard: 2 })],
+  ['a count', () => ({ kind: ReadKind.count, shard: 2 })],
   ['a merged scan', (group) => group.scanOf('k', 1_000)],
   ['a reverse scan', (group) => ({ ...group.scanOf('k', 1_000), reverse: true })],
   ['a scan of keys', (group) => group.scanOf('k105', 50, ReadKind.scanKeys)],

@@ -299,9 +299,10 @@ test('concurrent scans are sent to every group in early batches', async () => {
   for (const store of harness.cluster.stores.values()) store.protocol = 2;
   await using db = await harness.connect();
   await harness.run(db.put('alice', 'hello'));
-  await harness.run(db.count({ prefix: 'a' }));
+  const scan = async (): Promise<number> => (await Array.fromAsync(db.keys({ prefix: 'a' }))).length;
+  await harness.run(scan());
   const before = harness.cluster.reads.length;
-  const calls = Array.from({ length: 5 }, () => db.count({ prefix: 'a' }));
+  const calls = Array.from({ length: 5 }, scan);
   expect(harness.network.flushes).toBe(4);
   expect(await harness.run(Promise.all(calls))).toEqual(calls.map(() => 1));
   const batches = harness.cluster.reads.slice(before).map(({ head }) => head.count);

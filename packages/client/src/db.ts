@@ -200,7 +200,7 @@ export class Db implements AsyncDisposable {
     return tracedScan(this.#scope, 'keys', scanKeys(this.#scope, options), options?.prefix);
   }
 
-  /** Counts the keys in a range by scanning them. Not a snapshot. */
+  /** Counts the keys in a range, without transferring them. Not a snapshot. */
   count(options: ScanRange = {}): Promise<number> {
     return traced(this.#scope, 'count', count(this.#scope, options), options?.prefix);
   }

@@ -66,6 +66,8 @@ export const features = {
   tierClaims: 4,
   /** Every store serves the read kind `exists`. Apply does not depend on it. */
   existsReads: 4,
+  /** Every store serves the read kind `count`. Apply does not depend on it. */
+  countReads: 4,
   /** `tierInit` can replace a destination to which nothing refers. */
   destinationChange: 4,
   /** Offloads, relocations and stubs can refer to compressed values. */

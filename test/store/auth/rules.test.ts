@@ -118,7 +118,8 @@ test.each(Object.entries(ReadKind))('read %s has a rule', (_, kind) => {
       });
   });
   const statuses = alice.results(request).map(({ status }) => status);
-  expect(statuses).toEqual([Status.denied, isKeyRead(kind) ? Status.absent : Status.page]);
+  const ofRange = kind === ReadKind.count ? Status.counted : Status.page;
+  expect(statuses).toEqual([Status.denied, isKeyRead(kind) ? Status.absent : ofRange]);
 });
 
 test('only two admin methods need no role', () => {

@@ -1,6 +1,6 @@
 import { keyAfter, Reader } from '@flotilla/base';
 import { type PageRecord, supports } from '@flotilla/wire';
-import { boundedRange, ScanCursor, type ScanOptions } from '../core/index.ts';
+import { boundedRange, type KeyRange, RangeCount, ScanCursor, type ScanOptions } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { readRules, scanRules } from '../options/rules.ts';
@@ -11,6 +11,7 @@ import {
   levelOf,
   type ReadOptions,
   recordOf,
+  runToEnd,
   timeoutOf,
   watchSignal,
 } from '../promise-operations.ts';
@@ -49,12 +50,14 @@ function scanOptions(options: ScanRange, keysOnly: boolean): ScanOptions {
   };
 }
 
-function openCursor({ core, keys }: Scope, options: ScanRange, keysOnly: boolean): ScanCursor {
+function rangeOf({ keys }: Scope, options: ScanRange): KeyRange {
   checkOptions('a scan', options, scanRules);
   const whole = keys.range(options);
-  const range =
-    options.after === undefined ? whole : keys.after(whole, options.after, options.reverse === true);
-  return new ScanCursor(core, range, scanOptions(options, keysOnly));
+  return options.after === undefined ? whole : keys.after(whole, options.after, options.reverse === true);
+}
+
+function openCursor(scope: Scope, options: ScanRange, keysOnly: boolean): ScanCursor {
+  return new ScanCursor(scope.core, rangeOf(scope, options), scanOptions(options, keysOnly));
 }
 
 /**
@@ -113,13 +116,9 @@ export function scanKeys(scope: Scope, options: ScanRange): AsyncGenerator<KeyIn
 }
 
 export async function count(scope: Scope, options: ScanRange): Promise<number> {
-  let total = 0;
-  for await (const one of iterate(
-    () => openCursor(scope, options, true),
-    options,
-    () => 1,
-  ))
-    total += one;
+  const range = rangeOf(scope, options);
+  const choice = scanOptions(options, true);
+  const { total } = await runToEnd(options.signal, (done) => new RangeCount(scope.core, range, choice, done));
   return total;
 }
 

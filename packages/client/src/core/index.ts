@@ -6,6 +6,7 @@ export * from './deprecated.ts';
 export { type ClientFailure, type FailureCode, failure, type RetryReason } from './failure.ts';
 export { hasLockQueues, LockWaiter } from './locks/lock-waiter.ts';
 export { AdminCall } from './operations/admin-call.ts';
+export { RangeCount } from './operations/count.ts';
 export { DeleteRange } from './operations/delete-range.ts';
 export { GetMany, peekKind, type ReadChoice } from './operations/get-many.ts';
 export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operations/operation.ts';

@@ -31,6 +31,7 @@ import { expiredNames } from '../records/expiry.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
+import { executeCount } from './count.ts';
 import { rangeDeleteKeys } from './executor.ts';
 import { MergedScan } from './merged-scan.ts';
 import { executeScan } from './shard-reads.ts';
@@ -133,7 +134,8 @@ export class Prefetcher {
         const shard = this.#serving(field);
         return shard !== undefined && shards.push(shard) > 0;
       };
-      if (read.otherShards === undefined)
+      if (read.kind === ReadKind.count) executeCount(view, first, read, timeOf(first), context, new Writer());
+      else if (read.otherShards === undefined)
         executeScan(view, first, read, timeOf(first), context, undefined, new Writer());
       else if (everyShard(read, add)) new MergedScan(view, read, timeOf, context).run(shards, new Writer());
     };

@@ -76,7 +76,15 @@ export function noteExpired(context: ReadContext | undefined, expiresAt: number,
   if (expiry !== undefined && expiresAt > now) expiry.awaited = Math.max(expiry.awaited, expiresAt);
 }
 
-/** Executes a read on a serving shard at shard time `now`. */
+/** The locks that a read must respect, or undefined if there are none. */
+export function locksOf(
+  { transactions }: Shard,
+  context: ReadContext | undefined,
+): ShardTransactions | undefined {
+  return transactions?.isUncontended === false && context?.isStale !== true ? transactions : undefined;
+}
+
+/** Executes a get or a scan on a serving shard at shard time `now`. */
 export function executeRead(
   store: StateStore,
   records: RecordTable,
@@ -86,11 +94,7 @@ export function executeRead(
   context: ReadContext | undefined,
   out: Writer,
 ): void {
-  const { transactions } = shard;
-  const locks =
-    transactions === undefined || transactions.isUncontended || context?.isStale === true
-      ? undefined
-      : transactions;
+  const locks = locksOf(shard, context);
   if (isKeyRead(read.kind)) executeGet(records, shard, read, now, context, locks, out);
   else if (isScanRead(read.kind)) executeScan(store, shard, read, now, context, locks, out);
   else writeRefused(out, `a read of kind ${read.kind}`);

@@ -1,7 +1,16 @@
 import type { Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { depthOfField, everyShard, type Read, Status, shardOfField, writeStatus } from '@flotilla/wire';
+import {
+  depthOfField,
+  everyShard,
+  type Read,
+  ReadKind,
+  Status,
+  shardOfField,
+  writeStatus,
+} from '@flotilla/wire';
 import { writeRestoring } from '../commands/batch.ts';
+import { executeCount } from '../commands/count.ts';
 import { MergedScan } from '../commands/merged-scan.ts';
 import { discardFrom, executeRead, type ReadContext } from '../commands/shard-reads.ts';
 import type { RecordTable } from '../records/record-table.ts';
@@ -31,7 +40,9 @@ export class GroupReader {
     const shard = this.#admitRead(read.shard, read.epoch, out);
     if (shard === undefined) return;
     const before = out.length;
-    executeRead(this.#store, this.#records, shard, read, this.#group.timeOf(shard), context, out);
+    const now = this.#group.timeOf(shard);
+    if (read.kind === ReadKind.count) executeCount(this.#store, shard, read, now, context, out);
+    else executeRead(this.#store, this.#records, shard, read, now, context, out);
     shard.operations++;
     shard.trafficBytes += read.key.length + out.length - before;
   }

@@ -95,6 +95,8 @@ describe('an intent', () => {
       Array(5).fill(LOCKED),
     );
     expect(scan(rig, { key: bytes('n') }).status).toBe(Status.page);
+    expect(scan(rig, { kind: ReadKind.count })).toEqual(LOCKED);
+    expect(scan(rig, { kind: ReadKind.count, key: bytes('n') }).status).toBe(Status.counted);
     const out = new Writer();
     rig.group.read(read({ key: bytes('m') }), out, { clock: () => 0, isStale: true });
     expect(readResult(new Reader(out.finish())).status).toBe(Status.absent);

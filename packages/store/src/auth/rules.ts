@@ -130,6 +130,7 @@ export const readRules: { readonly [K in ReadKind]: Rule<Read> } = {
   [ReadKind.scanKeys]: scans,
   [ReadKind.scanWithTtl]: scans,
   [ReadKind.scanExpiries]: scans,
+  [ReadKind.count]: scans,
   [ReadKind.peek]: readsKey,
   [ReadKind.exists]: readsKey,
 };

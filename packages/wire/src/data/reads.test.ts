@@ -56,8 +56,15 @@ describe('reads', () => {
     expect(() => readBack({ ...get, key: long })).toThrow(DecodeError);
   });
 
+  test('cannot count in reverse or in several shards', () => {
+    const count = { ...scan, kind: ReadKind.count, reverse: false };
+    expect(readBack(count)).toEqual(count);
+    expect(() => readBack({ ...count, reverse: true })).toThrow(DecodeError);
+    expect(() => readBack({ ...count, otherShards: new Uint8Array(6) })).toThrow(DecodeError);
+  });
+
   test('are rejected if their kind is unknown', () => {
-    expect(() => readBack({ ...scan, kind: 8 as ReadKind })).toThrow(/read kind 8/);
+    expect(() => readBack({ ...scan, kind: 9 as ReadKind })).toThrow(/read kind 9/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
   });
 

@@ -31,6 +31,8 @@ export const ReadKind = {
   scanExpiries: 6,
   /** A peek that answers for every record as for a cold one. Since format 4. */
   exists: 7,
+  /** Counts the records of one shard, in ascending order. It is encoded as a scan. Since format 4. */
+  count: 8,
 } as const;
 export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
 
@@ -149,12 +151,13 @@ export function readRead(from: Reader, read: Read): void {
   read.key = from.bytes16(limits.keyBytes + 1);
   if (isKeyRead(kind)) return;
   // An unknown kind has an unknown length, so it cannot be skipped.
-  if (!isScanRead(read.kind)) throw new DecodeError(`unknown read kind ${kind}`);
+  if (!isScanRead(read.kind) && kind !== ReadKind.count) throw new DecodeError(`unknown read kind ${kind}`);
   read.hasEnd = from.bool();
   read.to = from.bytes16(limits.keyBytes + 1);
   read.reverse = from.bool();
   read.limit = from.u16();
   read.bytesMax = from.u32();
+  if (kind === ReadKind.count && read.reverse) throw new DecodeError('a count cannot be reversed');
   if (kind === read.kind) return;
   read.otherShards = from.bytes16(OTHER_SHARD_BYTES * (limits.mergedScanShards - 1));
   if (read.otherShards.length % OTHER_SHARD_BYTES !== 0)

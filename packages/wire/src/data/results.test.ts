@@ -131,7 +131,7 @@ describe('a result', () => {
   });
 
   test('is rejected if its status is unknown', () => {
-    expect(() => readBack((out) => out.u8(Status.coldRecord + 1))).toThrow(/status 23 is not known/);
+    expect(() => readBack((out) => out.u8(Status.counted + 1))).toThrow(/status 24 is not known/);
     expect(() => readBack((out) => out.u8(255))).toThrow(DecodeError);
   });
 });

@@ -50,6 +50,8 @@ export const Status = {
   notMerged: 21,
   /** Peek: the value is cold: version u53 · createVersion u53 · length of the value u32. */
   coldRecord: 22,
+  /** Count: records u32 · next key bytes16 (empty: done). Since format 4. */
+  counted: 23,
   /** The caller lacks a permission: reason text. Since protocol 2. */
   denied: 28,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
@@ -134,6 +136,7 @@ export type Result =
       readonly size: number;
     }
   | { readonly status: typeof Status.page; readonly records: readonly PageRecord[]; readonly more: boolean }
+  | { readonly status: typeof Status.counted; readonly count: number; readonly next: Uint8Array }
   | { readonly status: typeof Status.gap; readonly next: Uint8Array }
   | {
       readonly status:
@@ -256,6 +259,12 @@ export function writeGap(out: Writer, next: Uint8Array): void {
   out.bytes16(next);
 }
 
+export function writeCounted(out: Writer, count: number, next: Uint8Array): void {
+  out.u8(Status.counted);
+  out.u32(count);
+  out.bytes16(next);
+}
+
 /** Begins a page. Returns the offset to pass to {@link endPage}. */
 export function beginPage(out: Writer, withTtl = false): number {
   out.u8(withTtl ? Status.pageWithTtl : Status.page);
@@ -343,6 +352,8 @@ export function readResult(from: Reader): Result {
       };
     case Status.split:
       return { status, depth: from.u8(), epoch: from.u32(), revision: from.u53() };
+    case Status.counted:
+      return { status, count: from.u32(), next: from.bytes16(limits.keyBytes) };
     case Status.gap:
       return { status, next: from.bytes16(limits.keyBytes) };
     case Status.sessionExpired:
