@@ -1,3 +1,4 @@
+import { groupBy } from './group-by.ts';
 import type { StoreId } from './ids.ts';
 
 /** A failure domain is a node (one machine) or a zone. Stores in the same domain can fail together. */
@@ -68,4 +69,11 @@ export function chooseStore<T extends PlacementCandidate>(
         shared('zone', left) - shared('zone', right) ||
         left.replicas - right.replicas,
     )[0];
+}
+
+/** The number of voters for a new group: the most common one among the existing groups, or three. A tie goes to the larger. */
+export function usualVoterCount(groups: readonly { readonly replicas: readonly unknown[] }[]): number {
+  const bySize = [...groupBy(groups, ({ replicas }) => replicas.length)];
+  bySize.sort(([size, some], [otherSize, others]) => others.length - some.length || otherSize - size);
+  return bySize[0]?.[0] ?? 3;
 }

@@ -23,7 +23,7 @@ export { type ConfigCause, decodeCause, encodeCause } from './config-causes.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';
-export { chooseStore, quorumDomain } from './failure-domains.ts';
+export { chooseStore, quorumDomain, usualVoterCount } from './failure-domains.ts';
 export { Fifo } from './fifo.ts';
 export { type Forecast, forecast, type HeldOutErrors, HOUR_MS, type SeriesKind } from './forecast.ts';
 export {

@@ -21,6 +21,7 @@ import { memberCommands } from './commands/members.ts';
 import { moveCommands } from './commands/moves.ts';
 import { recoverCommand } from './commands/recover.ts';
 import { restoreCommand } from './commands/restore.ts';
+import { scaleCommand } from './commands/scale.ts';
 import { shardsCommand } from './commands/shards.ts';
 import { shellCommand } from './commands/shell.ts';
 import { simCommand } from './commands/sim.ts';
@@ -41,7 +42,10 @@ export const commandTable: readonly Section[] = [
     heading: 'Monitor a cluster',
     commands: [...healthCommands, adviseCommand, verifyCommand, evidenceCommand, debugCommand],
   },
-  { heading: 'Manage groups and shards', commands: [...clusterCommands, shardsCommand, ...moveCommands] },
+  {
+    heading: 'Manage groups and shards',
+    commands: [scaleCommand, ...clusterCommands, shardsCommand, ...moveCommands],
+  },
   {
     heading: 'Manage replicas and stores',
     commands: [...memberCommands, compactCommand, tierCommand, upgradeCommand],

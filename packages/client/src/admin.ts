@@ -38,6 +38,8 @@ import { type EvidenceReport, evidenceReport } from './evidence.ts';
 import { checkOptions, typeName } from './options/check.ts';
 import { backupRules, compactRules, doubleShardsRules, policyRules, restoreRules } from './options/rules.ts';
 import type { CallOptions } from './promise-operations.ts';
+import { runScale, type ScaleOptions } from './scale/run.ts';
+import type { ScalePlan } from './scale/steps.ts';
 import { forNewestStore } from './upgrade-status.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
@@ -101,6 +103,19 @@ export class Admin {
   constructor(core: ClientCore) {
     this.#core = core;
     this.auth = new AuthAdmin(core);
+  }
+
+  /**
+   * Spreads data and leaders evenly over the stores, and resolves with the steps that it took. It waits while a store that it
+   * needs is down. After an abort, the started steps finish, and another call continues. Rejects with a `RefusedError` if the
+   * stores are too few, too small or in the wrong failure domains.
+   */
+  scale(options: ScaleOptions = {}): Promise<ScalePlan> {
+    return runScale(
+      this.#core,
+      (call) => Promise.all([this.config(undefined, call), this.status(call)]),
+      options,
+    );
   }
 
   /** Creates groups on the given stores: `join({ 3: ['s1', 's2', 's3'] })`. Idempotent. */
@@ -294,6 +309,11 @@ export class Admin {
   /** Moves all replicas off a store, a few at a time, and places no new ones on it. */
   drain(store: string, options: PlanOptions = {}): Promise<MembersResult> {
     return this.#call('drain', { ...this.#plannedChange(options), store }, options);
+  }
+
+  /** Returns the replacements that draining all these stores would start, and changes nothing. */
+  planDrain(stores: readonly string[], options: CallOptions = {}): Promise<MembersResult> {
+    return this.#call('planDrain', { stores }, options);
   }
 
   /** Stops draining a store. It keeps its remaining replicas. */

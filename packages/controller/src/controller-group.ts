@@ -137,18 +137,18 @@ export class ControllerGroup {
   }
 
   /** Returns the response and moves that a command would produce now, without changing state. */
-  preview(command: ControllerCommand): Preview {
+  preview(command: ControllerCommand, config: ClusterConfig = this.#config): Preview {
     let parsed: ControllerCommand;
     try {
       parsed = parseControllerCommand(commandToControlValue(command), entryFormatOf(command));
     } catch (error) {
-      return { answer: malformedEntry(error), moves: [], after: this.#config };
+      return { answer: malformedEntry(error), moves: [], after: config };
     }
-    const decision = decide(this.#view, parsed);
+    const decision = decide({ ...this.#view, config }, parsed);
     const answer = this.#responseOf(decision);
-    if (decision.kind !== 'changed') return { answer, moves: [], after: this.#config };
-    const after = changedConfig(this.#config, decision, { author: '', atMs: this.#lastTimestamp });
-    return { answer, moves: movesBetween(this.#config, after), after };
+    if (decision.kind !== 'changed') return { answer, moves: [], after: config };
+    const after = changedConfig(config, decision, { author: '', atMs: this.#lastTimestamp });
+    return { answer, moves: movesBetween(config, after), after };
   }
 
   /** Loads the state from storage, at startup and after a snapshot is installed. */

@@ -63,6 +63,7 @@ export {
   readRegion,
   samePlacements,
 } from './config/placement-policies.ts';
+export { isInLeaderRegion, preferredLeaders } from './config/preferred-leaders.ts';
 export * from './config/region-name.ts';
 export {
   type ReplicaPlace,

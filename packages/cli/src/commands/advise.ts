@@ -10,6 +10,7 @@ import { readBenchFile } from '../bench/read-file.ts';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
+import { scaleHints } from '../scale/advice.ts';
 import { integerOption } from './arguments.ts';
 
 /** The defaults of the options. Commander does not get them, because the flags that are present select the mode. */
@@ -98,6 +99,8 @@ export const adviseCommand: CommandSpec = {
     const days = integerOption({ ...defaults, ...options }, 'days', 1, FORECAST_DAYS_MAX);
     const outlook = await clusterOutlook(await context.database(), days);
     await (output.json ? output.value(outlook) : output.line(outlookLines(outlook).join('\n')));
+    if (!output.json)
+      for (const hint of await scaleHints(await context.database())) await output.line(`\n${hint}`);
     if (outlook.missing.length > 0) throw new QuietExit(ExitCode.degraded);
   },
 };

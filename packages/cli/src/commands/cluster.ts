@@ -23,7 +23,7 @@ const join: CommandSpec = {
   options: (command: Command) => {
     command.option(
       '--stores <ids>',
-      'comma-separated store IDs, one replica each (default: three stores that meet the placement policy, in different zones and nodes)',
+      'comma-separated store IDs, one replica each (default: as many as the other groups have, chosen by placement policy, zone and node)',
     );
     planAndWaitOptions(command);
   },

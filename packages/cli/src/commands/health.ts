@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
+import { scaleAdvice } from '../scale/advice.ts';
 import { contentionAdvice } from '../shards/contended-keys.ts';
 import { hotShardAdvice } from '../shards/hot-shard.ts';
 import { doctorLines } from '../text/doctor.ts';
@@ -45,7 +46,13 @@ const doctor: CommandSpec = {
     const own = ownExpiryProblems(context.globals.access);
     const found = {
       ...cluster,
-      problems: [...cluster.problems, ...own, ...advice, ...contentionAdvice(contended)],
+      problems: [
+        ...cluster.problems,
+        ...own,
+        ...advice,
+        ...contentionAdvice(contended),
+        ...(await scaleAdvice(database, cluster)),
+      ],
     };
     if (output.json) for (const problem of found.problems) await output.value(problem);
     else for (const line of doctorLines(found)) await output.line(line);

@@ -187,13 +187,17 @@ const drain: CommandSpec = {
     const onlyPlan = options.plan === true;
     if (options.undo === true && onlyPlan)
       throw new CommandFailure('--undo and --plan are mutually exclusive');
-    if (onlyPlan && stores.length > 1) throw new CommandFailure('--plan previews one store at a time');
     const database = await context.database();
     if (options.undo === true) {
       for (const store of stores) await printResult(context, await database.admin.undrain(store), false);
       return;
     }
     const before = await database.admin.status();
+    if (onlyPlan && stores.length > 1) {
+      const result = await database.admin.planDrain(stores);
+      warnAboutPlacement(context, result, before);
+      return printResult(context, result, true);
+    }
     // Mark all stores before waiting, so that replicas are not copied from one of them to the next.
     for (const store of stores) {
       const result = await database.admin.drain(store, { plan: onlyPlan });
@@ -210,13 +214,13 @@ const drain: CommandSpec = {
 };
 
 const forget: CommandSpec = {
-  usage: 'forget <store>',
-  summary: 'remove a drained and stopped store from the cluster',
+  usage: 'forget <stores...>',
+  summary: 'remove drained and stopped stores from the cluster',
   examples: ['forget s4', 'forget s4 --json'],
   async run(context, args) {
-    const store = storeIdOf(args[0] as string, 'the store');
+    const stores = args.map((text) => storeIdOf(text, 'the store'));
     const database = await context.database();
-    await printChange(context, await database.admin.forget(store), false);
+    for (const store of stores) await printChange(context, await database.admin.forget(store), false);
   },
 };
 

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { followMoves, printMoves } from '../moves/follow.ts';
+import { scaleHints } from '../scale/advice.ts';
 import { gidOf, moveOf, numberOf, switchOf } from './arguments.ts';
 import { planOption, printChange } from './change.ts';
 import { addWatchOptions, watchPolicyLines, watchSettingsOf } from './watch-policy.ts';
@@ -33,6 +34,8 @@ const rebalance: CommandSpec = {
     const plan = options.plan === true;
     const database = await context.database();
     await printChange(context, await database.admin.rebalance({ plan }), plan);
+    await context.output.flush();
+    if (!context.output.json) for (const hint of await scaleHints(database)) context.output.note(hint);
   },
 };
 

@@ -8,13 +8,12 @@ import {
   planPlacement,
   plural,
   quorumDomain,
+  usualVoterCount,
 } from '@flotilla/base';
 import type { ClusterConfig, MembersResult } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
 /** Chooses stores for new groups and warns about placements that one failure would make unavailable. */
-
-const REPLICAS = 3;
 
 /** Store IDs by group ID. */
 export type Placement = Readonly<Record<number, readonly string[]>>;
@@ -50,10 +49,11 @@ export function placeGroups(
     .filter(({ storeId, up }) => up && !draining.includes(storeId))
     .map((store) => ({ ...store }));
   const placement: Record<number, readonly string[]> = {};
+  const voters = usualVoterCount(topology.groups.filter(({ gid }) => gid !== 0));
   for (const [key, named] of Object.entries(wanted)) {
     const gid = Number(key);
     const existing = storesOf(topology, gid);
-    const stores = named ?? existing ?? chooseStores(gid, placementOf(policies, gid), candidates);
+    const stores = named ?? existing ?? chooseStores(gid, placementOf(policies, gid), candidates, voters);
     placement[gid] = stores;
     if (existing !== undefined) continue;
     for (const candidate of candidates) if (stores.includes(candidate.storeId)) candidate.replicas++;
@@ -65,15 +65,16 @@ function chooseStores(
   gid: number,
   policy: PlacementPolicy,
   candidates: readonly PlacementCandidate[],
+  voters: number,
 ): string[] {
-  const members = planPlacement(policy, [], candidates, REPLICAS);
+  const members = planPlacement(policy, [], candidates, voters);
   if (members !== undefined) return members.map(({ storeId }) => storeId);
   const problem =
-    candidates.length < REPLICAS
+    candidates.length < voters
       ? `found ${plural(candidates.length, 'store')}`
       : `no such set meets its placement policy (${formatPlacement(policy)})`;
   throw new CommandFailure(
-    `group ${gid} needs ${REPLICAS} stores that are up and not draining, but ${problem}: ` +
+    `group ${gid} needs ${voters} stores that are up and not draining, but ${problem}: ` +
       'start more, or name the stores with --stores',
   );
 }

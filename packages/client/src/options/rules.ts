@@ -267,3 +267,10 @@ export const openBackupRules: OptionRules = {
   names: ['verifyKey', 'onProgress', 'signal'],
   essential: ['verifyKey'],
 };
+
+export const scaleRules: OptionRules = {
+  names: ['without', 'stores', 'groups', 'plan', 'onStep', 'onProgress', ...call],
+  booleans: ['plan'],
+  essential: ['without', 'stores', 'groups', 'plan'],
+  harmful: adviceByName({ 'use plan: true': PREVIEWS, 'use "without"': 'exclude except remove drain' }),
+};

@@ -1,9 +1,8 @@
 import { noFailpoints } from '@flotilla/ports';
-import { type ClusterConfig, newGroupRecord } from '@flotilla/wire';
+import { type ClusterConfig, newGroupRecord, preferredLeaders } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import type { Replica } from '../replica/replica.ts';
 import { LeaderPlacement, type PlacementFacts } from './placement.ts';
-import { preferredLeaders } from './preferred-leaders.ts';
 
 /** Each string lists the stores of one data group. The controller group is on the first three stores. */
 function configOf(groups: readonly string[], hostOf: (id: string) => string = (id) => id): ClusterConfig {
@@ -28,6 +27,11 @@ function configOf(groups: readonly string[], hostOf: (id: string) => string = (i
 test('preferred leader counts differ by at most one between stores', () => {
   const leaders = [...preferredLeaders(configOf(['abc', 'abc', 'abc', 'abc'])).values()];
   expect(['a', 'b', 'c'].map((id) => leaders.filter((each) => each === id).length).sort()).toEqual([1, 2, 2]);
+});
+
+test('earlier groups give way to one whose stores all lead already', () => {
+  const leaders = preferredLeaders(configOf(['abd', 'bcd', 'acd', 'abc']));
+  expect([1, 2, 3, 4].map((gid) => leaders.get(gid)).sort()).toEqual(['a', 'b', 'c', 'd']);
 });
 
 test('a draining store is never a preferred leader', () => {

@@ -1,11 +1,10 @@
 import { EMPTY_BYTES, type RaftId, type StoreId } from '@flotilla/base';
 import { type Failpoints, Lane, type LogSink, type PeerIdentity, type PeerLinks } from '@flotilla/ports';
-import { type ClusterConfig, FrameKind } from '@flotilla/wire';
+import { type ClusterConfig, FrameKind, isInLeaderRegion, preferredLeaders } from '@flotilla/wire';
 import type { DiskMonitor } from '../disk/monitor.ts';
 import type { Applier } from '../loop/applier.ts';
 import type { ReplicaRegistry } from '../replica/registry.ts';
 import type { Replica } from '../replica/replica.ts';
-import { isInLeaderRegion, preferredLeaders } from './preferred-leaders.ts';
 import type { LeadershipTransfer } from './transfer.ts';
 
 /** Partitioned stores may see different clock medians, so two can each distrust only their own clock and alternate. */

@@ -8,6 +8,7 @@ import { restoreConditions } from '../admin/findings/restore.ts';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MovesAdmin } from '../admin/moves/moves-admin.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
+import { serveDrainPlans } from '../admin/plan-drain.ts';
 import { AdminRouter } from '../admin/router.ts';
 import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
 import { diskConditions } from '../admin/status/disk-conditions.ts';
@@ -207,6 +208,7 @@ export class StoreComponents {
     );
     register(new LearnerDriver(context));
     serveLeaderTransfers(context);
+    serveDrainPlans(context);
 
     // Maintenance
     this.integrity = register(

@@ -96,6 +96,7 @@ export interface AdminParams {
   readonly setPlacement: Change & Planned & PlacementChange;
   readonly cancelReplace: Change & { readonly gid: number };
   readonly drain: Change & Planned & { readonly store: StoreId };
+  readonly planDrain: { readonly stores: readonly StoreId[] };
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
   readonly recordBackup: Change & { readonly id: string; readonly timeMs: number };
@@ -150,6 +151,7 @@ export interface AdminResults {
   readonly setPlacement: ChangeResult;
   readonly cancelReplace: MembersResult;
   readonly drain: MembersResult;
+  readonly planDrain: MembersResult;
   readonly undrain: MembersResult;
   readonly forget: ChangeResult;
   readonly recordBackup: ChangeResult;
@@ -260,6 +262,11 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   },
   setPlacement: { access: 'change', params: { ...planned, ...placementChange }, result: changeResult },
   drain: { access: 'change', params: { ...planned, store: storeId }, result: membersResult },
+  planDrain: {
+    access: 'admin',
+    params: { stores: listOf(limits.storesMax, storeId) },
+    result: membersResult,
+  },
   undrain: { access: 'change', params: { ...change, store: storeId }, result: membersResult },
   forget: { access: 'change', params: { ...change, store: storeId }, result: changeResult },
   transferLeader: {

@@ -121,6 +121,8 @@ export type GroupStatus = {
   readonly shards: number;
   /** Recent reads and writes per second. */
   readonly operations: number;
+  /** The size of its keys and values. Absent without a leader, and before version 0.4.0. */
+  readonly bytes?: number | undefined;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** Assigned shards that the group does not serve, excluding those moving to another group. */
@@ -235,6 +237,7 @@ const groupStatus = record<GroupStatus>({
   learners: optionalOf(replicaStatuses),
   shards: count,
   operations: finiteNumber,
+  bytes: optionalOf(count),
   commitIndex: count,
   appliedIndex: count,
   shardsNotServing: listOf(limits.shardCountMax, count),

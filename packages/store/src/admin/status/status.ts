@@ -159,6 +159,7 @@ function groupStatus(
     ...(record.learners === undefined ? {} : { learners: record.learners.map(statusOf) }),
     shards: owned,
     operations: (leader?.serving ?? []).reduce((sum, { rate }) => sum + (rate?.operations ?? 0), 0),
+    bytes: leader?.serving.reduce((sum, { bytes }) => sum + bytes, 0),
     commitIndex: leader?.commitIndex ?? 0,
     appliedIndex: leader?.appliedIndex ?? 0,
     shardsNotServing: notServing,

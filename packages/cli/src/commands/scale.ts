@@ -1,0 +1,86 @@
+import { formatList, plural } from '@flotilla/base';
+import type { ScalePlan, ScaleTarget } from '@flotilla/client';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { interrupted, untilSignal } from '../moves/until-signal.ts';
+import { planLines, stepText } from '../scale/text.ts';
+import { WaitProgress } from '../text/wait-progress.ts';
+import { integerOption, storeIdOf } from './arguments.ts';
+
+const GROUPS_MAX = 65_536;
+
+function targetOf(options: Options): ScaleTarget {
+  const lists = (options.without ?? []) as readonly string[];
+  return {
+    without: lists.flatMap((list) => list.split(',')).map((id) => storeIdOf(id.trim(), '--without')),
+    groups: options.groups === undefined ? undefined : integerOption(options, 'groups', 1, GROUPS_MAX),
+  };
+}
+
+async function follow(
+  { output, database }: Context,
+  target: ScaleTarget,
+  signal: AbortSignal,
+): Promise<ScalePlan> {
+  const { admin } = await database();
+  const progress = new WaitProgress(output, 'transfer');
+  let total = 0;
+  try {
+    return await admin.scale({
+      ...target,
+      signal,
+      onStep(step) {
+        progress.clear();
+        output.note(stepText(step));
+      },
+      onProgress({ copies, obstacle }) {
+        total = Math.max(total, copies);
+        const done = total - copies;
+        progress.update({
+          done,
+          total,
+          share: done / Math.max(1, total),
+          bytes: 0,
+          obstacle: obstacle && `waiting: ${obstacle}`,
+        });
+      },
+    });
+  } catch (error) {
+    throw signal.aborted
+      ? interrupted('started steps continue: run the same command again to finish')
+      : error;
+  } finally {
+    progress.clear();
+  }
+}
+
+function resultLines({ steps, groups, stores, emptied, notes }: ScalePlan): string[] {
+  const state = `${plural(groups, 'group')} on ${plural(stores.length, 'store')}`;
+  const stop = `empty: ${formatList(emptied)}. Shut down each, then run: flotilla forget ${emptied.join(' ')}`;
+  return [
+    steps.length === 0 ? `nothing left to change: ${state}` : `scaled to ${state}`,
+    ...(emptied.length === 0 ? [] : [stop]),
+    ...notes.map((note) => `note: ${note}`),
+  ];
+}
+
+export const scaleCommand: CommandSpec = {
+  usage: 'scale',
+  summary: 'spread data and leaders evenly over all stores, or empty some of them',
+  examples: ['scale --plan', 'scale --without s4'],
+  options: (command) => {
+    command
+      .option('--without <ids...>', 'comma-separated IDs of the stores to empty')
+      .option('--groups <n>', 'number of data groups (default: one per store)')
+      .option('--plan', 'dry run: show the steps and the bytes to copy');
+  },
+  async run(context, _args, options) {
+    const { output } = context;
+    const target = targetOf(options);
+    const isDryRun = options.plan === true;
+    const result = isDryRun
+      ? await (await context.database()).admin.scale({ ...target, plan: true })
+      : await untilSignal((signal) => follow(context, target, signal));
+    if (output.json) await output.value(result);
+    else await output.line((isDryRun ? planLines : resultLines)(result).join('\n'));
+  },
+};

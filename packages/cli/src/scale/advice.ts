@@ -1,0 +1,45 @@
+import { FlotillaError, formatList } from '@flotilla/base';
+import type { ClusterStatus, Db } from '@flotilla/client';
+
+type Problem = ClusterStatus['problems'][number];
+
+/** Recommends `scale` if a store is idle or the replicas are uneven, and `scale` would give that store replicas. */
+export async function scaleAdvice(
+  { admin }: Db,
+  { stores, groups, health }: ClusterStatus,
+): Promise<Problem[]> {
+  const voters = groups.flatMap(({ gid, replicas }) => (gid === 0 ? [] : replicas));
+  const counts = new Map(stores.map(({ storeId }) => [storeId, 0]));
+  for (const { storeId } of voters) counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
+  const most = Math.max(...counts.values());
+  const light = [...counts].filter(([, count]) => count < Math.max(1, most - 1));
+  if (health !== 'healthy' || most === 0 || light.length === 0) return [];
+  const plan = await admin.scale({ plan: true }).catch((error: unknown) => {
+    if (!(error instanceof FlotillaError)) throw error;
+  });
+  const receivers = new Set(
+    plan?.steps.flatMap((step) => {
+      if (step.kind === 'join') return Object.values(step.groups).flat();
+      return step.kind === 'replace' ? step.to : [];
+    }),
+  );
+  const found = light.filter(([storeId]) => receivers.has(storeId));
+  if (found.length === 0) return [];
+  const names = formatList(found.map(([storeId]) => storeId));
+  const subject = found.length === 1 ? `store ${names} holds` : `stores ${names} hold`;
+  return [
+    {
+      severity: 'advice',
+      what: `${subject} ${found.every(([, count]) => count === 0) ? 'no data' : 'fewer replicas than the others'}`,
+      evidence: '',
+      next: 'spread the data over all stores; --plan shows the steps first',
+      command: 'flotilla scale',
+    },
+  ];
+}
+
+/** The same advice as one line, for commands that do not list problems. */
+export async function scaleHints(database: Db): Promise<string[]> {
+  const advice = await scaleAdvice(database, await database.admin.status());
+  return advice.map(({ what, command }) => `note: ${what}: run ${command}`);
+}

@@ -1,0 +1,143 @@
+import {
+  formatList,
+  formatPlacement,
+  must,
+  placementOf,
+  planPlacement,
+  plural,
+  usualVoterCount,
+} from '@flotilla/base';
+import { type ClusterConfig, type GroupRecord, limits, namedReplicas, type StatusPage } from '@flotilla/wire';
+import { RefusedError } from '../errors.ts';
+import { type LayoutGroup, type LayoutStore, planLayout, type Replacement } from './layout.ts';
+import type { ScaleTarget } from './steps.ts';
+
+/** Chooses the stores, groups and voters that a cluster has after scaling (decision 120). */
+
+export type ScaleStatus = Pick<StatusPage, 'stores' | 'groups'>;
+
+export interface Goal {
+  readonly wanted: readonly LayoutStore[];
+  readonly departing: readonly LayoutStore[];
+  /** The new and the remaining data groups. */
+  readonly groups: readonly LayoutGroup[];
+  readonly controller: LayoutGroup;
+  readonly surplus: readonly LayoutGroup[];
+  readonly replacements: readonly Replacement[];
+}
+
+export function refusal(reason: string, message: string): RefusedError {
+  return new RefusedError(message, { details: { reason } });
+}
+
+export function groupName(gid: number): string {
+  return gid === 0 ? 'the controller group' : `group ${gid}`;
+}
+
+export function idsOf(stores: readonly { readonly storeId: string }[]): string[] {
+  return stores.map(({ storeId }) => storeId);
+}
+
+/** Assumes that open changes succeed. Throws `RefusedError` if the target cannot be reached. */
+export function goalOf(config: ClusterConfig, status: ScaleStatus, target: ScaleTarget): Goal {
+  const stores = storesOf(config, status, target);
+  const wanted = [...stores.values()].filter(({ isWanted }) => isWanted);
+  const layoutOf = (group: GroupRecord): LayoutGroup => ({
+    gid: group.gid,
+    policy: placementOf(config.extensions?.placements, group.gid),
+    isNew: false,
+    voters: votersAhead(group).map((storeId) => must(stores.get(storeId), 'the store of a voter')),
+  });
+  const controller = layoutOf(config.controller);
+  const hasOwnPolicy = ({ gid }: LayoutGroup): number =>
+    Number(config.extensions?.placements?.[gid] !== undefined);
+  const unwanted = ({ voters }: LayoutGroup): number => voters.filter(({ isWanted }) => !isWanted).length;
+  const staying = config.groups
+    .filter(({ leaving }) => !leaving)
+    .map(layoutOf)
+    .sort((left, right) => hasOwnPolicy(right) - hasOwnPolicy(left) || unwanted(left) - unwanted(right));
+  // Surplus groups count too: their data must not end with fewer replicas because there are too few stores.
+  const large = [controller, ...staying].find(({ voters }) => voters.length > wanted.length);
+  if (large !== undefined) {
+    const needs = `${groupName(large.gid)} needs ${plural(large.voters.length, 'store')}`;
+    throw refusal('too-few-stores', `${needs}, but ${wanted.length} would remain: keep or start more stores`);
+  }
+  const count = groupCount(config, staying.length, wanted.length, target);
+  const surplus = staying.splice(count);
+  for (const { voters } of staying) for (const store of voters) store.replicas++;
+  const groups = [...newGroups(config, count - staying.length, wanted), ...staying];
+  const replacements = planLayout([controller, ...groups], wanted);
+  const stuck = [controller, ...groups].find((group) => unwanted(group) > 0);
+  if (stuck !== undefined) throw policyRefusal(stuck, wanted);
+  const departing = [...stores.values()].filter(({ isWanted }) => !isWanted);
+  return { wanted, departing, groups, controller, surplus, replacements };
+}
+
+/** Leaves out the stores that hold only read replicas, unless the target names them. */
+function storesOf(
+  { stores, groups, controller }: ClusterConfig,
+  status: ScaleStatus,
+  { without = [], stores: named }: ScaleTarget,
+): ReadonlyMap<string, LayoutStore> {
+  const remote = new Set(groups.flatMap(({ learners = [] }) => idsOf(learners)));
+  for (const storeId of [...without, ...[controller, ...groups].flatMap(votersAhead)]) remote.delete(storeId);
+  for (const storeId of named ?? []) remote.delete(storeId);
+  const reports = new Map(status.stores.map((store) => [store.storeId, store]));
+  const found = new Map<string, LayoutStore>();
+  for (const { storeId, zone, region, draining } of stores) {
+    if (remote.has(storeId)) continue;
+    const { up: isUp = false, node } = reports.get(storeId) ?? {};
+    const isWanted = !without.includes(storeId) && (named?.includes(storeId) ?? !draining);
+    found.set(storeId, { storeId, zone, region, node, isUp, isWanted, replicas: 0 });
+  }
+  return found;
+}
+
+function votersAhead(group: GroupRecord): string[] {
+  const { change, replicas } = group;
+  if (change === undefined || change.cancelling) return idsOf(replicas);
+  return idsOf(namedReplicas({ ...group, learners: [] }).filter(({ raftId }) => raftId !== change.remove));
+}
+
+/** More groups than stores were the operator's choice. Only a multiple of the stores balances the leaders. */
+function groupCount(
+  { shards, stores }: ClusterConfig,
+  current: number,
+  wanted: number,
+  { groups }: ScaleTarget,
+): number {
+  const most = Math.min(shards.length, limits.groupsMax);
+  if (groups === undefined) {
+    const multiple = Math.min(most, wanted * Math.round(current / wanted));
+    return Math.min(current, multiple) > stores.length ? multiple : Math.min(most, wanted);
+  }
+  if (groups <= most) return groups;
+  throw refusal(
+    'limit-reached',
+    `this cluster of ${plural(shards.length, 'shard')} can use at most ${plural(most, 'group')}: choose fewer`,
+  );
+}
+
+function newGroups(config: ClusterConfig, count: number, wanted: readonly LayoutStore[]): LayoutGroup[] {
+  const size = config.groups.length === 0 && wanted.length < 3 ? 1 : usualVoterCount(config.groups);
+  const firstGid = (config.groups.at(-1)?.gid ?? 0) + 1;
+  return Array.from({ length: count }, (_, at) => {
+    const group = { gid: firstGid + at, policy: placementOf(config.extensions?.placements, firstGid + at) };
+    const chosen = planPlacement(group.policy, [], wanted, size);
+    if (chosen === undefined) throw policyRefusal(group, wanted);
+    const voters = wanted.filter((store) => chosen.includes(store));
+    for (const store of voters) store.replicas++;
+    return { ...group, isNew: true, voters };
+  });
+}
+
+function policyRefusal(
+  { gid, policy }: Pick<LayoutGroup, 'gid' | 'policy'>,
+  wanted: readonly LayoutStore[],
+): RefusedError {
+  return refusal(
+    'placement-violated',
+    `stores ${formatList(idsOf(wanted))} cannot meet the placement policy of ${groupName(gid)} ` +
+      `(${formatPlacement(policy)}): keep or start more stores, or see flotilla placement`,
+  );
+}

@@ -1,0 +1,30 @@
+import { formatList, plural, quorumDomain } from '@flotilla/base';
+import type { ClusterConfig } from '@flotilla/wire';
+import type { Goal } from './goal.ts';
+
+/** With fewer shards, one more or less changes the size of a group by over 10%. */
+const SHARDS_PER_GROUP_MIN = 10;
+
+/** Describes what is left to improve once the goal is reached. */
+export function notesOf({ shards }: ClusterConfig, { wanted, groups, controller, surplus }: Goal): string[] {
+  const notes: string[] = [];
+  const domains = new Set([controller, ...groups].flatMap(({ voters }) => quorumDomain(voters)?.name ?? []));
+  if (domains.size > 0)
+    notes.push(`a quorum depends on ${formatList([...domains])}: add stores in other failure domains`);
+  if (wanted.length >= 3 && [controller, ...groups].some(({ voters }) => voters.length < 3))
+    notes.push('groups with fewer than 3 voters survive no failure: add voters with flotilla replicas');
+  const counts = wanted.map(({ replicas }) => replicas);
+  const [least, most] = [Math.min(...counts), Math.max(...counts)];
+  if (most - least > 1)
+    notes.push(
+      `stores hold ${least} to ${most} replicas: failure domains or the placement policy prevent a better balance`,
+    );
+  if (shards.length < SHARDS_PER_GROUP_MIN * groups.length) {
+    const sizes = `${plural(shards.length, 'shard')} for ${plural(groups.length, 'group')}`;
+    notes.push(`there are only ${sizes}: flotilla shards double allows a finer balance`);
+  }
+  const homes = new Set(shards.map(({ owner, intent }) => intent?.target ?? owner));
+  if (surplus.length === 0 && !groups.some(({ isNew }) => isNew) && homes.size < groups.length)
+    notes.push('some groups have no shards: run flotilla rebalance');
+  return notes;
+}

@@ -1,0 +1,185 @@
+import { formatList, groupBy } from '@flotilla/base';
+import { type ClusterConfig, preferredLeaders } from '@flotilla/wire';
+import { checkSpace, costOf } from './cost.ts';
+import { type Goal, goalOf, groupName, idsOf, refusal, type ScaleStatus } from './goal.ts';
+import type { Replacement } from './layout.ts';
+import { notesOf } from './notes.ts';
+import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
+
+/** The most groups that the controller accepts in one join or leave. */
+const GROUPS_PER_STEP_MAX = 256;
+/** A store receives this many snapshots at a time. */
+const INCOMING_PER_STORE_MAX = 2;
+
+export interface Planned {
+  readonly plan: ScalePlan;
+  /** The steps that can start now, together. */
+  readonly next: readonly ScaleStep[];
+  /** Whether a change is open or something prevents progress. */
+  readonly isWaiting: boolean;
+}
+
+/** Plans from the cluster's state alone, so that an interrupted run needs no record. Throws `RefusedError`. */
+export function planScale(config: ClusterConfig, status: ScaleStatus, target: ScaleTarget): Planned {
+  const isUnknown = (storeId: string): boolean => !config.stores.some((store) => store.storeId === storeId);
+  const absent = target.stores?.filter(isUnknown) ?? [];
+  if (absent.length > 0) {
+    const obstacle = `${formatList(absent)} must start and join the cluster`;
+    const unchanged = {
+      emptied: [],
+      groups: config.groups.length,
+      steps: [],
+      copies: 0,
+      bytes: 0,
+      notes: [],
+    };
+    return { plan: { ...unchanged, stores: target.stores ?? [], obstacle }, next: [], isWaiting: true };
+  }
+  const goal = goalOf(config, status, target);
+  const cost = costOf(config, status, goal);
+  const notes = notesOf(config, goal);
+  const unknown = target.without?.filter(isUnknown) ?? [];
+  if (unknown.length > 0) {
+    const text = `the cluster has no store ${formatList(unknown)}: its stores are ${formatList(idsOf(config.stores))}`;
+    throw refusal('unknown-store', text);
+  }
+  const open = openCopies(config);
+  const obstacle = obstacleOf(config, status, goal);
+  const isWaiting = open > 0 || obstacle !== undefined;
+  // An open move counts in two groups.
+  if (!isWaiting) checkSpace(cost, status, goal);
+  const immediate = [...reversals(config, goal), ...learnerSteps(config)];
+  const rounds = [
+    ...copyRounds(goal),
+    goal.departing.flatMap(({ storeId: store }): ScaleStep[] =>
+      isDraining(config, store) ? [] : [{ kind: 'drain', store }],
+    ),
+    open + cost.copies === 0 ? leaderSteps(config, status) : [],
+  ].filter((round) => round.length > 0);
+  const plan = {
+    stores: idsOf(goal.wanted),
+    emptied: idsOf(goal.departing),
+    groups: goal.groups.length,
+    steps: [...immediate, ...rounds.flat()],
+    copies: open + cost.copies,
+    bytes: [...cost.received.values()].reduce((sum, bytes) => sum + bytes, 0),
+    obstacle,
+    notes,
+  };
+  return { plan, next: isWaiting || immediate.length > 0 ? immediate : (rounds[0] ?? []), isWaiting };
+}
+
+function isDraining({ stores }: ClusterConfig, store: string): boolean {
+  return stores.some(({ storeId, draining }) => storeId === store && draining);
+}
+
+function openCopies({ shards, groups, controller }: ClusterConfig): number {
+  const changes = [controller, ...groups].filter(({ change }) => change !== undefined);
+  return changes.length + shards.filter(({ intent }) => intent !== undefined).length;
+}
+
+function obstacleOf(config: ClusterConfig, status: ScaleStatus, { wanted }: Goal): string | undefined {
+  const down = wanted.find(({ isUp }) => !isUp)?.storeId;
+  if (down !== undefined) return `store ${down} is down: start it, or scale without it`;
+  if (config.policy.maintenance === true)
+    return 'maintenance mode is on: end it with flotilla maintenance off';
+  if (config.extensions?.doubling !== undefined) return 'the shard count is doubling: see flotilla status';
+  const paused = config.shards.find(({ intent }) => intent?.paused === true)?.intent;
+  if (paused !== undefined) return `move ${paused.moveId} is paused: run flotilla resume ${paused.moveId}`;
+  const led = new Set(status.groups.filter(({ leader }) => leader !== '').map(({ gid }) => gid));
+  const leaderless = [config.controller, ...config.groups].find(({ gid }) => !led.has(gid));
+  if (leaderless !== undefined) return `${groupName(leaderless.gid)} has no leader: see flotilla doctor`;
+  if (openCopies(config) > 0) return undefined;
+  // This includes a restore.
+  const closed = status.groups.find(({ shardsNotServing }) => shardsNotServing.length > 0);
+  if (closed !== undefined) return `group ${closed.gid} does not serve all its shards: see flotilla doctor`;
+  const unfinished = config.groups.find(({ leaving }) => leaving) ?? config.extensions?.replicaTargets?.[0];
+  return unfinished && `a change of ${groupName(unfinished.gid)} is unfinished: see flotilla doctor`;
+}
+
+/** Stops the work of an earlier target. A copy to a store that has failed would otherwise never end. */
+function reversals(config: ClusterConfig, { wanted, departing }: Goal): ScaleStep[] {
+  const draining = idsOf(wanted).filter((store) => isDraining(config, store));
+  const misdirected = [config.controller, ...config.groups].filter(
+    ({ change }) =>
+      change?.cancelling === false &&
+      departing.some(({ storeId, isUp }) => !isUp && storeId === change.add.storeId),
+  );
+  return [
+    ...draining.map((store): ScaleStep => ({ kind: 'undrain', store })),
+    ...misdirected.map(({ gid }): ScaleStep => ({ kind: 'cancelReplace', gid })),
+  ];
+}
+
+/** Gives the groups of the last join the read replicas that all older groups have. */
+function learnerSteps(config: ClusterConfig): ScaleStep[] {
+  const groups = config.groups.filter(({ leaving }) => !leaving);
+  const newest = Math.max(...groups.map(({ incarnation }) => incarnation));
+  const older = groups
+    .filter(({ incarnation }) => incarnation < newest)
+    .map(({ learners = [] }) => idsOf(learners));
+  const common = older[0]?.filter(
+    (store) => !isDraining(config, store) && older.every((ids) => ids.includes(store)),
+  );
+  return groups.flatMap(({ gid, learners, replicas, change }) => {
+    const stores = common?.filter((store) => !idsOf(replicas).includes(store)) ?? [];
+    return learners === undefined && change === undefined && stores.length > 0
+      ? [{ kind: 'setLearners', gid, stores }]
+      : [];
+  });
+}
+
+/** Replicas are copied while the groups are smallest, unless one must be replaced because its store is down. */
+function copyRounds({ groups, surplus, replacements }: Goal): ScaleStep[][] {
+  const joins = batches(groups.filter(({ isNew }) => isNew)).map((batch): ScaleStep[] => [
+    { kind: 'join', groups: Object.fromEntries(batch.map(({ gid, voters }) => [gid, idsOf(voters)])) },
+  ]);
+  const leaves = batches(surplus.map(({ gid }) => gid)).map((gids): ScaleStep[] => [{ kind: 'leave', gids }]);
+  const urgent = replacements.findLastIndex(({ from }) => !from.isUp) + 1;
+  return [
+    ...replaceRounds(replacements.slice(0, urgent)),
+    ...joins,
+    ...replaceRounds(replacements.slice(urgent)),
+    ...leaves,
+  ];
+}
+
+function batches<T>(items: readonly T[]): T[][] {
+  return Array.from({ length: Math.ceil(items.length / GROUPS_PER_STEP_MAX) }, (_, at) =>
+    items.slice(at * GROUPS_PER_STEP_MAX, (at + 1) * GROUPS_PER_STEP_MAX),
+  );
+}
+
+function replaceRounds(replacements: readonly Replacement[]): ScaleStep[][] {
+  const rounds: Replacement[][] = [];
+  for (const next of replacements) {
+    const last = rounds.at(-1);
+    const fits =
+      last?.every(({ group }) => group !== next.group) === true &&
+      last.filter(({ to }) => to === next.to).length < INCOMING_PER_STORE_MAX;
+    if (fits) last.push(next);
+    else rounds.push([next]);
+  }
+  return rounds.map((round) =>
+    round.map(({ group, from, to }) => ({
+      kind: 'replace',
+      gid: group.gid,
+      from: from.storeId,
+      to: to.storeId,
+    })),
+  );
+}
+
+/** Moves the leaders to the stores that automatic balancing prefers, unless they are spread as evenly already. */
+function leaderSteps(config: ClusterConfig, status: ScaleStatus): ScaleStep[] {
+  const preferred = preferredLeaders(config);
+  const groups = status.groups.flatMap(({ gid, leader }) =>
+    gid === 0 ? [] : { gid, leader, store: preferred.get(gid) ?? leader },
+  );
+  const imbalance = (field: 'leader' | 'store'): number =>
+    [...groupBy(groups, (group) => group[field]).values()].reduce((sum, { length }) => sum + length ** 2, 0);
+  if (imbalance('leader') <= imbalance('store')) return [];
+  return groups.flatMap(({ gid, leader, store }) =>
+    leader === store ? [] : { kind: 'transferLeader', gid, store },
+  );
+}

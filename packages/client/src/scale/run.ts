@@ -1,0 +1,124 @@
+import { FlotillaError } from '@flotilla/base';
+import type { ClusterConfig } from '@flotilla/wire';
+import { adminCall } from '../calls/admin-call.ts';
+import type { ClientCore } from '../core/index.ts';
+import { InvalidArgumentError, RefusedError } from '../errors.ts';
+import { checkOptions } from '../options/check.ts';
+import { scaleRules } from '../options/rules.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { wholeNumber } from '../values.ts';
+import type { ScaleStatus } from './goal.ts';
+import { planScale } from './plan.ts';
+import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
+
+const POLL_MS = 500;
+/** A store with a slow disk or a skewed clock gives a leadership back. */
+const LEADER_ROUNDS_MAX = 3;
+
+/** The options of `scale`. The timeout applies to each request, not to the whole run. */
+export interface ScaleOptions extends ScaleTarget, CallOptions {
+  /** Dry run: returns the plan and changes nothing. */
+  readonly plan?: boolean;
+  /** Called when the cluster has accepted a step. */
+  readonly onStep?: (step: ScaleStep) => void;
+  /** Called about twice a second with the remaining plan. */
+  readonly onProgress?: (remaining: ScalePlan) => void;
+}
+
+type ClusterState = readonly [ClusterConfig, ScaleStatus];
+
+/** Plans and starts steps until none is left. After the first plan, it outlasts failures of the cluster. */
+export async function runScale(
+  core: ClientCore,
+  observe: (call: CallOptions) => Promise<ClusterState>,
+  options: ScaleOptions,
+): Promise<ScalePlan> {
+  checkOptions('admin.scale', options, scaleRules);
+  const { without, stores, groups, plan: isDryRun, onStep, onProgress, ...call } = options;
+  const target = checkTarget({ without, stores, groups });
+  let state: ClusterState | undefined = await observe(call);
+  let { plan } = planScale(...state, target);
+  if (isDryRun === true) return plan;
+  const taken = { steps: [] as ScaleStep[], copies: 0, bytes: 0 };
+  let [configNumber, leaderRounds] = [0, 0];
+  for (let failure: string | undefined; ; ) {
+    // A store that lags may not know the last step yet.
+    const planned = state && state[0].number >= configNumber ? planScale(...state, target) : undefined;
+    plan = planned?.plan ?? plan;
+    taken.copies = Math.max(taken.copies, plan.copies);
+    taken.bytes = Math.max(taken.bytes, plan.bytes);
+    const next = planned?.next ?? [];
+    if (planned?.isWaiting === false && next.length === 0) return { ...plan, ...taken };
+    if (next[0]?.kind === 'transferLeader' && leaderRounds++ === LEADER_ROUNDS_MAX)
+      return {
+        ...plan,
+        ...taken,
+        notes: [...plan.notes, 'the leaders did not stay balanced: see flotilla doctor'],
+      };
+    onProgress?.({ ...plan, obstacle: failure ?? plan.obstacle });
+    failure = undefined;
+    const tolerate = (error: unknown): undefined => {
+      if (!isTemporary(error)) throw error;
+      failure = error.message;
+    };
+    for (const step of next) {
+      const result = await start(core, step, call).catch(tolerate);
+      if (result === undefined) {
+        if (step.kind === 'transferLeader') continue;
+        break;
+      }
+      if ('configNumber' in result) configNumber = Math.max(configNumber, result.configNumber);
+      taken.steps.push(step);
+      onStep?.(step);
+    }
+    await new Promise<void>((resolve) => core.ports.timers.set(POLL_MS, resolve));
+    state = await observe(call).catch(tolerate);
+  }
+}
+
+function checkTarget(target: ScaleTarget): ScaleTarget {
+  for (const name of ['without', 'stores'] as const) {
+    const ids: unknown = target[name] ?? [];
+    if (!Array.isArray(ids) || ids.some((id) => typeof id !== 'string'))
+      throw new InvalidArgumentError(`${name} must be a list of store IDs: use { ${name}: ['s4'] }`);
+  }
+  if (target.groups !== undefined) wholeNumber(target.groups, 'groups', 1);
+  return target;
+}
+
+/** Refusals that a new plan or a recovered store can remove. */
+const TEMPORARY_REFUSALS: ReadonlySet<string> = new Set([
+  'bad-replicas',
+  'change-open',
+  'doubling-open',
+  'group-exists',
+  'group-leaving',
+  'not-a-replica',
+  'quorum-endangered',
+  'store-down',
+  'store-draining',
+  'transfer-failed',
+  'unknown-group',
+]);
+
+function isTemporary(error: unknown): error is FlotillaError {
+  if (error instanceof RefusedError) return TEMPORARY_REFUSALS.has(error.reason);
+  return (
+    error instanceof FlotillaError &&
+    ['FLOTILLA_DEADLINE', 'FLOTILLA_UNAVAILABLE', 'FLOTILLA_OVERLOADED'].includes(error.code)
+  );
+}
+
+function start(
+  core: ClientCore,
+  step: ScaleStep,
+  call: CallOptions,
+): Promise<{ readonly configNumber: number } | { readonly leader: string }> {
+  const change = { requestId: core.requestId(), plan: false };
+  if (step.kind === 'join') {
+    const groups = Object.entries(step.groups).map(([gid, stores]) => ({ gid: Number(gid), stores }));
+    return adminCall(core, 'join', { ...change, groups }, call);
+  }
+  const { kind, ...params } = step;
+  return adminCall(core, kind, { ...change, ...params }, call);
+}

@@ -1,0 +1,38 @@
+/** One admin command of `scale`. A `gid` of 0 is the controller group. */
+export type ScaleStep =
+  | { readonly kind: 'undrain' | 'drain'; readonly store: string }
+  | { readonly kind: 'join'; readonly groups: Readonly<Record<number, readonly string[]>> }
+  | { readonly kind: 'leave'; readonly gids: readonly number[] }
+  | { readonly kind: 'replace'; readonly gid: number; readonly from: string; readonly to: string }
+  | { readonly kind: 'cancelReplace'; readonly gid: number }
+  | { readonly kind: 'setLearners'; readonly gid: number; readonly stores: readonly string[] }
+  | { readonly kind: 'transferLeader'; readonly gid: number; readonly store: string };
+
+/** The stores and groups that `scale` aims for. By default it uses all stores that neither drain nor hold only read replicas. */
+export interface ScaleTarget {
+  /** Stores to empty. */
+  readonly without?: readonly string[] | undefined;
+  /** Uses exactly these stores, even if they are draining, and empties the others. Waits until each has started. */
+  readonly stores?: readonly string[] | undefined;
+  /** The number of data groups. The default is one per store, or the nearest multiple if there are more groups than stores. */
+  readonly groups?: number | undefined;
+}
+
+/** The way from the current state of a cluster to a {@link ScaleTarget}. */
+export interface ScalePlan {
+  /** The stores that are used in the end. */
+  readonly stores: readonly string[];
+  /** The stores that are empty in the end, and can then be stopped. */
+  readonly emptied: readonly string[];
+  /** The number of data groups in the end. */
+  readonly groups: number;
+  readonly steps: readonly ScaleStep[];
+  /** The shards and replicas to copy, including those in progress. */
+  readonly copies: number;
+  /** The estimated size of the keys and values that the steps copy, summed over all receiving stores. */
+  readonly bytes: number;
+  /** What prevents progress now, such as a store that is down. */
+  readonly obstacle?: string | undefined;
+  /** What the result leaves to improve. */
+  readonly notes: readonly string[];
+}

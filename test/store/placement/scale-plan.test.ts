@@ -1,0 +1,248 @@
+import { Prng, placementViolations, quorumDomain, type StoreLocation } from '@flotilla/base';
+import type { ScaleStep, ScaleTarget } from '@flotilla/client';
+import { entryFormats, type GroupRecord } from '@flotilla/wire';
+import { expect, test } from 'vitest';
+import { idsOf, type ScaleStatus } from '../../../packages/client/src/scale/goal.ts';
+import { planScale } from '../../../packages/client/src/scale/plan.ts';
+import { ControllerHarness, storeRecord } from '../../../packages/controller/src/testing/harness.ts';
+
+const SHARD_BYTES = 1_000;
+const SHARDS = 120;
+
+/** The production controller, with copies that end on request. */
+class Model {
+  readonly controller = new ControllerHarness();
+  readonly stores: readonly StoreLocation[];
+  readonly leaders = new Map<number, string>();
+  readonly down = new Set<string>();
+  freeBytes = 1e9;
+
+  constructor(count: number, locate: (at: number) => Partial<StoreLocation> = () => ({})) {
+    this.stores = Array.from({ length: count }, (_, at) => ({
+      storeId: `s${at + 1}`,
+      zone: '',
+      ...locate(at),
+    }));
+    const stores = this.stores.map(({ storeId, zone }) => ({ ...storeRecord(storeId), zone }));
+    const replicas = stores
+      .slice(0, 3)
+      .map(({ storeId, incarnation }, at) => ({ raftId: at + 1, storeId, storeIncarnation: incarnation }));
+    this.controller.ok({
+      kind: 'found',
+      clusterId: 'c',
+      shardCount: SHARDS,
+      replicas,
+      stores,
+      format: entryFormats.max,
+    });
+  }
+
+  leaderOf({ gid, replicas }: GroupRecord): string {
+    return idsOf(replicas).find((id) => id === this.leaders.get(gid)) ?? (idsOf(replicas)[0] as string);
+  }
+
+  votersOf({ replicas }: GroupRecord): StoreLocation[] {
+    return this.stores.filter(({ storeId }) => idsOf(replicas).includes(storeId));
+  }
+
+  plan(target: ScaleTarget = {}) {
+    const sizes = this.controller.sizes();
+    const status = {
+      stores: this.stores.map((store) => ({
+        ...store,
+        up: !this.down.has(store.storeId),
+        diskFreeBytes: this.freeBytes,
+      })),
+      groups: this.controller.groups().map((group) => ({
+        gid: group.gid,
+        leader: this.leaderOf(group),
+        bytes: SHARD_BYTES * (sizes[group.gid] ?? 0),
+        shardsNotServing: [],
+      })),
+    };
+    return planScale(this.controller.config, status as unknown as ScaleStatus, target);
+  }
+
+  start(step: ScaleStep): void {
+    if (step.kind === 'transferLeader') this.leaders.set(step.gid, step.store);
+    else if (step.kind === 'replace') this.controller.ok({ ...step, damaged: undefined });
+    else if (step.kind !== 'join') this.controller.ok(step);
+    else {
+      const groups = Object.entries(step.groups).map(([gid, stores]) => ({ gid: Number(gid), stores }));
+      this.controller.ok({ kind: 'join', groups });
+    }
+  }
+
+  settle(): void {
+    this.controller.settleAll();
+    this.controller.endChanges();
+  }
+
+  /** With `random`, it is interrupted within its rounds. */
+  scale(target: ScaleTarget = {}, random?: Prng, afterRound = (): void => {}): ScaleStep[] {
+    const taken: ScaleStep[] = [];
+    for (let round = 0; round < 200; round++) {
+      const { next, isWaiting } = this.plan(target);
+      if (next.length === 0 && !isWaiting) return taken;
+      for (const step of next.slice(0, random && 1 + random.below(4))) {
+        this.start(step);
+        taken.push(step);
+      }
+      if (random?.chance(0.3) !== true) this.settle();
+      afterRound();
+    }
+    throw new Error(`scaling does not end: ${JSON.stringify(taken.slice(-5))}`);
+  }
+}
+
+function onThreeOf(count: number, locate?: (at: number) => Partial<StoreLocation>): Model {
+  const model = new Model(count, locate);
+  model.scale({ stores: ['s1', 's2', 's3'] });
+  for (const store of idsOf(model.stores)) model.start({ kind: 'undrain', store });
+  return model;
+}
+
+function shuffled<T>(random: Prng, items: readonly T[]): T[] {
+  const rest = [...items];
+  return items.flatMap(() => rest.splice(random.below(rest.length), 1));
+}
+
+function spread(stores: readonly string[], held: readonly string[]): number {
+  const counts = stores.map((store) => held.filter((each) => each === store).length);
+  return Math.max(...counts) - Math.min(...counts);
+}
+
+const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
+
+test('on random topologies, scaling ends, is even and idempotent, and never worsens exposure', () => {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + 150; seed++) {
+    const random = new Prng(seed);
+    const [zones, perNode, voters] = [
+      random.below(5),
+      1 + random.below(2),
+      [1, 3, 3, 5][random.below(4)] as number,
+    ];
+    const model = new Model(5 + random.below(8), (at) => {
+      const node = Math.floor(at / perNode);
+      return zones === 0 ? {} : { zone: `z${node % zones}`, node: `n${node}` };
+    });
+    const { controller } = model;
+    const pick = (count: number): string[] => shuffled(random, idsOf(model.stores)).slice(0, count);
+    for (let gid = 1 + random.below(20); gid > 0; gid--)
+      model.start({ kind: 'join', groups: { [gid]: pick(voters) } });
+    model.settle();
+    const exposures = () =>
+      new Map(
+        controller
+          .groups()
+          .map((group) => [
+            group.gid,
+            [undefined, 'zone', 'node'].indexOf(quorumDomain(model.votersOf(group))?.level),
+          ]),
+      );
+    let before = exposures();
+    const checkExposure = (): void => {
+      const worse = [...exposures()].filter(([gid, exposure]) => exposure > (before.get(gid) ?? 2));
+      expect(worse, `seed ${seed}`).toEqual([]);
+      before = exposures();
+    };
+    // Only the first target keeps all failure domains.
+    for (const [at, count] of [model.stores.length, Math.max(3, voters) + random.below(3), 12].entries()) {
+      const stores = pick(count);
+      model.scale({ stores }, random, at === 0 ? checkExposure : undefined);
+      const { groups } = controller.config;
+      const found = {
+        steps: [...model.plan({ stores }).plan.steps, ...model.plan().plan.steps],
+        outside: controller
+          .groups()
+          .flatMap(({ replicas }) => idsOf(replicas).filter((id) => !stores.includes(id))),
+        sizes: [...new Set(groups.map(({ replicas }) => replicas.length))],
+        remainder: groups.length % stores.length,
+      };
+      expect(found, `seed ${seed}`).toEqual({ steps: [], outside: [], sizes: [voters], remainder: 0 });
+      if (zones > 0) continue;
+      const held = [
+        groups.flatMap(({ replicas }) => idsOf(replicas)),
+        groups.map((group) => model.leaderOf(group)),
+      ];
+      expect(
+        held.map((ids) => spread(stores, ids)),
+        `seed ${seed}`,
+      ).toEqual([0, 0]);
+    }
+  }
+});
+
+test('from three stores to six, one join copies half of the data', () => {
+  const model = onThreeOf(6, (at) => ({ zone: `z${at % 3}` }));
+  const added = ['s4', 's5', 's6'];
+  expect(model.plan().plan).toMatchObject({
+    steps: [{ kind: 'join', groups: { 4: added, 5: added, 6: added } }],
+    copies: SHARDS / 2,
+    bytes: (3 * SHARDS * SHARD_BYTES) / 2,
+    notes: [],
+  });
+});
+
+test('a shrink replaces voters before their groups grow, and drains only empty stores', () => {
+  const model = onThreeOf(6);
+  model.scale();
+  const kinds = model.scale({ without: ['s5', 's6'] }).map(({ kind }) => kind);
+  expect([...new Set(kinds)].slice(0, 3)).toEqual(['replace', 'leave', 'drain']);
+});
+
+test('it waits for a store that is down, and replaces its voters first if it is to be emptied', () => {
+  const model = onThreeOf(6);
+  model.down.add('s2');
+  expect(model.plan()).toMatchObject({ next: [], plan: { obstacle: expect.stringContaining('s2 is down') } });
+  expect(model.plan({ without: ['s1', 's2'] }).next).toMatchObject(
+    Array(4).fill({ kind: 'replace', from: 's2' }),
+  );
+});
+
+test('it cancels a copy to a failed store that is to be emptied', () => {
+  const model = onThreeOf(4);
+  model.start({ kind: 'replace', gid: 1, from: 's1', to: 's4' });
+  model.down.add('s4');
+  expect(model.plan({ without: ['s4'] }).next).toEqual([{ kind: 'cancelReplace', gid: 1 }]);
+});
+
+test('it waits for a named store that has not started', () => {
+  expect(onThreeOf(4).plan({ stores: ['s1', 's2', 's4', 's5'] })).toMatchObject({
+    next: [],
+    isWaiting: true,
+    plan: { obstacle: 's5 must start and join the cluster' },
+  });
+});
+
+test('a store with only read replicas gets no voter, and serves the new groups too', () => {
+  const model = onThreeOf(6);
+  for (const gid of [1, 2, 3]) model.start({ kind: 'setLearners', gid, stores: ['s6'] });
+  model.scale();
+  expect(model.controller.config.groups.map(({ learners = [] }) => idsOf(learners))).toEqual(
+    Array(5).fill(['s6']),
+  );
+});
+
+test('it obeys a placement policy, and says what that costs', () => {
+  const model = onThreeOf(7, (at) => ({ zone: `z${Math.min(at, 2)}` }));
+  const policy = { survive: 'zone' } as const;
+  model.controller.ok({ kind: 'setPlacement', scope: 'default', policy });
+  model.scale();
+  expect(
+    model.controller.groups().flatMap((group) => placementViolations(policy, model.votersOf(group))),
+  ).toEqual([]);
+  expect(model.plan().plan.notes).toEqual([expect.stringContaining('stores hold 1 to 7 replicas')]);
+  expect(() => model.plan({ without: ['s1'] })).toThrow('cannot meet the placement policy');
+});
+
+test.each([
+  [{ without: ['s9'] }, 'unknown-store'],
+  [{ without: ['s3', 's4'] }, 'too-few-stores'],
+  [{ groups: SHARDS + 1 }, 'limit-reached'],
+  [{}, 'disk-space'],
+])('%j is refused before the first step: %s', (target, reason) => {
+  const model = onThreeOf(4);
+  model.freeBytes = SHARDS * SHARD_BYTES;
+  expect(() => model.plan(target)).toThrow(expect.objectContaining({ reason }));
+});
