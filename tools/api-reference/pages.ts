@@ -44,7 +44,7 @@ const pages: readonly Page[] = [
     title: 'Administration',
     introduction: 'The methods of `db.admin`: status, shards, replicas, users and backups.',
     sections: {
-      'Cluster operations': /client\/src\/(admin|compact|evidence|verify)/,
+      'Cluster operations': /client\/src\/(admin|compact|evidence|scale|verify)/,
       'Users and roles': /client\/src\/auth\//,
       Backups: /client\/src\/backup\//,
       'Cluster state and results': /(base|wire)\/src\//,
