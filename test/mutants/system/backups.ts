@@ -12,8 +12,6 @@ const writer = changeOf('kv/items/item-writer.ts');
 
 /** Three stores and two groups. Only the clients have faults. */
 const backup: World = { workload: 'backup', seconds: 3, thinkMs: 20, faults: [] };
-/** A group that answers late outlasts the write holds of the others. */
-const delayed: World = { ...backup, seconds: 6, faults: ['pause', 'leader-pause', 'leader-crash', 'slow'] };
 
 const cluster: Script = { test: 'test/store/backup/cut.test.ts' };
 
@@ -21,8 +19,8 @@ const rows: readonly Row[] = [
   [
     'backup-not-confirmed',
     'a cut counts only if no revision has changed since its mark',
-    ['backup', 'bank'],
-    delayed,
+    ['is taken again'],
+    cluster,
     rounds('position.revision !== mark.revision', 'position.revision < mark.revision'),
   ],
   [

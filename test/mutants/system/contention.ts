@@ -72,7 +72,7 @@ export const contention: readonly Sabotage[] = sabotagesOf([
   [
     'turn-awaited-with-a-greater-key',
     'a transaction releases the tickets on greater keys before it waits',
-    ['opposite orders'],
+    ['opposite orders', 'while it waits for a lesser one'],
     tickets,
     changeOf('client/core/transactions/tickets.ts')(
       'this.#tickets.slice(at + 1)',
@@ -82,7 +82,7 @@ export const contention: readonly Sabotage[] = sabotagesOf([
   [
     'turn-awaited-until-the-deadline',
     'a transaction leaves the queue while a commit would still be answered in time',
-    ['a queue that is too long'],
+    ['a queue that is too long', 'conflicts too late'],
     tickets,
     contender('const COMMIT_SHARE = 0.1;', 'const COMMIT_SHARE = 0;'),
   ],

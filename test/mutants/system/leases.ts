@@ -86,8 +86,8 @@ const rows: readonly Row[] = [
   [
     'age-kept-over-a-suspension',
     'staleness is unknown after the clock may have been suspended',
-    ['stale reads'],
-    { ...still, thinkMs: 20, faults: ['leader-suspend'] },
+    ['staleness is unbounded after a suspension'],
+    { test: 'test/host/leases.test.ts' },
     stalls('    if (stepped) this.steppedAt = now;\n', ''),
   ],
 ];

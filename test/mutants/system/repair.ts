@@ -39,8 +39,8 @@ const rows: readonly Row[] = [
   [
     'repair-after-short-outages',
     'downtime starts again when a store has been reachable',
-    ['repair'],
-    repairing,
+    ['a store that returns briefly'],
+    selfRepair,
     driver(
       'if (down.length === 0 && this.#options.proven(config).length === 0) return this.#reset([]);',
       'if (down.length === 0) return undefined;',

@@ -452,6 +452,7 @@ const limits: readonly Row[] = [
     ['size limit of intents'],
     stateMachine,
     applier('intentBytes + body.length > transactionLimits.intentBytesPerShard', 'false'),
+    applier('intentBytes + stored.length > transactionLimits.intentBytesPerShard', 'false'),
   ],
   [
     'transaction-limit-of-decisions-ignored',

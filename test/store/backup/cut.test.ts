@@ -245,6 +245,32 @@ describe('a cut', () => {
     });
   });
 
+  it('is taken again if one group resumes its writes before another has set its marks', async () => {
+    const rig = new Rig();
+    const { db, cluster } = rig;
+    const distant = cluster.addClient('backup', 20_000).core;
+    await rig.run(async () => {
+      const places = await Promise.all(Object.keys(valuesOf(16, '')).map((key) => db.admin.where(key)));
+      const keys = [1, 2].map(
+        (group) =>
+          must(
+            places.find(({ gid }) => gid === group),
+            'a key',
+          ).key,
+      );
+      for (const gid of [1, 2]) await db.admin.transferLeader(gid, `s${gid}`);
+      await new Db(distant).putMany(keys.map((key) => [key, '0'] as const));
+      cluster.world.links.slow('distance', 'backup', 's2', backupLimits.hold + 200);
+      const opening = openCut(distant);
+      for (const endMs = rig.nowMs + 3_000; rig.nowMs < endMs; await rig.sleep(20))
+        for (const key of keys) await db.increment(key);
+      cluster.world.links.heal('distance');
+      const values = await contentsOf(await opening);
+      const [first, second] = keys.map((key) => Number(values[key])) as [number, number];
+      expect([0, 1]).toContain(first - second);
+    });
+  });
+
   it('delays writes for a bounded time if its client does not confirm', async () => {
     const rig = new Rig();
     await rig.run(async () => {

@@ -97,6 +97,23 @@ test.each(Object.entries(bodies))('contenders for %s keep their rate and run abo
   }),
 );
 
+test('a transaction does not hold a greater key while it waits for a lesser one', () =>
+  withClients(async ({ cluster, db, a, b }) => {
+    const [lesser, greater] = [a, b].sort() as [string, string];
+    const holder = await holdTicket(db(0), lesser);
+    let turns = 0;
+    const both = queued(db(1), greater, {}, async (tx) => {
+      await addOne(tx, lesser);
+      if (++turns === 1) await db(1).increment(lesser, 0);
+    });
+    await cluster.advance(100);
+    const startedAt = cluster.now();
+    await queued(db(2), greater);
+    expect([turns, cluster.now() - startedAt < 200]).toEqual([1, true]);
+    holder.resume();
+    await Promise.all([holder.done, both]);
+  }));
+
 test('waiters commit in order of age, whenever they joined the queue', () =>
   withClients(async ({ cluster, db, a }) => {
     const holder = await holdTicket(db(0), a);
