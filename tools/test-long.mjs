@@ -43,6 +43,7 @@ const suites = {
   backup: [vitest('test/process/backup/backup.long'), { FLOTILLA_SEED: seed }],
   // Five million records on three stores, then six, then three again, with a doubling, transfers and kill -9.
   'scale-out': [vitest('test/process/sharding/scale-out.long'), { FLOTILLA_SEED: seed }],
+  'scaling-seeds': [vitest('test/sim/scaling'), { FLOTILLA_SEED: seed, FLOTILLA_SCALING_SEEDS: '300' }],
   // One gigabyte in S3 through a join, a doubling, kill -9, a collection and a restore.
   tiering: [vitest('test/process/storage/tiering.long'), { FLOTILLA_SEED: seed }],
   // An installed cluster with cold values, through read errors on all stores and the collections of a clone.

@@ -95,6 +95,22 @@ function joinAndLeave(context: Context): Promise<void> {
   });
 }
 
+/** The other activities expect group 1 alone, on the first three stores. */
+function scaleOutAndIn(context: Context): Promise<void> {
+  const { deployment, db } = context;
+  return duringWrites(context, async () => {
+    await deployment.flotilla('scale');
+    const { groups } = await db.admin.config();
+    assert.equal(groups.filter(({ replicas }) => replicas.some(({ storeId }) => storeId === 's4')).length, 3);
+    await deployment.flotilla('scale', '--without', 's4', '--groups', '1');
+    await deployment.flotilla('drain', 's4', '--undo');
+    assert.deepEqual(
+      (await db.admin.config()).groups.map(({ gid }) => gid),
+      [1],
+    );
+  });
+}
+
 /** Only s3 restarts, so that the other processes show what grows over the whole run. */
 function restart(context: Context, signal: AbortSignal): Promise<void> {
   const { deployment, random } = context;
@@ -137,6 +153,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'export of a corrupt copy': exportCorruptCopy,
   'pruning with a missing file': pruneWithMissingFile,
   'join and leave': joinAndLeave,
+  scale: scaleOutAndIn,
   'moves under load': busyMove,
   restart,
 };

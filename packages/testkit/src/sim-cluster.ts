@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly checkpointMs?: number | undefined;
   readonly hasTinyTables?: SimStoreOptions['hasTinyTables'];
   readonly sabotage?: DiskSabotage | undefined;
+  /** Spreads the stores over this many zones, in turn. Default: none. */
+  readonly zones?: number | undefined;
   readonly regions?: RegionLayout | undefined;
   /** Default: true. */
   readonly clockDrift?: boolean | undefined;
@@ -70,8 +72,9 @@ export class SimCluster {
       tailProbability: 0.01,
       tailMs: 30,
     });
-    this.stores = ids.map((id) => {
+    this.stores = ids.map((id, at) => {
       return new SimStore(this.world, id, {
+        zone: options.zones ? `z${1 + (at % options.zones)}` : undefined,
         bootstrap: initialStores.includes(id) ? initialStores : undefined,
         seeds: initialStores.map((id) => `${id}:7400`),
         shardCount: options.shards,

@@ -1,10 +1,10 @@
 import { Prng } from '@flotilla/base';
 import { connect, type Db } from '@flotilla/client';
-import { afterAll, expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { Bank } from '../../support/process/bank.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
-import { endAll } from '../../support/process/running.ts';
+import { endAll, testedBinary } from '../../support/process/running.ts';
 import { leaderOf, ownedCounts, settled } from '../../support/process/shards.ts';
 import { pause, until } from '../../support/process/waits.ts';
 
@@ -22,7 +22,7 @@ const FIRST = ['s1', 's2', 's3'];
 const ADDED = ['s4', 's5', 's6'];
 const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
 
-afterAll(async () => {
+afterEach(async () => {
   await endAll();
   removeDirectories();
 });
@@ -125,5 +125,53 @@ test('a cluster grows from three stores to six, doubles and shrinks back with ki
   await untilHealthy();
   expect((await db.admin.config()).stores.map(({ storeId }) => storeId)).toEqual(FIRST);
   await command('verify');
+  await expectRecords(db);
+});
+
+test('one command takes three stores to six and then to four, although it and a store are killed', {
+  timeout: 2 * PHASE_TIMEOUT_MS,
+}, async () => {
+  const cluster = await Cluster.bootstrap({ stores: 3, shards: SHARDS });
+  await cluster.json(['scale']);
+  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
+  await load(db);
+  const bank = await Bank.open(db, { accounts: 100 });
+  bank.start(8);
+  const isCopying = async (): Promise<boolean> => {
+    const { shards, groups } = await db.admin.config();
+    return shards.some(({ intent }) => intent) || groups.some(({ change }) => change);
+  };
+  const scaleTo = async (stores: readonly string[], ...flags: string[]): Promise<void> => {
+    const first = testedBinary.spawn(['scale', ...flags, '--endpoints', cluster.endpoints.join()]);
+    await until('the first copy', async () => (await isCopying()) || undefined);
+    const victim = cluster.ids[random.below(cluster.ids.length)] as string;
+    await Promise.all([first.stop('SIGKILL'), cluster.kill(victim)]);
+    const [[result]] = await Promise.all([
+      cluster.json(['scale', ...flags]),
+      bank.more(30).then(() => cluster.revive(victim)),
+    ]);
+    expect(result?.copies, 'copies that the first command left').toBeGreaterThan(0);
+    const groups = (await db.admin.status()).groups.filter(({ gid }) => gid !== 0);
+    expect(groups.map(({ leader }) => leader).sort()).toEqual(stores);
+    const voters = groups.flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId));
+    expect(voters.sort()).toEqual(stores.flatMap((id) => [id, id, id]));
+  };
+
+  await cluster.add(ADDED.length);
+  await until(
+    'the advice',
+    async () => (await cluster.run(['doctor'])).out.includes('s4, s5 and s6 hold no data') || undefined,
+  );
+  await scaleTo([...FIRST, ...ADDED]);
+  await scaleTo(['s2', 's3', 's4', 's5'], '--without', 's1,s6');
+  await cluster.kill('s1', 's6');
+  await until(
+    'both to be forgotten',
+    async () => (await cluster.run(['forget', 's1', 's6'])).code === 0 || undefined,
+  );
+  await bank.more(30);
+  await bank.stop();
+  expect(await bank.check()).toEqual([]);
+  await cluster.json(['verify']);
   await expectRecords(db);
 });

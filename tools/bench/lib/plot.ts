@@ -1,4 +1,4 @@
-/** Renders log-log line charts as SVG, legible on light and dark backgrounds. */
+/** Renders line charts as SVG, legible on light and dark backgrounds. */
 
 export interface Series {
   readonly name: string;
@@ -10,6 +10,8 @@ export interface Plot {
   readonly x: string;
   readonly y: string;
   readonly series: readonly Series[];
+  /** Both axes are logarithmic unless this is set. */
+  readonly isLinear?: boolean;
 }
 
 const WIDTH = 640;
@@ -24,13 +26,23 @@ interface Axis {
 }
 
 /** From the power of ten below the smallest value to the one above the largest. */
-function axis(values: readonly number[], from: number, to: number): Axis {
+function logAxis(values: readonly number[], from: number, to: number): Axis {
   const positive = values.filter((value) => value > 0);
   const low = Math.floor(Math.log10(Math.min(...positive)));
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(...positive))));
   return {
     ticks: Array.from({ length: high - low + 1 }, (_, step) => 10 ** (low + step)),
     at: (value) => from + ((Math.log10(value) - low) / (high - low)) * (to - from),
+  };
+}
+
+/** From zero, in steps of a power of ten. */
+function linearAxis(values: readonly number[], from: number, to: number): Axis {
+  const step = 10 ** Math.floor(Math.log10(Math.max(...values)));
+  const steps = Math.ceil(Math.max(...values) / step);
+  return {
+    ticks: Array.from({ length: steps + 1 }, (_, at) => at * step),
+    at: (value) => from + (value / (steps * step)) * (to - from),
   };
 }
 
@@ -50,7 +62,8 @@ function text(x: number, y: number, words: string, more = ''): string {
   return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" ${more}>${escaped}</text>`;
 }
 
-export function plotSvg({ title, x, y, series }: Plot): string {
+export function plotSvg({ title, x, y, series, isLinear }: Plot): string {
+  const axis = isLinear ? linearAxis : logAxis;
   const points = series.flatMap((each) => each.points);
   const across = axis(
     points.map(([at]) => at),

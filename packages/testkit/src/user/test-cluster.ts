@@ -22,6 +22,8 @@ export interface TestClusterOptions {
   readonly shards?: number;
   /** Places stores and clients in regions. Default: one data centre. */
   readonly regions?: RegionLayout;
+  /** Spreads the stores over this many zones, in turn. Default: none. */
+  readonly zones?: number | undefined;
   /** Store clocks drift apart by up to 1%, so that skew moves leaders after a few minutes. Default: true. */
   readonly clockDrift?: boolean;
   /** Records all client calls for `story` and `check`. Default: true. */
@@ -83,6 +85,7 @@ export class TestCluster implements Disposable {
       groups,
       shards: wholeNumber('shards', shards, groups, limits.shardCountMax),
       tuning: {},
+      zones: wholeNumber('zones', options.zones ?? 0, 0, STORES_MAX),
       regions: options.regions,
       clockDrift: options.clockDrift,
       pieceBytes: limits.importPieceBytes,

@@ -38,6 +38,7 @@ export interface DiskQuality {
 export interface SimStoreOptions {
   readonly bootstrap: readonly string[] | undefined;
   readonly seeds: readonly string[];
+  readonly zone?: string | undefined;
   readonly shardCount: number;
   readonly tuning: Partial<HostTuning>;
   /** Chunk size for shard moves. */
@@ -255,6 +256,7 @@ export class SimStore {
       options: {
         storeId: this.id,
         address: this.address,
+        zone: this.#options.zone ?? '',
         region: world.links.regions?.regionOf(this.id),
         version: '1.0.0',
         bootstrap: this.#options.bootstrap,

@@ -1,0 +1,84 @@
+import { FlotillaError } from '@flotilla/base';
+import type { Db } from '@flotilla/client';
+import { type TestCluster, testCluster } from '@flotilla/testkit';
+import { expect, test } from 'vitest';
+
+// A cluster grows and shrinks under faults. Each step is first tried by a scaler that dies, and may have another target.
+
+const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
+const SEEDS = Number(process.env.FLOTILLA_SCALING_SEEDS ?? 2);
+const STORE_COUNTS = [4, 9, 5, 3];
+const ACCOUNTS = Array.from({ length: 6 }, (_, at) => `account/${at}`);
+const RECORDS = Array.from({ length: 40 }, (_, at) => [`record/${at}`, `${at}`.repeat(at ** 2)] as const);
+const STORM_MS = 1_200;
+const STEP_MS_MAX = 60_000;
+
+function ignoreClientError(error: unknown): void {
+  if (!(error instanceof FlotillaError)) throw error;
+}
+
+/** Returns the number of calls that succeeded. */
+async function work(cluster: TestCluster, db: Db, signal: AbortSignal): Promise<number> {
+  const below = (limit: number): number => Math.floor(cluster.random() * limit);
+  const calls = [
+    () => db.put(`register/${below(8)}`, `${cluster.random()}`),
+    () => db.get(`register/${below(8)}`),
+    () =>
+      db.transaction((tx) => {
+        const at = below(ACCOUNTS.length);
+        tx.increment(ACCOUNTS.at(at) as string, 1);
+        tx.increment(ACCOUNTS.at(at - 1) as string, -1);
+      }),
+  ];
+  let done = 0;
+  for (; !signal.aborted; await cluster.advance(below(300)))
+    await calls[below(calls.length)]?.().then(() => done++, ignoreClientError);
+  return done;
+}
+
+async function scaleUnderFaults(cluster: TestCluster, operator: Db, count: number): Promise<void> {
+  const stores = cluster.stores.slice(0, count);
+  const doomed = cluster.client();
+  const other = cluster.random() < 0.5 ? stores : cluster.stores.slice(Math.floor(cluster.random() * 7));
+  await Promise.all([
+    doomed.admin.scale({ stores: other }).catch(ignoreClientError),
+    cluster.storm(STORM_MS),
+    cluster.advance(cluster.random() * STORM_MS).then(async () => {
+      void doomed.close();
+      await operator.admin.scale({ stores });
+    }),
+  ]);
+  // A step of the dead scaler may have arrived late.
+  await operator.admin.scale({ stores });
+  const { controller, groups } = await operator.admin.config();
+  const used = new Set(
+    [controller, ...groups].flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId)),
+  );
+  expect([groups.length, [...used].sort()]).toEqual([count, stores]);
+}
+
+test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
+  'scaling under faults, FLOTILLA_SEED=%i',
+  async (seed) => {
+    using cluster = testCluster({ seed, stores: 9, groups: 1, shards: 12, zones: seed % 2 === 0 ? 3 : 0 });
+    const operator = cluster.client({ timeout: STEP_MS_MAX });
+    const end = new AbortController();
+    await cluster.run(
+      async () => {
+        await operator.putMany(RECORDS);
+        const workers = Promise.all([1, 2].map(() => work(cluster, cluster.client(), end.signal)));
+        for (const count of STORE_COUNTS)
+          await cluster.run(() => scaleUnderFaults(cluster, operator, count), { withinMs: STEP_MS_MAX });
+        end.abort();
+        expect(Math.min(...(await workers))).toBeGreaterThan(0);
+        for (const store of cluster.stores.slice(3)) if (cluster.isUp(store)) cluster.kill(store);
+        const accounts = await operator.transaction((tx) => tx.getMany(ACCOUNTS));
+        expect(accounts.reduce((sum, account) => sum + Number(account?.text() ?? 0), 0)).toBe(0);
+        const records = await operator.getMany(RECORDS.map(([key]) => key));
+        expect(records.map((record) => [record?.key, record?.text()])).toEqual(RECORDS);
+      },
+      { withinMs: (STORE_COUNTS.length + 1) * STEP_MS_MAX },
+    );
+    cluster.check();
+  },
+);
