@@ -284,7 +284,10 @@ export class Db implements AsyncDisposable {
     return new Election(this.#scope, name);
   }
 
-  /** Closes all connections. Pending calls fail with `ClosedError`. */
+  /**
+   * Closes all connections. Pending calls fail with `ClosedError`. It tells the stores to free the client's sessions and its
+   * places in queues, but waits for no reply.
+   */
   close(): Promise<void> {
     if (this.#scope.keys === KeySpace.root) this.#scope.core.close();
     return Promise.resolve();

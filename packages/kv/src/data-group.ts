@@ -31,6 +31,8 @@ import { KeySpace } from './records/keys.ts';
 import { RecordTable } from './records/record-table.ts';
 import { RestoreApplier } from './restore/applier.ts';
 import { loadMarker } from './restore/marker.ts';
+import { Evictions } from './sessions/evictions.ts';
+import { SessionCutoffs } from './sessions/session-cutoffs.ts';
 import { SessionTable } from './sessions/session-table.ts';
 import { type Shard, ShardState } from './shards/shard.ts';
 import { ShardLookup } from './shards/shard-lookup.ts';
@@ -88,6 +90,7 @@ export class DataGroup {
   readonly prefetcher: Prefetcher;
   readonly tier: TierReader;
   readonly wanted: WantedValues;
+  readonly evictions: Evictions;
   readonly #store: StateStore;
   readonly #group: GroupRecord;
   readonly #shards: ShardTable;
@@ -120,6 +123,7 @@ export class DataGroup {
     const records = new RecordTable(store, writer);
     const sessions = new SessionTable(store, hasher, writer, options.rowCacheBytes ?? ROW_CACHE_BYTES);
     const items = new SystemItems(store, hasher, writer);
+    const cutoffs = new SessionCutoffs(items);
     const watches = new WatchTable(items, group, shards);
     const locks = new LockTable(shards, items);
     const transactions = new TransactionTable(items);
@@ -137,12 +141,14 @@ export class DataGroup {
       lookup,
       shardCount,
       sessions,
+      cutoffs,
       new Executor(store, records, locks),
       new TransactionApplier({
         store,
         shards,
         records,
         sessions,
+        cutoffs,
         table: transactions,
         wanted,
         counts,
@@ -177,6 +183,7 @@ export class DataGroup {
     this.prefetcher = new Prefetcher(store, shards, group);
     this.tier = new TierReader(store, group, shards, items, wanted);
     this.wanted = wanted;
+    this.evictions = new Evictions(store, shards, sessions, cutoffs);
     this.#store = store;
     this.#group = group;
     this.#shards = shards;
@@ -196,6 +203,7 @@ export class DataGroup {
       locks,
       batches,
       timeEntries,
+      evictions: this.evictions,
       moves,
       backups,
       splits,

@@ -3,6 +3,7 @@ import {
   type BackupEntry,
   beginEntry,
   EntryBody,
+  type Eviction,
   emptyCommand,
   features,
   type MoveEntry,
@@ -11,6 +12,7 @@ import {
   Op,
   operations,
   type RecoveryCommand,
+  SESSION_BYTES,
   type SplitEntry,
   stampEntry,
   type TierEntry,
@@ -20,6 +22,7 @@ import {
   writeBackupRequest,
   writeBatchHead,
   writeCommand,
+  writeEviction,
   writeMoveEntry,
   writeSplitEntry,
   writeTierEntry,
@@ -56,6 +59,14 @@ export function timeEntry(shares: readonly TimeShare[], stamp: number): Uint8Arr
   const entry = out.finish();
   stampEntry(entry, stamp);
   return entry;
+}
+
+/** Encodes a log entry that removes session rows before they expire. */
+export function evictionEntry(eviction: Eviction): Uint8Array {
+  const out = new Writer(32 + SESSION_BYTES * eviction.sessions.length);
+  beginEntry(out, EntryBody.eviction, 0, features.sessionEviction);
+  writeEviction(out, eviction);
+  return out.take();
 }
 
 /** Encodes a log entry for one step of a backup. */

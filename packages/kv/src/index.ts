@@ -6,6 +6,7 @@ export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
 export {
   backupEntry,
+  evictionEntry,
   moveEntry,
   recoveryEntry,
   splitEntry,
@@ -20,6 +21,7 @@ export type { StoredCopy, StoredRecord } from './offline/offline-shards.ts';
 export { assignShards, recordRange, storedCopies, storedRecords } from './offline/offline-shards.ts';
 export { WrittenKeys } from './offline/written-keys.ts';
 export { GROUP_SHARD } from './records/keys.ts';
+export type { RowSummary } from './sessions/evictions.ts';
 export { ShardState } from './shards/shard.ts';
 export type { ShardNames } from './shards/shard-record.ts';
 export { readShardNames } from './shards/shard-record.ts';

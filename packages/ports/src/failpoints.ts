@@ -69,6 +69,7 @@ export const failpointDescriptions = {
   'question-unsent': 'a request to another store cannot be sent',
   'answer-lost': 'a response to another store is lost',
   'upkeep-early': 'the expiry check runs early',
+  'sessions-evicted-early': 'a leader evicts session rows from a shard that has few',
   'stamp-of-before': 'an entry reuses the previous timestamp',
   'leaders-spread-early': 'the leader balance check runs early',
   // Store: moves

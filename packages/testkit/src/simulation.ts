@@ -42,6 +42,7 @@ import { DOUBLINGS_MAX, Doubler } from './workload/doubler.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
+import { ShortLivedClients } from './workload/short-lived-clients.ts';
 import { StepReplay } from './workload/step-replay.ts';
 import { Worker } from './workload/worker.ts';
 import { EventKind, formatSimTime } from './world/event-log.ts';
@@ -172,7 +173,7 @@ class Simulation {
   readonly #random: Prng;
   readonly #keys: KeySpace;
   readonly #coordination: CoordinationLoad | undefined;
-  readonly #workers: (Worker | Application | ArchiveWorker)[] = [];
+  readonly #workers: (Worker | Application | ArchiveWorker | ShortLivedClients)[] = [];
   readonly #operators: Operator[] = [];
   #doubler: Doubler | undefined;
   #echo: CommandReplay | undefined;
@@ -385,6 +386,10 @@ class Simulation {
         this.#workers.push(worker);
         worker.start();
       }
+    }
+    if (this.#schedule.rare['sessions-evicted-early'] !== undefined && this.#keys.lists.length > 0) {
+      const random = this.#random.fork('short-lived clients');
+      this.#workers.push(new ShortLivedClients(this.#cluster, random, this.#recorder, this.#keys.lists));
     }
   }
 

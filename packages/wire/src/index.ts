@@ -116,6 +116,7 @@ export * from './data/watch-policy.ts';
 export * from './deprecated.ts';
 export * from './entries/entry.ts';
 export * from './entries/entry-parts.ts';
+export * from './entries/eviction-entries.ts';
 export * from './entries/split-entries.ts';
 export * from './entries/time-entries.ts';
 export * from './evidence/proofs.ts';

@@ -66,6 +66,10 @@ export const sessionLimits = {
   retry: 300_000,
   skewMax: 10_000,
   rowsPerShard: 65_536,
+  /** From this share of `rowsPerShard` on, a user whose rows were evicted recently gets no new row. */
+  reservedFrom: 7 / 8,
+  /** Rows that one entry may evict. */
+  evictedRows: 1000,
   /** Maximum span of pending sequence numbers, from the floor. */
   window: 4096,
 } as const;

@@ -74,6 +74,8 @@ export const features = {
   coldCompression: 4,
   /** A put in a transaction can align its expiry to a given time, and a read can report that time. */
   exactExpiry: 4,
+  /** The command `closeSession`, eviction entries, session cutoffs and the status `sessionTooOld`. */
+  sessionEviction: 4,
 } as const;
 export type Feature = keyof typeof features;
 

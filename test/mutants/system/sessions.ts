@@ -48,6 +48,13 @@ const rows: readonly Row[] = [
     row('return sessionOpenedAt(session) + sessionLimits.life;', 'return sessionOpenedAt(session) + 1_000;'),
   ],
   [
+    'evicted-session-executes-again',
+    'a session whose row was evicted gets no new row',
+    ['exactly once'],
+    moving,
+    changeOf('kv/sessions/evictions.ts')('this.#cutoffs.raise(shard, evicted);', ''),
+  ],
+  [
     'refused-command-is-executed',
     'no replica executes a command that the leader marked as refused',
     ['exactly once'],

@@ -83,6 +83,7 @@ function samples(attempt: Attempt): { readonly [O in Op]: readonly Partial<Comma
     [Op.dropDecision]: [transactionFields(0, { op: Op.dropDecision, attempt })],
     [Op.openFeed]: feeds,
     [Op.renewFeed]: feeds,
+    [Op.closeSession]: [{ value: rawClientOf(cluster, 'bob').session }, { value: EMPTY_BYTES }],
     [Op.restore]: [{ key: own, value: Uint8Array.of(RestoreStep.inspect) }],
   };
 }

@@ -134,6 +134,7 @@ scenario(
     );
     await sleep(cluster, 20);
     const next = db.lock('job', { ttl });
+    cluster.block(/^app2$/, /^s/);
     await dying.close();
     expect(new Set(await Promise.all(dead))).toEqual(new Set(['FLOTILLA_CLOSED']));
     const diedAt = cluster.time.monoMs();
@@ -143,6 +144,27 @@ scenario(
     expect(cluster.time.monoMs() - diedAt).toBeLessThan(2_100);
   },
 );
+
+for (const [state, waitMs] of [
+  ['queued', 100],
+  ['in flight', 2],
+] as const) {
+  scenario(`a closed client gives up a thousand places that are ${state}`, async (cluster, db) => {
+    const held = await db.lock('job', { ttl });
+    const other = await cluster.connect();
+    await other.tryLock('job', { ttl });
+    cluster.delayMs = () => 3;
+    const waits = Array.from({ length: 1_100 }, () =>
+      other.lock('job', { ttl }).catch((error) => error.code),
+    );
+    await sleep(cluster, waitMs);
+    await other.close();
+    expect(new Set(await Promise.all(waits))).toEqual(new Set(['FLOTILLA_CLOSED']));
+    await held.release();
+    await sleep(cluster, 50);
+    expect(await db.tryLock('job', { ttl })).toBeDefined();
+  });
+}
 
 scenario('a waiter that gives up has left the queue when its call ends', async (cluster, db) => {
   const held = await db.lock('job', { ttl });

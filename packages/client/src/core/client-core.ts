@@ -48,6 +48,7 @@ export class ClientCore implements LinkOwner {
   #initialConnection: InitialConnection | undefined;
   #keepaliveTimer: TimerId | undefined;
   #lastKeepaliveMs = 0;
+  #lastKeepaliveWallMs = 0;
   #configTimer: TimerId | undefined;
   #isFetchingConfig = false;
   #configFailures = 0;
@@ -193,8 +194,9 @@ export class ClientCore implements LinkOwner {
     this.#dispatcher.close(CLOSED);
     for (const call of [...this.#calls]) call.giveUp('closed', CLOSED);
     this.#endRouteWaits(failure('closed', CLOSED));
-    for (const link of this.links.all()) link.close('the client was closed');
     for (const listener of [...this.#closeListeners]) listener();
+    this.#dispatcher.sendFinalCommands();
+    for (const link of this.links.all()) link.close(CLOSED);
   }
 
   onWelcome(link: Link, welcome: ClientWelcome): { refusal: string; reason: string } | undefined {
@@ -278,7 +280,12 @@ export class ClientCore implements LinkOwner {
     this.#keepaliveTimer = this.ports.timers.set(tuning.keepalive, () => this.#keepalive());
     const now = this.ports.clock.monoMs();
     const isLate = now - this.#lastKeepaliveMs > 2 * tuning.keepalive;
+    // The monotonic clock stops while a machine is suspended.
+    const wallMs = this.ports.clock.wallMs();
+    const gapMs = Math.max(now - this.#lastKeepaliveMs, wallMs - this.#lastKeepaliveWallMs);
     this.#lastKeepaliveMs = now;
+    this.#lastKeepaliveWallMs = wallMs;
+    if (gapMs >= tuning.frozen) for (const link of this.links.all()) link.verify(now);
     // After a stall of this process, read pending input before declaring a store silent.
     if (isLate) return;
     for (const link of this.links.all()) link.pulse(now);

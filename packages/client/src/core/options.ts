@@ -119,6 +119,9 @@ export const tuning = {
   pingIdle: 5_000,
   deadIdle: 15_000,
   keepalive: 500,
+  /** After a pause of the process this long, a connection must answer a ping within `pongWait` and two round trips. */
+  frozen: 5_000,
+  pongWait: 400,
   /** Interval of the checks for silent leaders. */
   silenceCheck: 25,
   /** Wait for a reply before a ping, and for the pong before probing other replicas. A round trip is added to each. */

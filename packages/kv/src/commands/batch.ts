@@ -26,6 +26,7 @@ import {
   writeWait,
 } from '@flotilla/wire';
 import type { RestoreApplier } from '../restore/applier.ts';
+import type { SessionCutoffs } from '../sessions/session-cutoffs.ts';
 import type { SessionRow } from '../sessions/session-row.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import type { Shard } from '../shards/shard.ts';
@@ -35,7 +36,7 @@ import { commandSpan, isPlaced } from '../transactions/admission.ts';
 import type { TransactionApplier } from '../transactions/applier.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import type { Executor, SessionCommand } from './executor.ts';
-import { COLD_OUTCOME, writeOutcome } from './outcome.ts';
+import { COLD_OUTCOME, emptyOutcome, writeOutcome } from './outcome.ts';
 import { isInShard } from './prepare.ts';
 import { writeLocked } from './shard-reads.ts';
 
@@ -56,6 +57,7 @@ export class BatchApplier {
   /** At depth 0. */
   readonly #shardCount: number;
   readonly #sessions: SessionTable;
+  readonly #cutoffs: SessionCutoffs;
   readonly #executor: Executor;
   readonly #transactions: TransactionApplier;
   readonly #watches: WatchTable;
@@ -73,6 +75,7 @@ export class BatchApplier {
     lookup: ShardLookup,
     shardCount: number,
     sessions: SessionTable,
+    cutoffs: SessionCutoffs,
     executor: Executor,
     transactions: TransactionApplier,
     watches: WatchTable,
@@ -88,6 +91,7 @@ export class BatchApplier {
     this.#lookup = lookup;
     this.#shardCount = shardCount;
     this.#sessions = sessions;
+    this.#cutoffs = cutoffs;
     this.#executor = executor;
   }
 
@@ -185,11 +189,16 @@ export class BatchApplier {
   }
 
   /**
-   * Applies a watch or transaction command that has no session. `stamp` is the group's log time; the shard's own may
+   * Applies a command that takes no sequence number. `stamp` is the group's log time; the shard's own may
    * be ahead of it.
    */
   #applyWithoutSession(shard: Shard, format: number, stamp: number, out: Writer | undefined): void {
     const command = this.#command;
+    if (command.op === Op.closeSession) {
+      this.#sessions.close(shard, command.value);
+      if (out !== undefined) writeOutcome(out, emptyOutcome());
+      return;
+    }
     if (!isTransactionOp(command.op)) {
       this.#watches.apply(shard, command, Math.max(stamp, shard.timeFloor), out);
       return;
@@ -225,8 +234,7 @@ export class BatchApplier {
         if (out !== undefined) writeStatus(out, Status.belowFloor);
         return;
       }
-    } else if (shard.rowCount >= sessionLimits.rowsPerShard) {
-      if (out !== undefined) writeWait(out, Status.tooManySessions, TOO_MANY_SESSIONS_RETRY_MS);
+    } else if (!this.#admitsSession(shard, format, now, out)) {
       return;
     }
     // After the remembered result, which a lock must not hide, and before the row, which a wait must not create.
@@ -248,6 +256,18 @@ export class BatchApplier {
     row.storeResult(seq, this.#floor, shard.revision, executor.outcome);
     this.#sessions.touch(row);
     if (out !== undefined) writeOutcome(out, executor.outcome);
+  }
+
+  /** Returns whether the batch's session may get a row. Otherwise writes the result. */
+  #admitsSession(shard: Shard, format: number, now: number, out: Writer | undefined): boolean {
+    const cutOff = this.#cutoffs.check(shard, this.#session, format);
+    if (cutOff !== undefined) {
+      if (out !== undefined) writeStatus(out, cutOff);
+      return false;
+    }
+    const isFull = this.#cutoffs.isFull(shard, this.#session, now);
+    if (isFull && out !== undefined) writeWait(out, Status.tooManySessions, TOO_MANY_SESSIONS_RETRY_MS);
+    return !isFull;
   }
 
   /** Takes a revision like any other result, so that a move copies the row. */

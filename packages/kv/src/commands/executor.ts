@@ -23,7 +23,11 @@ import { emptyOutcome, type Outcome } from './outcome.ts';
 export type SessionCommand = Command & {
   readonly op: Exclude<
     Op,
-    TransactionCommand['op'] | typeof Op.openFeed | typeof Op.renewFeed | typeof Op.restore
+    | TransactionCommand['op']
+    | typeof Op.openFeed
+    | typeof Op.renewFeed
+    | typeof Op.restore
+    | typeof Op.closeSession
   >;
 };
 

@@ -8,6 +8,7 @@ import {
   MoveAnswer,
   readBackupRequest,
   readEntryHead,
+  readEviction,
   readMoveEntry,
   readSplitEntry,
   readTierEntry,
@@ -21,6 +22,7 @@ import type { BatchApplier } from '../commands/batch.ts';
 import { isWellFormedBatch } from '../commands/batch-validation.ts';
 import type { LockTable } from '../locks/lock-table.ts';
 import type { MoveApplier } from '../moves/applier.ts';
+import type { Evictions } from '../sessions/evictions.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { SplitApplier } from '../split/applier.ts';
@@ -39,6 +41,7 @@ export interface EntryApplierOptions {
   readonly locks: LockTable;
   readonly batches: BatchApplier;
   readonly timeEntries: TimeEntries;
+  readonly evictions: Evictions;
   readonly moves: MoveApplier;
   readonly backups: BackupTable;
   readonly splits: SplitApplier;
@@ -79,6 +82,9 @@ export class EntryApplier {
         break;
       case EntryBody.time:
         this.#applyTime(index, entry, head);
+        break;
+      case EntryBody.eviction:
+        this.#applyEviction(entry, head);
         break;
       case EntryBody.move:
         this.#applyMove(index, entry, head, out);
@@ -123,6 +129,13 @@ export class EntryApplier {
     if (shares === undefined) return;
     this.#options.group.advanceTime(head.stamp);
     this.#options.timeEntries.apply(index, shares);
+  }
+
+  #applyEviction(entry: Uint8Array, head: EntryHead): void {
+    const eviction = tryDecode(() => readEviction(new Reader(entry, head.bodyAt)));
+    if (eviction === undefined) return;
+    this.#options.group.advanceTime(head.stamp);
+    this.#options.evictions.apply(eviction);
   }
 
   #applyBackup(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {

@@ -22,6 +22,13 @@ const HAS_EXTRA = 0x80;
 /** Approximate memory overhead of a row, for cache accounting. */
 const ROW_MEMORY_BYTES = 400;
 
+/** The floor of a closed session, which no sequence number reaches. */
+const CLOSED_FLOOR = Number.MAX_SAFE_INTEGER;
+
+export function isClosedRow(stored: Uint8Array): boolean {
+  return getU53(stored, 0) === CLOSED_FLOOR;
+}
+
 export function rowDueAt(session: Uint8Array): number {
   return sessionOpenedAt(session) + sessionLimits.life;
 }
@@ -49,6 +56,17 @@ export class SessionRow {
 
   get memoryBytes(): number {
     return ROW_MEMORY_BYTES + this.#results.memoryBytes;
+  }
+
+  get isClosed(): boolean {
+    return this.floor === CLOSED_FLOOR;
+  }
+
+  /** Drops all results. The row remains, to reject delayed commands. */
+  close(revision: number): void {
+    this.floor = CLOSED_FLOOR;
+    this.#results.dropBelow(CLOSED_FLOOR);
+    this.revision = revision;
   }
 
   find(seq: number): Outcome | undefined {

@@ -64,6 +64,15 @@ export class SessionTable {
     return row;
   }
 
+  /** Closes the row of a session. Without a row, nothing has executed that could be repeated. */
+  close(shard: Shard, session: Uint8Array): void {
+    const row = this.find(shard, session, mixSession(session));
+    if (row === undefined || row.isClosed) return;
+    shard.advanceRevision();
+    row.close(shard.revision);
+    this.touch(row);
+  }
+
   #insert(slot: number, row: SessionRow): void {
     const other = this.#young.get(slot);
     if (other !== undefined) {

@@ -29,6 +29,7 @@ import {
   writeOutcome,
 } from '../commands/outcome.ts';
 import type { RecordTable } from '../records/record-table.ts';
+import type { SessionCutoffs } from '../sessions/session-cutoffs.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
@@ -45,7 +46,10 @@ interface Wait {
   readonly retryAfterMs: number;
 }
 
-type Answer = Outcome | Wait | typeof Status.belowFloor;
+/** The attempt has no result, and can no longer execute. */
+type Rejection = typeof Status.belowFloor | typeof Status.sessionTooOld;
+
+type Answer = Outcome | Wait | Rejection;
 
 const OK: Outcome = emptyOutcome();
 const ABORTED = failedTransaction(TransactionFailure.aborted);
@@ -69,6 +73,7 @@ export interface TransactionApplierOptions {
   readonly shards: ShardTable;
   readonly records: RecordTable;
   readonly sessions: SessionTable;
+  readonly cutoffs: SessionCutoffs;
   readonly table: TransactionTable;
   readonly wanted: WantedValues;
   readonly counts: TransactionCounts | undefined;
@@ -84,6 +89,7 @@ export class TransactionApplier {
   readonly #shards: ShardTable;
   readonly #records: RecordTable;
   readonly #sessions: SessionTable;
+  readonly #cutoffs: SessionCutoffs;
   readonly #table: TransactionTable;
   readonly #validator: Validator;
   readonly #wanted: WantedValues;
@@ -100,6 +106,7 @@ export class TransactionApplier {
     shards,
     records,
     sessions,
+    cutoffs,
     table,
     wanted,
     counts,
@@ -109,6 +116,7 @@ export class TransactionApplier {
     this.#shards = shards;
     this.#records = records;
     this.#sessions = sessions;
+    this.#cutoffs = cutoffs;
     this.#table = table;
     this.#validator = new Validator(store, records);
     this.#sharedCounts = counts;
@@ -164,13 +172,15 @@ export class TransactionApplier {
   }
 
   /** Returns the earlier result of the attempt in this shard, or why it cannot execute; otherwise undefined. */
-  #recall(shard: Shard, { session, seq }: Attempt): Outcome | typeof Status.belowFloor | undefined {
+  #recall(shard: Shard, { session, seq }: Attempt): Outcome | Rejection | undefined {
     const openedAt = sessionOpenedAt(session);
     const now = this.#now(shard);
     if (openedAt > now + sessionLimits.skewMax) return failedTransaction(TransactionFailure.sessionAhead);
     if (now >= openedAt + sessionLimits.life) return failedTransaction(TransactionFailure.sessionExpired);
     const row = this.#sessions.find(shard, session, mixSession(session));
-    return row?.find(seq) ?? (row !== undefined && seq < row.floor ? Status.belowFloor : undefined);
+    if (row !== undefined) return row.find(seq) ?? (seq < row.floor ? Status.belowFloor : undefined);
+    const cutOff = this.#cutoffs.check(shard, session, this.#entryFormat);
+    return cutOff === Status.sessionExpired ? failedTransaction(TransactionFailure.sessionExpired) : cutOff;
   }
 
   #record(shard: Shard, { session, floor, seq }: Attempt, outcome: Outcome): Outcome {
@@ -187,7 +197,7 @@ export class TransactionApplier {
     const earlier = this.#recall(shard, attempt);
     if (earlier !== undefined) return earlier;
     const { session } = attempt;
-    const isFull = shard.rowCount >= sessionLimits.rowsPerShard;
+    const isFull = this.#cutoffs.isFull(shard, session, this.#now(shard));
     if (isFull && this.#sessions.find(shard, session, mixSession(session)) === undefined) return NO_ROW;
     const answer = execute();
     return 'retryAfterMs' in answer ? answer : this.#record(shard, attempt, answer);
@@ -343,7 +353,7 @@ export class TransactionApplier {
 }
 
 function writeAnswer(out: Writer, answer: Answer): void {
-  if (answer === Status.belowFloor) writeStatus(out, answer);
+  if (typeof answer === 'number') writeStatus(out, answer);
   else if ('retryAfterMs' in answer) writeWait(out, answer.status, answer.retryAfterMs);
   else writeOutcome(out, answer);
 }

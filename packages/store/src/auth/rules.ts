@@ -116,6 +116,7 @@ export const commandRules: { readonly [O in Op]: Rule<Command> } = {
   [Op.openFeed]: watches,
   [Op.renewFeed]: watches,
   [Op.restore]: administers,
+  [Op.closeSession]: (rights, { value }) => (ownsSession(rights, value) ? undefined : 'admin'),
 };
 
 const scans: Rule<Read> = ({ level, read }, { key, hasEnd, to }) => {

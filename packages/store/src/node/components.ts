@@ -63,6 +63,7 @@ import { serveAdminFrames } from '../rpc/admin-frame.ts';
 import { ClientRouter } from '../rpc/client-router.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
+import { SessionEvictor } from '../sessions/session-evictor.ts';
 import { Tiering } from '../tiering/tiering.ts';
 import { KeyQueueService } from '../transactions/key-queue-service.ts';
 import { TransactionRecovery } from '../transactions/recovery.ts';
@@ -246,6 +247,7 @@ export class StoreComponents {
     register(new MergeMonitor(context));
     ports.stateCompactor?.setScheduler?.(mergeScheduler(host.background, now));
     const expiry = register(new ExpiryDriver({ ...context, nowStamp: logTime }));
+    register(new SessionEvictor(context));
     const tiering = register(
       new Tiering(context, {
         durableConfig: () => holder.durableNumber,

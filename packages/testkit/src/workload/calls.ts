@@ -86,10 +86,17 @@ export class SimRead extends ReadOperation {
 }
 
 /**
- * Failures expected from an unhealthy cluster. Any other indicates a bug: no session is old enough to expire,
- * and a pending write is never below its session's floor.
+ * Failures expected from an unhealthy cluster. No session is old enough to expire, but its row may be evicted.
+ * Any other indicates a bug: for example, a pending write is never below its session's floor.
  */
-const expected: ReadonlySet<string> = new Set(['deadline', 'unavailable', 'overloaded', 'aborted', 'closed']);
+const expected: ReadonlySet<string> = new Set([
+  'deadline',
+  'unavailable',
+  'overloaded',
+  'aborted',
+  'closed',
+  'session-expired',
+]);
 
 export function failureOutcome(failure: ClientFailure): Outcome {
   if (!expected.has(failure.code)) {

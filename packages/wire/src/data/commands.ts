@@ -1,5 +1,5 @@
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
-import { ENTRY_FORMAT } from '../entries/entry.ts';
+import { ENTRY_FORMAT, SESSION_BYTES } from '../entries/entry.ts';
 import { limits, restoreLimits, transactionLimits } from '../limits.ts';
 import { features, supports } from '../versions.ts';
 import { WAITER_BYTES } from './locks.ts';
@@ -40,6 +40,8 @@ export const Op = {
   release: 34,
   /** `value` is one step of a restore (see `restore.ts`). */
   restore: 40,
+  /** Discards the results of the session in `value`, and ends it in this shard. */
+  closeSession: 48,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 
@@ -120,6 +122,13 @@ export const operations: { readonly [O in Op]: OperationSpec } = {
   [Op.acquire]: { ...lock, valueBytesMax: WAITER_BYTES + limits.valueBytes, needsSpace: true },
   [Op.leaveQueue]: { ...lock, valueBytesMax: WAITER_BYTES, needsSpace: false },
   [Op.release]: { ...lock, valueBytesMax: 0, needsSpace: false },
+  [Op.closeSession]: {
+    since: features.sessionEviction,
+    isRange: false,
+    valueBytesMax: SESSION_BYTES,
+    needsSpace: false,
+    hasSession: false,
+  },
   [Op.restore]: {
     since: features.restores,
     isRange: false,
@@ -269,6 +278,8 @@ export function commandFault(command: Command, format: number = ENTRY_FORMAT): s
   if ((command.op === Op.acquire || command.op === Op.leaveQueue) && command.value.length < WAITER_BYTES)
     return 'a lock command without a waiter';
   if (command.op === Op.acquire && (command.flags & Flag.ttl) === 0) return 'an acquisition without a TTL';
+  if (command.op === Op.closeSession && command.value.length < SESSION_BYTES)
+    return 'an incomplete session ID';
   if (isRange && (command.flags & ~Flag.ttl) !== 0) return 'a range delete with conditions';
   return undefined;
 }

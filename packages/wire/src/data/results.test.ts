@@ -34,6 +34,7 @@ const value = utf8Encode('value');
 const bare = [
   Status.sessionExpired,
   Status.belowFloor,
+  Status.sessionTooOld,
   Status.badSession,
   Status.notANumber,
   Status.overflow,

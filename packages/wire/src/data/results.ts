@@ -58,6 +58,8 @@ export const Status = {
   transactionFailed: 64,
   /** The result of an increment would be outside its bounds: nothing changed. Since format 3. */
   outOfRange: 65,
+  /** The session has never executed a command in this shard, and never will. Only for entries since format 4. */
+  sessionTooOld: 70,
   /** The shard has no such feed, or not all events after the position. Since format 2. */
   cursorExpired: 72,
   /** The shard has reached its limit of feeds. Since format 2. */
@@ -142,6 +144,7 @@ export type Result =
       readonly status:
         | typeof Status.sessionExpired
         | typeof Status.belowFloor
+        | typeof Status.sessionTooOld
         | typeof Status.badSession
         | typeof Status.notANumber
         | typeof Status.overflow
@@ -220,6 +223,7 @@ export function writeStatus(
   status:
     | typeof Status.sessionExpired
     | typeof Status.belowFloor
+    | typeof Status.sessionTooOld
     | typeof Status.badSession
     | typeof Status.notANumber
     | typeof Status.overflow
@@ -358,6 +362,7 @@ export function readResult(from: Reader): Result {
       return { status, next: from.bytes16(limits.keyBytes) };
     case Status.sessionExpired:
     case Status.belowFloor:
+    case Status.sessionTooOld:
     case Status.badSession:
     case Status.notANumber:
     case Status.overflow:

@@ -13,6 +13,7 @@ import { readTierEntry, TierStep } from '../tiering/tier-entries.ts';
 import { decodeTransactionCommand, isTransactionOp, partsOf } from '../transactions/transactions.ts';
 import { isSupportedFormat } from '../versions.ts';
 import { EntryBody, type EntryHead, entryBodyOf, readBatchHead, readEntryHead } from './entry.ts';
+import { readEviction } from './eviction-entries.ts';
 import { readSplitEntry } from './split-entries.ts';
 import { readTimeBody } from './time-entries.ts';
 
@@ -28,6 +29,7 @@ export type EntryPartName =
   | keyof typeof Op
   | keyof typeof MoveStep
   | keyof typeof TierStep
+  | 'evictSessions'
   | 'expire'
   | 'split';
 
@@ -70,6 +72,8 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
     }
     case EntryBody.split:
       return [{ name: 'split', shard: readSplitEntry(from).shard, key: undefined }];
+    case EntryBody.eviction:
+      return [{ name: 'evictSessions', shard: readEviction(from).shard, key: undefined }];
     case EntryBody.tier: {
       const tier = readTierEntry(from, format);
       if (tier.step === TierStep.sample) return [];

@@ -1,4 +1,4 @@
-import { DecodeError, putU53, Reader, type Writer } from '@flotilla/base';
+import { DecodeError, putU53, Reader, u32At, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { features } from '../versions.ts';
 
@@ -15,6 +15,9 @@ import { features } from '../versions.ts';
 export const ENTRY_FORMAT = 1;
 export const ENTRY_HEAD_BYTES = 12;
 export const SESSION_BYTES = 16;
+/** A session ID ends with the ID of its user, so knowing another user's session gives no access to it. */
+export const SESSION_USER_AT: number = SESSION_BYTES - 4;
+const SESSION_USERS = 2 ** 24;
 /** The session of a batch whose commands need none. */
 export const NO_SESSION: Uint8Array = new Uint8Array(SESSION_BYTES);
 
@@ -37,6 +40,8 @@ export const EntryBody = {
   tier: 8,
   /** Starts the hash chains of signed evidence. It changes no data. Since format 3. */
   startChain: 9,
+  /** Removes session rows of a shard before they expire. Since format 4. */
+  eviction: 10,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -51,6 +56,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.watchPolicy]: features.watchPolicy,
   [EntryBody.tier]: features.tiering,
   [EntryBody.startChain]: features.evidence,
+  [EntryBody.eviction]: features.sessionEviction,
 };
 
 /** Returns the kind of an entry, or undefined if its format has no such kind. */
@@ -140,6 +146,15 @@ export function sessionOpenedAt(session: Uint8Array): number {
   let openedAt = 0;
   for (let at = 0; at < 6; at++) openedAt = openedAt * 256 + (session[at] as number);
   return openedAt;
+}
+
+/**
+ * The user whose share of a shard's rows a session counts against, or 0 for none. Stores before version 0.4.0 leave random
+ * bytes there if a client has no user, so a very large ID counts as none.
+ */
+export function sessionUser(session: Uint8Array): number {
+  const id = u32At(session, SESSION_USER_AT);
+  return id < SESSION_USERS ? id : 0;
 }
 
 /** A new session id: six bytes of time (ms) and ten random ones. */

@@ -11,6 +11,7 @@ import {
   NO_SESSION,
   type Result,
   readResult,
+  supports,
   writeBatchHead,
   writeCommand,
   writeRead,
@@ -122,10 +123,17 @@ function timeLeftMs(list: readonly Operation[], nowMs: number): number {
   return Math.min(0xffff_ffff, Math.max(1, Math.floor(deadlineMs - nowMs)));
 }
 
-/** The oldest entry format that can express the commands. With tiering, one in which a wait for a cold value is recorded. */
+/**
+ * The oldest entry format that can express the commands. With tiering, one in which a wait for a cold value is recorded.
+ * For a write with an unknown outcome, one in which the shard can answer `sessionTooOld`.
+ */
 export function formatOfBatch(list: readonly WriteOperation[], routes: Routes): number {
   let format: number = routes.hasTiering ? features.recordedColdWaits : ENTRY_FORMAT;
-  for (const operation of list) format = Math.max(format, commandFormat(operation));
+  for (const operation of list) {
+    format = Math.max(format, commandFormat(operation));
+    if (operation.doubtful && supports(routes.config?.format ?? 0, 'sessionEviction'))
+      format = Math.max(format, features.sessionEviction);
+  }
   return format;
 }
 
@@ -149,6 +157,7 @@ export function encodeWrites(
   for (const operation of list) {
     operation.epoch = routes.epochFor(operation);
     operation.seqOffset = operation.session === undefined ? 0 : operation.seq - floor;
+    operation.session?.shards.add(operation.shard);
     operation.phase = Phase.sent;
     writeCommand(out, operation);
   }

@@ -21,6 +21,7 @@ import { chooseTarget } from '../routing/targets.ts';
 import { Batch, encodeReads, encodeWrites, formatOfBatch, largeReadCount } from './batch.ts';
 import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
+import { FinalCommands } from './final-commands.ts';
 import { OperationQueue } from './operation-queue.ts';
 import { ReplyHandler } from './reply-handler.ts';
 
@@ -99,6 +100,8 @@ export class Dispatcher implements DispatchContext {
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #windowBlocks = false;
   #closed: ClientFailure | undefined;
+  /** Set while the client closes. */
+  #finalCommands: FinalCommands | undefined;
   readonly #flush = (): void => this.#flushNow();
 
   constructor(options: DispatcherOptions) {
@@ -170,6 +173,7 @@ export class Dispatcher implements DispatchContext {
   }
 
   fail(operation: Operation, code: FailureCode, message: string, cause?: unknown): void {
+    this.#finalCommands?.offer(operation);
     operation.failure = failure(code, message, outcomeOf(operation), { shard: operation.shard }, cause);
     this.settle(operation);
   }
@@ -292,6 +296,7 @@ export class Dispatcher implements DispatchContext {
   close(message: string): void {
     if (this.#closed !== undefined) return;
     this.#closed = failure('closed', message);
+    this.#finalCommands = new FinalCommands(this);
     this.failAll('closed', message);
     for (const timer of [this.#sweepTimer, this.#waitTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
@@ -301,6 +306,12 @@ export class Dispatcher implements DispatchContext {
         if (lane.timer !== undefined) this.ports.timers.clear(lane.timer);
     }
     this.#backlog.clear();
+  }
+
+  /** Frees what the client holds in the cluster. Called after `close`, while the connections are still open. */
+  sendFinalCommands(): void {
+    this.#finalCommands?.send((gid) => this.leaderLink(gid));
+    this.#finalCommands = undefined;
   }
 
   /** Returns a session for new writes, preferring that of the target store. */

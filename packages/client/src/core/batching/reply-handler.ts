@@ -5,6 +5,7 @@ import {
   restoreLimits,
   Status,
   supports,
+  TransactionFailure,
   tierLimits,
   transactionLimits,
 } from '@flotilla/wire';
@@ -72,6 +73,9 @@ export class ReplyHandler implements BatchOwner {
         return;
       case Status.sessionExpired:
         this.#sessionExpired(operation as WriteOperation);
+        return;
+      case Status.sessionTooOld:
+        this.#sessionTooOld(operation as WriteOperation);
         return;
       case Status.badSession:
         this.#sessionAheadOfLogTime(operation as WriteOperation);
@@ -325,6 +329,18 @@ export class ReplyHandler implements BatchOwner {
     operation.doubtful = true;
     if (operation.session !== undefined && operation.sessionPauses++ >= SESSION_PAUSES_MAX)
       operation.session.isRefused = true;
+  }
+
+  /** No attempt has executed, and none can. The write or its transaction continues in another session. */
+  #sessionTooOld(operation: WriteOperation): void {
+    operation.doubtful = false;
+    if (operation.session !== undefined) {
+      this.#sessionExpired(operation);
+      return;
+    }
+    const reason = TransactionFailure.sessionExpired;
+    operation.result = { status: Status.transactionFailed, reason, shard: 0, index: 0, number: 0 };
+    this.#dispatcher.settle(operation);
   }
 
   #sessionExpired(operation: WriteOperation): void {

@@ -78,6 +78,7 @@ export class Link implements ChannelEvents, StandbyOwner {
   #retryAtMs = 0;
   #dialledMs = 0;
   #lastPingMs = 0;
+  #pongDueMs = Number.POSITIVE_INFINITY;
   #renewal: Channel | undefined;
   #renewAtMs = 0;
   #closed = false;
@@ -182,6 +183,10 @@ export class Link implements ChannelEvents, StandbyOwner {
   pulse(nowMs: number): void {
     const channel = this.#channel;
     if (channel === undefined || !channel.isOpen) return;
+    if (nowMs >= this.#pongDueMs) {
+      channel.fail('lost', 'the store did not answer a ping after a pause of this process');
+      return;
+    }
     if (channel.relayTo !== '') this.#tryDirect(nowMs);
     const silent = nowMs - channel.heardMs;
     const isBusy = this.pending.size > 0;
@@ -193,6 +198,12 @@ export class Link implements ChannelEvents, StandbyOwner {
     const pingAfterMs = isBusy ? tuning.pingBusy : tuning.pingIdle;
     if (silent < pingAfterMs || nowMs - this.#lastPingMs < pingAfterMs) return;
     this.#lastPingMs = nowMs;
+    this.ping();
+  }
+
+  /** Requires a prompt pong. Other frames prove nothing, because they may have arrived while the process was paused. */
+  verify(nowMs: number): void {
+    this.#pongDueMs = nowMs + tuning.pongWait + 2 * this.roundTripMs;
     this.ping();
   }
 
@@ -286,6 +297,7 @@ export class Link implements ChannelEvents, StandbyOwner {
     this.protocol = welcome.protocol;
     this.#failures = 0;
     this.#isAbandoned = false;
+    this.#pongDueMs = Number.POSITIVE_INFINITY;
     this.roundTripMs = Math.min(this.roundTripMs, channel.heardMs - channel.helloMs);
     this.lastEnd = undefined;
     this.#standby.reset();
@@ -315,7 +327,9 @@ export class Link implements ChannelEvents, StandbyOwner {
       this.#owner.onConfig(body);
     } else if (kind === FrameKind.configDelta) {
       this.#owner.onConfigDelta(body);
-    } else if (kind !== FrameKind.pong) {
+    } else if (kind === FrameKind.pong) {
+      this.#pongDueMs = Number.POSITIVE_INFINITY;
+    } else {
       throw new DecodeError(`frame kind ${kind} is not valid for clients`, { kind });
     }
   }

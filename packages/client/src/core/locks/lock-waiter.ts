@@ -114,6 +114,7 @@ export class LockWaiter {
     } else if (reason?.retry === 'backoff') {
       this.#backOff();
     } else {
+      if (reason?.code === 'closed') this.#undo(undefined);
       this.#listener.onFailure(
         reason ?? failure('protocol', `a store answered a lock request with status ${result?.status}`),
       );

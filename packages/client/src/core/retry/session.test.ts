@@ -58,5 +58,6 @@ test('new writes stop after the period of use, and retries after the retry perio
   expect(made.canRetry(use + retry)).toBe(false);
   made.expired = true;
   expect(made.isFresh(0)).toBe(false);
-  expect(made.canRetry(0)).toBe(false);
+  // One shard may have evicted the session while another still has its results.
+  expect(made.canRetry(0)).toBe(true);
 });

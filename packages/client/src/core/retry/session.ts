@@ -14,12 +14,14 @@ const WINDOW = sessionLimits.window;
 export class Session {
   readonly id: Uint8Array;
   readonly bornMs: number;
-  /** A shard reported the session as expired; it is not used again. */
+  /** A shard reported the session as expired, so it accepts no new writes. Other shards may still have its results. */
   expired = false;
   /** Shards reject the session as ahead of their log time; it accepts no new writes. */
   isRefused = false;
   /** When the full window started to block writes. */
   fullSinceMs: number | undefined;
+  /** The shards that may have a row of the session. */
+  readonly shards: Set<number> = new Set();
   #next = 1;
   #floor = 1;
   /** The holders of each open number, indexed by the number modulo the window. */
@@ -50,7 +52,7 @@ export class Session {
 
   /** Whether earlier writes may still be retried. */
   canRetry(nowMs: number): boolean {
-    return !this.expired && nowMs - this.bornMs < sessionLimits.use + sessionLimits.retry;
+    return nowMs - this.bornMs < sessionLimits.use + sessionLimits.retry;
   }
 
   take(): number {

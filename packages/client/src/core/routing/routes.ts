@@ -63,8 +63,12 @@ export class Routes {
     return shardOf(key, this.#countAt(depth), hasher) === shard;
   }
 
+  depthOf(shard: number): number {
+    return this.#depths[shard] ?? 0;
+  }
+
   hasSplit({ shard, depth }: ShardId): boolean {
-    return (this.#depths[shard] ?? 0) > depth;
+    return this.depthOf(shard) > depth;
   }
 
   /** The two halves of a shard. The first keeps its number. */

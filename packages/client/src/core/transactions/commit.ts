@@ -192,6 +192,7 @@ export class TransactionCommit {
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
     const key = command.op === Op.prepare ? busiestKey(command.part) : undefined;
     if (key !== undefined && this.#request.tickets?.canAdd(key) === true) step.queueKey = key;
+    this.#attempt?.session.shards.add(shard);
     this.#steps.add(step);
     this.#core.submit(step);
   }

@@ -16,6 +16,7 @@ import { findInMoves } from './moves.ts';
 import { findInPlacement } from './placement.ts';
 import { findInProofs } from './proofs.ts';
 import { findInReplication } from './replication.ts';
+import { findInSessions } from './sessions.ts';
 import { findInShards } from './shards.ts';
 import { findInStores } from './stores.ts';
 
@@ -44,6 +45,7 @@ export function findProblems(
   findInLinks(context);
   findInMoves(context);
   findInShards(context);
+  findInSessions(context);
   findInPlacement(context);
   findInReplication(context);
   findAdvice(context);

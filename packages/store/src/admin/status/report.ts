@@ -24,6 +24,7 @@ import { conditionList } from '../conditions.ts';
 import { type StuckMove, stuckMove } from '../moves/stall-detector.ts';
 import type { ControlObject } from '../replies.ts';
 import { type LoadMeter, shardRate } from './load-meter.ts';
+import { mostSessionRows, type SessionRows, sessionRowsReport } from './session-rows.ts';
 import { readSnapshotReports, type SnapshotReport, snapshotReports } from './snapshots.ts';
 import { type Usage, usageReport } from './usage.ts';
 import { baseVitals, type Vitals } from './vitals.ts';
@@ -86,6 +87,8 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly oldClients?: readonly string[];
   /** The snapshots that its leaders are sending. Also encoded separately. */
   readonly snapshots?: readonly SnapshotReport[];
+  /** A shard that it leads has many session rows. Also encoded separately. */
+  readonly sessionRows?: SessionRows;
 }
 
 function roleOf(replica: Replica): ReplicaRole {
@@ -159,12 +162,14 @@ export function makeReport(inputs: ReportInputs): StoreReport {
     .filter(isDataReplica)
     .some(({ isLeader, machine }) => isLeader && machine.backups.usage().marks > 0);
   const snapshots = snapshotReports(host);
+  const sessionRows = mostSessionRows(host);
   return {
     storeId,
     vitals,
     replicas,
     stuck,
     ...(snapshots.length > 0 ? { snapshots } : {}),
+    ...(sessionRows && { sessionRows }),
     ...(hasSpike ? { hasSpike } : {}),
     ...(hasBackup ? { hasBackup } : {}),
     ...(oldClients.length > 0 ? { oldClients } : {}),
@@ -187,6 +192,7 @@ export function reportReply(report: StoreReport): ControlObject {
     hasBackup: report.hasBackup,
     oldClients: report.oldClients,
     snapshots: report.snapshots,
+    ...(report.sessionRows && { sessionRows: sessionRowsReport.encode(report.sessionRows) }),
   };
 }
 
@@ -205,6 +211,9 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
     ...report,
     vitals,
     ...(usage instanceof Uint8Array ? { usage: usageReport.decode(usage) } : {}),
+    ...(fields.sessionRows instanceof Uint8Array
+      ? { sessionRows: sessionRowsReport.decode(fields.sessionRows) }
+      : {}),
     ...(hasSpike === true ? { hasSpike } : {}),
     ...(hasBackup === true ? { hasBackup } : {}),
     ...(snapshots === undefined ? {} : { snapshots: readSnapshotReports(snapshots) }),

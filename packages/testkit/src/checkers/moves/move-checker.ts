@@ -5,6 +5,7 @@ import {
   type MoveEntry,
   MoveStep,
   readEntryHead,
+  readEviction,
   readMoveEntry,
   readSplitEntry,
   readTierEntry,
@@ -88,6 +89,7 @@ export class MoveChecker {
     if (head.kind === EntryBody.clientBatch) this.#batch(group, entry, head, state);
     if (head.kind === EntryBody.time) this.#time(group, entry, head, state);
     if (head.kind === EntryBody.clientBatch || head.kind === EntryBody.time) this.#trimmed(group, state);
+    if (head.kind === EntryBody.eviction) this.#eviction(group, entry, head, state);
     if (head.kind === EntryBody.move) this.#step(group, entry, head, state);
     if (head.kind === EntryBody.split) this.#split(group, entry, head, state);
     if (head.kind === EntryBody.tier) this.#tier(group, entry, head, state);
@@ -119,8 +121,8 @@ export class MoveChecker {
 
   #batch(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const executed = this.#sessions.apply(entry, head, group.stamp, (shard) => {
-      const { state, epoch, timeFloor } = group.shards.get(shard) ?? INITIAL_FACTS;
-      return { epoch: state === 'serving' ? epoch : undefined, timeFloor };
+      const { state, epoch, timeFloor, revision } = group.shards.get(shard) ?? INITIAL_FACTS;
+      return { epoch: state === 'serving' ? epoch : undefined, timeFloor, revision };
     });
     let total = 0;
     for (const [shard, predicted] of executed) {
@@ -150,6 +152,19 @@ export class MoveChecker {
       this.#expectOnly(group, shard, expected, after, () => `changed with the time entry ${group.index}`);
       group.shards.set(shard, after);
     }
+  }
+
+  #eviction(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
+    const eviction = readEviction(new Reader(entry, head.bodyAt));
+    const { shard } = eviction;
+    const before = group.shards.get(shard) ?? INITIAL_FACTS;
+    const after = state.facts(shard);
+    const evicts =
+      before.state === 'serving' &&
+      (this.#sessions.predicts(shard) ? this.#sessions.evict(eviction) : after.revision > before.revision);
+    const expected = { ...before, revision: before.revision + Number(evicts) };
+    this.#expectOnly(group, shard, expected, after, () => `evicted the wrong rows with entry ${group.index}`);
+    group.shards.set(shard, after);
   }
 
   #tier(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {

@@ -4,6 +4,7 @@ import {
   commandFault,
   depthOfField,
   type EntryHead,
+  type Eviction,
   emptyCommand,
   hasSession,
   isRefused,
@@ -15,6 +16,7 @@ import {
   readTransactionCommand,
   sessionLimits,
   sessionOpenedAt,
+  sessionUser,
   shardOfField,
   supports,
 } from '@flotilla/wire';
@@ -25,10 +27,12 @@ export interface ShardView {
   /** Undefined if the shard is not serving, in which case no command executes. */
   readonly epoch: number | undefined;
   readonly timeFloor: number;
+  readonly revision: number;
 }
 
 interface Row {
   floor: number;
+  revision: number;
   /** Sequence numbers at or above the floor that have a result. */
   readonly kept: Set<number>;
 }
@@ -40,6 +44,8 @@ interface Row {
 export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
+  /** By shard and user, when the newest evicted session was opened. */
+  readonly #cutoffs = new Map<string, number>();
   readonly #command = emptyCommand();
   /** Shards that transactions, watches or lock queues have used. Intents delay their commands, and events and waiters take revisions. */
   readonly #unpredicted = new Set<number>();
@@ -59,10 +65,32 @@ export class SessionModel {
     const depth = this.depthOf(lower) + 1;
     this.#depths.set(lower, depth).set(upper, depth);
     if (!this.predicts(lower)) this.#unpredicted.add(upper);
-    for (const [key, { floor, kept }] of [...this.#rows]) {
+    for (const [key, row] of [...this.#rows]) {
       const [shard, session] = key.split(' ');
-      if (Number(shard) === lower) this.#rows.set(`${upper} ${session}`, { floor, kept: new Set(kept) });
+      if (Number(shard) === lower) this.#rows.set(`${upper} ${session}`, { ...row, kept: new Set(row.kept) });
     }
+    for (const [key, openedAt] of [...this.#cutoffs]) {
+      const [shard, user] = key.split(' ');
+      if (Number(shard) === lower) this.#cutoffs.set(`${upper} ${user}`, openedAt);
+    }
+  }
+
+  /** Evicts rows of a serving shard. Returns whether it removed any. */
+  evict({ shard, revision, sessions }: Eviction): boolean {
+    const before = this.#rows.size;
+    for (const session of sessions) {
+      const key = `${shard} ${hexEncode(session)}`;
+      const row = this.#rows.get(key);
+      if (row === undefined || row.revision > revision) continue;
+      this.#rows.delete(key);
+      if (!this.#isCutOff(shard, session))
+        this.#cutoffs.set(`${shard} ${sessionUser(session)}`, sessionOpenedAt(session));
+    }
+    return this.#rows.size < before;
+  }
+
+  #isCutOff(shard: number, session: Uint8Array): boolean {
+    return sessionOpenedAt(session) <= (this.#cutoffs.get(`${shard} ${sessionUser(session)}`) ?? -1);
   }
 
   predicts(shard: number): boolean {
@@ -93,7 +121,7 @@ export class SessionModel {
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
       if (command.op === Op.restore) this.restored.add(shard);
-      if (!hasSession(command.op) || command.op === Op.acquire) {
+      if ((!hasSession(command.op) && command.op !== Op.closeSession) || command.op === Op.acquire) {
         for (const each of [shard, ...partShards(command)]) {
           this.#unpredicted.add(each);
           executed.set(each, 0);
@@ -101,16 +129,22 @@ export class SessionModel {
         continue;
       }
       if (depthOfField(command.shard) !== this.depthOf(shard)) continue;
-      const { epoch: served, timeFloor } = view(shard);
+      const { epoch: served, timeFloor, revision } = view(shard);
       if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
         continue;
+      if (command.op === Op.closeSession) {
+        if (this.#closes(`${shard} ${hexEncode(command.value)}`, revision + count + 1))
+          executed.set(shard, count + 1);
+        continue;
+      }
+      if (!this.#rows.has(`${shard} ${name}`) && this.#isCutOff(shard, session)) continue;
       const now = Math.max(stamp, timeFloor);
       if (seqOffset >= sessionLimits.window || openedAt > now + sessionLimits.skewMax) continue;
       if (now >= openedAt + sessionLimits.life) continue;
       const waits = this.cold.blocks(shard, command);
       // A wait that is recorded takes the sequence number and a revision, as an execution does.
       if (waits && !supports(head.format, 'recordedColdWaits')) continue;
-      if (!this.#executes(`${shard} ${name}`, floor, floor + seqOffset)) continue;
+      if (!this.#executes(`${shard} ${name}`, floor, floor + seqOffset, revision + count + 1)) continue;
       executed.set(shard, count + 1);
       if (!waits) this.cold.executed(shard, command);
     }
@@ -119,14 +153,21 @@ export class SessionModel {
     return executed;
   }
 
-  #executes(key: string, floor: number, seq: number): boolean {
+  #closes(key: string, revision: number): boolean {
+    if (!Number.isFinite(this.#rows.get(key)?.floor)) return false;
+    this.#rows.set(key, { floor: Number.POSITIVE_INFINITY, revision, kept: new Set() });
+    return true;
+  }
+
+  #executes(key: string, floor: number, seq: number, revision: number): boolean {
     let row = this.#rows.get(key);
     if (row === undefined) {
-      row = { floor: 0, kept: new Set() };
+      row = { floor: 0, revision, kept: new Set() };
       this.#rows.set(key, row);
     }
     if (row.kept.has(seq) || seq < row.floor) return false;
     row.kept.add(seq);
+    row.revision = revision;
     if (floor > row.floor) {
       row.floor = floor;
       for (const kept of row.kept) if (kept < floor) row.kept.delete(kept);

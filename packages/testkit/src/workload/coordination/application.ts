@@ -32,7 +32,7 @@ export function* attempt(operation: Task): Task<boolean> {
   }
 }
 
-/** A client process whose callers run the activities. During some commits it crashes, pauses or loses the replies. */
+/** A client process whose callers run the activities. During some commits it crashes, closes, pauses or loses the replies. */
 export class Application {
   readonly #options: ApplicationOptions;
   #client: SimClient;
@@ -105,9 +105,15 @@ export class Application {
   #crash(): void {
     const { name, cluster, random, context } = this.#options;
     context.counts.clientCrashes++;
-    context.events.tell(`fault: client ${name} crashes`);
-    this.#client.crash();
+    const closes = this.#runs % 2 === 1;
+    context.events.tell(`fault: client ${name} ${closes ? 'closes and exits' : 'crashes'}`);
+    if (closes) {
+      this.#client.core.close();
+      // The network still delivers the final commands.
+      this.#client.gate.die();
+    } else this.#client.crash();
     cluster.world.time.set(random.unit() * RESTART_MS_MAX, () => {
+      if (closes) this.#client.crash();
       this.#client = cluster.restartClient(this.#client, ++this.#runs);
       this.#startCallers();
     });
