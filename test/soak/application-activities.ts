@@ -1,3 +1,4 @@
+import { shortLivedClients } from './short-lived-clients.ts';
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
@@ -143,6 +144,7 @@ export const applicationActivities: Readonly<Record<string, Activity>> = {
   'hot key': hotKey,
   transactions,
   ...contentionActivities,
+  'short-lived clients': shortLivedClients,
   expiry,
   locks,
   watches,

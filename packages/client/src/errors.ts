@@ -73,8 +73,8 @@ export class UnavailableError extends ClientError {
 }
 
 /**
- * A write got no response for so long that the client can no longer repeat it safely. Read the key to find out whether
- * it was applied.
+ * A write got no response, and its session has expired or was evicted, so the client cannot repeat it safely. Read the key
+ * to find out whether it was applied.
  */
 export class SessionExpiredError extends ClientError {
   override readonly code = 'FLOTILLA_SESSION_EXPIRED';

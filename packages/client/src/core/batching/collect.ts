@@ -98,7 +98,7 @@ function endSession(dispatcher: DispatchContext, operation: WriteOperation): voi
 export function failExpired(dispatcher: DispatchContext, operation: WriteOperation): void {
   operation.failure = failure(
     'session-expired',
-    `the session of a write to shard ${operation.shard} expired while its outcome was unknown; ` +
+    `the session of a write to shard ${operation.shard} expired or was evicted while its outcome was unknown; ` +
       'a retry could apply it twice: read the key first',
     'unknown',
     { shard: operation.shard },

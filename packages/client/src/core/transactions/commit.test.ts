@@ -16,7 +16,7 @@ function startCommit() {
     ports: { clock: time, timers: time, random: new Prng(1), hasher: new Xxh64() },
     routes: { shardCount: 1, owner: [1], shards: () => [{ shard: 0, depth: 0 }] },
     whenRouted: (_: number, done: (failure: undefined) => void) => done(undefined),
-    openSession: () => ({ id: new Uint8Array(16), floor: 0, take: () => seq++ }),
+    openSession: () => ({ id: new Uint8Array(16), floor: 0, shards: new Set(), take: () => seq++ }),
     releaseSequence: () => {},
     submit: (step: Step) => steps.push(step),
   } as unknown as ClientCore;
