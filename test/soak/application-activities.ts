@@ -1,10 +1,10 @@
-import { shortLivedClients } from './short-lived-clients.ts';
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
 import { contentionActivities } from './contention.ts';
 import { type Activity, type Context, RECORDS, together } from './context.ts';
 import { scriptActivities } from './redis-scripts.ts';
+import { shortLivedClients } from './short-lived-clients.ts';
 
 /** What applications do. Each uses a bounded set of keys, so the data does not grow. */
 

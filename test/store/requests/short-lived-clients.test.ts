@@ -18,9 +18,13 @@ const connect = (cluster: ClusterFixture, user: string): Promise<Db> =>
   cluster.connect(credentialOf(user), cluster.leader(1).id);
 
 /** More clients of alice than the shard has rows, each of which writes once. */
-async function crowd(cluster: ClusterFixture, ending: 'close' | 'vanish'): Promise<void> {
+async function crowd(
+  cluster: ClusterFixture,
+  ending: 'close' | 'vanish',
+  open = () => connect(cluster, 'alice'),
+): Promise<void> {
   for (let count = 1; count <= ROWS + 10; count++) {
-    const db = await connect(cluster, 'alice');
+    const db = await open();
     await db.increment('a/hits', 1, { timeout: 100 });
     if (ending === 'close') await db.close();
     cluster.run(20);
@@ -78,6 +82,20 @@ test('idle clients continue after their eviction, and status reports the session
     expect(cluster.time.monoMs() - before).toBeLessThan(100);
     expect((await root.get('a/key'))?.text()).toBe('xxxx');
     expect(await findings()).toMatchObject([{ severity: 'advice' }]);
+  }));
+
+test('a lock is released and taken although both sessions are evicted during an outage', () =>
+  start().drive(async (cluster) => {
+    const [holder, waiter] = [await cluster.connect(), await cluster.connect()];
+    const ttl = 30_000;
+    const held = await holder.lock('job', { ttl });
+    await waiter.tryLock('job', { ttl });
+    cluster.block(/^app[12]$/, /^s/);
+    const calls = Promise.all([held.release(), waiter.lock('job', { ttl })]);
+    await crowd(cluster, 'vanish', () => cluster.connect());
+    cluster.run(2_500);
+    cluster.unblock();
+    expect((await calls)[1].token).toBeGreaterThan(held.token);
   }));
 
 test('close takes no time while the cluster is unreachable', () =>

@@ -4,7 +4,14 @@ import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
 import { type FailureCode, failure, hasLockQueues } from '../core/index.ts';
-import { ConflictError, DeadlineError, errorOf, InvalidArgumentError, LeaseLostError } from '../errors.ts';
+import {
+  ConflictError,
+  DeadlineError,
+  errorOf,
+  InvalidArgumentError,
+  LeaseLostError,
+  SessionExpiredError,
+} from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { leaseRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, watchSignal } from '../promise-operations.ts';
@@ -161,7 +168,7 @@ class HeldLease implements Lease {
         await write(this.#scope, op, this.#terms.key, '', { ifVersion: this.#version });
         return;
       } catch (error) {
-        if (!(error instanceof ConflictError)) throw error;
+        if (!(error instanceof ConflictError || error instanceof SessionExpiredError)) throw error;
       }
     } while (await this.#isOwn({}));
   }

@@ -111,7 +111,8 @@ export class LockWaiter {
     } else if (result?.status === Status.conflict) {
       this.#listener.onQueued(sentAtMs);
       this.#waitAtLeader(shard, result.version, sentAtMs);
-    } else if (reason?.retry === 'backoff') {
+    } else if (reason?.retry === 'backoff' || reason?.code === 'session-expired') {
+      // An `acquire` may be repeated in another session, as it is after a timeout.
       this.#backOff();
     } else {
       if (reason?.code === 'closed') this.#undo(undefined);

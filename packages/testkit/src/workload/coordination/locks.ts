@@ -100,7 +100,8 @@ class Lock {
             timers.clear(timer);
             done(granted);
           },
-          onFailure: ({ message }) => this.#fail('no error', message),
+          onFailure: ({ code, message }) =>
+            code === 'closed' ? done(undefined) : this.#fail('no error', message),
         },
       );
       waiter.start();
