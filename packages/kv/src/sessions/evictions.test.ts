@@ -13,7 +13,7 @@ import {
 import { expect, test } from 'vitest';
 import { evictionEntry, recoveryEntry, splitEntry, upgradeEntry } from '../entries.ts';
 import { Move } from '../testing/move.ts';
-import { bytes, EPOCH, Rig, sessionOf } from '../testing/rig.ts';
+import { bytes, Rig, sessionOf } from '../testing/rig.ts';
 import type { RowSummary } from './evictions.ts';
 
 function upgraded(rig = Rig.serving([0], { shardCount: 1 }), format = 4): Rig {
@@ -116,11 +116,7 @@ test('an eviction changes the decision of no transaction', () => {
       { format: 4 },
     );
   const settle = (at: number) =>
-    readResult(
-      rig.apply(
-        recoveryEntry([{ ...transactionFields(0, { op: Op.settle, attempt: attempt(at) }), epoch: EPOCH }]),
-      ),
-    );
+    readResult(rig.apply(recoveryEntry([transactionFields(0, { op: Op.settle, attempt: attempt(at) })])));
   const decisions = [{ status: Status.ok }, { reason: TransactionFailure.aborted }];
   expect([commit(5), settle(6)]).toMatchObject(decisions);
   close(rig, session(5));
