@@ -32,7 +32,9 @@ test('the plan of several drains moves no replica between those stores, and chan
   await cluster.run(async () => {
     const before = await admin.config();
     const { replicas } = await admin.planDrain(['s3', 's4']);
-    expect(replicas).toEqual([0, 1].map((gid) => ({ gid, from: 's3', to: 's5' })));
+    expect(replicas.toSorted((left, right) => left.gid - right.gid)).toEqual(
+      [0, 1].map((gid) => ({ gid, from: 's3', to: 's5' })),
+    );
     await expect(admin.planDrain(['s3', 's4', 's5'])).rejects.toMatchObject({ reason: 'too-few-stores' });
     expect(await admin.config()).toEqual(before);
   });
