@@ -34,7 +34,23 @@ async function inventory({ db }: Context): Promise<void> {
   assert.deepEqual([stock?.text(), sold?.text().length], ['0', STOCK]);
 }
 
+/** With this many counters, some are outside the group that commits. */
+async function sharedCounters({ db }: Context): Promise<void> {
+  const keys = Array.from({ length: 6 }, (_, at) => `soak/seats/${at}`);
+  await db.putMany(keys.map((key) => [key, `${STOCK}`] as const));
+  let sold = 0;
+  await together(CALLERS, () =>
+    db.atomic({ writes: keys.map((key) => ({ type: 'increment', key, by: -1, min: 0 })) }).then(
+      () => void sold++,
+      (error) => assert.equal(error.code, 'FLOTILLA_OUT_OF_RANGE', error.message),
+    ),
+  );
+  assert.equal(sold, STOCK);
+  for (const record of await db.getMany(keys)) assert.equal(record?.text(), '0');
+}
+
 export const contentionActivities: Readonly<Record<string, Activity>> = {
   'contended transactions': contendedTransactions,
   inventory,
+  'shared counters': sharedCounters,
 };

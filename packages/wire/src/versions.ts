@@ -68,6 +68,8 @@ export const features = {
   existsReads: 4,
   /** Every store serves the read kind `count`. Apply does not depend on it. */
   countReads: 4,
+  /** An intent stores increments instead of their results, and shares their keys with other intents. */
+  sharedCounters: 4,
   /** `tierInit` can replace a destination to which nothing refers. */
   destinationChange: 4,
   /** Offloads, relocations and stubs can refer to compressed values. */

@@ -32,7 +32,8 @@ export const contention: readonly Sabotage[] = sabotagesOf([
     'an intent holds the result of an append, not its operand',
     ['serializability'],
     append,
-    applier('command, stored, this.#now(shard)', 'command, body, this.#now(shard)'),
+    applier('}, stored, this.#now(shard)', '}, body, this.#now(shard)'),
+    applier('evaluateIntent(this.#records, shard, prepared.part)', 'prepared.part'),
   ],
   [
     'turn-granted-to-all',

@@ -88,6 +88,16 @@ const validation: readonly Row[] = [
 
 const locks: readonly Row[] = [
   [
+    'transaction-shared-increment-stores-its-result',
+    'an intent that shares a counter stores its increment, because the result depends on the other intents',
+    ['bank'],
+    bank,
+    applier(
+      'encodeTransactionCommand({ ...command, part })',
+      'encodeTransactionCommand({ ...command, part: evaluated })',
+    ),
+  ],
+  [
     'transaction-ignores-locks',
     'a prepare or commit waits for conflicting intents',
     ['bank'],

@@ -20,7 +20,7 @@ export function contentionAdvice(keys: readonly ContendedKey[]): readonly Proble
       severity: 'advice',
       what: 'transactions queue for the same keys',
       evidence: `in the last minute, ${counts.join('; ')}`,
-      next: 'change counters with increment, which needs no read, or spread the load over more keys',
+      next: 'spread the load over more keys; if a transaction reads a counter only to change it, increment it without the read',
       command: '',
     },
   ];

@@ -15,6 +15,7 @@ import type { Session } from './retry/session.ts';
 import { Routes } from './routing/routes.ts';
 import { ShardSets } from './routing/shard-sets.ts';
 import { SilentLeaders } from './routing/silent-leaders.ts';
+import { HomeKeys } from './transactions/home-keys.ts';
 import { HotKeys } from './transactions/hot-keys.ts';
 
 interface RouteWait {
@@ -34,7 +35,9 @@ export class ClientCore implements LinkOwner {
   readonly routes: Routes = new Routes();
   readonly shardSets: ShardSets = new ShardSets(this.routes);
   readonly links: Links;
+  /** A transaction awaits its ticket before it uses one of these keys. */
   readonly hotKeys: HotKeys;
+  readonly homeKeys: HomeKeys;
   /** The priority of the newest transaction. */
   lastPriority: number | undefined;
   /** The running watches, which end with the client. */
@@ -63,6 +66,7 @@ export class ClientCore implements LinkOwner {
     this.#clusterId = this.settings.clusterId;
     this.links = new Links(this, this.settings.endpoints);
     this.hotKeys = new HotKeys(ports.clock);
+    this.homeKeys = new HomeKeys(ports.clock);
     this.#silentLeaders = new SilentLeaders(ports, this.links);
     this.#dispatcher = new Dispatcher({
       ports,

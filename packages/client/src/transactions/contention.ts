@@ -1,6 +1,7 @@
-import { plural } from '@flotilla/base';
+import { equalBytes, plural } from '@flotilla/base';
+import { hasUpdates } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
-import type { ClientFailure, Contender } from '../core/index.ts';
+import type { ClientFailure, Contender, Footprint } from '../core/index.ts';
 import { DeadlineError, errorOf } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
@@ -22,6 +23,13 @@ export function waitOf(
   });
 }
 
+/** Advice for a transaction that reads and writes the key. It is empty for any other. */
+function adviceFor(contended: Uint8Array, run: Footprint | undefined): string {
+  const writes = run?.writes.filter(({ key }) => equalBytes(key, contended)) ?? [];
+  if (writes.length === 0 || !run?.checks.some(({ key }) => equalBytes(key, contended))) return '';
+  return hasUpdates(writes) ? 'do not read or check the key in this transaction, ' : 'use increment(), ';
+}
+
 /** Adds the contended key to the timeout of a transaction. An earlier timeout is that of another call in its body. */
 export function withContendedKey({ core, keys }: Scope, contender: Contender, error: unknown): unknown {
   const { contendedKey } = contender.tickets;
@@ -31,7 +39,7 @@ export function withContendedKey({ core, keys }: Scope, contender: Contender, er
   const key = textOf(keys.visible(contendedKey));
   return new DeadlineError(
     `the transaction timed out under contention for "${key}", after ${plural(contender.conflicts, 'conflict')}: ` +
-      `${error.message}; use increment(), spread the load over more keys, or increase the timeout`,
+      `${error.message}; ${adviceFor(contendedKey, contender.lastRun)}spread the load over more keys, or increase the timeout`,
     { outcome: error.outcome, details: { ...error.details, key } },
   );
 }

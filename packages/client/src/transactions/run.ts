@@ -26,9 +26,11 @@ function finish(
   scope: Scope,
   tx: TransactionBuffer,
   { checks, writes }: Footprint,
-  { priority, tickets }: Contender,
+  contender: Contender,
   options: CallOptions,
 ): Promise<Conflict | undefined> {
+  const { priority, tickets } = contender;
+  contender.lastRun = { checks, writes };
   const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
   return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, tickets }, options);
 }

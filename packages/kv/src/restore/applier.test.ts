@@ -66,8 +66,8 @@ function seal(rig: Rig, records: readonly BackupRecord[]): RestorePhase {
   return stateOf(send(rig, { step: RestoreStep.seal, digest: digest.value() })).phase;
 }
 
-function install(rig: Rig, time: number, writes: readonly TransactionWrite[]): Result {
-  const attempt = { session: sessionOf(5), floor: 0, seq: 0 };
+function install(rig: Rig, time: number, writes: readonly TransactionWrite[], seq = 0): Result {
+  const attempt = { session: sessionOf(5), floor: 0, seq };
   const part = { shard: 0, checks: [], writes };
   const intent = new Writer(64);
   intent.u53(5);
@@ -206,6 +206,32 @@ describe('restoring a shard', () => {
     expect(rig.get('a')).toMatchObject({ version, createVersion: 3, value: bytes('new') });
     expect([rig.get('b').status, rig.get('e').status]).toEqual([Status.absent, Status.absent]);
     expect(rig.get('f')).toMatchObject({ createVersion: version, value: bytes('live') });
+  });
+
+  it('adds the increments of each intent once, from format 4', () => {
+    const rig = newRig();
+    const counter = [record('n', { value: bytes('10') })];
+    begin(rig);
+    load(rig, 0, counter);
+    seal(rig, counter);
+    const add = (seq: number, operand: string): number =>
+      install(
+        rig,
+        rig.now,
+        [{ key: bytes('n'), value: bytes(operand), ttl: 'keep', update: 'increment' }],
+        seq,
+      ).status;
+    rig.apply(upgradeEntry(3));
+    expect(add(1, '1')).toBe(Status.refused);
+    rig.apply(upgradeEntry(4));
+    for (const seq of [1, 1, 2, 1, 2, 300]) {
+      expect(add(seq, `${seq}`)).toBe(Status.ok);
+      begin(rig);
+      rig.restart();
+    }
+    expect(add(301, '1,,5')).toBe(Status.refused);
+    send(rig, { step: RestoreStep.finish });
+    expect(rig.get('n')).toMatchObject({ value: bytes('313') });
   });
 
   it('waits while the shard is exported to another group', () => {

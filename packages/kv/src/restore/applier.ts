@@ -12,6 +12,7 @@ import {
   RestoreStep,
   Status,
   shardOf,
+  supports,
   type WaitStatus,
   writeOk,
   writeRefused,
@@ -24,7 +25,8 @@ import { encodeRecord } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { SystemItems } from '../system/system-items.ts';
-import { prepareIn } from '../transactions/transaction-table.ts';
+import { evaluateIntent } from '../transactions/counters.ts';
+import { idOf, prepareIn } from '../transactions/transaction-table.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import { type RestoreMarker, readMarker, writeMarker } from './marker.ts';
 
@@ -115,7 +117,7 @@ export class RestoreApplier {
           writeMarker(items, shard, { ...marker, phase: RestorePhase.sealed });
         return undefined;
       case RestoreStep.install:
-        if (!isLoading) this.#install(shard, command);
+        if (!isLoading) this.#install(shard, command, marker);
         return undefined;
       case RestoreStep.finish:
         if (!isLoading) writeMarker(items, shard, { ...marker, phase: RestorePhase.finished });
@@ -170,14 +172,22 @@ export class RestoreApplier {
   }
 
   /**
-   * Installs the writes of a committed intent. No two intents of a shard write the same key, so their order does not
-   * matter.
+   * Installs the writes of a committed intent. Puts and deletes can be repeated, but increments cannot. Intents arrive
+   * one at a time in the order of their IDs, so the marker's last ID reveals a repeat.
    */
-  #install(shard: Shard, { intent, time }: Step<typeof RestoreStep.install>): void {
-    const { records } = this.#options;
-    const { writes } = prepareIn(intent, this.#options.format()).part;
-    if (hasUpdates(writes)) throw new DecodeError('an intent may only put and delete');
-    for (const { key } of writes) this.#checkPlacement(shard, key);
+  #install(shard: Shard, { intent, time }: Step<typeof RestoreStep.install>, marker: RestoreMarker): void {
+    const { records, items, format } = this.#options;
+    const { attempt, part } = prepareIn(intent, format());
+    const hasIncrements = hasUpdates(part.writes);
+    if (hasIncrements && !supports(format(), 'sharedCounters'))
+      throw new DecodeError('an intent may only put and delete');
+    if (part.writes.some(({ update }) => update === 'append'))
+      throw new DecodeError('an intent cannot append');
+    for (const { key } of part.writes) this.#checkPlacement(shard, key);
+    if (hasIncrements && compareBytes(idOf(attempt), marker.lastIntent ?? EMPTY_BYTES) <= 0) return;
+    const writes = evaluateIntent(records, shard, part)?.writes;
+    if (writes === undefined) throw new DecodeError('the increments of an intent do not fit its records');
+    if (hasIncrements) writeMarker(items, shard, { ...marker, lastIntent: idOf(attempt) });
     for (const { key, value, ttl, alignTo } of writes) {
       shard.advanceRevision();
       records.find(shard, key, time);

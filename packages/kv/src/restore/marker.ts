@@ -7,13 +7,15 @@ import type { SystemItems } from '../system/system-items.ts';
 /**
  * The system item that records the restore of a shard. It stays after the restore has finished.
  *
- *   phase u8 · backup ID text · last key bytes16 · record digest
+ *   phase u8 · backup ID text · last key bytes16 · record digest · [last intent bytes16]
  */
 export interface RestoreMarker {
   readonly phase: RestorePhase;
   readonly backupId: string;
   /** The last key loaded. */
   readonly lastKey: Uint8Array;
+  /** The ID of the last installed intent that has increments. Since format 4. */
+  readonly lastIntent?: Uint8Array | undefined;
   /** The shard's record digest when the marker was written. */
   readonly digest: Digest;
 }
@@ -27,6 +29,7 @@ export function readMarker(items: SystemItems, shard: Shard): RestoreMarker | un
     backupId: from.text(restoreLimits.backupIdBytes),
     lastKey: new Uint8Array(from.bytes16(limits.keyBytes)),
     digest: { hi: from.u32(), lo: from.u32() },
+    lastIntent: from.remaining === 0 ? undefined : new Uint8Array(from.bytes16(limits.keyBytes)),
   };
 }
 
@@ -52,6 +55,7 @@ export function writeMarker(
     out.bytes16(marker.lastKey);
     out.u32(shard.records.hi);
     out.u32(shard.records.lo);
+    if (marker.lastIntent !== undefined) out.bytes16(marker.lastIntent);
     items.put(shard, SystemItemType.restore, EMPTY_BYTES, out.take());
   }
   loadMarker(items, shard);

@@ -2,6 +2,7 @@ import type { Hasher } from '@flotilla/ports';
 import {
   CheckKind,
   type Command,
+  commutingIncrements,
   Op,
   partsOf,
   shardOf,
@@ -61,15 +62,15 @@ export class ReservationGate {
     if (command.op !== Op.prepare && command.op !== Op.commit) return true;
     const contended = partsOf(command).flatMap((part) => {
       const table = this.#shards.get(part.shard)?.transactions;
-      return table !== undefined && (table.reservations.hasReads || table.reservations.hasWaiters)
-        ? [{ part, table }]
-        : [];
+      return table !== undefined && !table.reservations.isEmpty ? [{ part, table }] : [];
     });
     for (const { part, table } of contended) {
       const writes = writeSpans(part);
       if (table.reservations.delaysWrites(writes, command.priority, now())) return false;
       if (command.op === Op.prepare && table.delaysPrepare(checkSpans(part), writes, command.priority, now()))
         return false;
+      const counters = command.op === Op.prepare ? [...commutingIncrements(part).keys()] : [];
+      if (table.reservations.delaysIncrements(counters, command.priority, now())) return false;
     }
     for (const { table } of contended) table.reservations.release(command.priority);
     return true;

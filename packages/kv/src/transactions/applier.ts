@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, unreachable, type Writer } from '@flotilla/base';
+import { EMPTY_BYTES, must, unreachable, type Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import {
   type Attempt,
@@ -7,6 +7,7 @@ import {
   Op,
   type Part,
   type Prepare,
+  partBytes,
   type Resolve,
   restoreLimits,
   Status,
@@ -34,6 +35,7 @@ import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { WantedValues } from '../tiering/wanted-values.ts';
+import { awaitedCounters, deferIncrements, evaluateIntent, joinableCounters } from './counters.ts';
 import type { Intent } from './shard-transactions.ts';
 import { checkSpans, writeSpans } from './spans.ts';
 import type { TransactionTable } from './transaction-table.ts';
@@ -212,11 +214,16 @@ export class TransactionApplier {
     if (intentBytes + body.length > transactionLimits.intentBytesPerShard) return FULL;
     const problem = this.#validate([command.part], command.priority);
     if (problem !== undefined) return problem;
-    const part = this.#evaluate(command.part);
-    if ('status' in part) return part;
+    const evaluated = this.#evaluate(command.part);
+    if ('status' in evaluated) return evaluated;
+    const part = supports(this.#format(), 'sharedCounters')
+      ? deferIncrements(this.#records, shard, command.part, evaluated, this.#now(shard))
+      : evaluated;
+    if (part !== evaluated && partBytes(part) > transactionLimits.bytes)
+      return failedTransaction(TransactionFailure.tooLarge, shard.number);
     const stored = part === command.part ? body : encodeTransactionCommand({ ...command, part });
     if (intentBytes + stored.length > transactionLimits.intentBytesPerShard) return FULL;
-    this.#table.addIntent(shard, command, stored, this.#now(shard));
+    this.#table.addIntent(shard, { ...command, part }, stored, this.#now(shard));
     return OK;
   }
 
@@ -298,9 +305,14 @@ export class TransactionApplier {
   }
 
   #meetsLocks(part: Part, priority: number): boolean {
-    const table = this.#shards.get(part.shard)?.transactions;
-    if (table === undefined || table.intents.size === 0) return false;
-    const holders = table.holders(checkSpans(part), writeSpans(part));
+    const shard = this.#shards.get(part.shard);
+    const table = shard?.transactions;
+    if (shard === undefined || table === undefined) return false;
+    if (table.intents.size === 0 && table.reservations.isEmpty) return false;
+    const now = this.#now(shard);
+    const joined = joinableCounters(this.#records, shard, part, now);
+    const holders = table.holders(checkSpans(part), writeSpans(part), joined);
+    table.reservations.noteCounterWait(priority, awaitedCounters(part, holders), now);
     this.#woundYounger(holders, priority);
     return holders.length > 0;
   }
@@ -333,8 +345,12 @@ export class TransactionApplier {
 
   #resolve(shard: Shard, { attempt, commits }: Resolve): Outcome {
     const prepared = this.#table.takeIntent(shard, attempt);
-    if (prepared !== undefined && commits) this.#install(shard, prepared.part);
-    if (prepared !== undefined && commits) this.#table.committed.push(prepared.priority);
+    if (prepared === undefined || !commits) return OK;
+    this.#install(
+      shard,
+      must(evaluateIntent(this.#records, shard, prepared.part), 'the results of an intent'),
+    );
+    this.#table.committed.push(prepared.priority);
     return OK;
   }
 

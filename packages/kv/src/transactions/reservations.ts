@@ -2,7 +2,7 @@ import { type Span, SpanSet } from './spans.ts';
 
 /** How long a reservation lasts, and how long a waiter is remembered, in ms of log time. */
 const LIFE_MS = 1_000;
-/** A plain operation that locks have blocked for this long holds off new locks. */
+/** An operation that locks have blocked for this long holds off new locks. */
 const STARVED_MS = 100;
 /** The most reservations, and the most waiters, in one shard. Further ones are ignored. */
 const COUNT_MAX = 64;
@@ -18,6 +18,12 @@ interface Waiter extends Reservation {
   readonly sinceMs: number;
 }
 
+interface CounterWaiter {
+  readonly names: ReadonlySet<string>;
+  readonly sinceMs: number;
+  readonly lastMs: number;
+}
+
 /**
  * Protects starved operations in one shard. This state is not replicated and does not affect apply: the leader
  * only consults it to throttle new proposals. Losing it delays an operation, but cannot change a result.
@@ -27,6 +33,12 @@ export class Reservations {
   readonly #reads = new Map<number, Reservation>();
   /** Plain operations that met a lock, by kind and first key. */
   readonly #waiters = new Map<string, Waiter>();
+  /** Transactions that wait for pending increments, by priority. Overlapping increments would never leave them a gap. */
+  readonly #counterWaiters = new Map<number, CounterWaiter>();
+
+  get isEmpty(): boolean {
+    return this.#reads.size + this.#waiters.size + this.#counterWaiters.size === 0;
+  }
 
   get hasWaiters(): boolean {
     return this.#waiters.size > 0;
@@ -60,6 +72,26 @@ export class Reservations {
     this.#waiters.set(name, { span, keys: new SpanSet([span]), untilMs: nowMs + LIFE_MS, isWrite, sinceMs });
   }
 
+  /** Records the counters for which a transaction has to wait. Without any, its wait has ended. */
+  noteCounterWait(priority: number, names: ReadonlySet<string>, nowMs: number): void {
+    const waiters = this.#counterWaiters;
+    this.#expire(nowMs);
+    const sinceMs = waiters.get(priority)?.sinceMs ?? nowMs;
+    waiters.delete(priority);
+    if (names.size > 0 && waiters.size < COUNT_MAX) waiters.set(priority, { names, sinceMs, lastMs: nowMs });
+  }
+
+  /** Whether an older transaction is starved of one of these counters. Waiters do not delay each other. */
+  delaysIncrements(counters: readonly string[], priority: number, nowMs: number): boolean {
+    this.#expire(nowMs);
+    if (this.#counterWaiters.has(priority)) return false;
+    for (const [waiter, { names, sinceMs, lastMs }] of this.#counterWaiters) {
+      if (waiter < priority && lastMs - sinceMs >= STARVED_MS && counters.some((name) => names.has(name)))
+        return true;
+    }
+    return false;
+  }
+
   /** Whether an older transaction has reserved one of the keys. A plain write has infinite `priority`. */
   delaysWrites(writes: readonly Span[], priority: number, nowMs: number): boolean {
     this.#expire(nowMs);
@@ -81,5 +113,7 @@ export class Reservations {
   #expire(nowMs: number): void {
     for (const [priority, { untilMs }] of this.#reads) if (untilMs <= nowMs) this.#reads.delete(priority);
     for (const [name, { untilMs }] of this.#waiters) if (untilMs <= nowMs) this.#waiters.delete(name);
+    for (const [priority, { lastMs }] of this.#counterWaiters)
+      if (lastMs + LIFE_MS <= nowMs) this.#counterWaiters.delete(priority);
   }
 }

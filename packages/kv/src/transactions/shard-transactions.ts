@@ -1,4 +1,4 @@
-import { type Attempt, supports } from '@flotilla/wire';
+import { type Attempt, type CounterChange, supports } from '@flotilla/wire';
 import { Reservations } from './reservations.ts';
 import { keySpan, type Span, type SpanSet } from './spans.ts';
 
@@ -14,6 +14,8 @@ export interface Intent {
   readonly bytes: number;
   readonly exclusive: SpanSet;
   readonly shared: SpanSet;
+  /** Its pending increments, by key. These keys are in `exclusive`, but other increments may join them. */
+  readonly counters?: ReadonlyMap<string, CounterChange>;
   /** An older transaction waits for it, so the leader settles it at once. Not replicated. */
   isWounded: boolean;
 }
@@ -89,12 +91,23 @@ export class ShardTransactions {
     return isBlocked;
   }
 
-  /** Returns the intents whose locks conflict with these checks and writes. */
-  holders(checks: readonly Span[], writes: readonly Span[]): Intent[] {
+  /** The increments of a key that await the outcomes of their transactions. */
+  pendingChanges(name: string): CounterChange[] {
+    const changes: CounterChange[] = [];
+    for (const { counters } of this.intents.values()) {
+      const change = counters?.get(name);
+      if (change !== undefined) changes.push(change);
+    }
+    return changes;
+  }
+
+  /** Returns the intents whose locks conflict with these checks and writes. The writes of `joined` keys conflict only with checks. */
+  holders(checks: readonly Span[], writes: readonly Span[], joined?: ReadonlySet<string>): Intent[] {
     return [...this.intents.values()].filter(
       (intent) =>
-        writes.some((span) => conflicts(intent, span, true)) ||
-        checks.some((span) => conflicts(intent, span, false)),
+        writes.some((span) =>
+          joined?.has(span.from) === true ? intent.shared.overlaps(span) : conflicts(intent, span, true),
+        ) || checks.some((span) => conflicts(intent, span, false)),
     );
   }
 }

@@ -14,6 +14,7 @@ import { getU53, setOrdered, setU53 } from '../records/fields.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import type { SystemItems } from '../system/system-items.ts';
+import { counterChanges } from './counters.ts';
 import { type Decision, type Intent, ShardTransactions } from './shard-transactions.ts';
 import { checkSpans, SpanSet, writeSpans } from './spans.ts';
 
@@ -26,7 +27,8 @@ import { checkSpans, SpanSet, writeSpans } from './spans.ts';
 
 const BODY_AT = 8;
 
-function idOf({ session, seq }: Attempt): Uint8Array {
+/** The ID of an attempt's intent or decision. */
+export function idOf({ session, seq }: Attempt): Uint8Array {
   const id = new Uint8Array(SESSION_BYTES + 8);
   id.set(session);
   setOrdered(id, SESSION_BYTES, seq);
@@ -180,6 +182,7 @@ export class TransactionTable {
       bytes,
       exclusive: new SpanSet(writeSpans(part)),
       shared: new SpanSet(checkSpans(part)),
+      counters: counterChanges(part),
       isWounded: false,
     });
     table.intentBytes += bytes;

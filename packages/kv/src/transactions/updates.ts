@@ -14,10 +14,16 @@ import type { Shard } from '../shards/shard.ts';
 import { valueOrPlaceholder } from '../tiering/stub.ts';
 
 /**
- * Replaces the increments and appends of a validated part by puts of their results, or returns why one fails. An intent
- * stores these puts, so that installing it cannot fail. It changes nothing.
+ * Replaces the increments and appends of a validated part by puts of their results, or returns why one fails. It
+ * changes nothing.
  */
-export function evaluateUpdates(records: RecordTable, shard: Shard, part: Part, now: number): Part | Outcome {
+export function evaluateUpdates(
+  records: RecordTable,
+  shard: Shard,
+  part: Part,
+  now: number,
+  bytesMax: number = transactionLimits.bytes,
+): Part | Outcome {
   if (!hasUpdates(part.writes)) return part;
   const writes: TransactionWrite[] = [];
   for (const ofKey of groupBy(part.writes, ({ key }) => binaryText(key)).values()) {
@@ -34,7 +40,7 @@ export function evaluateUpdates(records: RecordTable, shard: Shard, part: Part, 
     writes.push(result);
   }
   const evaluated = { ...part, writes };
-  return partBytes(evaluated) > transactionLimits.bytes
+  return partBytes(evaluated) > bytesMax
     ? failedTransaction(TransactionFailure.tooLarge, shard.number)
     : evaluated;
 }

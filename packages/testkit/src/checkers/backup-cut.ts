@@ -53,8 +53,15 @@ export function restoredValues(
   for (const { type, id, payload } of items) {
     if (type !== 'intent' || !decided.has(binaryText(id))) continue;
     const { part } = decodeTransactionCommand(Op.prepare, payload.subarray(PREPARE_AT)) as Prepare;
-    for (const { key, value } of part.writes)
-      values.set(utf8Decode(key), { value: value && utf8Decode(value), version: 0, createVersion: 0 });
+    for (const { key, value, update } of part.writes) {
+      const name = utf8Decode(key);
+      const text = value && utf8Decode(value);
+      const result =
+        update === undefined
+          ? text
+          : `${BigInt(values.get(name)?.value ?? 0) + BigInt(text?.split(',')[0] ?? 0)}`;
+      values.set(name, { value: result, version: 0, createVersion: 0 });
+    }
   }
   return values;
 }

@@ -61,6 +61,14 @@ export function addDecimals(
   return sum < INT64_MIN || sum > INT64_MAX ? Status.overflow : format(sum);
 }
 
+/** Returns the bounds of an operand `amount,min,max` whose first comma is at `first`. */
+function boundsOf(operand: Uint8Array, first: number): [Decimal | undefined, Decimal | undefined] {
+  const last = operand.lastIndexOf(COMMA);
+  const min = last === first + 1 ? INT64_MIN : parse(operand.subarray(first + 1, last));
+  const max = last === operand.length - 1 ? INT64_MAX : parse(operand.subarray(last + 1));
+  return [min, max];
+}
+
 /** Like {@link addDecimals}, for an operand that is `amount` or `amount,min,max`. An empty bound is no limit. */
 export function addWithin(
   left: Uint8Array,
@@ -68,12 +76,40 @@ export function addWithin(
 ): ReturnType<typeof addDecimals> | typeof Status.outOfRange {
   const first = operand.indexOf(COMMA);
   if (first < 0) return addDecimals(left, operand);
-  const last = operand.lastIndexOf(COMMA);
-  const min = last === first + 1 ? INT64_MIN : parse(operand.subarray(first + 1, last));
-  const max = last === operand.length - 1 ? INT64_MAX : parse(operand.subarray(last + 1));
+  const [min, max] = boundsOf(operand, first);
   if (min === undefined || max === undefined) return Status.notANumber;
   const sum = addDecimals(left, operand.subarray(0, first));
   if (typeof sum === 'number') return sum;
   const value = parse(sum) as Decimal;
   return value < min || value > max ? Status.outOfRange : sum;
+}
+
+/** Returns undefined if the text is not a canonical int64. */
+export function counterValue(text: Uint8Array): bigint | undefined {
+  const value = parse(text);
+  return value === undefined ? undefined : BigInt(value);
+}
+
+/** A sequence of increments. It adds `delta`, and succeeds exactly if it starts at a value from `low` to `high`. */
+export interface CounterChange {
+  readonly delta: bigint;
+  readonly low: bigint;
+  readonly high: bigint;
+}
+
+/** Combines operands of {@link addWithin}. Returns undefined if one is malformed. */
+export function counterChange(operands: readonly Uint8Array[]): CounterChange | undefined {
+  let delta = 0n;
+  let low = INT64_MIN;
+  let high = INT64_MAX;
+  for (const operand of operands) {
+    const first = operand.indexOf(COMMA);
+    const amount = counterValue(first < 0 ? operand : operand.subarray(0, first));
+    const [min, max] = first < 0 ? [INT64_MIN, INT64_MAX] : boundsOf(operand, first);
+    if (amount === undefined || min === undefined || max === undefined) return undefined;
+    delta += amount;
+    if (low + delta < min) low = BigInt(min) - delta;
+    if (high + delta > max) high = BigInt(max) - delta;
+  }
+  return { delta, low, high };
 }

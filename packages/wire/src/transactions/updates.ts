@@ -1,7 +1,8 @@
+import { binaryText, groupBy } from '@flotilla/base';
 import { addWithin } from '../data/decimal.ts';
 import { Status, TransactionFailure } from '../data/results.ts';
 import { limits } from '../limits.ts';
-import type { TransactionWrite } from './transactions.ts';
+import { CheckKind, hasUpdates, type Part, type TransactionWrite } from './transactions.ts';
 
 /** A write that cannot be applied to the value before it. */
 export interface FailedUpdate {
@@ -51,6 +52,20 @@ export function foldWrites(
     length = value?.length ?? 0;
   }
   return { key, value: pieces && join(pieces, length), ttl, ...(alignTo === undefined ? {} : { alignTo }) };
+}
+
+/** Returns the writes, by key, of the keys that a part only increments: it neither checks them nor replaces their TTLs. */
+export function commutingIncrements({
+  checks,
+  writes,
+}: Part): ReadonlyMap<string, readonly TransactionWrite[]> {
+  if (!hasUpdates(writes)) return new Map();
+  const byKey = groupBy(writes, ({ key }) => binaryText(key));
+  const commutes = ({ update, ttl, isTtlInitial }: TransactionWrite): boolean =>
+    update === 'increment' && (ttl === 'keep' || isTtlInitial === true);
+  for (const [name, ofKey] of byKey) if (!ofKey.every(commutes)) byKey.delete(name);
+  for (const { kind, key } of checks) if (kind !== CheckKind.range) byKey.delete(binaryText(key));
+  return byKey;
 }
 
 /** Concatenates the pieces. It always copies, because a piece may be a view of the store. */

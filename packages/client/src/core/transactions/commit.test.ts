@@ -3,6 +3,7 @@ import { CheckKind, decodeTransactionCommand, Op, Status, TransactionFailure } f
 import { expect, test } from 'vitest';
 import type { ClientCore } from '../client-core.ts';
 import { TransactionCommit } from './commit.ts';
+import { HomeKeys } from './home-keys.ts';
 import { checksToReread } from './parts.ts';
 import type { Step } from './step.ts';
 
@@ -15,6 +16,7 @@ function startCommit() {
   const core = {
     ports: { clock: time, timers: time, random: new Prng(1), hasher: new Xxh64() },
     routes: { shardCount: 1, owner: [1], shards: () => [{ shard: 0, depth: 0 }] },
+    homeKeys: new HomeKeys(time),
     whenRouted: (_: number, done: (failure: undefined) => void) => done(undefined),
     openSession: () => ({ id: new Uint8Array(16), floor: 0, shards: new Set(), take: () => seq++ }),
     releaseSequence: () => {},

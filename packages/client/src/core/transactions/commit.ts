@@ -24,7 +24,7 @@ import { tuning } from '../options.ts';
 import { coldDelayMs, conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
-import { busiestKey, homeOf, partsByShard, type TransactionRequest } from './parts.ts';
+import { busiestKey, exclusivePart, homeOf, partsByShard, type TransactionRequest } from './parts.ts';
 import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
 
@@ -86,6 +86,7 @@ export class TransactionCommit {
     this.#request = request.turns === undefined ? request : { tickets: request.turns, ...request };
     this.#deadlineMs = deadlineMs;
     this.#done = done;
+    core.homeKeys.commitStarted(request.writes);
   }
 
   start(): void {
@@ -116,7 +117,7 @@ export class TransactionCommit {
       return;
     }
     this.#parts = partsByShard(core, this.#request);
-    const home = homeOf(this.#parts);
+    const home = homeOf(core, this.#parts);
     if (home === undefined) {
       this.#finish();
       return;
@@ -147,7 +148,8 @@ export class TransactionCommit {
     const others = this.#parts.filter((part) => part !== home);
     const remote = others.filter((part) => !isLocal(part));
     const { priority, tickets } = this.#request;
-    if (remote.length > 0 && tickets?.wantHot(remote.flatMap(({ writes }) => writes.map(({ key }) => key)))) {
+    const exclusive = remote.flatMap((part) => exclusivePart(core, part).writes.map(({ key }) => key));
+    if (remote.length > 0 && tickets?.wantHot(exclusive)) {
       this.#startWhenGranted(tickets);
       return;
     }
@@ -190,7 +192,7 @@ export class TransactionCommit {
     const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step));
     step.doubtful = isDoubtful;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
-    const key = command.op === Op.prepare ? busiestKey(command.part) : undefined;
+    const key = command.op === Op.prepare ? busiestKey(exclusivePart(this.#core, command.part)) : undefined;
     if (key !== undefined && this.#request.tickets?.canAdd(key) === true) step.queueKey = key;
     this.#attempt?.session.shards.add(shard);
     this.#steps.add(step);
@@ -211,7 +213,9 @@ export class TransactionCommit {
     } else if (result?.status === Status.notReady && tickets !== undefined && queueKey !== undefined) {
       // Polling the lock would put every contender's prepare into the log, again and again.
       this.#endAttempt();
-      tickets.want(queueKey, true);
+      if (this.#partOf(step)?.writes.some(({ key, update }) => key === queueKey && update !== undefined))
+        this.#core.homeKeys.add(queueKey);
+      if (homeOf(this.#core, this.#parts)?.shard === attempt.home) tickets.want(queueKey, true);
       this.#startWhenGranted(tickets);
     } else if (result?.status === Status.transactionFailed) {
       this.#refused(attempt, step, result);
@@ -235,8 +239,12 @@ export class TransactionCommit {
     });
   }
 
-  #noteLocked(tickets: Tickets, { shard }: Step): void {
-    const part = this.#parts.find((each) => each.shard === shard);
+  #partOf({ shard }: Step): Part | undefined {
+    return this.#parts.find((part) => part.shard === shard);
+  }
+
+  #noteLocked(tickets: Tickets, step: Step): void {
+    const part = this.#partOf(step);
     tickets.contendedKey ??= part && (busiestKey(part) ?? part.checks[0]?.key);
   }
 
@@ -377,6 +385,7 @@ export class TransactionCommit {
 
   #finish(): void {
     this.#isDone = true;
+    this.#core.homeKeys.commitEnded(this.#request.writes);
     if (this.#timer !== undefined) this.#core.ports.timers.clear(this.#timer);
     for (const probe of [...this.#probes]) this.#core.giveUp(probe, 'aborted', 'the transaction has ended');
     this.#endAttempt();

@@ -51,6 +51,8 @@ export class Contender implements TicketOwner {
   readonly waitsUntilMs: number;
   readonly tickets: Tickets;
   conflicts = 0;
+  /** The last run that reached its commit. */
+  lastRun: Footprint | undefined;
   readonly #core: ClientCore;
   #reservation: Reservation | undefined;
 

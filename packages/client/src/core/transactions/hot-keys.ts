@@ -4,13 +4,15 @@ import type { Clock } from '@flotilla/ports';
 const HOT_MS = 1_000;
 const KEYS_MAX = 1_024;
 
-/** The keys for which this client's writers have just contended. A transaction awaits its ticket before it uses one. */
+/** The keys for which this client's writers have just contended. */
 export class HotKeys {
   readonly #clock: Clock;
+  readonly #lifeMs: number;
   /** In ascending order of time. */
   readonly #untilMs = new Map<string, number>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, lifeMs: number = HOT_MS) {
+    this.#lifeMs = lifeMs;
     this.#clock = clock;
   }
 
@@ -30,7 +32,8 @@ export class HotKeys {
 
   add(key: Uint8Array): void {
     this.delete(key);
-    if (this.#untilMs.size < KEYS_MAX) this.#untilMs.set(binaryText(key), this.#clock.monoMs() + HOT_MS);
+    if (this.#untilMs.size < KEYS_MAX)
+      this.#untilMs.set(binaryText(key), this.#clock.monoMs() + this.#lifeMs);
   }
 
   delete(key: Uint8Array): void {

@@ -1,8 +1,10 @@
-import { compareBytes, EMPTY_BYTES, equalBytes } from '@flotilla/base';
+import { binaryText, compareBytes, EMPTY_BYTES, equalBytes } from '@flotilla/base';
 import {
   CheckKind,
+  commutingIncrements,
   hasUpdates,
   type Part,
+  supports,
   type TransactionCheck,
   type TransactionWrite,
 } from '@flotilla/wire';
@@ -78,16 +80,27 @@ export function partsByShard({ routes, ports }: ClientCore, { checks, writes }: 
 
 /**
  * Chooses the part that decides the transaction. Its group takes no locks, so it should have the keys that other
- * transactions are most likely to want: counters, and then keys that are read and written.
+ * transactions are most likely to want: counters that are known to be hot, other counters, and then keys that are read and
+ * written.
  */
-export function homeOf(parts: readonly Part[]): Part | undefined {
+export function homeOf({ homeKeys }: ClientCore, parts: readonly Part[]): Part | undefined {
   const written = parts.filter(({ writes }) => writes.length > 0);
   return (
+    written.find(
+      ({ writes }) => hasUpdates(writes) && homeKeys.filter(writes.map(({ key }) => key)).length > 0,
+    ) ??
     written.find(({ writes }) => hasUpdates(writes)) ??
     written.find(({ checks }) => checks.length > 0) ??
     written[0] ??
     parts[0]
   );
+}
+
+/** Omits the increments that can share their locks. A queue would make them commit one at a time. */
+export function exclusivePart({ routes }: ClientCore, part: Part): Part {
+  if (!hasUpdates(part.writes) || !supports(routes.config?.format ?? 0, 'sharedCounters')) return part;
+  const shared = commutingIncrements(part);
+  return { ...part, writes: part.writes.filter(({ key }) => !shared.has(binaryText(key))) };
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Task } from '@flotilla/base';
+import { resultOf, runTask, type Task } from '@flotilla/base';
 import type { CutRecord } from '../../checkers/backup-cut.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
 import type { Activity } from './activity.ts';
@@ -6,6 +6,7 @@ import { type Caller, type Found, formatFound } from './caller.ts';
 import { atomic, type SimTransaction, transact } from './transaction.ts';
 
 const ACCOUNTS = 5;
+const CONCURRENT_TRANSFERS = 6;
 /** The lowest balance that a transfer may leave. An absent account has a balance of 0. */
 const BALANCE_MIN = -3;
 
@@ -30,7 +31,8 @@ export class Bank implements Activity {
   *step(caller: Caller): Task {
     const branch = caller.pick(BRANCHES);
     const dice = caller.random.below(100);
-    if (dice < 15) yield* atomic(caller, (tx) => transferUnread(caller, tx, branch));
+    if (dice < 5) yield* transferTogether(caller, branch);
+    else if (dice < 15) yield* atomic(caller, (tx) => transferUnread(caller, tx, branch));
     else if (dice < 70) yield* transact(caller, (tx) => transfer(caller, tx, branch));
     else if (dice < 88) yield* audit(caller, branch);
     else yield* readTwice(caller, branch);
@@ -80,6 +82,20 @@ function transferUnread(caller: Caller, tx: SimTransaction, { accounts }: Branch
   const amount = 1 + caller.random.below(2);
   tx.update('increment', from, `${-amount},${BALANCE_MIN},`);
   tx.update('increment', caller.pick(accounts.filter((key) => key !== from)), `${amount}`);
+}
+
+/** Concurrent increments of three accounts, whose intents share keys and compete for the lower bound. */
+function transferTogether(caller: Caller, branch: Branch): Task {
+  const accounts = branch.accounts.slice(0, 3);
+  return resultOf((done) => {
+    let left = CONCURRENT_TRANSFERS;
+    function* one(): Task {
+      yield* atomic(caller, (tx) => transferUnread(caller, tx, { ...branch, accounts }));
+      if (--left === 0) done();
+    }
+    for (let at = 0; at < CONCURRENT_TRANSFERS; at++)
+      runTask(one(), { schedule: (step) => caller.client.timers.soon(step) });
+  });
 }
 
 /** Returns whether the audit committed. */
