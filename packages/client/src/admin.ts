@@ -31,6 +31,7 @@ import { openBackup } from './backup/open-backup.ts';
 import type { BackupStore, RestoreSource } from './backup/ports.ts';
 import { type RestoreClusterOptions, type RestoreResult, restoreCluster } from './backup/restore-cluster.ts';
 import { adminCall } from './calls/admin-call.ts';
+import { clusterStatus } from './calls/status.ts';
 import { type CompactOptions, type CompactResult, followCompaction } from './compact.ts';
 import type { ClientCore } from './core/index.ts';
 import { InvalidArgumentError, ProtocolError } from './errors.ts';
@@ -362,27 +363,8 @@ export class Admin {
   }
 
   /** Returns the current status of the cluster, including its problems. */
-  async status(options: CallOptions = {}): Promise<ClusterStatus> {
-    const first = await this.#call('status', { after: '' }, options);
-    const whole = {
-      ...first,
-      problems: [...first.problems],
-      stores: [...first.stores],
-      groups: [...first.groups],
-      moves: [...first.moves],
-    };
-    for (let after = first.next; after !== ''; ) {
-      const page = await this.#call('status', { after }, options);
-      if (page.next === after)
-        throw new ProtocolError('status pagination did not advance: upgrade the stores');
-      whole.problems.push(...page.problems);
-      whole.stores.push(...page.stores);
-      whole.groups.push(...page.groups);
-      whole.moves.push(...page.moves);
-      after = page.next;
-    }
-    const { next: _, ...status } = whole;
-    return status;
+  status(options: CallOptions = {}): Promise<ClusterStatus> {
+    return clusterStatus(this.#core, options);
   }
 
   /** Lists the recent Raft role transitions of a store's replicas. Rejects if the store does not respond. */

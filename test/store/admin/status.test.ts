@@ -75,7 +75,7 @@ test('a group without a quorum is reported as unavailable, with the stores that 
   expect(health).toBe('unavailable');
   expect(headline).toBe(
     'Unavailable: group 1 and the controller group have no leader; stores s2 and s3 are down; ' +
-      '16 of 16 shards are not served.',
+      '16 of 16 shards are not served (as seen from store s1, which may be cut off).',
   );
   expect(problems[0]).toMatchObject({
     severity: 'critical',

@@ -1,3 +1,4 @@
+import type { StoreId } from '@flotilla/base';
 import type { AdminMethod, AdminParams, AdminResults } from '@flotilla/wire';
 import type { ClientCore } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
@@ -6,12 +7,23 @@ import { adminChangeRules, adminPlanRules, adminReadRules } from '../options/rul
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
 
-export function adminCall<M extends AdminMethod>(
+export async function adminCall<M extends AdminMethod>(
   core: ClientCore,
   method: M,
   params: AdminParams[M],
   options: CallOptions,
 ): Promise<AdminResults[M]> {
+  return (await adminAnswer(core, method, params, options)).result;
+}
+
+/** Returns a result and the store that sent it. With `store`, no other store is asked. */
+export function adminAnswer<M extends AdminMethod>(
+  core: ClientCore,
+  method: M,
+  params: AdminParams[M],
+  options: CallOptions,
+  store?: StoreId,
+): Promise<{ readonly result: AdminResults[M]; readonly storeId: StoreId | undefined }> {
   return new Promise((resolve) => {
     const isChange = 'requestId' in params || method === 'finalizeUpgrade';
     checkOptions(
@@ -23,12 +35,18 @@ export function adminCall<M extends AdminMethod>(
     let unwatch: (() => void) | undefined;
     let isDone = false;
     const deadlineMs = core.deadlineMs(timeoutOf(options));
-    const call = core.admin(method, params, deadlineMs, (ended) => {
-      isDone = true;
-      unwatch?.();
-      if (ended.failure !== undefined) resolve(rejection(errorOf(ended.failure)));
-      else resolve(ended.result as AdminResults[M]);
-    });
+    const call = core.admin(
+      method,
+      params,
+      deadlineMs,
+      (ended) => {
+        isDone = true;
+        unwatch?.();
+        if (ended.failure !== undefined) resolve(rejection(errorOf(ended.failure)));
+        else resolve({ result: ended.result as AdminResults[M], storeId: ended.storeId });
+      },
+      store,
+    );
     if (!isDone) unwatch = watchSignal(options.signal, call);
   });
 }

@@ -167,11 +167,20 @@ export class ClientCore implements LinkOwner {
     params: AdminParams[M],
     deadlineMs: number,
     done: (call: AdminCall<M>) => void,
+    store?: string,
   ): AdminCall<M> {
-    const call = new AdminCall<M>(this.ports, this.links, method, params, deadlineMs, (ended) => {
-      this.#calls.delete(ended as unknown as AdminCall);
-      done(ended);
-    });
+    const call = new AdminCall<M>(
+      this.ports,
+      this.links,
+      method,
+      params,
+      deadlineMs,
+      (ended) => {
+        this.#calls.delete(ended as unknown as AdminCall);
+        done(ended);
+      },
+      store,
+    );
     this.#calls.add(call as unknown as AdminCall);
     if (this.#closed) call.giveUp('closed', CLOSED);
     else call.attempt();

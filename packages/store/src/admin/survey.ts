@@ -1,6 +1,6 @@
 import { DecodeError, type StoreId } from '@flotilla/base';
 import type { ControlCodec, ControlValue, PeerLinks } from '@flotilla/ports';
-import type { ClusterConfig } from '@flotilla/wire';
+import { type ClusterConfig, limits } from '@flotilla/wire';
 import { longestRoundTripMs } from '../calls/round-trip.ts';
 import type { Forwarding } from './forwarding.ts';
 import { type ControlObject, failure, objectOf, success } from './replies.ts';
@@ -10,8 +10,8 @@ import type { AdminRouter, InternalCall } from './router.ts';
 const REPORT_MS = 600;
 /** Extra timeout for a relayed request. */
 const RELAY_MS = 200;
-/** Number of relays used for a store that is not directly reachable. */
-const RELAYS_MAX = 2;
+/** Number of relays used for a store that is not directly reachable. It covers the other voters of the largest group. */
+const RELAYS_MAX = limits.replicasPerGroup - 1;
 
 /** How long later pages of a result reuse the survey of its first page. */
 export const PAGING_MS = 1_000;
@@ -95,9 +95,11 @@ export class Surveys {
       if (report !== undefined) reports.set(about, report);
     };
     this.#round(direct, request, take, () => {
-      const relays = [...reports.keys()].filter((id) => id !== storeId).slice(0, RELAYS_MAX);
+      const responding = [...reports.keys()].filter((id) => id !== storeId);
       const missing = others.filter((id) => !reports.has(id));
-      const relayed = missing.flatMap((about) => relays.map((through) => ({ about, through })));
+      const relayed = missing.flatMap((about) =>
+        relaysTo(about, responding, config()).map((through) => ({ about, through })),
+      );
       this.#round(relayed, request, take, () => done(reports));
     });
   }
@@ -148,6 +150,21 @@ export class Surveys {
       return undefined;
     }
   }
+}
+
+/** Prefers stores that share a group with `about`, because a leader is connected to a quorum of those. */
+function relaysTo(
+  about: StoreId,
+  responding: readonly StoreId[],
+  { controller, groups }: ClusterConfig,
+): StoreId[] {
+  const shared = [controller, ...groups].filter(({ replicas }) =>
+    replicas.some(({ storeId }) => storeId === about),
+  );
+  const peers = new Set(shared.flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId)));
+  return responding
+    .toSorted((left, right) => Number(peers.has(right)) - Number(peers.has(left)))
+    .slice(0, RELAYS_MAX);
 }
 
 /** Encodes a short report as a control value, which `read` validates. */

@@ -1,4 +1,4 @@
-import { DecodeError, type Outcome } from '@flotilla/base';
+import { DecodeError, type Outcome, type StoreId } from '@flotilla/base';
 import {
   type AdminMethod,
   type AdminParams,
@@ -31,13 +31,15 @@ export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCal
   readonly #links: Links;
   readonly #payload: Uint8Array;
   readonly #done: (call: AdminCall<M>) => void;
+  /** If set, the only store to ask. */
+  readonly #only: StoreId | undefined;
   #mayBeApplied = false;
   #attempts = 0;
   #lastError = 'no store is accepting connections';
   #link: Link | undefined;
   /** Stores that do not know the method. During a rolling upgrade, another store may. */
   readonly #outdated = new Set<Link>();
-  /** Stores that were dialled in search of a newer one. */
+  /** Stores that this call has dialled. */
   readonly #dialled = new Set<Link>();
 
   constructor(
@@ -47,12 +49,19 @@ export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCal
     params: AdminParams[M],
     deadlineMs: number,
     done: (call: AdminCall<M>) => void,
+    only?: StoreId,
   ) {
     super(ports, deadlineMs);
+    this.#only = only;
     this.#links = links;
     this.method = method;
     this.#done = done;
     this.#payload = ports.coldCodec.encode({ method, params });
+  }
+
+  /** The store that was asked last. */
+  get storeId(): StoreId | undefined {
+    return this.#link?.storeId;
   }
 
   /** Sends the request if a store is connected. Called again whenever a connection opens. */
@@ -61,6 +70,10 @@ export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCal
     const now = this.ports.clock.monoMs();
     if (this.timeLeftMs <= 0) {
       this.onDeadline();
+      return;
+    }
+    if (this.#only !== undefined) {
+      this.#tryStore(this.#only, now);
       return;
     }
     if (this.#outdated.size > 0) {
@@ -119,6 +132,17 @@ export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCal
     if (this.isDone) return;
     this.failure = failure(code, message, this.#outcome(), {}, cause);
     this.#finish();
+  }
+
+  #tryStore(storeId: StoreId, nowMs: number): void {
+    const link = this.#links.of(storeId);
+    if (link !== undefined && !this.#dialled.has(link)) {
+      this.#dialled.add(link);
+      link.readiness(nowMs);
+    }
+    if (link?.isOpen === true) this.#send(link);
+    else if (link?.isDialling === true) this.#retryAfter(tuning.slowDial);
+    else this.giveUp('unavailable', `store ${storeId} is not accepting connections: ask another store`);
   }
 
   #tryOtherStores(nowMs: number): void {

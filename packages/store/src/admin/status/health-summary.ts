@@ -1,4 +1,4 @@
-import { formatList, plural } from '@flotilla/base';
+import { formatList, plural, type StoreId } from '@flotilla/base';
 import type { ClusterConfig, ClusterHealth, GroupStatus, StatusProblem, StoreStatus } from '@flotilla/wire';
 import { formatGroups } from '../findings/context.ts';
 import { RESTORE_IN_PROGRESS } from '../findings/restore.ts';
@@ -8,6 +8,7 @@ interface SummaryInputs {
   readonly groups: readonly GroupStatus[];
   readonly stores: readonly StoreStatus[];
   readonly problems: readonly StatusProblem[];
+  readonly observer: StoreId | undefined;
 }
 
 export interface HealthSummary {
@@ -17,7 +18,13 @@ export interface HealthSummary {
 }
 
 /** Summarizes the problems as a health state and a one-sentence headline. */
-export function summarizeHealth({ config, groups, stores, problems: found }: SummaryInputs): HealthSummary {
+export function summarizeHealth({
+  config,
+  groups,
+  stores,
+  problems: found,
+  observer,
+}: SummaryInputs): HealthSummary {
   const problems = found.filter(({ severity }) => severity !== 'advice');
   const served = describeServedShards(config, groups);
   const isRestoring = problems.some(({ what }) => what === RESTORE_IN_PROGRESS);
@@ -44,9 +51,17 @@ export function summarizeHealth({ config, groups, stores, problems: found }: Sum
   if (facts.length === 0)
     facts.push(problems.length === 1 && only ? only.what : `${problems.length} problems`);
   const isUnavailable = problems.some(({ severity }) => severity === 'critical');
+  // The silent voters of a group may be a working quorum.
+  const isPartial = groups.some(
+    ({ gid, replicas }) =>
+      leaderless.includes(gid) &&
+      2 * replicas.filter(({ storeId }) => down.includes(storeId)).length > replicas.length,
+  );
+  const caveat =
+    isPartial && observer !== undefined ? ` (as seen from store ${observer}, which may be cut off)` : '';
   return {
     health: isUnavailable ? 'unavailable' : 'degraded',
-    headline: `${isUnavailable ? 'Unavailable' : 'Degraded'}: ${[...facts, served].join('; ')}.`,
+    headline: `${isUnavailable ? 'Unavailable' : 'Degraded'}: ${[...facts, served].join('; ')}${caveat}.`,
   };
 }
 

@@ -70,8 +70,15 @@ export class StatusAdmin {
   }
 
   #withConfig(reports: StatusSurvey['reports']): StatusSurvey {
-    const { clusterId, config, options } = this.#context;
+    const { clusterId, config, options, storeId } = this.#context;
     const { proven } = this.#sources;
-    return { clusterId: clusterId(), config: config(), reports, accessFlags: options.accessFlags, proven };
+    return {
+      clusterId: clusterId(),
+      config: config(),
+      reports,
+      accessFlags: options.accessFlags,
+      proven,
+      observer: storeId,
+    };
   }
 }

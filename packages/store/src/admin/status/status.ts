@@ -35,6 +35,8 @@ export interface StatusSurvey extends StartOptions {
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
   readonly proven?: ProvenStores;
+  /** The store that collected the reports. */
+  readonly observer?: StoreId;
 }
 
 /** Builds the cluster status by comparing the stores' reports with the config. */
@@ -43,6 +45,7 @@ export function wholeStatus({
   config,
   reports,
   proven,
+  observer,
   ...start
 }: StatusSurvey): Omit<StatusPage, 'next'> {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
@@ -50,7 +53,7 @@ export function wholeStatus({
   const stores = config.stores.map((store) => storeStatus(store, groups, reports.get(store.storeId)));
   const problems = findProblems(config, groups, reports, start, proven?.(config));
   return {
-    ...summarizeHealth({ config, groups, stores, problems }),
+    ...summarizeHealth({ config, groups, stores, problems, observer }),
     clusterId,
     configNumber: config.number,
     shardCount: config.shards.length,
