@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { accessSync, constants, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { assert } from '@flotilla/base';
@@ -34,6 +34,7 @@ export class LmdbEnvironment {
     const data = join(path, 'data.mdb');
     const isNew = (statSync(data, { throwIfNoEntry: false })?.size ?? 0) === 0;
     this.#mapBytes = initialMapBytes(path, isNew ? 0 : checkFileLength(data));
+    checkLockFile(path);
     this.#root = lmdb.open<Uint8Array, Uint8Array>({
       path,
       ...fixedOptions,
@@ -172,3 +173,11 @@ const fixedOptions = {
   // unhandled rejection.
   eventTurnBatching: false,
 } as const;
+
+/** The binding crashes if it cannot open its lock file. Opening and closing it here would release this process's locks on it. */
+function checkLockFile(directory: string): void {
+  const existing = [join(directory, 'lock.mdb'), directory].find((path) =>
+    statSync(path, { throwIfNoEntry: false }),
+  );
+  if (existing !== undefined) accessSync(existing, constants.R_OK | constants.W_OK);
+}
