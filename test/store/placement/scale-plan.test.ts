@@ -45,7 +45,7 @@ class Model {
     return this.stores.filter(({ storeId }) => idsOf(replicas).includes(storeId));
   }
 
-  plan(target: ScaleTarget = {}) {
+  plan(target: ScaleTarget = {}, taken: readonly ScaleStep[] = []) {
     const sizes = this.controller.sizes();
     const status = {
       stores: this.stores.map((store) => ({
@@ -60,7 +60,7 @@ class Model {
         shardsNotServing: [],
       })),
     };
-    return planScale(this.controller.config, status as unknown as ScaleStatus, target);
+    return planScale(this.controller.config, status as unknown as ScaleStatus, target, taken);
   }
 
   start(step: ScaleStep): void {
@@ -82,7 +82,7 @@ class Model {
   scale(target: ScaleTarget = {}, random?: Prng, afterRound = (): void => {}): ScaleStep[] {
     const taken: ScaleStep[] = [];
     for (let round = 0; round < 200; round++) {
-      const { next, isWaiting } = this.plan(target);
+      const { next, isWaiting } = this.plan(target, taken);
       if (next.length === 0 && !isWaiting) return taken;
       for (const step of next.slice(0, random && 1 + random.below(4))) {
         this.start(step);
@@ -128,8 +128,8 @@ test('on random topologies, scaling ends, is even and idempotent, and never wors
     });
     const { controller } = model;
     const pick = (count: number): string[] => shuffled(random, idsOf(model.stores)).slice(0, count);
-    for (let gid = 1 + random.below(20); gid > 0; gid--)
-      model.start({ kind: 'join', groups: { [gid]: pick(voters) } });
+    const initial = 1 + random.below(20);
+    for (let gid = initial; gid > 0; gid--) model.start({ kind: 'join', groups: { [gid]: pick(voters) } });
     model.settle();
     const exposures = () =>
       new Map(
@@ -157,9 +157,14 @@ test('on random topologies, scaling ends, is even and idempotent, and never wors
           .groups()
           .flatMap(({ replicas }) => idsOf(replicas).filter((id) => !stores.includes(id))),
         sizes: [...new Set(groups.map(({ replicas }) => replicas.length))],
-        remainder: groups.length % stores.length,
+        groups: groups.length,
       };
-      expect(found, `seed ${seed}`).toEqual({ steps: [], outside: [], sizes: [voters], remainder: 0 });
+      expect(found, `seed ${seed}`).toEqual({
+        steps: [],
+        outside: [],
+        sizes: [voters],
+        groups: initial > model.stores.length ? initial : stores.length,
+      });
       if (zones > 0) continue;
       const held = [
         groups.flatMap(({ replicas }) => idsOf(replicas)),
@@ -168,7 +173,7 @@ test('on random topologies, scaling ends, is even and idempotent, and never wors
       expect(
         held.map((ids) => spread(stores, ids)),
         `seed ${seed}`,
-      ).toEqual([0, 0]);
+      ).toEqual(held.map(({ length }) => Math.sign(length % stores.length)));
     }
   }
 });
@@ -245,4 +250,29 @@ test.each([
   const model = onThreeOf(4);
   model.freeBytes = SHARDS * SHARD_BYTES;
   expect(() => model.plan(target)).toThrow(expect.objectContaining({ reason }));
+});
+
+test('no data moves to a group with fewer voters', () => {
+  const model = new Model(4);
+  model.controller.join({ 1: 's1 s2 s3', 2: 's1', 3: 's1 s2 s4', 4: 's2 s3 s4' });
+  model.settle();
+  expect(model.scale({ without: ['s4'] })).toContainEqual({ kind: 'leave', gids: [2] });
+});
+
+test('existing groups get no read replicas, and neither does a store that is to be emptied', () => {
+  const model = new Model(5);
+  for (const gid of [1, 2]) model.controller.join({ [gid]: 's1 s2 s3' });
+  model.settle();
+  model.start({ kind: 'setLearners', gid: 1, stores: ['s5'] });
+  const steps = model.scale({ groups: 2 });
+  model.start({ kind: 'setLearners', gid: 2, stores: ['s5'] });
+  steps.push(...model.scale({ without: ['s5'] }));
+  expect(steps.map(({ kind }) => kind)).not.toContain('setLearners');
+});
+
+test('a new group whose stores fail before it has a shard is removed', () => {
+  const model = onThreeOf(6);
+  model.controller.join({ 4: 's4 s5 s6' });
+  model.down.add('s5').add('s6');
+  expect(model.plan({ without: ['s5', 's6'] }).next).toEqual([{ kind: 'leave', gids: [4] }]);
 });

@@ -70,7 +70,7 @@ export const scaleCommand: CommandSpec = {
   options: (command) => {
     command
       .option('--without <ids...>', 'comma-separated IDs of the stores to empty')
-      .option('--groups <n>', 'number of data groups (default: one per store)')
+      .option('--groups <n>', 'number of data groups (default: one per store, unless there are more)')
       .option('--plan', 'dry run: show the steps and the bytes to copy');
   },
   async run(context, _args, options) {

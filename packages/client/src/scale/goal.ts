@@ -52,10 +52,16 @@ export function goalOf(config: ClusterConfig, status: ScaleStatus, target: Scale
   const hasOwnPolicy = ({ gid }: LayoutGroup): number =>
     Number(config.extensions?.placements?.[gid] !== undefined);
   const unwanted = ({ voters }: LayoutGroup): number => voters.filter(({ isWanted }) => !isWanted).length;
+  // The last groups leave, so no data moves to a group with fewer voters.
   const staying = config.groups
     .filter(({ leaving }) => !leaving)
     .map(layoutOf)
-    .sort((left, right) => hasOwnPolicy(right) - hasOwnPolicy(left) || unwanted(left) - unwanted(right));
+    .sort(
+      (left, right) =>
+        right.voters.length - left.voters.length ||
+        hasOwnPolicy(right) - hasOwnPolicy(left) ||
+        unwanted(left) - unwanted(right),
+    );
   // Surplus groups count too: their data must not end with fewer replicas because there are too few stores.
   const large = [controller, ...staying].find(({ voters }) => voters.length > wanted.length);
   if (large !== undefined) {
@@ -99,7 +105,7 @@ function votersAhead(group: GroupRecord): string[] {
   return idsOf(namedReplicas({ ...group, learners: [] }).filter(({ raftId }) => raftId !== change.remove));
 }
 
-/** More groups than stores were the operator's choice. Only a multiple of the stores balances the leaders. */
+/** More groups than stores were the operator's choice. */
 function groupCount(
   { shards, stores }: ClusterConfig,
   current: number,
@@ -107,10 +113,7 @@ function groupCount(
   { groups }: ScaleTarget,
 ): number {
   const most = Math.min(shards.length, limits.groupsMax);
-  if (groups === undefined) {
-    const multiple = Math.min(most, wanted * Math.round(current / wanted));
-    return Math.min(current, multiple) > stores.length ? multiple : Math.min(most, wanted);
-  }
+  if (groups === undefined) return Math.min(most, current > stores.length ? current : wanted);
   if (groups <= most) return groups;
   throw refusal(
     'limit-reached',

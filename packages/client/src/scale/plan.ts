@@ -1,5 +1,5 @@
 import { formatList, groupBy } from '@flotilla/base';
-import { type ClusterConfig, preferredLeaders } from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, preferredLeaders } from '@flotilla/wire';
 import { checkSpace, costOf } from './cost.ts';
 import { type Goal, goalOf, groupName, idsOf, refusal, type ScaleStatus } from './goal.ts';
 import type { Replacement } from './layout.ts';
@@ -19,8 +19,13 @@ export interface Planned {
   readonly isWaiting: boolean;
 }
 
-/** Plans from the cluster's state alone, so that an interrupted run needs no record. Throws `RefusedError`. */
-export function planScale(config: ClusterConfig, status: ScaleStatus, target: ScaleTarget): Planned {
+/** Plans from the cluster's state, so that an interrupted run needs no record. Throws `RefusedError`. */
+export function planScale(
+  config: ClusterConfig,
+  status: ScaleStatus,
+  target: ScaleTarget,
+  taken: readonly ScaleStep[] = [],
+): Planned {
   const isUnknown = (storeId: string): boolean => !config.stores.some((store) => store.storeId === storeId);
   const absent = target.stores?.filter(isUnknown) ?? [];
   if (absent.length > 0) {
@@ -48,7 +53,7 @@ export function planScale(config: ClusterConfig, status: ScaleStatus, target: Sc
   const isWaiting = open > 0 || obstacle !== undefined;
   // An open move counts in two groups.
   if (!isWaiting) checkSpace(cost, status, goal);
-  const immediate = [...reversals(config, goal), ...learnerSteps(config)];
+  const immediate = [...reversals(config, goal), ...learnerSteps(config, goal, taken)];
   const rounds = [
     ...copyRounds(goal),
     goal.departing.flatMap(({ storeId: store }): ScaleStep[] =>
@@ -100,28 +105,39 @@ function obstacleOf(config: ClusterConfig, status: ScaleStatus, { wanted }: Goal
 /** Stops the work of an earlier target. A copy to a store that has failed would otherwise never end. */
 function reversals(config: ClusterConfig, { wanted, departing }: Goal): ScaleStep[] {
   const draining = idsOf(wanted).filter((store) => isDraining(config, store));
+  const hasFailed = (place: { readonly storeId: string }): boolean =>
+    departing.some(({ storeId, isUp }) => !isUp && storeId === place.storeId);
   const misdirected = [config.controller, ...config.groups].filter(
-    ({ change }) =>
-      change?.cancelling === false &&
-      departing.some(({ storeId, isUp }) => !isUp && storeId === change.add.storeId),
+    ({ change }) => change?.cancelling === false && hasFailed(change.add),
+  );
+  const emptyWithoutQuorum = config.groups.filter(
+    ({ gid, leaving, replicas }) =>
+      !leaving &&
+      2 * replicas.filter(hasFailed).length >= replicas.length &&
+      config.shards.every(({ owner }) => owner !== gid),
   );
   return [
     ...draining.map((store): ScaleStep => ({ kind: 'undrain', store })),
     ...misdirected.map(({ gid }): ScaleStep => ({ kind: 'cancelReplace', gid })),
+    ...emptyWithoutQuorum.map(({ gid }): ScaleStep => ({ kind: 'leave', gids: [gid] })),
   ];
 }
 
-/** Gives the groups of the last join the read replicas that all older groups have. */
-function learnerSteps(config: ClusterConfig): ScaleStep[] {
-  const groups = config.groups.filter(({ leaving }) => !leaving);
-  const newest = Math.max(...groups.map(({ incarnation }) => incarnation));
-  const older = groups
-    .filter(({ incarnation }) => incarnation < newest)
-    .map(({ learners = [] }) => idsOf(learners));
+/** Gives new groups the read replicas that all others have. A group is new if this run joined it, or its join is still moving shards. */
+function learnerSteps(
+  { groups, shards }: ClusterConfig,
+  { departing }: Goal,
+  taken: readonly ScaleStep[],
+): ScaleStep[] {
+  const openMoves = new Set(shards.map(({ intent }) => intent?.moveId));
+  const isNew = ({ gid, incarnation }: GroupRecord): boolean =>
+    openMoves.has(incarnation) || taken.some((step) => step.kind === 'join' && gid in step.groups);
+  const staying = groups.filter(({ leaving }) => !leaving);
+  const older = staying.filter((group) => !isNew(group)).map(({ learners = [] }) => idsOf(learners));
   const common = older[0]?.filter(
-    (store) => !isDraining(config, store) && older.every((ids) => ids.includes(store)),
+    (store) => !idsOf(departing).includes(store) && older.every((ids) => ids.includes(store)),
   );
-  return groups.flatMap(({ gid, learners, replicas, change }) => {
+  return staying.filter(isNew).flatMap(({ gid, learners, replicas, change }) => {
     const stores = common?.filter((store) => !idsOf(replicas).includes(store)) ?? [];
     return learners === undefined && change === undefined && stores.length > 0
       ? [{ kind: 'setLearners', gid, stores }]

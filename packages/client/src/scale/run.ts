@@ -43,7 +43,8 @@ export async function runScale(
   let [configNumber, leaderRounds] = [0, 0];
   for (let failure: string | undefined; ; ) {
     // A store that lags may not know the last step yet.
-    const planned = state && state[0].number >= configNumber ? planScale(...state, target) : undefined;
+    const planned =
+      state && state[0].number >= configNumber ? planScale(...state, target, taken.steps) : undefined;
     plan = planned?.plan ?? plan;
     taken.copies = Math.max(taken.copies, plan.copies);
     taken.bytes = Math.max(taken.bytes, plan.bytes);

@@ -14,7 +14,7 @@ export interface ScaleTarget {
   readonly without?: readonly string[] | undefined;
   /** Uses exactly these stores, even if they are draining, and empties the others. Waits until each has started. */
   readonly stores?: readonly string[] | undefined;
-  /** The number of data groups. The default is one per store, or the nearest multiple if there are more groups than stores. */
+  /** The number of data groups. The default is one per store, unless the cluster has more groups than stores. */
   readonly groups?: number | undefined;
 }
 
