@@ -24,7 +24,7 @@ async function work(cluster: TestCluster, db: Db, signal: AbortSignal): Promise<
     () => db.put(`register/${below(8)}`, `${cluster.random()}`),
     () => db.get(`register/${below(8)}`),
     () =>
-      db.transaction((tx) => {
+      db.transaction(async (tx) => {
         const at = below(ACCOUNTS.length);
         tx.increment(ACCOUNTS.at(at) as string, 1);
         tx.increment(ACCOUNTS.at(at - 1) as string, -1);
@@ -66,6 +66,7 @@ test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
     await cluster.run(
       async () => {
         await operator.putMany(RECORDS);
+        expect((await operator.admin.config()).stores[2]?.zone).toBe(seed % 2 === 0 ? 'z3' : '');
         const workers = Promise.all([1, 2].map(() => work(cluster, cluster.client(), end.signal)));
         for (const count of STORE_COUNTS)
           await cluster.run(() => scaleUnderFaults(cluster, operator, count), { withinMs: STEP_MS_MAX });

@@ -380,6 +380,7 @@ class Simulation {
           thinkMs,
           burst,
           hasLargeValues: this.#schedule.shape.tiering !== undefined,
+          hasEvictions: this.#schedule.rare['sessions-evicted-early'] !== undefined,
           clockSpreadMs: this.#clockSpreadMs(),
           sabotage: isDiskSabotage(sabotage) ? undefined : sabotage,
         });

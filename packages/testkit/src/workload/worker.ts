@@ -30,6 +30,8 @@ export interface WorkerOptions {
   readonly hasLargeValues?: boolean;
   /** Current bound on clock skew between stores, in ms; undefined if clock faults are injected. */
   readonly clockSpreadMs?: (() => number) | undefined;
+  /** Whether the stores evict session rows. Otherwise no session is old enough to expire. */
+  readonly hasEvictions?: boolean;
   readonly sabotage?: WorkerSabotage | undefined;
 }
 
@@ -242,7 +244,12 @@ export class Worker {
       this.#done();
     };
     if (call.kind !== 'get') {
-      core.submit(new SimWrite(key, call, deadlineMs, done));
+      const write = new SimWrite(key, call, deadlineMs, (outcome) => {
+        if (write.failure?.code === 'session-expired' && this.#options.hasEvictions !== true)
+          throw new CheckFailure('client', `a session expired without an eviction: ${write.failure.message}`);
+        done(outcome);
+      });
+      core.submit(write);
       return;
     }
     const read = new SimRead(key, deadlineMs, done);

@@ -256,7 +256,7 @@ export class SimStore {
       options: {
         storeId: this.id,
         address: this.address,
-        zone: this.#options.zone ?? '',
+        zone: this.#options.zone,
         region: world.links.regions?.regionOf(this.id),
         version: '1.0.0',
         bootstrap: this.#options.bootstrap,

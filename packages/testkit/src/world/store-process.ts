@@ -22,7 +22,7 @@ export interface StoreProcessParts {
   readonly options: Omit<
     StoreOptions,
     'incarnation' | 'clusterId' | 'addressVersion' | 'zone' | 'onClusterId' | 'storageFormat'
-  >;
+  > & { readonly zone?: string | undefined };
   readonly mesh: Pick<PeerMeshOptions, 'seeds' | 'lineage' | 'onTwin' | 'onFenced'> & {
     readonly random: Random;
   };
@@ -72,7 +72,7 @@ export class StoreProcess {
         incarnation,
         clusterId: metadata.clusterId,
         addressVersion: mesh.addressBook().find((entry) => entry.storeId === storeId)?.version ?? 0,
-        zone: '',
+        zone: options.zone ?? '',
         onClusterId: (clusterId, done) => {
           metadata.clusterId = clusterId;
           afterClusterId(() => {
