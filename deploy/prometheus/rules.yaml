@@ -95,7 +95,7 @@ groups:
 
       - alert: FlotillaWritesRefused
         # Excludes routine redirects from followers and from stores without a usable replica.
-        expr: sum by (namespace, job, instance, reason) (rate(flotilla_writes_refused_total{reason!~"not-leader|no-group"}[5m])) > 1
+        expr: sum by (namespace, job, instance, reason) (rate(flotilla_writes_refused_total{reason!~"not-leader|no-group|rate-limit"}[5m])) > 1
         for: 5m
         labels: { severity: warning }
         annotations:

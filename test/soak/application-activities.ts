@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
 import { contentionActivities } from './contention.ts';
 import { type Activity, type Context, RECORDS, together } from './context.ts';
+import { greedyUser } from './greedy-user.ts';
 import { scriptActivities } from './redis-scripts.ts';
 import { shortLivedClients } from './short-lived-clients.ts';
 
@@ -145,6 +146,7 @@ export const applicationActivities: Readonly<Record<string, Activity>> = {
   transactions,
   ...contentionActivities,
   'short-lived clients': shortLivedClients,
+  'greedy user': greedyUser,
   expiry,
   locks,
   watches,

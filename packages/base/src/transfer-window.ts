@@ -27,6 +27,11 @@ export class TransferWindow {
     this.#bytesMax = bytesMax;
   }
 
+  /** The latency of the path without a queue; Infinity until a part is acknowledged. */
+  get shortestMs(): number {
+    return this.#shortestMs;
+  }
+
   /** Whether the path could carry more than the window may hold. */
   get isAtMax(): boolean {
     return this.bytes === this.#bytesMax;

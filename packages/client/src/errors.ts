@@ -81,7 +81,10 @@ export class SessionExpiredError extends ClientError {
   override readonly retry = 'never';
 }
 
-/** A store or this client is at capacity. Retry after a delay, with fewer concurrent calls. */
+/**
+ * A store or this client is at capacity, or the user has exceeded a rate limit. Retry with fewer concurrent calls, after
+ * `details.retryAfterMs` if that is set.
+ */
 export class OverloadedError extends ClientError {
   override readonly code = 'FLOTILLA_OVERLOADED';
   override readonly retry = 'backoff';

@@ -31,6 +31,7 @@ export type {
   Suspicion,
   TierStatus,
   UpgradeStatus,
+  UserLoad,
 } from '@flotilla/wire';
 export { type WatchPolicy, watchPolicyOf } from '@flotilla/wire';
 export {
@@ -47,6 +48,7 @@ export {
 export type {
   AuthAdmin,
   AuthInfo,
+  RateLimits,
   RoleGrants,
   RoleInfo,
   UserGrants,

@@ -11,6 +11,7 @@ import { showShards } from './shards.js';
 import { showOmissions, showState } from './state.js';
 import { showStore } from './store.js';
 import { showTime } from './time.js';
+import { showUsers } from './users.js';
 
 /**
  * The page is rendered from the latest view, the recent history and the URL fragment, which is empty or one of
@@ -52,6 +53,7 @@ function draw() {
   showTime(shown, view.owners.length);
   showFleet(view, past.columns.at(-1)?.traffic, { chosen, choose });
   showShards(view, chosen);
+  showUsers(view);
 }
 
 /** @param {number} gid */

@@ -66,6 +66,8 @@ export const failpointDescriptions = {
   'session-withheld': 'a store issues no session',
   'reply-at-once': 'a reply is sent before the turn ends',
   'read-page-cut': 'a reply omits the last reads of its batch',
+  'reads-queued': 'a batch of reads waits for its share of the time',
+  'writes-divided': 'a batch of writes waits, and each command becomes an entry',
   'question-unsent': 'a request to another store cannot be sent',
   'answer-lost': 'a response to another store is lost',
   'upkeep-early': 'the expiry check runs early',

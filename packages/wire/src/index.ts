@@ -37,6 +37,7 @@ export * from './admin/tiering.ts';
 export * from './admin/traffic-history.ts';
 export * from './admin/transitions.ts';
 export * from './admin/upgrade-status.ts';
+export * from './admin/user-load.ts';
 export * from './admin/verify.ts';
 export * from './auth/messages.ts';
 export * from './auth/policy.ts';

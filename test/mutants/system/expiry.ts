@@ -22,7 +22,7 @@ export const expiry: readonly Sabotage[] = sabotagesOf([
     'a read reports an expiry only after log time has passed it',
     ['does not see an expired record', 'does not return after', 'cannot commit'],
     reads,
-    readBatch('if (this.#awaited > 0) {', 'if (false) {'),
+    readBatch('if (awaited > 0) {', 'if (false) {'),
   ],
   [
     'expiry-merged-before-its-commit',

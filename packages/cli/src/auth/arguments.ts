@@ -21,10 +21,11 @@ export function actionOf(
   [given, name]: readonly string[],
   options: Options,
   grants: readonly string[],
+  choices: readonly string[] = actions,
 ): { readonly action: Action; readonly name: string } {
   const action = actions.find((each) => each === given);
   if (action === undefined)
-    throw new CommandFailure(`unknown action "${given}": use ${formatChoices(actions)}`);
+    throw new CommandFailure(`unknown action "${given}": use ${formatChoices(choices)}`);
   const command = `${noun} ${action}`;
   if ((action === 'list') !== (name === undefined))
     throw new CommandFailure(

@@ -1,5 +1,8 @@
-import type { AuthAdmin, ChangeResult } from '@flotilla/client';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { formatBytes } from '@flotilla/base';
+import type { AuthAdmin, ChangeResult, RateLimits } from '@flotilla/client';
+import { parseBytes } from '@flotilla/server/texts';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { numberOf } from '../commands/arguments.ts';
 import { printChange } from '../commands/change.ts';
 import { CommandFailure } from '../failure.ts';
 import { tableLines } from '../text/table.ts';
@@ -14,16 +17,45 @@ interface UserOptions {
   readonly tokenId?: readonly string[];
 }
 
+const userActions = [...actions, 'limit'];
+const grantOptions = ['role', 'cert', 'newToken', 'tokensFrom', 'tokenId'];
+
+function limitsText({ operationsPerSecond, bytesPerSecond }: RateLimits = {}): string {
+  const rates = [
+    operationsPerSecond && `${operationsPerSecond} operations/s`,
+    bytesPerSecond && `${formatBytes(bytesPerSecond)}/s`,
+  ];
+  return rates.filter(Boolean).join(', ') || '-';
+}
+
+async function limitUser(context: Context, name: string | undefined, options: Options): Promise<void> {
+  const { operations, bytes } = options as { operations?: string; bytes?: string };
+  if (name === undefined) throw new CommandFailure('user limit needs the name of a user');
+  if ((operations ?? bytes) === undefined || grantOptions.some((option) => options[option] !== undefined))
+    throw new CommandFailure('user limit needs --operations, --bytes or both, and takes no grants');
+  const limits = {
+    operationsPerSecond:
+      operations === undefined ? undefined : numberOf(operations, 'a number of operations'),
+    bytesPerSecond: bytes === undefined ? undefined : parseBytes(bytes === '0' ? '0B' : bytes),
+  };
+  const { auth } = (await context.database()).admin;
+  await printChange(context, await auth.limitUser(name, limits), false);
+}
+
 async function listUsers({ output }: Context, auth: AuthAdmin): Promise<void> {
   const { users } = await auth.list();
   if (output.json) {
     for (const user of users) await output.value(user);
     return;
   }
-  const columns = ['USER', 'ROLES', 'CERTIFICATES', 'TOKEN IDS'].map((title) => ({ title }));
-  const rows = users.map(({ name, roles, certificates, tokenIds }) => [
+  const hasLimits = users.some(({ limits }) => limits !== undefined);
+  const columns = ['USER', 'ROLES', 'CERTIFICATES', 'TOKEN IDS', ...(hasLimits ? ['LIMITS'] : [])].map(
+    (title) => ({ title }),
+  );
+  const rows = users.map(({ name, roles, certificates, tokenIds, limits }) => [
     name,
     ...[roles, certificates, tokenIds].map((items) => items.join(',') || '-'),
+    ...(hasLimits ? [limitsText(limits)] : []),
   ]);
   for (const line of tableLines(columns, rows)) await output.line(line);
 }
@@ -45,9 +77,10 @@ function change(
 
 export const userCommand: CommandSpec = {
   usage: 'user <action> [name]',
-  summary: 'list, add or remove users; grant or revoke their roles, certificates and tokens',
+  summary:
+    'list, add or remove users; grant or revoke their roles, certificates and tokens; limit their rates',
   examples: ['user add root --role admin --new-token root.token', 'user list'],
-  choices: actions,
+  choices: userActions,
   options: (command) => {
     command
       .option('--role <name>', 'admin, monitor or a role of your own; repeatable', repeated)
@@ -58,16 +91,15 @@ export const userCommand: CommandSpec = {
       )
       .option('--new-token <file>', 'generate a token and save it in this new file')
       .option('--tokens-from <file>', 'the existing tokens in this file')
-      .option('--token-id <id>', 'the token to revoke, as shown by user list; repeatable', repeated);
+      .option('--token-id <id>', 'the token to revoke, as shown by user list; repeatable', repeated)
+      .option('--operations <n>', 'with limit: operations per second on each store; 0 for no limit')
+      .option('--bytes <size>', 'with limit: bytes per second on each store, such as 10MiB; 0 for no limit');
   },
   async run(context, args, options) {
-    const { action, name } = actionOf('user', args, options, [
-      'role',
-      'cert',
-      'newToken',
-      'tokensFrom',
-      'tokenId',
-    ]);
+    if (args[0] === 'limit') return limitUser(context, args[1], options);
+    if ((options.operations ?? options.bytes) !== undefined)
+      throw new CommandFailure('--operations and --bytes are only for user limit');
+    const { action, name } = actionOf('user', args, options, grantOptions, userActions);
     if (action === 'revoke' && options.newToken !== undefined)
       throw new CommandFailure('--new-token is for user add and user grant: revoke a token with --token-id');
     if (action !== 'revoke' && options.tokenId !== undefined)

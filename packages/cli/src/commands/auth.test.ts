@@ -13,6 +13,9 @@ test.each<[string, CommandSpec, string, Options]>([
   ['use user revoke', userCommand, 'remove web', { role: ['app'] }],
   ['only for user revoke', userCommand, 'grant web', { tokenId: ['00'] }],
   ['needs the name of a user', userCommand, 'add', {}],
+  ['needs --operations, --bytes or both', userCommand, 'limit web', {}],
+  ['is not a size', userCommand, 'limit web', { bytes: '10' }],
+  ['only for user limit', userCommand, 'add web', { operations: '5' }],
   ['unknown action', userCommand, 'delete web', {}],
 ])('a mistake is reported before connecting: %s', async (message, command, line, options) => {
   await expect(command.run({} as Context, line.split(' '), options)).rejects.toThrow(message);

@@ -73,7 +73,7 @@ function intervalOf(text: string): number {
 
 const top: CommandSpec = {
   usage: 'top',
-  summary: 'monitor stores, groups and the busiest shards; with --json, one line per refresh',
+  summary: 'monitor stores, users, groups and the busiest shards; with --json, one line per refresh',
   examples: ['top', 'top --interval 5s --json'],
   options: (command: Command) => {
     command.option('--interval <time>', 'refresh interval', '1s');

@@ -1,4 +1,5 @@
 import { formatBytes, plural } from '@flotilla/base';
+import type { UserLoad } from '@flotilla/client';
 import { ExitCode } from '../failure.ts';
 import { type SlowCopyInput, slowCopyLines } from './slow-copies.ts';
 import { tableLines } from './table.ts';
@@ -27,6 +28,7 @@ export interface StatusInput {
   readonly shardCount: number;
   readonly splitShards?: number | undefined;
   readonly problems: readonly ProblemInput[];
+  readonly users?: readonly UserLoad[] | undefined;
   readonly stores: readonly {
     readonly storeId: string;
     readonly address: string;

@@ -91,3 +91,14 @@ test('doctor shows findings, fixes and measurements', () => {
   const idle = status({ stores: [{ ...store('s1'), syncMs: 0 }] });
   expect(doctorLines(idle).find((line) => line.includes('disks'))).toMatch(/; no recent writes$/);
 });
+
+test('top shows who causes the load, without control characters', () => {
+  const load = { storeId: 's1', connections: 2, operations: 1_500, bytes: 2_048, costMs: 250, refused: 0.5 };
+  const lines = topLines(status({ users: [{ ...load, user: '', busiest: 'a\u001b[2J:1' }] }), {
+    columns: 120,
+    rows: 100,
+  });
+  expect(lines.find((line) => line.startsWith('(none)'))?.replace(/ {2,}/g, '|')).toBe(
+    '(none)|s1|2|1,500|2.0 KiB|25.0 %|1|a?[2J:1',
+  );
+});

@@ -2,7 +2,7 @@ import { formatBytes, formatCount } from '@flotilla/base';
 import type { StatusInput } from './status.ts';
 import { type Column, tableLines } from './table.ts';
 
-/** Renders the `top` screen: cluster health, then the load of stores, groups and shards. */
+/** Renders the `top` screen: cluster health, then the load of stores, users, groups and shards. */
 
 export interface ScreenSize {
   readonly columns: number;
@@ -21,9 +21,12 @@ export function topLines(status: StatusInput, { columns, rows }: ScreenSize, pol
   const head = [pollError === '' ? headline : pollError];
   for (const { severity, what } of problems) if (severity !== 'advice') head.push(`- ${what}`);
   head.push(`${formatCount(operations)} operations/s`);
-  const sections = [storeSection(status), groupSection(status), shardSection(status)].filter(
-    (section) => section.rows.length > 0,
-  );
+  const sections = [
+    storeSection(status),
+    userSection(status),
+    groupSection(status),
+    shardSection(status),
+  ].filter((section) => section.rows.length > 0);
   // Each section needs an empty line and a header.
   const left = rows - 1 - head.length - 2 * sections.length;
   const lines = [...head];
@@ -82,6 +85,32 @@ function storeSection({ stores, groups }: StatusInput): Section {
           : [storeId, 'down'],
     ),
   );
+}
+
+function userSection({ users = [] }: StatusInput): Section {
+  return section(
+    [
+      { title: 'USER' },
+      { title: 'STORE' },
+      ...right('CONNS', 'OPS/S', 'BYTES/S', 'COST', 'REFUSED/S'),
+      { title: 'BUSIEST CLIENT' },
+    ],
+    users.map(({ user, storeId, connections, operations, bytes, costMs, refused, busiest }) => [
+      printable(user) || '(none)',
+      storeId,
+      String(connections),
+      formatCount(Math.ceil(operations)),
+      formatBytes(Math.round(bytes)),
+      `${(costMs / 10).toFixed(1)} %`,
+      formatCount(Math.ceil(refused)),
+      printable(busiest) || '-',
+    ]),
+  );
+}
+
+/** Keeps control characters from the terminal. */
+function printable(text: string): string {
+  return text.replace(/\p{C}/gu, '?');
 }
 
 function groupSection({ groups }: StatusInput): Section {

@@ -14,7 +14,7 @@ import type { ClientCore } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { typeName } from '../options/check.ts';
 import type { CallOptions } from '../promise-operations.ts';
-import { type Bytes, bytesOf } from '../values.ts';
+import { type Bytes, bytesOf, wholeNumber } from '../values.ts';
 
 const TOKEN_ID_LENGTH = 12;
 
@@ -40,6 +40,14 @@ export interface UserRevocations extends UserGrants {
   readonly tokenIds?: readonly string[];
 }
 
+/** The rates that each store allows a user. 0 means no limit. */
+export interface RateLimits {
+  /** Reads and writes. Each page of a scan and each step of a transaction counts as one. */
+  readonly operationsPerSecond?: number | undefined;
+  /** The size of requests, and of the results of reads. */
+  readonly bytesPerSecond?: number | undefined;
+}
+
 /** A user, with its roles and credentials. */
 export interface UserInfo {
   readonly name: string;
@@ -47,6 +55,8 @@ export interface UserInfo {
   readonly certificates: readonly string[];
   /** The first 12 hexadecimal digits of each token's SHA-256, oldest first. */
   readonly tokenIds: readonly string[];
+  /** Absent if the user has none. */
+  readonly limits?: RateLimits | undefined;
 }
 
 /** A role, with the key prefixes that it may read and write. */
@@ -122,6 +132,18 @@ export class AuthAdmin {
       { action: 'revokeUser', user: { ...user, tokens: [...user.tokens, ...hashes] } },
       options,
     );
+  }
+
+  /** Sets rate limits of a user. A rate that is not given stays as it is. */
+  async limitUser(name: string, limits: RateLimits, options: CallOptions = {}): Promise<ChangeResult> {
+    const { operationsPerSecond, bytesPerSecond, ...rest } = { ...limits };
+    if (Object.keys(rest).length > 0 || (operationsPerSecond ?? bytesPerSecond) === undefined)
+      throw new InvalidArgumentError(
+        'the limits must be an object with operationsPerSecond, bytesPerSecond or both',
+      );
+    for (const [rate, value] of Object.entries(limits)) if (value !== undefined) wholeNumber(value, rate, 0);
+    const params = { requestId: this.#core.requestId(), name, operationsPerSecond, bytesPerSecond };
+    return adminCall(this.#core, 'limitUser', params, options);
   }
 
   /** Deletes a user. */

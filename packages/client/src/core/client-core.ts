@@ -85,6 +85,11 @@ export class ClientCore implements LinkOwner {
     return this.#dispatcher.openOperations;
   }
 
+  /** How long a get and a write would queue in this client, whatever their group. */
+  get backlogMs(): number {
+    return this.#dispatcher.backlogMs;
+  }
+
   get retries(): number {
     return this.#dispatcher.retries;
   }

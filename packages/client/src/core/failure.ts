@@ -97,7 +97,7 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   restoring: { kind: 'not-ready', text: 'a restore of the cluster has not finished: see `flotilla status`' },
   crowded: {
     kind: 'overload',
-    text: 'other reads of this client filled the reply: read less at once, or increase the timeout',
+    text: 'the store served only a part of its batch: make fewer calls at once, or increase the timeout',
   },
   throttled: {
     kind: 'overload',

@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
 import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { InvalidArgumentError, OverloadedError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { transactionRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
@@ -50,6 +50,19 @@ async function staleRead(
   }
 }
 
+/** A transaction begins only if it has the time to wait in the client's queues this often. */
+const ROUND_TRIPS = 4;
+
+/** Rejects in the next turn, so that a caller that tries again at once cannot block the event loop. */
+async function refuse({ core }: Scope): Promise<never> {
+  const retryAfterMs = Math.ceil(core.backlogMs);
+  await new Promise<void>((resolve) => core.ports.timers.soon(resolve));
+  throw new OverloadedError(
+    `the transaction would not finish in time behind this client's earlier calls: reduce the load, or retry in ${retryAfterMs} ms`,
+    { details: { retryAfterMs } },
+  );
+}
+
 export async function runTransaction<T>(
   scope: Scope,
   body: (tx: ListingTx) => Promise<T>,
@@ -60,7 +73,9 @@ export async function runTransaction<T>(
       `a transaction needs a function, not ${typeName(body)}: use transaction(async (tx) => ...), or atomic()`,
     );
   checkOptions('transaction', options, transactionRules);
-  const contender = new Contender(scope.core, timeoutOf(options) ?? scope.core.settings.timeoutMs);
+  const timeoutMs = timeoutOf(options) ?? scope.core.settings.timeoutMs;
+  if (ROUND_TRIPS * scope.core.backlogMs > timeoutMs) await refuse(scope);
+  const contender = new Contender(scope.core, timeoutMs);
   try {
     const { value, run } = await runUntilValid(scope, body, options, contender);
     contender.end(run);

@@ -101,3 +101,21 @@ test('format 1 does not have the command', () => {
     'command.kind',
   );
 });
+
+test('an import keeps valid rate limits from format 4 on, and otherwise ignores the field', () => {
+  const imported = (format: number, limits: unknown) => {
+    const policy = JSON.stringify({
+      enabled: false,
+      lastUserId: 1,
+      roles: [],
+      users: [{ ...user('web'), id: 1, limits }],
+    });
+    return policyOf(after({ ...EMPTY_CONFIG, format }, { action: 'import', policy })).users[0]?.limits;
+  };
+  const limits = { operationsPerSecond: 5, bytesPerSecond: 0 };
+  expect([imported(4, limits), imported(3, limits), imported(3, 'none')]).toEqual([
+    limits,
+    undefined,
+    undefined,
+  ]);
+});

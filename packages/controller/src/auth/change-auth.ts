@@ -4,16 +4,19 @@ import {
   type AuthPolicy,
   authLimits,
   type ClusterConfig,
+  clusterFormat,
   decodeAuthPolicy,
   encodeAuthPolicy,
   features,
+  type LimitChange,
+  limitChangeFields,
   MONITOR_ROLE,
   readAuthChange,
 } from '@flotilla/wire';
 import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
-import { credentialsOf, editPolicy } from './edit-policy.ts';
+import { credentialsOf, editLimits, editPolicy } from './edit-policy.ts';
 
 /** Changes users or roles. */
 export interface ChangeAuthCommand {
@@ -21,7 +24,16 @@ export interface ChangeAuthCommand {
   readonly change: AuthChange;
 }
 
-export const authCommands: CommandSpecs<ChangeAuthCommand> = {
+export interface LimitUserCommand extends LimitChange {
+  readonly kind: 'limitUser';
+}
+
+export const authCommands: CommandSpecs<ChangeAuthCommand | LimitUserCommand> = {
+  limitUser: {
+    since: features.userLimits,
+    read: field.all(limitChangeFields),
+    decide: ({ config }, change) => limitUser(config, change),
+  },
   changeAuth: {
     since: features.accessControl,
     read: field.all({ change: readAuthChange }),
@@ -37,7 +49,7 @@ export function changeAuth(config: ClusterConfig, change: AuthChange): Decision 
   if (builtInRoles.includes(roleName))
     return refused('role-exists', `role ${roleName} is built in and cannot be changed`);
   const before = decodeAuthPolicy(config.extensions?.auth);
-  const after = editPolicy(before, change);
+  const after = editPolicy(before, change, clusterFormat(config));
   if ('kind' in after) return after;
   const auth = encodeAuthPolicy(after);
   const problem =
@@ -49,6 +61,15 @@ export function changeAuth(config: ClusterConfig, change: AuthChange): Decision 
   const cause = causeOf(change);
   if (auth === encodeAuthPolicy(before)) return unchanged(`already done: ${cause}`);
   return { kind: 'changed', cause, message: cause, extensions: { auth } };
+}
+
+function limitUser(config: ClusterConfig, change: LimitChange): Decision {
+  const after = editLimits(decodeAuthPolicy(config.extensions?.auth), change);
+  if ('kind' in after) return after;
+  const auth = encodeAuthPolicy(after);
+  if (auth === config.extensions?.auth) return unchanged(`user ${change.name} already has these rate limits`);
+  const cause = `rate limits of user ${change.name} changed`;
+  return sizeProblem(after, auth) ?? { kind: 'changed', cause, message: cause, extensions: { auth } };
 }
 
 /**

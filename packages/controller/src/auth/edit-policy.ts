@@ -2,7 +2,9 @@ import {
   type AuthChange,
   type AuthPolicy,
   decodeAuthPolicy,
+  type LimitChange,
   type RoleRecord,
+  supports,
   type UserFields,
 } from '@flotilla/wire';
 import { type Refused, refused } from '../commands/decision.ts';
@@ -18,7 +20,7 @@ const userLists = ['roles', 'certificates', 'tokens'] as const;
 const roleLists = ['read', 'write'] as const;
 
 /** Returns the policy after a change, without checking its consistency. */
-export function editPolicy(policy: AuthPolicy, change: AuthChange): AuthPolicy | Refused {
+export function editPolicy(policy: AuthPolicy, change: AuthChange, format: number): AuthPolicy | Refused {
   switch (change.action) {
     case 'enable':
     case 'disable':
@@ -49,9 +51,20 @@ export function editPolicy(policy: AuthPolicy, change: AuthChange): AuthPolicy |
       return { ...policy, roles: policy.roles.filter(({ name }) => name !== change.name) };
     case 'import': {
       const { enabled, users, roles } = decodeAuthPolicy(change.policy);
-      return withAdded({ ...policy, enabled: policy.enabled || enabled }, users, roles);
+      const imported = supports(format, 'userLimits') ? users : users.map(({ limits: _, ...user }) => user);
+      return withAdded({ ...policy, enabled: policy.enabled || enabled }, imported, roles);
     }
   }
+}
+
+export function editLimits(policy: AuthPolicy, change: LimitChange): AuthPolicy | Refused {
+  const user = policy.users.find(({ name }) => name === change.name);
+  if (user === undefined) return unknown('user', change);
+  const operationsPerSecond = change.operationsPerSecond ?? user.limits?.operationsPerSecond ?? 0;
+  const bytesPerSecond = change.bytesPerSecond ?? user.limits?.bytesPerSecond ?? 0;
+  const limits =
+    operationsPerSecond + bytesPerSecond > 0 ? { operationsPerSecond, bytesPerSecond } : undefined;
+  return { ...policy, users: policy.users.map((each) => (each === user ? { ...user, limits } : each)) };
 }
 
 export function credentialsOf({ certificates, tokens }: UserFields): string[] {

@@ -19,6 +19,8 @@ import { collectCounters, collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Surveys } from '../admin/survey.ts';
 import { serveLeaderTransfers } from '../admin/transfer-leader.ts';
+import { Admission } from '../admission/admission.ts';
+import { LightNotices } from '../admission/light-notices.ts';
 import { serveAuth } from '../auth/auth-admin.ts';
 import { Authorizer } from '../auth/authorizer.ts';
 import { BackupService } from '../backup/backup-service.ts';
@@ -261,9 +263,18 @@ export class StoreComponents {
     // Clients. Reads that have waited are repeated before the router sends the replies of the turn.
     const waitingReads = register(new WaitingReads({ ...context, expiry }));
     this.clients = register(clients);
+    const afterSteps = (): void => {
+      waitingReads.endTurn();
+      clients.flush();
+    };
+    const admission: Admission = register(
+      new Admission({ ...context, afterSteps, peerHasLight: () => notices.isReceived }),
+    );
+    const notices = register(new LightNotices(context, () => admission.accounts.hasLight));
     this.service = register(
       new RpcService({
         ...context,
+        admission,
         waitingReads,
         coldReads: tiering.reads,
         recalls: tiering.recalls,
@@ -337,8 +348,9 @@ export class StoreComponents {
     );
     this.history = new HistoryAdmin(context, loadRecorder, traffic);
     this.status = new StatusAdmin(context, {
-      report: () =>
-        makeReport({
+      report: () => ({
+        users: admission.accounts.loads,
+        ...makeReport({
           storeId,
           host,
           vitals: vitals.collect(),
@@ -348,6 +360,7 @@ export class StoreComponents {
           hasSpike: spikes.hasSpike,
           oldClients: clients.oldClients(),
         }),
+      }),
       usage: () => collectUsage(host, counters()),
       proven,
       moves: movesAdmin.survey,

@@ -1,4 +1,4 @@
-import { Reader, Writer } from '@flotilla/base';
+import { Reader, VirtualTime, Writer } from '@flotilla/base';
 import { DataGroup } from '@flotilla/kv';
 import {
   BatchStatus,
@@ -13,6 +13,7 @@ import {
   writeStatus,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import { Admission } from '../admission/admission.ts';
 import { openAccess } from '../auth/open-access.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import type { ClientConnection } from './client-connection.ts';
@@ -38,6 +39,8 @@ interface Answer {
   readonly statuses: readonly Status[] | 'malformed';
   /** How often the connection was credited with a valid request. */
   readonly vouched: number;
+  /** The number of reads before each return to the event loop. */
+  readonly steps: readonly number[];
 }
 
 function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredBytesEach = 0): Answer {
@@ -53,11 +56,31 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
   const connection = {
     access: openAccess(),
     replies,
+    isOpen: true,
+    remoteAddress: '',
     isCrowded: () => false,
     replied: () => {},
     vouch: () => vouched++,
   };
-  const owner = { now: () => machine.nowMs, logTime: () => 0, readAnswered: () => {} };
+  const timers = new VirtualTime();
+  const now = (): number => machine.nowMs;
+  const steps: number[] = [];
+  const afterSteps = (): number => steps.push(machine.nowMs / 3);
+  const no = (): boolean => false;
+  const admission = new Admission({
+    storeId: 's1',
+    now,
+    timers,
+    afterSteps,
+    isStopped: no,
+    peerHasLight: no,
+    failpoints: undefined,
+  });
+  const attempt = (_: unknown, step: () => void): boolean => {
+    step();
+    return true;
+  };
+  const owner = { now, admission, attempt, logTime: () => 0, readAnswered: () => {} };
   const work = new ClientReadBatch(
     owner as unknown as BatchOwner,
     { machine } as unknown as DataReplica,
@@ -73,43 +96,42 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
       },
       body: out.finish(),
       at: 0,
+      account: admission.accounts.open(connection),
       bytesMax: 1_000_000,
     },
     0,
   );
   work.evaluate();
   work.deliver();
+  afterSteps();
+  timers.advance(0);
   const reply = readBatchReply(new Reader(replies.finish()), (part) => new Reader(part));
-  if (reply.status === BatchStatus.malformed) return { statuses: 'malformed', vouched };
+  if (reply.status === BatchStatus.malformed) return { statuses: 'malformed', vouched, steps };
   if (reply.status !== BatchStatus.results) throw new Error(`no results but ${reply.status}`);
-  return { statuses: kinds.map(() => readResult(reply.results).status), vouched };
+  return { statuses: kinds.map(() => readResult(reply.results).status), vouched, steps };
 }
 
-test('slow scans defer the rest of their batch', () => {
+test('slow scans continue in later turns, and all are answered', () => {
   const { get, scan } = ReadKind;
-  const { absent, notReady } = Status;
-  const answersTo = (kinds: readonly ReadKind[]) => answerTo(kinds).statuses;
-  expect(answersTo([scan, scan, scan, scan, get])).toEqual([absent, absent, absent, notReady, notReady]);
-  expect(answersTo([get, get, get, scan, get])).toEqual([absent, absent, absent, absent, notReady]);
+  const statuses = new Array(5).fill(Status.absent);
+  expect(answerTo([scan, scan, scan, scan, get])).toMatchObject({ statuses, steps: [3, 5] });
+  expect(answerTo([get, get, get, scan, get])).toMatchObject({ statuses, steps: [4, 5] });
 });
 
-test('slow gets defer the rest of their batch after 4 MiB of expired records', () => {
-  const gets = new Array<ReadKind>(6).fill(ReadKind.get);
-  const { absent, notReady } = Status;
-  expect(answerTo(gets, undefined, 1_048_576).statuses).toEqual([
-    absent,
-    absent,
-    absent,
-    absent,
-    notReady,
-    notReady,
-  ]);
-  expect(answerTo(gets, undefined, 1_000).statuses).toEqual(gets.map(() => absent));
+test('slow gets yield after 64 records, or after 256 KiB of expired ones', () => {
+  const gets = (count: number): ReadKind[] => new Array(count).fill(ReadKind.get);
+  expect(answerTo(gets(6), undefined, 65_536).steps).toEqual([4, 6]);
+  expect(answerTo(gets(65), undefined, 1_000).steps).toEqual([64, 65]);
+});
+
+test('a batch that would miss its deadline returns the results that it has', () => {
+  const { statuses } = answerTo(new Array(400).fill(ReadKind.scan));
+  expect(statuses).toEqual([...new Array(252).fill(Status.absent), ...new Array(148).fill(Status.notReady)]);
 });
 
 test('only valid reads lift the rate limit of a connection', () => {
-  expect(answerTo([ReadKind.get])).toEqual({ statuses: [Status.absent], vouched: 1 });
-  expect(answerTo([], new Uint8Array(1_000))).toEqual({ statuses: 'malformed', vouched: 0 });
-  expect(answerTo([ReadKind.get], new Uint8Array(1))).toEqual({ statuses: 'malformed', vouched: 0 });
-  expect(answerTo([])).toEqual({ statuses: [], vouched: 0 });
+  expect(answerTo([ReadKind.get])).toMatchObject({ statuses: [Status.absent], vouched: 1 });
+  expect(answerTo([], new Uint8Array(1_000))).toMatchObject({ statuses: 'malformed', vouched: 0 });
+  expect(answerTo([ReadKind.get], new Uint8Array(1))).toMatchObject({ statuses: 'malformed', vouched: 0 });
+  expect(answerTo([])).toMatchObject({ statuses: [], vouched: 0 });
 });

@@ -15,6 +15,8 @@ import {
   writeMalformed,
   writeWait,
 } from '@flotilla/wire';
+import type { Account } from '../admission/accounts.ts';
+import type { ReadRequest, Rejection } from '../admission/request.ts';
 import { checkRead } from '../auth/check-requests.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
@@ -23,29 +25,35 @@ import type { BatchOwner } from './write-batch.ts';
 
 /** Reads beyond this many result bytes are deferred to another batch, so that the reply fits in a frame. */
 export const RESULT_BYTES_SOFT = 2_097_152;
-/** Time limit for the scans of one batch. The remaining reads are deferred. */
-const SLICE_MS = 8;
-/**
- * The time limit also applies to gets after this many bytes of expired records, which add no result bytes.
- */
-const EXPIRED_BYTES_UNTIMED = 4_194_304;
+/** The clock is read after each scan, and after this many gets or this many bytes that they have read. */
+const UNTIMED_GETS = 64;
+const UNTIMED_BYTES = 262_144;
 /** A batch in flight delays the later ones of its client, so it waits only briefly for cold values. */
 const COLD_WAIT_MS = 100;
 
-/** The results of an evaluation that have holes. */
-interface ColdResults {
-  readonly results: { readonly from: number; readonly to: number; readonly holes: readonly ColdHole[] }[];
+/** An evaluation, which may take several steps. */
+interface Evaluation {
+  readonly from: Reader;
+  readonly out: Writer;
   /** The offset of the length of all results. */
   readonly lengthAt: number;
-  /** Other reads of the batch have their results, and must not wait. */
-  isMixed: boolean;
+  /** `awaited` is the log time that the results anticipate; 0 if they are valid now. */
+  readonly expiry: { readonly cutoff: number; awaited: number };
+  /** The results that have holes. */
+  readonly cold: { readonly from: number; readonly to: number; readonly holes: readonly ColdHole[] }[];
+  remaining: number;
+  executed: number;
 }
 
 /**
  * A client's batch of reads. It is decoded again at each evaluation, so a waiting batch costs only its
- * encoded bytes.
+ * encoded bytes. Reads for which the store has no time continue later, without another confirmation: the applied state
+ * only advances, so it remains at least as new as when the batch was confirmed.
  */
-export class ClientReadBatch implements ReadBatch {
+export class ClientReadBatch implements ReadBatch, ReadRequest {
+  readonly account: Account;
+  readonly deadlineMs: number;
+  readonly isUrgent = false;
   readonly #owner: BatchOwner;
   readonly #replica: DataReplica;
   readonly #connection: ClientConnection;
@@ -54,17 +62,13 @@ export class ClientReadBatch implements ReadBatch {
   readonly #bodyAt: number;
   readonly #bytesMax: number;
   readonly #arrivedAt: number;
-  readonly #deadline: number;
-  #out: Writer | undefined;
-  #cold: ColdResults | undefined;
+  #evaluation: Evaluation | undefined;
   #leaderTime: number | undefined;
   /**
    * The time by which records count as expired. It never increases, so that records that expire while the batch
    * waits cannot delay it further.
    */
   #cutoff: number;
-  /** The log time that the last evaluation anticipated; 0 if its results are valid now. */
-  #awaited = 0;
 
   constructor(
     owner: BatchOwner,
@@ -75,6 +79,7 @@ export class ClientReadBatch implements ReadBatch {
       readonly body: Uint8Array;
       readonly at: number;
       readonly bytesMax: number;
+      readonly account: Account;
     },
     nowMs: number,
   ) {
@@ -86,7 +91,8 @@ export class ClientReadBatch implements ReadBatch {
     this.#bodyAt = request.at;
     this.#bytesMax = request.bytesMax;
     this.#arrivedAt = nowMs;
-    this.#deadline = nowMs + request.head.timeLeftMs;
+    this.account = request.account;
+    this.deadlineMs = nowMs + request.head.timeLeftMs;
     this.#cutoff = request.head.level === ReadLevel.stale ? 0 : Number.POSITIVE_INFINITY;
   }
 
@@ -94,78 +100,133 @@ export class ClientReadBatch implements ReadBatch {
     this.#leaderTime = time;
   }
 
-  evaluate(): void {
-    this.#evaluate(this.#connection.isCrowded() ? 0 : this.#bytesMax);
+  get bytes(): number {
+    return this.#body.length;
   }
 
-  /** Reads that exceed `bytesMax` or the time limit get a retryable status. */
-  #evaluate(bytesMax: number): void {
+  get isDone(): boolean {
+    return (this.#evaluation?.remaining ?? 0) === 0;
+  }
+
+  evaluate(): void {
+    this.#begin();
+    const limitMs = this.#owner.admission.readTimeMs(this.account);
+    if (limitMs > 0 || this.isDone) this.#step(limitMs, this.#bytesMax);
+  }
+
+  resume(limitMs: number): number {
+    const owner = this.#owner;
+    // A batch that takes most of its time returns what it has, and the client sends the rest again.
+    const isLate =
+      this.#evaluation?.executed !== 0 && this.deadlineMs - owner.now() < this.#head.timeLeftMs / 4;
+    const bytesMax =
+      isLate || !this.#connection.isOpen ? 0 : Math.min(this.#bytesMax, owner.admission.resultBytesMax);
+    let costMs = 0;
+    const isRunning = owner.attempt(this.#replica, () => {
+      costMs = this.#step(limitMs, bytesMax);
+    });
+    if (!isRunning) this.refused({ kind: 'not-leader' });
+    else if (this.isDone) this.deliver();
+    return costMs;
+  }
+
+  #begin(): void {
     const out = new Writer(256);
-    this.#out = out;
-    this.#cold = undefined;
-    this.#awaited = 0;
     this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
-    const { machine } = this.#replica;
+    this.#evaluation = {
+      from: new Reader(this.#body, this.#bodyAt),
+      out,
+      lengthAt: beginResults(out, this.#head.request),
+      expiry: { cutoff: this.#cutoff, awaited: 0 },
+      cold: [],
+      remaining: this.#head.count,
+      executed: 0,
+    };
+  }
+
+  /** Continues the evaluation, and returns the cost. */
+  #step(limitMs: number, bytesMax: number): number {
+    const evaluation = this.#evaluation as Evaluation;
+    const { out } = evaluation;
+    const startMs = this.#owner.now();
+    const startBytes = out.length;
     try {
-      const lengthAt = beginResults(out, this.#head.request);
-      const from = new Reader(this.#body, this.#bodyAt);
-      const read = emptyRead();
-      const stopAt = this.#owner.now() + SLICE_MS;
-      const timedFrom = machine.expiredBytesRead + EXPIRED_BYTES_UNTIMED;
-      const expiry = { cutoff: this.#cutoff, awaited: 0 };
-      const holes: ColdHole[] = [];
-      const isStale = this.#head.level === ReadLevel.stale;
-      const context = { clock: this.#owner.logTime, isStale, expiry, holes };
-      let cold: ColdResults | undefined;
-      let executed = 0;
-      let isLate = false;
-      for (let at = 0; at < this.#head.count; at++) {
-        readRead(from, read);
-        if (isLate || out.length > bytesMax) {
-          writeWait(out, Status.notReady, 0);
-          continue;
-        }
-        if (!checkRead(this.#connection, read, out)) continue;
-        const resultAt = out.length;
-        machine.read(read, out, context);
-        executed++;
-        if (holes.length > 0) {
-          cold ??= { results: [], lengthAt, isMixed: false };
-          cold.results.push({ from: resultAt, to: out.length, holes: holes.splice(0) });
-        }
-        // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
-        if (!isKeyRead(read.kind) || machine.expiredBytesRead >= timedFrom)
-          isLate = this.#owner.now() >= stopAt;
-      }
-      from.expectEnd();
-      if (this.#head.count > 0) this.#connection.vouch();
-      endResults(out, lengthAt);
-      this.#awaited = expiry.awaited;
-      if (cold !== undefined) cold.isMixed = executed > cold.results.length;
-      this.#cold = cold;
+      this.#execute(evaluation, startMs + limitMs, this.#connection.isCrowded() ? 0 : bytesMax);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
+      evaluation.remaining = 0;
+      evaluation.expiry.awaited = 0;
+      evaluation.cold.length = 0;
       out.reset();
       writeMalformed(out, this.#head.request, cause.message);
     }
+    return this.#owner.admission.chargeReads(
+      this.account,
+      this.#owner.now() - startMs,
+      Math.max(0, out.length - startBytes),
+    );
+  }
+
+  /** Reads that exceed `bytesMax` get a retryable status. */
+  #execute(evaluation: Evaluation, stopAtMs: number, bytesMax: number): void {
+    const { from, out, expiry } = evaluation;
+    const { machine } = this.#replica;
+    const read = emptyRead();
+    const timedFrom = out.length + machine.expiredBytesRead + UNTIMED_BYTES;
+    const holes: ColdHole[] = [];
+    const isStale = this.#head.level === ReadLevel.stale;
+    const context = { clock: this.#owner.logTime, isStale, expiry, holes };
+    while (evaluation.remaining > 0) {
+      evaluation.remaining--;
+      readRead(from, read);
+      if (out.length > bytesMax) {
+        writeWait(out, Status.notReady, 0);
+        continue;
+      }
+      if (!checkRead(this.#connection, read, out)) continue;
+      const resultAt = out.length;
+      machine.read(read, out, context);
+      if (holes.length > 0) evaluation.cold.push({ from: resultAt, to: out.length, holes: holes.splice(0) });
+      const isTimed =
+        ++evaluation.executed % UNTIMED_GETS === 0 ||
+        !isKeyRead(read.kind) ||
+        out.length + machine.expiredBytesRead >= timedFrom;
+      if (isTimed && evaluation.remaining > 0 && this.#owner.now() >= stopAtMs) return;
+    }
+    from.expectEnd();
+    if (this.#head.count > 0) this.#connection.vouch();
+    endResults(out, evaluation.lengthAt);
+  }
+
+  /** Replaces all results by a retryable status if the client has too many unread replies. */
+  #deferIfCrowded(): void {
+    if (!this.#connection.isCrowded()) return;
+    this.#begin();
+    this.#step(0, 0);
   }
 
   deliver(): void {
-    if (this.#awaited > 0) {
-      this.#out = undefined;
+    if (!this.isDone) {
+      this.#owner.admission.queueReads(this);
+      return;
+    }
+    const { awaited } = (this.#evaluation as Evaluation).expiry;
+    if (awaited > 0) {
+      this.#evaluation = undefined;
       this.#leaderTime = undefined;
-      this.#owner.awaitLogTime(this.#replica, this, this.#awaited);
+      this.#owner.awaitLogTime(this.#replica, this, awaited);
       return;
     }
     // All batches of a turn are evaluated before any is delivered, so together they may exceed the limit.
-    if (this.#connection.isCrowded()) this.#evaluate(0);
-    if (this.#out !== undefined && this.#cold !== undefined) this.#fill(this.#out, this.#cold);
+    this.#deferIfCrowded();
+    const evaluation = this.#evaluation as Evaluation;
+    if (evaluation.cold.length > 0) this.#fill(evaluation);
     else this.#reply();
     // The wait for the object store is no sign of a busy store.
     this.#owner.readAnswered(this.#arrivedAt);
   }
 
-  #fill(out: Writer, { results, lengthAt, isMixed }: ColdResults): void {
+  #fill({ out, cold: results, lengthAt, executed }: Evaluation): void {
     const replica = this.#replica;
     // Only a leader knows that the stub of a stale read is current. Elsewhere the client is sent to the next replica.
     const isCurrent =
@@ -173,7 +234,8 @@ export class ClientReadBatch implements ReadBatch {
     const reply = {
       out,
       results: results.map(({ holes }) => holes),
-      waitMs: isMixed ? 0 : COLD_WAIT_MS,
+      // Reads that have their results must not wait for the others.
+      waitMs: executed > results.length ? 0 : COLD_WAIT_MS,
       currentAtMs: isCurrent ? this.#arrivedAt : Number.NEGATIVE_INFINITY,
     };
     this.#owner.coldReads.fill(reply, (failures, hasWaited) => {
@@ -183,19 +245,24 @@ export class ClientReadBatch implements ReadBatch {
       });
       replaceResults(out, failed);
       endResults(out, lengthAt);
-      if (hasWaited && this.#connection.isCrowded()) this.#evaluate(0);
+      if (hasWaited) this.#deferIfCrowded();
       this.#reply();
       if (hasWaited) this.#connection.flush();
     });
   }
 
   #reply(): void {
-    const { replies } = this.#connection;
-    if (this.#out !== undefined) replies.raw(this.#out.bytes.subarray(0, this.#out.length));
+    const { out } = this.#evaluation as Evaluation;
+    this.#connection.replies.raw(out.bytes.subarray(0, out.length));
     this.#connection.replied();
   }
 
+  reject({ retryAfterMs, what }: Rejection): void {
+    this.refused({ kind: 'overloaded', shortage: 'reads-waiting', retryAfterMs, what });
+  }
+
   refused(refusal: Refusal): void {
+    this.#evaluation = undefined;
     const { replies } = this.#connection;
     const { request } = this.#head;
     if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, request, this.#replica);
@@ -204,7 +271,7 @@ export class ClientReadBatch implements ReadBatch {
   }
 
   expired(nowMs: number): boolean {
-    if (nowMs < this.#deadline) return false;
+    if (nowMs < this.deadlineMs) return false;
     // The client has timed out; the reply only keeps the in-flight count correct.
     writeBatchWait(
       this.#connection.replies,

@@ -1,11 +1,12 @@
 import { Histogram } from '@flotilla/base';
 import { type Refusal, type Shortage, shortages } from '@flotilla/host';
+import type { Rejection } from '../admission/request.ts';
 
 const earlyRejections = ['in-flight', 'expired', 'no-group'] as const;
 /** Why a batch was rejected before it reached a replica. */
 export type EarlyRejection = (typeof earlyRejections)[number];
 
-export type WriteRefusal = 'not-leader' | EarlyRejection | Shortage;
+export type WriteRefusal = 'not-leader' | EarlyRejection | Shortage | Rejection['reason'];
 
 /** Read latency is sampled, to avoid reading the clock for every batch. */
 const TIMED_ONE_IN = 16;
@@ -19,7 +20,14 @@ export class ServiceStats {
   /** Read batches served at the stale level. */
   staleBatches = 0;
   /** Batches of writes that were not proposed, by reason. */
-  readonly refused: Record<WriteRefusal, number> = zeros(['not-leader', ...earlyRejections, ...shortages]);
+  readonly refused: Record<WriteRefusal, number> = zeros([
+    'not-leader',
+    ...earlyRejections,
+    ...shortages,
+    'rate-limit',
+    'queue-full',
+    'queue-delay',
+  ]);
   /** Time from the arrival of a read batch to its reply. */
   readonly readMs: Histogram = new Histogram();
   #readBatches = 0;

@@ -15,6 +15,9 @@ import {
   writeBatchWait,
   writeMalformed,
 } from '@flotilla/wire';
+import type { Account } from '../admission/accounts.ts';
+import type { Admission } from '../admission/admission.ts';
+import { COMMAND_WEIGHT, type Rejection } from '../admission/request.ts';
 import { checkWrites } from '../auth/check-writes.ts';
 import type { WaitingReads } from '../expiry/waiting-reads.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
@@ -23,10 +26,11 @@ import type { DataReplica } from '../node/data-replicas.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import type { ClientConnection } from './client-connection.ts';
+import { outlineOf, QueuedWrites } from './queued-writes.ts';
 import { RangeDeletes } from './range-deletes.ts';
 import { ClientReadBatch, RESULT_BYTES_SOFT } from './read-batch.ts';
 import { ServiceStats } from './service-stats.ts';
-import { type BatchOwner, WriteBatch } from './write-batch.ts';
+import { type BatchOwner, type ReplyTarget, WriteBatch } from './write-batch.ts';
 
 /** Sees each admitted batch. */
 interface BatchObserver {
@@ -37,6 +41,7 @@ interface BatchObserver {
 
 export interface ServiceOptions extends FeatureContext {
   readonly logTime: () => number;
+  readonly admission: Admission;
   readonly observer: BatchObserver;
   /** Completes the feed commands of a batch with what only the leader knows. */
   readonly stampFeeds: (connection: ClientConnection, replica: DataReplica, entry: Uint8Array) => Uint8Array;
@@ -50,12 +55,40 @@ export interface ServiceOptions extends FeatureContext {
   readonly knownShards: () => number;
 }
 
-/** Serves the reads and writes of clients: validates their batches and passes them to the host. */
+/** A queued write is proposed within this fraction of its time, so that the client learns its outcome. */
+const PROPOSE_SHARE = 3 / 4;
+
+interface WriteOrigin {
+  readonly connection: ClientConnection;
+  readonly account: Account;
+  readonly replica: DataReplica;
+  readonly request: number;
+}
+
+function weightOf(entry: Uint8Array): number {
+  return entry.length + COMMAND_WEIGHT * entryCount(entry);
+}
+
+/** A client waits after `notNow` without spending its retry budget, so a rate limit slows it down and fails no call. */
+function reject(
+  { reason, retryAfterMs, what }: Rejection,
+  request: number,
+  timeLeftMs: number,
+  target: ReplyTarget,
+): void {
+  const status =
+    reason === 'rate-limit' && retryAfterMs < timeLeftMs ? BatchStatus.notNow : BatchStatus.overloaded;
+  writeBatchWait(target.replies, request, status, retryAfterMs, what);
+  target.replied();
+}
+
+/** Serves the reads and writes of clients: validates their batches and passes them to the host as `Admission` allows. */
 export class RpcService implements BatchOwner {
   readonly stats: ServiceStats = new ServiceStats();
   readonly logTime: () => number;
   readonly coldReads: ColdReads;
   readonly recalls: Recalls;
+  readonly admission: Admission;
   readonly #options: ServiceOptions;
   readonly #rangeDeletes = new RangeDeletes();
 
@@ -64,6 +97,8 @@ export class RpcService implements BatchOwner {
     this.coldReads = options.coldReads;
     this.recalls = options.recalls;
     this.logTime = options.logTime;
+    this.admission = options.admission;
+    options.clients.onClosed((connection) => this.admission.accounts.close(connection));
     options.clients.serve(FrameKind.write, (connection, body) => this.#write(connection, body));
     options.clients.serve(FrameKind.read, (connection, body) => this.#read(connection, body));
   }
@@ -102,6 +137,13 @@ export class RpcService implements BatchOwner {
     return this.#options.host.isSureToLead(replica);
   }
 
+  attempt(replica: Replica, work: () => void): boolean {
+    const { host } = this.#options;
+    if (host.replica(replica.group.gid) !== replica) return false;
+    host.attempt(replica, work);
+    return replica.broken === undefined;
+  }
+
   awaitLogTime(replica: DataReplica, batch: ReadBatch, time: number): void {
     this.#options.waitingReads.add(replica, batch, time);
   }
@@ -118,14 +160,68 @@ export class RpcService implements BatchOwner {
       return;
     }
     if (!replica.isLeader) {
-      this.stats.refused['not-leader']++;
-      this.writeNotLeader(connection.replies, request, replica);
-      connection.replied();
+      this.#redirect(replica, request, connection);
       return;
     }
-    const checked = checkWrites(connection, request, body.subarray(WRITE_HEAD_BYTES), connection.replies);
+    const { admission } = this;
+    const account = admission.accounts.open(connection);
+    const entry = body.subarray(WRITE_HEAD_BYTES);
+    const isUrgent = account.user.limiter !== undefined && outlineOf(entry)?.isUrgent === true;
+    const overRate = admission.checkRate(account, entryCount(entry), entry.length, isUrgent);
+    if (overRate !== undefined) {
+      this.stats.refused[overRate.reason]++;
+      reject(overRate, request, timeLeftMs, connection);
+      return;
+    }
+    const origin = { connection, account, replica, request };
+    const isDivided = this.#options.failpoints?.take('writes-divided') === true;
+    if (!isDivided && admission.mayPropose(replica, account, weightOf(entry)))
+      this.#propose(origin, entry, connection);
+    else this.#queue(origin, entry, timeLeftMs, isDivided ? 1 : limits.batchCommands);
+  }
+
+  #redirect(replica: Replica, request: number, target: ReplyTarget): void {
+    this.stats.refused['not-leader']++;
+    this.writeNotLeader(target.replies, request, replica);
+    target.replied();
+  }
+
+  #queue(origin: WriteOrigin, entry: Uint8Array, timeLeftMs: number, partCommandsMax: number): void {
+    const { connection, replica, request } = origin;
+    const outline = outlineOf(entry);
+    if (outline === undefined) {
+      // Validation tells the client what is malformed.
+      this.#propose(origin, entry, connection);
+      return;
+    }
+    const writes = new QueuedWrites({
+      ...origin,
+      ...outline,
+      entry,
+      partCommandsMax,
+      deadlineMs: this.now() + PROPOSE_SHARE * timeLeftMs,
+      propose: (part, target) => {
+        const isRunning =
+          this.#options.host.replica(replica.group.gid) === replica && replica.broken === undefined;
+        if (isRunning && replica.isLeader) this.#propose(origin, part, target);
+        else this.#redirect(replica, request, target);
+      },
+      reject: (rejection, target) => {
+        this.stats.refused[rejection.reason]++;
+        reject(rejection, request, timeLeftMs, target);
+      },
+    });
+    this.admission.queueWrites(replica, writes);
+  }
+
+  #propose(
+    { connection, account, replica, request }: WriteOrigin,
+    batch: Uint8Array,
+    target: ReplyTarget,
+  ): void {
+    const checked = checkWrites(connection, request, batch, target.replies);
     if (checked === undefined) {
-      connection.replied();
+      target.replied();
       return;
     }
     const { denials } = checked;
@@ -136,8 +232,8 @@ export class RpcService implements BatchOwner {
     if (isSupportedFormat(entry[0]) && entry[0] > group.format) {
       // The config is ahead of a group until its leader has proposed the upgrade entry.
       const why = `the group has not switched to format ${entry[0]} yet`;
-      writeBatchWait(connection.replies, request, BatchStatus.notNow, 50, why);
-      connection.replied();
+      writeBatchWait(target.replies, request, BatchStatus.notNow, 50, why);
+      target.replied();
       return;
     }
     const { shardCount, knownShards, hasher } = this.#options;
@@ -149,7 +245,7 @@ export class RpcService implements BatchOwner {
       0,
       placement,
       {
-        admits: this.#options.throttle.admitsFor(gid),
+        admits: this.#options.throttle.admitsFor(replica.group.gid),
         admitsRange: (shard, keysMax) => ranges.admit(group, shard, keysMax),
         onRangeDelete: ({ value }) => connection.access.recordRangeDelete(value),
         reservations: { gate: group.reservations, now: this.logTime },
@@ -158,16 +254,17 @@ export class RpcService implements BatchOwner {
     );
     if (malformed !== undefined) {
       ranges.keys = keysBefore;
-      writeMalformed(connection.replies, request, malformed);
-      connection.replied();
+      writeMalformed(target.replies, request, malformed);
+      target.replied();
       return;
     }
     this.stats.writes += entryCount(entry);
     this.#options.observer.onWrites(checked.entry);
     const rangeKeys = ranges.keys - keysBefore;
+    const part = this.admission.beginProposal(replica, account, weightOf(entry));
     this.#options.host.propose(
       replica,
-      new WriteBatch(this, replica, connection, request, entry, rangeKeys, denials),
+      new WriteBatch(this, replica, target, request, entry, rangeKeys, part, denials),
     );
   }
 
@@ -183,12 +280,26 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
+    const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
+    const account = this.admission.accounts.open(connection);
+    const overRate = isServedHere
+      ? this.admission.checkRate(account, head.count, body.length, false)
+      : undefined;
+    if (overRate !== undefined) {
+      reject(overRate, head.request, head.timeLeftMs, connection);
+      return;
+    }
     this.stats.reads += head.count;
     this.#options.observer.onReads(body, from.at);
     const now = this.#options.now();
     const bytesMax = this.#options.failpoints?.take('read-page-cut') === true ? 0 : RESULT_BYTES_SOFT;
-    const work = new ClientReadBatch(this, replica, connection, { head, body, at: from.at, bytesMax }, now);
-    const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
+    const work = new ClientReadBatch(
+      this,
+      replica,
+      connection,
+      { head, body, at: from.at, bytesMax, account },
+      now,
+    );
     if (isServedHere && replica.machine.prefetcher.isActive)
       this.#prefetch(replica, work, connection, head, from);
     else this.#serve(replica, work, connection, head);

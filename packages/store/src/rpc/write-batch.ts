@@ -1,4 +1,4 @@
-import type { Writer } from '@flotilla/base';
+import type { TransferPart, Writer } from '@flotilla/base';
 import type { Proposal, ReadBatch, Refusal, Replica } from '@flotilla/host';
 import {
   BatchStatus,
@@ -10,6 +10,7 @@ import {
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
+import type { Admission } from '../admission/admission.ts';
 import { type Denials, insertDenials } from '../auth/check-writes.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
@@ -17,14 +18,20 @@ import { replaceResults } from '../tiering/failed-results.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import type { ClientConnection } from './client-connection.ts';
 
+/** Receives the reply to a batch, or to a part of one. */
+export type ReplyTarget = Pick<ClientConnection, 'replies' | 'replied'>;
+
 /** What batches need from the service. */
 export interface BatchOwner {
   now(): number;
   readonly logTime: () => number;
+  readonly admission: Admission;
   readonly coldReads: ColdReads;
   readonly recalls: Recalls;
   stampFor(replica: Replica): number;
   isSureToLead(replica: Replica): boolean;
+  /** Runs work on the replica's state. Returns false if the replica has stopped, before or during it. */
+  attempt(replica: Replica, work: () => void): boolean;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   writeRefused(refusal: Refusal): void;
   /** Called when a write batch has been answered. Releases the keys reserved for its range deletes. */
@@ -39,30 +46,31 @@ export class WriteBatch implements Proposal {
   readonly data: Uint8Array;
   readonly #owner: BatchOwner;
   readonly #replica: DataReplica;
-  readonly #connection: ClientConnection;
+  readonly #target: ReplyTarget;
   readonly #request: number;
   readonly #rangeKeys: number;
   readonly #denials: Denials | undefined;
-  readonly #arrivedAtMs: number;
+  readonly #part: TransferPart;
   #resultsAt = -1;
 
   constructor(
     owner: BatchOwner,
     replica: DataReplica,
-    connection: ClientConnection,
+    target: ReplyTarget,
     request: number,
     entry: Uint8Array,
     rangeKeys: number,
+    part: TransferPart,
     denials?: Denials,
   ) {
     this.#owner = owner;
     this.#replica = replica;
-    this.#connection = connection;
+    this.#target = target;
     this.#request = request;
     this.data = entry;
     this.#rangeKeys = rangeKeys;
     this.#denials = denials;
-    this.#arrivedAtMs = owner.now();
+    this.#part = part;
   }
 
   spares(): boolean {
@@ -74,23 +82,23 @@ export class WriteBatch implements Proposal {
   }
 
   out(): Writer {
-    const { replies } = this.#connection;
+    const { replies } = this.#target;
     this.#resultsAt = beginResults(replies, this.#request);
     return replies;
   }
 
   applied(): void {
-    const { replies } = this.#connection;
+    const { replies } = this.#target;
     if (!this.#replica.machine.wanted.isEmpty)
-      replaceResults(replies, this.#owner.recalls.start(this.#replica, this.#arrivedAtMs));
+      replaceResults(replies, this.#owner.recalls.start(this.#replica, this.#part.sentAtMs));
     if (this.#denials !== undefined) insertDenials(replies, this.#resultsAt + 4, this.#denials);
     endResults(replies, this.#resultsAt);
-    this.#replied();
+    this.#replied(true);
   }
 
   refused(refusal: Refusal): void {
     this.#owner.writeRefused(refusal);
-    const { replies } = this.#connection;
+    const { replies } = this.#target;
     if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, this.#request, this.#replica);
     else {
       const { retryAfterMs, what } = refusal;
@@ -100,15 +108,16 @@ export class WriteBatch implements Proposal {
   }
 
   lost(): void {
-    const { replies } = this.#connection;
+    const { replies } = this.#target;
     // A state machine that stopped during this entry may have written a partial reply.
     if (this.#resultsAt >= 0) discardResults(replies, this.#resultsAt);
     writeBatchStatus(replies, this.#request, BatchStatus.unknown);
     this.#replied();
   }
 
-  #replied(): void {
-    this.#owner.writeAnswered(this.#arrivedAtMs, this.#rangeKeys);
-    this.#connection.replied();
+  #replied(isApplied = false): void {
+    this.#owner.admission.endProposal(this.#replica, this.#part, isApplied);
+    this.#owner.writeAnswered(this.#part.sentAtMs, this.#rangeKeys);
+    this.#target.replied();
   }
 }

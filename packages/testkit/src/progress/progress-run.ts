@@ -6,6 +6,7 @@ import { addUsers, checkSecret, guestCalls } from './access.ts';
 import { type ActionName, actionNames, ballast } from './actions.ts';
 import { type ApiClient, ApiCluster, pick } from './api-cluster.ts';
 import { expiringRecord } from './expiry.ts';
+import { checkFairShares } from './greedy.ts';
 import { hotKey } from './hot-key.ts';
 import { type Pair, Pairs } from './pairs.ts';
 import { checkSlowStore } from './slow-store.ts';
@@ -137,5 +138,6 @@ async function program(
   await traffic.stop();
   await checkAccounts(root);
   await checkSecret(root);
+  await checkFairShares(cluster);
   await checkSlowStore(cluster, root);
 }

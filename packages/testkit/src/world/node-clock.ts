@@ -14,6 +14,7 @@ export class NodeClock implements Clock {
   changes = 0;
   #origin: number;
   #wallOffset: number;
+  #busyUntilMs = 0;
   /** The clock's reading while suspended. */
   #suspendedAtMs: number | undefined;
   /** The clock's reading when it last resumed. Earlier timestamps are older than they appear. */
@@ -37,7 +38,16 @@ export class NodeClock implements Clock {
   }
 
   monoMs(): number {
-    return this.#suspendedAtMs ?? this.#origin + this.time.monoMs() * this.#rate;
+    return this.#suspendedAtMs ?? this.#origin + (this.time.monoMs() + this.busyMs) * this.#rate;
+  }
+
+  /** How far modelled work has taken the process ahead of the simulation. */
+  get busyMs(): number {
+    return this.#busyUntilMs === 0 ? 0 : Math.max(0, this.#busyUntilMs - this.time.monoMs());
+  }
+
+  work(ms: number): void {
+    this.#busyUntilMs = this.time.monoMs() + this.busyMs + ms;
   }
 
   get standsStill(): boolean {
@@ -99,7 +109,7 @@ export class NodeTimers implements Timers {
   set(delayMs: number, callback: () => void): TimerId {
     const { changes, time } = this.#clock;
     const dueMs = this.#clock.monoMs() + delayMs;
-    const id = time.set(this.#trueMs(delayMs), () => {
+    const id = time.set(this.#clock.busyMs + this.#trueMs(delayMs), () => {
       if (changes === this.#clock.changes) this.#enter(id, callback);
       else this.#due(id, dueMs, callback);
     });
@@ -151,6 +161,11 @@ export class NodeTimers implements Timers {
   }
 
   soon(callback: () => void): void {
-    this.#clock.time.soon(() => this.#gate.enter(callback));
+    this.#clock.time.soon(() => {
+      const { time } = this.#clock;
+      // As in Node.js, the input that arrives during a callback is handled first.
+      if (this.#clock.busyMs > 0) time.set(this.#clock.busyMs, () => this.#gate.enter(callback));
+      else this.#gate.enter(callback);
+    });
   }
 }

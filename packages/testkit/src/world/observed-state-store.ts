@@ -15,6 +15,7 @@ import { CheckFailure } from '../checkers/failure.ts';
 import type { StubChanges } from '../tiering/stub-changes.ts';
 import { type ProcessGate, ReadFailure } from './process-gate.ts';
 import type { RecordChanges } from './record-changes.ts';
+import type { SimProcessor } from './sim-processor.ts';
 import { StateDigests } from './state-digests.ts';
 import type { OpenState } from './state-disks/state-disk.ts';
 import type { StoreWatch } from './store-watch.ts';
@@ -28,6 +29,7 @@ export class ObservedStateStore implements StateStore {
   readonly #inner: OpenState;
   readonly #watch: StoreWatch;
   readonly #gate: ProcessGate;
+  readonly #processor: SimProcessor;
   readonly #digests: StateDigests;
   #failsNextRead = false;
   #writeBack: (() => void) | undefined;
@@ -36,6 +38,7 @@ export class ObservedStateStore implements StateStore {
     inner: OpenState,
     watch: StoreWatch,
     gate: ProcessGate,
+    processor: SimProcessor,
     stubs: StubChanges,
     changes?: RecordChanges,
   ) {
@@ -45,6 +48,7 @@ export class ObservedStateStore implements StateStore {
     this.#inner = inner;
     this.#watch = watch;
     this.#gate = gate;
+    this.#processor = processor;
     this.#digestSurvivingState(NOTHING, undefined);
     watch.stateOpened(this.#digests);
   }
@@ -65,8 +69,9 @@ export class ObservedStateStore implements StateStore {
     this.#failsNextRead = true;
   }
 
-  #checkReadable(): void {
+  #beginRead(): void {
     if (this.#failsNextRead) throw new ReadFailure('injected: a value cannot be read');
+    this.#processor.charge('seek');
   }
 
   put(key: Uint8Array, value: Uint8Array, formerLength?: number): void {
@@ -88,6 +93,8 @@ export class ObservedStateStore implements StateStore {
   }
 
   #observe(key: Uint8Array, value: Uint8Array | undefined): void {
+    this.#processor.charge('write');
+    this.#processor.charge('writtenByte', value?.length ?? 0);
     const former = this.#inner.raw.get(key);
     this.#digests.change(key, former, value);
     this.#stubs.written(key, former, value);
@@ -166,12 +173,12 @@ export class ObservedStateStore implements StateStore {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    this.#checkReadable();
+    this.#beginRead();
     return this.#inner.get(key);
   }
 
   getHead(key: Uint8Array): Uint8Array | undefined {
-    this.#checkReadable();
+    this.#beginRead();
     return this.#inner.getHead === undefined ? this.#inner.get(key) : this.#inner.getHead(key);
   }
 
@@ -181,7 +188,11 @@ export class ObservedStateStore implements StateStore {
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
     options?: ScanOptions,
   ): void {
-    this.#checkReadable();
-    this.#inner.scan(from, to, visit, options);
+    this.#beginRead();
+    const charged: typeof visit = (...record) => {
+      this.#processor.charge('step');
+      return visit(...record);
+    };
+    this.#inner.scan(from, to, charged, options);
   }
 }

@@ -20,6 +20,7 @@ import { ObservedLogStore } from './observed-log-store.ts';
 import { ObservedStateStore } from './observed-state-store.ts';
 import { ProcessGate } from './process-gate.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
+import { SimProcessor } from './sim-processor.ts';
 import type { SimWorld } from './sim-world.ts';
 import { PlainDisk } from './state-disks/plain-disk.ts';
 import type { IoErrors, StateDisk } from './state-disks/state-disk.ts';
@@ -187,8 +188,11 @@ export class SimStore {
     const gate = new ProcessGate();
     const timers = new NodeTimers(this.#clock, gate);
     const network = world.hub.network(this.id);
+    const processor = new SimProcessor(this.#clock, gate, world);
     const gated = new GatedNetwork(network, gate, (bytes) => {
       world.events.mixFrame(this.#starts, bytes);
+      processor.charge('frame');
+      processor.charge('byte', bytes.length);
     });
     const log = this.losses.tolerant(world.log(this.id), this.#log);
     const failpoints = world.failpoints.of(`${this.id} ${run}`);
@@ -205,7 +209,7 @@ export class SimStore {
     const state = this.#state.open({ timers, gate, log, storageFormat: () => this.storageFormat });
     const changes = world.recordListeners.length === 0 ? undefined : new RecordChanges();
     const stubs = new StubChanges(world.objects.uploads);
-    const stateStore = new ObservedStateStore(state, watch, gate, stubs, changes);
+    const stateStore = new ObservedStateStore(state, watch, gate, processor, stubs, changes);
     const started = new StoreProcess({
       metadata: this.#metadata,
       network: gated,

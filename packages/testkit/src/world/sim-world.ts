@@ -14,6 +14,7 @@ import { SimFailpoints } from './failpoints.ts';
 import type { FrameFaults } from './observed-links.ts';
 import type { RecordChange } from './record-changes.ts';
 import { type LinkQuality, quietLinks, SimLinks } from './sim-links.ts';
+import type { WorkCosts } from './sim-processor.ts';
 import { WatchedTime } from './watched-time.ts';
 
 /** The environment shared by all stores and clients of a simulation. The seed determines every event. */
@@ -38,6 +39,8 @@ export class SimWorld {
   readonly deaf: Map<string, string> = new Map();
   /** Link quality when no fault is active. */
   readonly quality: LinkQuality;
+  /** If undefined, the work of stores takes no time. */
+  costs: WorkCosts | undefined;
   readonly failpoints: SimFailpoints;
   /** How often each event was logged, by any node. */
   readonly logged: Map<string, number> = new Map();

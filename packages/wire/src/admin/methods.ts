@@ -3,6 +3,8 @@ import type { ControlValue } from '@flotilla/ports';
 import {
   type AuthChange,
   type Identity,
+  type LimitChange,
+  limitChangeFields,
   readAuthChange,
   readEncodedPolicy,
   readIdentity,
@@ -129,6 +131,7 @@ export interface AdminParams {
   readonly verifyCold: { readonly shard: number; readonly cursor: Uint8Array };
   readonly whoami: Record<never, never>;
   readonly authPolicy: Record<never, never>;
+  readonly limitUser: Change & LimitChange;
   readonly changeAuth: Change & { readonly change: AuthChange };
   readonly upgradeStatus: Record<never, never>;
   /** Idempotent, so it needs no request id. */
@@ -179,6 +182,7 @@ export interface AdminResults {
   readonly whoami: Identity;
   /** Includes the hashes of tokens. */
   readonly authPolicy: { readonly policy: string | undefined };
+  readonly limitUser: ChangeResult;
   readonly changeAuth: ChangeResult;
   readonly upgradeStatus: UpgradeStatus;
   readonly finalizeUpgrade: ChangeResult;
@@ -333,6 +337,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   // Access control
   whoami: { access: 'user', params: {}, result: readIdentity },
   authPolicy: { access: 'admin', params: {}, result: resultOf({ policy: optionalOf(readEncodedPolicy) }) },
+  limitUser: { access: 'change', params: { ...change, ...limitChangeFields }, result: changeResult },
   changeAuth: { access: 'change', params: { ...change, change: readAuthChange }, result: changeResult },
 };
 

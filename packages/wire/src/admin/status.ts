@@ -16,6 +16,7 @@ import {
   textUpTo,
 } from '../control-fields.ts';
 import { limits } from '../limits.ts';
+import { readUserLoads, type UserLoad } from './user-load.ts';
 
 /** Cluster status: a summary, problems, stores, groups and moves. */
 
@@ -168,6 +169,8 @@ export type StatusPage = {
   readonly moves: readonly MoveStatus[];
   /** Sorted by descending operation rate. */
   readonly hottest: readonly HotShard[];
+  /** The users with the highest cost at a store, in descending order. Absent if no store reports any. */
+  readonly users?: readonly UserLoad[] | undefined;
   /** Opaque cursor of the next page; empty on the last one. */
   readonly next: string;
 };
@@ -272,5 +275,6 @@ export const readStatusPage: (value: ControlValue) => StatusPage = resultOf<Stat
   groups: listOf(limits.groupsMax, groupStatus),
   moves: listOf(limits.shardCountMax, moveStatus),
   hottest: listOf(HOT_SHARDS_MAX, hotShard),
+  users: optionalOf(readUserLoads),
   next: text,
 });

@@ -1,5 +1,15 @@
 import type { ControlValue } from '@flotilla/ports';
-import { fields, flag, invalidField, list, optional, text } from '../control-fields.ts';
+import {
+  count,
+  fields,
+  flag,
+  invalidField,
+  list,
+  optional,
+  optionalOf,
+  type Schema,
+  text,
+} from '../control-fields.ts';
 import {
   authLimits,
   decodeAuthPolicy,
@@ -23,6 +33,19 @@ export type AuthChange =
   | { readonly action: 'removeUser' | 'removeRole'; readonly name: string }
   /** Adds the users and roles of a backup, and enables access control if the backup had it. */
   | { readonly action: 'import'; readonly policy: string };
+
+/** Changes the rate limits of a user. An undefined rate stays as it is, and 0 removes its limit. */
+export type LimitChange = {
+  readonly name: string;
+  readonly operationsPerSecond: number | undefined;
+  readonly bytesPerSecond: number | undefined;
+};
+
+export const limitChangeFields: Schema<LimitChange> = {
+  name: readAuthName,
+  operationsPerSecond: optionalOf(count),
+  bytesPerSecond: optionalOf(count),
+};
 
 export type Identity = {
   /** Undefined if the credential belongs to no user. */

@@ -1,4 +1,4 @@
-import { DecodeError, isStoreId } from '@flotilla/base';
+import { DecodeError, isCount, isStoreId } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { count, fields, flag, invalidField, list } from '../control-fields.ts';
 import { limits } from '../limits.ts';
@@ -31,9 +31,17 @@ export type UserFields = {
   readonly tokens: readonly string[];
 };
 
+/** The rates that each store allows a user. 0 means no limit. */
+export type UserLimits = {
+  readonly operationsPerSecond: number;
+  readonly bytesPerSecond: number;
+};
+
 export type UserRecord = UserFields & {
   /** Marks the user's sessions. It is never reused. */
   readonly id: number;
+  /** Since format 4. */
+  readonly limits?: UserLimits | undefined;
 };
 
 export type AuthPolicy = {
@@ -84,8 +92,21 @@ export function readUserFields(value: ControlValue, where: string): UserFields {
   };
 }
 
+/** Never throws, because older formats accept any value in this field. */
+function limitsOf(value: ControlValue): Pick<UserRecord, 'limits'> {
+  const { operationsPerSecond = -1, bytesPerSecond = -1 } = (value ?? {}) as Partial<UserLimits>;
+  return isCount(operationsPerSecond) && isCount(bytesPerSecond)
+    ? { limits: { operationsPerSecond, bytesPerSecond } }
+    : {};
+}
+
 function userRecord(value: ControlValue, where: string): UserRecord {
-  return { ...readUserFields(value, where), id: count(fields(value, where).id, `${where}.id`, USER_ID_MAX) };
+  const user = fields(value, where);
+  return {
+    ...readUserFields(value, where),
+    id: count(user.id, `${where}.id`, USER_ID_MAX),
+    ...limitsOf(user.limits),
+  };
 }
 
 /** Encodes the users and roles as JSON. The encoding is canonical: it has these fields, in this order. */
@@ -101,6 +122,9 @@ export function encodeAuthPolicy(policy: AuthPolicy): string {
     'tokens',
     'read',
     'write',
+    'limits',
+    'operationsPerSecond',
+    'bytesPerSecond',
   ];
   return JSON.stringify(policy, names);
 }

@@ -40,6 +40,8 @@ export const FrameKind = {
   /** The sender's disk is nearly full, or has recovered. No body; applies until the connection closes. */
   diskShort: 29,
   diskRoom: 30,
+  /** The sender serves a light client under load, and asks for short queues during the next second. No body. */
+  lightClients: 31,
   /** Between stores, bulk lane. */
   snapshotOffer: 32,
   snapshotChunk: 33,

@@ -14,7 +14,7 @@ test('a completed batch releases its operations for garbage collection', () => {
     onRefusal: () => {},
     onLost: () => {},
   };
-  const batch = new Batch(owner, { batchesInFlight: 0 } as Lane, {} as Link, [{} as Operation]);
+  const batch = new Batch(owner, { batchesInFlight: 0 } as Lane, {} as Link, [{} as Operation], 0, 0);
   batch.onReply({
     request: 1,
     status: BatchStatus.results,

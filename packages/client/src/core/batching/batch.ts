@@ -51,16 +51,32 @@ export class Batch implements Pending {
   readonly link: Link;
   readonly operations: number;
   readonly isLargeRead: boolean;
+  readonly sentAtMs: number;
+  readonly timeLeftMs: number;
+  /** Of its lane, once it was sent. */
+  readonly operationsInFlight: number;
+  readonly bytes: number;
   /** Cleared once every operation has its result. */
   list: readonly Operation[];
   /** The responding replica has not applied a move yet. */
   isBehind = false;
+  /** The operations that the store had no time or space for. */
+  deferred = 0;
   /** The entry format of a batch of writes. */
   format: number = ENTRY_FORMAT;
   readonly #owner: BatchOwner;
   #handled = 0;
 
-  constructor(owner: BatchOwner, lane: Lane, link: Link, list: readonly Operation[]) {
+  constructor(
+    owner: BatchOwner,
+    lane: Lane,
+    link: Link,
+    list: readonly Operation[],
+    bytes: number,
+    sentAtMs: number,
+  ) {
+    this.sentAtMs = sentAtMs;
+    this.bytes = bytes;
     this.#owner = owner;
     this.lane = lane;
     this.link = link;
@@ -68,10 +84,13 @@ export class Batch implements Pending {
     this.operations = list.length;
     this.isLargeRead = !lane.isWrite && list.length >= largeReadCount(list.at(-1) as ReadOperation);
     this.#count(1);
+    this.timeLeftMs = Math.floor((list.at(-1) as Operation).deadlineMs - sentAtMs);
+    this.operationsInFlight = lane.operationsInFlight;
   }
 
   #count(step: 1 | -1): void {
     this.lane.batchesInFlight += step;
+    this.lane.operationsInFlight += step * this.operations;
     if (this.isLargeRead) this.lane.largeReadsInFlight += step;
     if (this.lane.isWrite) this.link.writeBatches += step;
   }

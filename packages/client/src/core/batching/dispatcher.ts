@@ -1,12 +1,13 @@
-import { type Outcome, utf8Decode } from '@flotilla/base';
+import { utf8Decode } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
-import { FrameKind, hasSession } from '@flotilla/wire';
+import { FrameKind, hasSession, isKeyRead, isUrgentCommand } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
 import {
   BY_KEY,
   type Operation,
+  outcomeOf,
   Phase,
   type ReadOperation,
   WriteOperation,
@@ -23,22 +24,16 @@ import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { FinalCommands } from './final-commands.ts';
 import { OperationQueue } from './operation-queue.ts';
+import { beginNextScan, shedLoad, shortestBacklogMs } from './overload.ts';
 import { ReplyHandler } from './reply-handler.ts';
-
-export function outcomeOf(operation: Operation): Outcome {
-  const isDoubtful =
-    operation instanceof WriteOperation &&
-    operation.changesData &&
-    (operation.doubtful || operation.phase === Phase.sent);
-  return isDoubtful ? 'unknown' : 'not-applied';
-}
 
 /**
  * Whether an operation goes to the front of its queue. Whatever holds a sequence number, as a transaction does, must
  * not wait behind writes that wait for the window.
  */
 function goesFirst(operation: Operation, isRetry: boolean): boolean {
-  if (!(operation instanceof WriteOperation)) return isRetry;
+  if (!(operation instanceof WriteOperation))
+    return isRetry || (operation.isContinuation && !isKeyRead((operation as ReadOperation).kind));
   if (!hasSession(operation.op)) return true;
   return isRetry && (operation.session !== undefined || operation.retryReason !== retryReasons.cold);
 }
@@ -117,6 +112,10 @@ export class Dispatcher implements DispatchContext {
   /** Operations that are not settled yet. */
   get openOperations(): number {
     return this.#count;
+  }
+
+  get backlogMs(): number {
+    return shortestBacklogMs(this.#groups.values());
   }
 
   get parkedOperations(): number {
@@ -213,7 +212,9 @@ export class Dispatcher implements DispatchContext {
       return;
     }
     const isWrite = operation instanceof WriteOperation;
-    const lane = isWrite ? group.writeLane() : this.#readLane(group, operation as ReadOperation);
+    const lane = isWrite
+      ? this.#writeLane(group, operation)
+      : this.#readLane(group, operation as ReadOperation);
     const isRetry = operation.phase !== Phase.idle;
     operation.phase = Phase.queued;
     if (operation.fallback !== undefined) lane.hasFallbacks = true;
@@ -359,8 +360,17 @@ export class Dispatcher implements DispatchContext {
     return group;
   }
 
+  /** An urgent command gets a batch of its own only if it would otherwise be delayed. */
+  #writeLane(group: Group, operation: WriteOperation): Lane {
+    const lane = group.writeLane();
+    if (!isUrgentCommand(operation)) return lane;
+    const isDelayed =
+      lane.retryReason?.kind === 'overload' || lane.isSlow || lane.bytes > this.settings.batchBytesMax;
+    return isDelayed ? group.urgentLane() : lane;
+  }
+
   #readLane(group: Group, operation: ReadOperation): Lane {
-    return group.readLane(operation.level, operation.maxAgeMs);
+    return group.readLane(operation.level, operation.maxAgeMs, !isKeyRead(operation.kind));
   }
 
   #park(operation: Operation, retryReason: RetryReason): void {
@@ -375,6 +385,8 @@ export class Dispatcher implements DispatchContext {
     this.#earlyLanes.length = 0;
     const now = this.ports.clock.monoMs();
     for (const lane of [...this.#backlog]) {
+      if (lane.kind === 'ranges') beginNextScan(lane, now);
+      if (lane.drain.isKnown) shedLoad(this, lane, now);
       let hasSent = false;
       while (this.#pump(lane, now)) hasSent = true;
       if (lane.length > 0 && lane.routesVersion !== this.routes.version) this.#reroute(lane);
@@ -412,7 +424,8 @@ export class Dispatcher implements DispatchContext {
     const choice = chooseTarget(lane, this.links, this.settings.region, now);
     if ('link' in choice) {
       if (inFlight > 0 && isWorthWaiting(lane, choice.link)) return false;
-      const capacity = choice.link.isCrowded ? 0 : this.settings.inFlightMax - choice.link.inFlight;
+      const linkRoom = choice.link.isCrowded ? 0 : this.settings.inFlightMax - choice.link.inFlight;
+      const capacity = Math.min(linkRoom, lane.congestion.room(lane.operationsInFlight));
       return capacity > 0 && this.#send(lane, choice.link, capacity, now);
     }
     group.search.miss(now);
@@ -470,7 +483,7 @@ export class Dispatcher implements DispatchContext {
       const writes = collectWrites(this, lane, link, maxOperations, now);
       if (writes === undefined) return false;
       const { list, session, bytes } = writes;
-      const batch = new Batch(this.#replyHandler, lane, link, list);
+      const batch = new Batch(this.#replyHandler, lane, link, list, bytes, now);
       batch.format = formatOfBatch(list, this.routes);
       const out = encodeWrites(list, session, batch.format, lane.group.gid, request, this.routes, bytes, now);
       this.#batches.add(batch);
@@ -480,7 +493,7 @@ export class Dispatcher implements DispatchContext {
     const reads = collectReads(this, lane, link, maxOperations);
     if (reads === undefined) return false;
     const out = encodeReads(reads.list, lane, request, this.routes, reads.bytes, now);
-    const batch = new Batch(this.#replyHandler, lane, link, reads.list);
+    const batch = new Batch(this.#replyHandler, lane, link, reads.list, reads.bytes, now);
     this.#batches.add(batch);
     link.request(out, FrameKind.read, request, batch);
     if (batch.isLargeRead) link.flush();

@@ -9,6 +9,15 @@ export class OperationQueue {
   #first: Operation | undefined;
   #last: Operation | undefined;
   #length = 0;
+  #bytes = 0;
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get last(): Operation | undefined {
+    return this.#last;
+  }
 
   get length(): number {
     return this.#length;
@@ -22,6 +31,7 @@ export class OperationQueue {
     else this.#last.behind = operation;
     this.#last = operation;
     this.#length++;
+    this.#bytes += operation.bytes;
   }
 
   peek(): Operation | undefined {
@@ -46,6 +56,7 @@ export class OperationQueue {
     operation.ahead = undefined;
     operation.behind = undefined;
     this.#length--;
+    this.#bytes -= operation.bytes;
   }
 
   /** Removes and returns all operations, in order. */

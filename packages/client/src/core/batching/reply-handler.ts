@@ -23,6 +23,7 @@ import { isReachable } from '../routing/targets.ts';
 import type { Batch, BatchOwner } from './batch.ts';
 import { failExpired } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
+import { failOverloaded, recordReply } from './overload.ts';
 
 /** Retries of a write whose session is ahead of log time before later writes switch sessions. */
 const SESSION_PAUSES_MAX = 3;
@@ -107,13 +108,14 @@ export class ReplyHandler implements BatchOwner {
     const { lane, link } = batch;
     this.#dispatcher.batchEnded(batch);
     this.#dispatcher.budget.succeed();
-    lane.congestion.onSuccess();
+    const now = this.#now();
+    recordReply(batch, now);
     lane.overloads = 0;
     lane.misses = 0;
     lane.search.end();
     lane.retryReason = undefined;
     if (lane.needsLeader) lane.group.confirmLeader(link.storeId);
-    else if (batch.isBehind) lane.skip(link.storeId, this.#now());
+    else if (batch.isBehind) lane.skip(link.storeId, now);
   }
 
   onRefusal(batch: Batch, reply: Exclude<BatchReply, { status: typeof BatchStatus.results }>): void {
@@ -168,6 +170,7 @@ export class ReplyHandler implements BatchOwner {
   onLost(batch: Batch, operations: readonly Operation[]): void {
     const { lane, link } = batch;
     this.#dispatcher.batchEnded(batch);
+    lane.drain.reset();
     if (lane.needsLeader && (lane.group.leader === link.storeId || lane.group.leader === undefined)) {
       lane.group.forgetLeader();
       lane.group.replicaCursor++;
@@ -220,8 +223,9 @@ export class ReplyHandler implements BatchOwner {
   #notReady(batch: Batch, operation: Operation, retryAfterMs: number): void {
     const dispatcher = this.#dispatcher;
     if (retryAfterMs === 0) {
-      // The read did not fit in the reply, or the write exceeded the entry's work limit. The operations ahead
+      // The operation did not fit in the reply, in the entry's work limit or in the store's time. The operations ahead
       // of it have finished, so it retries immediately and keeps its position.
+      batch.deferred++;
       operation.retryReason = retryReasons.crowded;
       dispatcher.route(operation);
       return;
@@ -363,6 +367,7 @@ export class ReplyHandler implements BatchOwner {
   #notServing(batch: Batch, leader: string, address: string): void {
     const { lane, link } = batch;
     const { links, ports } = this.#dispatcher;
+    lane.drain.reset();
     const now = this.#now();
     if (!lane.needsLeader) {
       lane.skip(link.storeId, now);
@@ -399,18 +404,15 @@ export class ReplyHandler implements BatchOwner {
   #overloaded(batch: Batch, retryAfterMs: number, why: string): void {
     const dispatcher = this.#dispatcher;
     const retryReason = overload(why);
-    if (!dispatcher.budget.take(this.#now())) {
-      for (const operation of batch.list) {
-        if (operation.phase === Phase.done) continue;
-        operation.phase = Phase.waiting;
-        const where = `group ${batch.lane.group.gid} on store ${batch.link.storeId}`;
-        const advice = 'reduce the load or retry later';
-        dispatcher.fail(
-          operation,
-          'overloaded',
-          `${where} is overloaded: ${why}; the retry budget is exhausted: ${advice}`,
-        );
-      }
+    const now = this.#now();
+    const problem = `group ${batch.lane.group.gid} on store ${batch.link.storeId} is overloaded: ${why}`;
+    for (const operation of batch.list)
+      if (operation.deadlineMs <= now + retryAfterMs)
+        failOverloaded(dispatcher, operation, problem, retryAfterMs);
+    if (batch.list.every(({ phase }) => phase === Phase.done)) return;
+    if (!dispatcher.budget.take(now)) {
+      for (const operation of batch.list)
+        failOverloaded(dispatcher, operation, `${problem}; the retry budget is exhausted`, retryAfterMs);
       return;
     }
     batch.lane.overloads++;

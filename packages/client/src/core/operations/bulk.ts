@@ -43,10 +43,12 @@ export abstract class Bulk<Item extends WriteOperation | ReadOperation> {
     // Refills half of the window at a time. Refilling after each reply makes the batches smaller and smaller.
     if (2 * this.#open.size > countMax || 2 * this.#openBytes > bytesMax) return;
     const deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
+    const isContinuation = this.#next > 0;
     while (!this.#isDone && this.#next < this.#count) {
       if (this.#open.size > 0 && (this.#open.size >= countMax || this.#openBytes >= bytesMax)) return;
       const item = this.create(this.#next++);
       item.deadlineMs = deadlineMs;
+      item.isContinuation = isContinuation;
       item.measure();
       this.#open.add(item);
       this.#openBytes += item.bytes;

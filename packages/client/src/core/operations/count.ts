@@ -47,6 +47,7 @@ export class RangeCount {
   readonly #done: () => void;
   readonly #waiting: Position[] = [];
   readonly #open = new Set<CountRead>();
+  #hasResults = false;
   #isDone = false;
 
   constructor(core: ClientCore, range: KeyRange, options: CountOptions, done: () => void) {
@@ -76,6 +77,7 @@ export class RangeCount {
   readSettled(read: CountRead): void {
     const { result } = read;
     this.#open.delete(read);
+    this.#hasResults = true;
     if (this.#isDone) return;
     if (read.failure !== undefined) {
       this.#finish(read.failure);
@@ -112,6 +114,7 @@ export class RangeCount {
     const canCount = supports(core.routes.config?.format ?? 0, 'countReads');
     const read = new CountRead(this);
     read.kind = canCount ? ReadKind.count : ReadKind.scanKeys;
+    read.isContinuation = this.#hasResults;
     read.shard = shard;
     read.depth = depth;
     read.key = from;

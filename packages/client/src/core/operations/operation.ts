@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, type Outcome } from '@flotilla/base';
 import { type Command, commandBytes, Op, type Read, ReadKind, ReadLevel, type Result } from '@flotilla/wire';
 import type { ClientFailure, RetryReason } from '../failure.ts';
 import type { Session } from '../retry/session.ts';
@@ -28,6 +28,8 @@ export abstract class Operation {
   depth = 0;
   /** The shard was derived from the key. Otherwise a split settles the operation, and its owner forks it. */
   isKeyed = false;
+  /** Its call has already received results, so the client does not refuse it. A read of a range also goes first. */
+  isContinuation = false;
   epoch = 0;
   key: Uint8Array = EMPTY_BYTES;
   /** Monotonic time; covers all attempts. */
@@ -119,4 +121,12 @@ export abstract class ReadOperation extends Operation implements Read {
   measure(): void {
     this.bytes = 64 + this.key.length + this.to.length + (this.otherShards?.length ?? 0);
   }
+}
+
+export function outcomeOf(operation: Operation): Outcome {
+  const isDoubtful =
+    operation instanceof WriteOperation &&
+    operation.changesData &&
+    (operation.doubtful || operation.phase === Phase.sent);
+  return isDoubtful ? 'unknown' : 'not-applied';
 }

@@ -92,6 +92,7 @@ export class ScanCursor {
   #missing = 0;
   #remaining: number;
   #started = false;
+  #hasResults = false;
   #closed = false;
   #waiter: (() => void) | undefined;
   #shardCount = 0;
@@ -175,6 +176,7 @@ export class ScanCursor {
       this.#fail(page.failure);
       return;
     }
+    this.#hasResults = true;
     if (result?.status === Status.split) {
       this.#divide(stream, this.#core.routes.children(stream.set), this.#deadlineMs());
       return;
@@ -317,6 +319,7 @@ export class ScanCursor {
     const page = new Page(this, stream);
     page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
     if (this.#options.expiries === true) page.kind = ReadKind.scanExpiries;
+    page.isContinuation = this.#hasResults;
     page.needsTtl = withTtl;
     page.shard = set.shard;
     page.depth = set.depth;

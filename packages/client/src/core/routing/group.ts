@@ -2,16 +2,20 @@ import type { StoreId } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { allReplicas, type GroupRecord, ReadLevel } from '@flotilla/wire';
 import { CongestionWindow } from '../batching/congestion-window.ts';
+import { DrainRate } from '../batching/drain-rate.ts';
 import { OperationQueue } from '../batching/operation-queue.ts';
 import type { RetryReason } from '../failure.ts';
 import type { Operation } from '../operations/operation.ts';
 
 /**
  * A lane queues operations for one group. Writes and each kind of read have separate lanes, because a frame
- * holds one kind and goes to one store.
+ * holds one kind and goes to one store. Urgent writes and reads of ranges have their own, so that their queues are separate.
  */
 
+type LaneKind = 'writes' | 'keys' | 'ranges';
+
 const WRITE_LANE = 0;
+const URGENT_LANE = -1;
 
 const FORGET_SEARCH_MS = 3_000;
 
@@ -40,16 +44,23 @@ export class Lane {
   readonly group: Group;
   readonly level: ReadLevel;
   readonly maxAgeMs: number;
+  readonly kind: LaneKind;
   readonly isWrite: boolean;
   /** Whether only the leader can serve the lane. */
   readonly needsLeader: boolean;
-  /** Retries. They are sent first, because they keep their session's floor from advancing. */
+  /** Sent first: retries, which keep their session's floor from advancing, and later steps of calls that have begun. */
   readonly retries: OperationQueue = new OperationQueue();
   readonly fresh: OperationQueue = new OperationQueue();
   batchesInFlight = 0;
+  operationsInFlight = 0;
   /** The number of large read batches among `batchesInFlight`. */
   largeReadsInFlight = 0;
   readonly congestion: CongestionWindow = new CongestionWindow();
+  readonly drain: DrainRate = new DrainRate();
+  /** The last batch took so long that urgent commands should not queue behind others. */
+  isSlow = false;
+  /** See `beginNextScan`. */
+  nextScanAtMs = 0;
   /** The lane sends nothing before this time. */
   pausedUntilMs = 0;
   timer: TimerId | undefined;
@@ -68,17 +79,22 @@ export class Lane {
   /** The routes version against which the queued operations were last checked. */
   routesVersion = 0;
 
-  constructor(group: Group, isWrite: boolean, level: ReadLevel, maxAgeMs: number) {
+  constructor(group: Group, kind: LaneKind, level: ReadLevel, maxAgeMs: number) {
     this.group = group;
-    this.isWrite = isWrite;
+    this.kind = kind;
+    this.isWrite = kind === 'writes';
     this.level = level;
     this.maxAgeMs = maxAgeMs;
     this.replicaCursor = group.replicaCursor;
-    this.needsLeader = isWrite || level === ReadLevel.linearizable;
+    this.needsLeader = this.isWrite || level === ReadLevel.linearizable;
   }
 
   get length(): number {
     return this.retries.length + this.fresh.length;
+  }
+
+  get bytes(): number {
+    return this.retries.bytes + this.fresh.bytes;
   }
 
   /** Directs the next batch to another replica. */
@@ -145,19 +161,28 @@ export class Group {
   }
 
   writeLane(): Lane {
-    return this.#lane(WRITE_LANE, true, ReadLevel.linearizable, 0);
+    return this.#lane(WRITE_LANE, 'writes', ReadLevel.linearizable, 0);
   }
 
-  readLane(level: ReadLevel, maxAgeMs: number): Lane {
-    return this.#lane(1 + level + 4 * maxAgeMs, false, level, maxAgeMs);
+  urgentLane(): Lane {
+    return this.#lane(URGENT_LANE, 'writes', ReadLevel.linearizable, 0);
   }
 
-  #lane(number: number, isWrite: boolean, level: ReadLevel, maxAgeMs: number): Lane {
+  readLane(level: ReadLevel, maxAgeMs: number, isRange: boolean): Lane {
+    return this.#lane(
+      1 + level + (isRange ? 4 : 0) + 8 * maxAgeMs,
+      isRange ? 'ranges' : 'keys',
+      level,
+      maxAgeMs,
+    );
+  }
+
+  #lane(number: number, kind: LaneKind, level: ReadLevel, maxAgeMs: number): Lane {
     let lane = this.lanes.get(number);
     if (lane === undefined) {
       // Callers choose `maxAgeMs`, so the number of lanes is unbounded unless idle ones are dropped.
       if (this.lanes.size > 16) this.#dropIdleLanes();
-      lane = new Lane(this, isWrite, level, maxAgeMs);
+      lane = new Lane(this, kind, level, maxAgeMs);
       this.lanes.set(number, lane);
     }
     return lane;

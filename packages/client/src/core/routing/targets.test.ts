@@ -23,7 +23,12 @@ function chosenStores(regions: Record<string, string>): unknown[] {
   });
   return [0, 1, 2].map((cursor) => {
     const group = new Group(must(config.groups[0], 'group 1'), cursor);
-    const choice = chooseTarget(group.readLane(ReadLevel.stale, 5_000), links, undefined, time.monoMs());
+    const choice = chooseTarget(
+      group.readLane(ReadLevel.stale, 5_000, false),
+      links,
+      undefined,
+      time.monoMs(),
+    );
     return 'link' in choice ? choice.link.storeId : choice;
   });
 }

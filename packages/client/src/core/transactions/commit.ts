@@ -16,10 +16,10 @@ import {
   transactionLimits,
 } from '@flotilla/wire';
 import { NEEDS_NEWER_FORMAT } from '../batching/collect.ts';
-import { outcomeOf } from '../batching/dispatcher.ts';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure, retryReasons } from '../failure.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
+import { outcomeOf } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
 import { coldDelayMs, conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';

@@ -2,7 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import { localBytesOf, ShardState } from '@flotilla/kv';
 import type { ReplicaRole } from '@flotilla/wire';
-import { limits, readSlowCopies } from '@flotilla/wire';
+import { limits, readSlowCopies, readUserLoads, type UserLoad } from '@flotilla/wire';
 import {
   enumeration,
   list,
@@ -79,6 +79,8 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly vitals: Vitals;
   /** Present only on request, and never in protocol format 1. Encoded separately: see `reportReply`. */
   readonly usage?: Usage;
+  /** Also encoded separately. */
+  readonly users?: readonly UserLoad[];
   /** The store's load has recently risen above its forecast. Also encoded separately. */
   readonly hasSpike?: true;
   /** A group that it leads is marked for a backup. Also encoded separately. */
@@ -189,6 +191,7 @@ export function reportReply(report: StoreReport): ControlObject {
     slowCopies: report.vitals.slowCopies,
     ...(report.usage === undefined ? {} : { usage: usageReport.encode(report.usage) }),
     ...(report.hasSpike === true ? { hasSpike: true } : {}),
+    ...(report.users === undefined ? {} : { users: report.users }),
     hasBackup: report.hasBackup,
     oldClients: report.oldClients,
     snapshots: report.snapshots,
@@ -214,6 +217,7 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
     ...(fields.sessionRows instanceof Uint8Array
       ? { sessionRows: sessionRowsReport.decode(fields.sessionRows) }
       : {}),
+    ...(fields.users === undefined ? {} : { users: readUserLoads(fields.users) }),
     ...(hasSpike === true ? { hasSpike } : {}),
     ...(hasBackup === true ? { hasBackup } : {}),
     ...(snapshots === undefined ? {} : { snapshots: readSnapshotReports(snapshots) }),

@@ -5,6 +5,7 @@ import {
   type GroupStatus,
   HOT_SHARDS_MAX,
   type HotShard,
+  highestLoads,
   incomingReplica,
   MovePhase,
   type MoveStatus,
@@ -63,6 +64,7 @@ export function wholeStatus({
     groups: groups.map(shown),
     moves: moves(config).slice(0, MOVES_SHOWN_MAX),
     hottest: hottest(groups, reports),
+    ...userLoads(reports),
   };
 }
 
@@ -197,6 +199,11 @@ function storeStatus(
     diskFreeBytes: vitals?.diskFreeBytes ?? 0,
     diskTotalBytes: vitals?.diskTotalBytes ?? 0,
   };
+}
+
+function userLoads(reports: ReadonlyMap<StoreId, StoreReport>): Pick<StatusPage, 'users'> {
+  const users = highestLoads([...reports.values()].flatMap((report) => report.users ?? []));
+  return users.length === 0 ? {} : { users };
 }
 
 /** Returns the busiest shards, excluding idle ones. */

@@ -1,0 +1,94 @@
+import { VirtualTime } from '@flotilla/base';
+import { expect, test } from 'vitest';
+import { openAccess } from '../auth/open-access.ts';
+import type { Account } from './accounts.ts';
+import { Admission } from './admission.ts';
+import { RateLimiter } from './rate-limiter.ts';
+
+const MIB = 1_048_576;
+
+class Rig {
+  readonly time = new VirtualTime();
+  readonly admission = new Admission({
+    storeId: 's1',
+    now: () => this.time.monoMs(),
+    timers: this.time,
+    failpoints: undefined,
+    isStopped: () => false,
+    peerHasLight: () => false,
+    afterSteps: () => {},
+  });
+
+  connect(): Account {
+    return this.admission.accounts.open({ access: openAccess(), remoteAddress: '' });
+  }
+
+  /** Queues a write that fills the window of its group. */
+  write(
+    group: { commitMs: number },
+    account: Account,
+    { timeoutMs = 1e6, isUrgent = false } = {},
+  ): { state: string } {
+    const { admission, time } = this;
+    const request = {
+      account,
+      isUrgent,
+      bytes: MIB,
+      deadlineMs: time.monoMs() + timeoutMs,
+      isDone: false,
+      state: 'queued',
+      reject: ({ reason }: { reason: string }) => Object.assign(request, { isDone: true, state: reason }),
+      propose: (): number => {
+        Object.assign(request, { isDone: true, state: 'proposed' });
+        const part = admission.beginProposal(group, account, MIB);
+        time.set(group.commitMs, () => admission.endProposal(group, part, false));
+        return MIB;
+      },
+    };
+    admission.queueWrites(group, request);
+    time.advance(0);
+    return request;
+  }
+}
+
+test('a stalled group holds at most its share of the queue, blocks no other group, and its writes expire', () => {
+  const rig = new Rig();
+  const [greedy, other] = [rig.connect(), rig.connect()];
+  const stalled = { commitMs: Number.POSITIVE_INFINITY };
+  const writes = Array.from({ length: 130 }, () => rig.write(stalled, greedy));
+  expect(writes.map(({ state }) => state)).toEqual([
+    'proposed',
+    ...new Array(128).fill('queued'),
+    'queue-full',
+  ]);
+  expect(rig.write({ commitMs: 1 }, other).state).toBe('proposed');
+  expect(rig.write({ commitMs: 1 }, greedy).state).toBe('proposed');
+  expect(rig.admission.readTimeMs(greedy)).toBeGreaterThan(0);
+  rig.time.advance(1e6);
+  for (let tick = 0; tick < 5; tick++) rig.admission.tick();
+  expect(writes[1]?.state).toBe('queue-delay');
+  expect(rig.admission.budgetsTaken().queuedBytes).toBe(0);
+});
+
+test('a write that would wait too long is refused at once, unless it is urgent or from another connection', () => {
+  const rig = new Rig();
+  const [greedy, other] = [rig.connect(), rig.connect()];
+  const group = { commitMs: 100 };
+  for (let at = 0; at < 60; at++) rig.write(group, greedy);
+  rig.time.advance(2_000);
+  const timeoutMs = 1_000;
+  expect(rig.write(group, greedy, { timeoutMs }).state).toBe('queue-delay');
+  const admitted = [
+    rig.write(group, greedy, { timeoutMs, isUrgent: true }),
+    rig.write(group, other, { timeoutMs }),
+  ];
+  rig.time.advance(200);
+  expect(admitted.map(({ state }) => state)).toEqual(['proposed', 'proposed']);
+});
+
+test('urgent requests pass a rate limit that is in debt, up to a quarter of it', () => {
+  const limiter = new RateLimiter({ operationsPerSecond: 100, bytesPerSecond: 0 }, 0);
+  expect(limiter.admit(1_100, MIB, false, 0)).toBe(0);
+  expect(limiter.admit(1, 1, false, 0)).toBe(10_000);
+  expect([25, 1, 1].map((operations) => limiter.admit(operations, 1, true, 0))).toEqual([0, 0, 40]);
+});

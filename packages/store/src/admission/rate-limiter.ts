@@ -1,0 +1,65 @@
+import { TokenBucket } from '@flotilla/base';
+import type { UserLimits } from '@flotilla/wire';
+
+/** Urgent requests may exceed a limit by this fraction. */
+const RESERVE = 1 / 4;
+
+/** A budget for operations and one for bytes, each of which holds one second of its rate. */
+class Budget {
+  readonly #operations: TokenBucket;
+  readonly #bytes: TokenBucket;
+
+  constructor({ operationsPerSecond, bytesPerSecond }: UserLimits, fraction: number, nowMs: number) {
+    this.#operations = new TokenBucket(fraction * operationsPerSecond, nowMs, fraction * operationsPerSecond);
+    this.#bytes = new TokenBucket(fraction * bytesPerSecond, nowMs, fraction * bytesPerSecond);
+  }
+
+  debtMs(nowMs: number): number {
+    return Math.max(this.#operations.debtMs(nowMs), this.#bytes.debtMs(nowMs));
+  }
+
+  take(operations: number, bytes: number): void {
+    if (this.#operations.isLimited) this.#operations.take(operations);
+    if (this.#bytes.isLimited) this.#bytes.take(bytes);
+  }
+}
+
+/** Enforces a user's limits on one store. A request of any size passes unless earlier ones have left a debt. */
+export class RateLimiter {
+  readonly limits: UserLimits;
+  readonly #budget: Budget;
+  readonly #reserve: Budget;
+
+  constructor(limits: UserLimits, nowMs: number) {
+    this.limits = limits;
+    this.#budget = new Budget(limits, 1, nowMs);
+    this.#reserve = new Budget(limits, RESERVE, nowMs);
+  }
+
+  debtMs(nowMs: number): number {
+    return this.#budget.debtMs(nowMs);
+  }
+
+  /** Charges a request and returns 0, or returns the time after which it would pass. */
+  admit(operations: number, bytes: number, isUrgent: boolean, nowMs: number): number {
+    const usesReserve = isUrgent && this.#reserve.debtMs(nowMs) < this.debtMs(nowMs);
+    const budget = usesReserve ? this.#reserve : this.#budget;
+    const debtMs = budget.debtMs(nowMs);
+    if (debtMs === 0) budget.take(operations, bytes);
+    return debtMs;
+  }
+
+  /** Charges the results of a read. */
+  takeBytes(bytes: number): void {
+    this.#budget.take(0, bytes);
+  }
+
+  describe(): string {
+    const { operationsPerSecond, bytesPerSecond } = this.limits;
+    const rates = [
+      operationsPerSecond > 0 && `${operationsPerSecond} operations`,
+      bytesPerSecond > 0 && `${bytesPerSecond} bytes`,
+    ];
+    return `${rates.filter(Boolean).join(' and ')} per second`;
+  }
+}
