@@ -4,7 +4,7 @@ import { type Context, RECORDS } from './context.ts';
 
 const hex = (text: string): string => Buffer.from(text).toString('hex');
 
-/** Compares two pages of the console's key browser, and a value of each, with the records. No writes may be in progress. */
+/** Compares a folder, two pages and two values of the console's key browser with the records. No writes may be in progress. */
 export async function checkKeyBrowser({ deployment, records }: Context, signal: AbortSignal): Promise<void> {
   const browse = async (path: string, query: string): Promise<unknown> => {
     const headers = { 'flotilla-query': query };
@@ -13,6 +13,11 @@ export async function checkKeyBrowser({ deployment, records }: Context, signal: 
     return response.json();
   };
   const expected = [...records.keys()].map(hex).sort();
+  const root = (await browse(
+    'keys',
+    `delimiter=${hex('/')}&prefix=${hex(RECORDS.slice(0, -1))}`,
+  )) as BrowsedPage;
+  assert.equal(root.folders?.includes(hex(RECORDS)), expected.length > 0);
   let after = '';
   for (const start of [0, 50]) {
     const page = (await browse('keys', `prefix=${hex(RECORDS)}${after}`)) as BrowsedPage;
@@ -22,6 +27,10 @@ export async function checkKeyBrowser({ deployment, records }: Context, signal: 
     if (last === undefined) return;
     const { value } = (await browse('value', `key=${last}`)) as BrowsedRecord;
     assert.equal(Buffer.from(value, 'base64').toString(), records.get(Buffer.from(last, 'hex').toString()));
+    const { preview } = page.keys.at(-1) ?? {};
+    const bytes = Buffer.from(value, 'base64');
+    if (preview !== undefined) assert.equal(preview.size, bytes.length);
+    if (preview?.start !== undefined) assert.equal(preview.start, bytes.toString('hex', 0, 128));
     after = `&after=${last}`;
   }
 }

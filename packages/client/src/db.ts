@@ -13,7 +13,7 @@ import {
 } from './calls/many-keys.ts';
 import { count, type Expiry, expiryOf, type ScanRange, scan, scanKeys } from './calls/ranges.ts';
 import type { Scope } from './calls/scope.ts';
-import { exists, get, peek, write } from './calls/single-key.ts';
+import { exists, get, peek, valueSize, write } from './calls/single-key.ts';
 import type { ClientCore } from './core/index.ts';
 import type { JsonOptions } from './json/types.ts';
 import { JsonView } from './json/view.ts';
@@ -167,6 +167,14 @@ export class Db implements AsyncDisposable {
   /** Returns whether a key exists. */
   exists(key: Bytes, options?: ReadOptions): Promise<boolean> {
     return traced(this.#scope, 'exists', exists(this.#scope, key, options), key);
+  }
+
+  /**
+   * Returns the length of a value, or undefined if the key is absent. From format 4, it does not read the value.
+   * @internal
+   */
+  valueSize(key: Bytes, options?: ReadOptions): Promise<number | undefined> {
+    return valueSize(this.#scope, key, options);
   }
 
   /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */

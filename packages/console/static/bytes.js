@@ -94,6 +94,22 @@ export function valueText(value, bytesMax) {
 }
 
 /**
+ * Returns one line for the first bytes of a value: text if they are text, and otherwise hexadecimal.
+ * @param {Uint8Array} start
+ * @param {number} size of the whole value
+ */
+export function previewText(start, size) {
+  const isCut = start.length < size;
+  // The last character may be incomplete.
+  const text = utf8Of(isCut ? startOf(start, start.length - 1) : start);
+  const isBinary = text === undefined || text.includes('\0');
+  const line = isBinary
+    ? hexOf(start, ' ')
+    : text.replace(/[ \t\n\r]+/g, ' ').replace(HIDDEN_IN_TEXT, escaped);
+  return isCut ? `${line}…` : line;
+}
+
+/**
  * Indents the tokens as they are stored. Parsing would round large numbers and drop duplicate members.
  * @param {Uint8Array} value
  * @param {number} bytesMax

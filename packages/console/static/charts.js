@@ -92,6 +92,11 @@ export class Charts {
     const { columns, nowMs } = history;
     const cursorMs = this.#cursorMs;
     const selected = columnAt(history, cursorMs ?? nowMs);
+    // The axes depend on the widths of the cards that remain.
+    for (const { card, chart } of this.#cards)
+      card.hidden = chart.series.every(([figure]) =>
+        columns.every((column) => figureOf(column, figure) === null),
+      );
     for (const { chart, plot, values, times, cursorTime, legend } of this.#cards) {
       const { series, format, axisFormat = format, axisMax = roundMax } = chart;
       const all = series.flatMap(([figure]) => columns.map((column) => figureOf(column, figure) ?? 0));
@@ -146,16 +151,15 @@ export class Charts {
     const times = make('p', { class: 'axis' });
     const cursorTime = make('span', { class: 'quiet cursor-time' });
     const legend = make('p', { class: 'legend' });
-    container.append(
-      make(
-        'section',
-        { class: 'card', data: { chart: name } },
-        make('h2', {}, chart.title, ' ', make('span', { class: 'quiet' }, chart.subtitle), cursorTime),
-        make('div', { class: 'with-axes' }, values, plot, times),
-        legend,
-      ),
+    const card = make(
+      'section',
+      { class: 'card', data: { chart: name } },
+      make('h2', {}, chart.title, ' ', make('span', { class: 'quiet' }, chart.subtitle), cursorTime),
+      make('div', { class: 'with-axes' }, values, plot, times),
+      legend,
     );
-    return { chart, plot, values, times, cursorTime, legend };
+    container.append(card);
+    return { card, chart, plot, values, times, cursorTime, legend };
   }
 }
 

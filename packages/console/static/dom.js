@@ -27,6 +27,24 @@ export function make(tag, attributes = {}, ...children) {
 }
 
 /**
+ * @param {Record<string, string>} fragment the parameters of the page that it opens
+ * @param {...(string | Node)} children
+ */
+export function linkTo(fragment, ...children) {
+  const link = make('a', {}, ...children);
+  link.href = `#${new URLSearchParams(fragment)}`;
+  return link;
+}
+
+/**
+ * @param {number} percent
+ * @param {string} label
+ */
+export function progressBar(percent, label) {
+  return Object.assign(make('progress'), { max: 100, value: percent, ariaLabel: label });
+}
+
+/**
  * Sets data attributes and custom properties, skipping unchanged ones.
  * @param {HTMLElement} element
  * @param {{ data?: Record<string, string | undefined>, style?: Record<string, string> }} attributes
@@ -66,7 +84,7 @@ export function factsOf(facts) {
  * the focus of buttons and links.
  * @param {HTMLElement} list
  * @param {unknown} inputs the data that the content depends on
- * @param {() => readonly Node[]} items
+ * @param {() => readonly (string | Node)[]} items
  */
 export function renderIfChanged(list, inputs, items) {
   const name = JSON.stringify(inputs);
@@ -76,7 +94,7 @@ export function renderIfChanged(list, inputs, items) {
   const controls = () => /** @type {HTMLElement[]} */ ([...list.querySelectorAll('button, a')]);
   const focused = controls().indexOf(/** @type {HTMLElement} */ (focus));
   list.replaceChildren(...items());
-  controls()[focused]?.focus();
+  controls()[focused]?.focus({ preventScroll: true });
 }
 
 /** @type {WeakMap<HTMLElement, string>} */

@@ -1,13 +1,17 @@
-/** @import { BrowsedKey, BrowsedPage } from '@flotilla/wire' */
+/** @import { BrowsedPage } from '@flotilla/wire' */
 import { bytesOfHex, hexOf, keyText, parseKey } from './bytes.js';
-import { byId, make, setText } from './dom.js';
-import { closeRecord, openRecord } from './key-record.js';
+import { byId, linkTo, setText } from './dom.js';
+import { closeRecord } from './key-record.js';
+import { folderRow, keyRow } from './key-rows.js';
 import { LatestRequest } from './request.js';
-import { pluralText, sentence, ttlText } from './text.js';
+import { pluralText, sentence } from './text.js';
 
-/** The key browser's list: one page of the keys with a prefix. */
+/** The key browser's list: one page of the keys and folders with a prefix. */
+
+const DEFAULT_DELIMITER = '/';
 
 const input = /** @type {HTMLInputElement} */ (byId('prefix'));
+const select = /** @type {HTMLSelectElement} */ (byId('delimiter'));
 const link = /** @type {HTMLAnchorElement} */ (byId('keys-link'));
 const request = new LatestRequest();
 /**
@@ -15,33 +19,61 @@ const request = new LatestRequest();
  * @type {string | undefined}
  */
 let prefix;
+let delimiter = DEFAULT_DELIMITER;
 /**
- * The last key of each earlier page, in hexadecimal.
+ * The last entry of each earlier page, in hexadecimal.
  * @type {readonly string[]}
  */
 let cursors = [];
 /**
- * The last key of this page, if another follows.
+ * The last entry of this page, if another follows.
  * @type {string | undefined}
  */
 let next;
 
-/** @param {string} wanted the prefix in the URL */
-export function showKeys(wanted) {
-  if (wanted !== prefix) search(wanted);
+/** @param {URLSearchParams} fragment */
+export function showKeys(fragment) {
+  const wanted = fragment.get('keys') ?? '';
+  const wantedDelimiter = fragment.get('delimiter') ?? DEFAULT_DELIMITER;
+  if (wanted === prefix && wantedDelimiter === delimiter) return;
+  delimiter = wantedDelimiter;
+  search(wanted);
 }
 
 /** @param {string} wanted */
 function search(wanted) {
   prefix = wanted;
   input.value = wanted;
-  link.href = keysFragment();
+  select.value = delimiter;
+  link.href = `#${new URLSearchParams(fragmentOf(wanted))}`;
+  const path = pathOf(wanted);
+  const links = path.map((name, at) => linkTo(fragmentOf(path.slice(0, at + 1).join('')), name));
+  byId('key-path').replaceChildren(linkTo(fragmentOf(''), 'All keys'), ...links);
   closeRecord();
   void load([]);
 }
 
-function keysFragment() {
-  return prefix ? `#${new URLSearchParams({ keys: prefix })}` : '#keys';
+/** @param {string} wanted */
+function navigate(wanted) {
+  search(wanted);
+  location.hash = link.hash;
+}
+
+/** @param {string} keys */
+function fragmentOf(keys) {
+  return { keys, ...(delimiter === DEFAULT_DELIMITER ? {} : { delimiter }) };
+}
+
+/**
+ * Returns the names of the folders that contain a prefix, the outermost first.
+ * @param {string} text
+ */
+function pathOf(text) {
+  if (delimiter === '') return [];
+  return text
+    .split(delimiter)
+    .slice(0, -1)
+    .map((name) => name + delimiter);
 }
 
 /** @param {readonly string[]} wanted */
@@ -49,26 +81,62 @@ async function load(wanted) {
   cursors = wanted;
   next = undefined;
   showStatus('Loading …');
-  const after = wanted.at(-1);
-  const query = { prefix: hexOf(parseKey(prefix ?? '')), ...(after === undefined ? {} : { after }) };
-  /** @type {{ body?: BrowsedPage, error?: string | undefined } | undefined} */
-  const result = await request.get('/client/keys', query);
+  const result = await fetchPage(hexOf(parseKey(prefix ?? '')), wanted.at(-1));
   if (result === undefined) return;
-  const { keys = [], hasMore = false } = result.body ?? {};
-  next = hasMore ? keys.at(-1)?.key : undefined;
-  byId('key-rows').replaceChildren(...keys.map(rowOf));
-  byId('key-table').hidden = keys.length === 0;
-  byId('key-table').scrollTop = 0;
-  setText(byId('keys-error'), sentence(result.error ?? ''));
-  showStatus(result.body === undefined ? '' : summaryOf(keys.length));
+  const { body, error = '', summary } = result;
+  showRows(body ?? { keys: [], hasMore: false });
+  setText(byId('keys-error'), sentence(error));
+  showStatus(summary ?? (body === undefined ? '' : summaryOf(body)));
 }
 
-/** @param {number} count */
-function summaryOf(count) {
-  if (cursors.length > 0 || next !== undefined)
-    return `Page ${cursors.length + 1} · ${pluralText(count, 'key')}`;
-  if (count > 0) return pluralText(count, 'key');
-  return prefix === '' ? 'The cluster has no keys.' : 'No key has this prefix.';
+/**
+ * If the user may read only parts of the prefix, the page has those parts as its folders.
+ * @param {string} hex the prefix
+ * @param {string | undefined} after
+ * @returns {Promise<{ body?: BrowsedPage, error?: string | undefined, summary?: string } | undefined>}
+ */
+async function fetchPage(hex, after) {
+  /** @type {{ body?: readonly string[], error?: string | undefined } | undefined} */
+  const granted = await request.get('/client/prefixes', {});
+  if (granted?.body === undefined) return granted && { error: granted.error };
+  if (granted.body.length === 0) return { summary: 'Your roles grant no keys. Ask an admin for access.' };
+  const folders = granted.body.filter((each) => each !== hex && each.startsWith(hex));
+  if (folders.length > 0)
+    return { body: { keys: [], folders, hasMore: false }, summary: 'Your roles grant these prefixes.' };
+  return request.get('/client/keys', {
+    prefix: hex,
+    delimiter: hexOf(parseKey(delimiter)),
+    ...(after && { after }),
+  });
+}
+
+/** @param {BrowsedPage} page */
+function showRows({ keys, folders = [], hasMore }) {
+  const parent = hexOf(parseKey(pathOf(prefix ?? '').join('')));
+  /** @param {string} key */
+  const nameOf = (key) => key.slice(parent.length) || key;
+  const entries = [
+    ...folders.map((key) => ({ key, row: folderRow(nameOf(key), () => navigate(keyText(bytesOfHex(key)))) })),
+    ...keys.map((found) => ({ key: found.key, row: keyRow(nameOf(found.key), found) })),
+  ].sort((one, other) => (one.key < other.key ? -1 : 1));
+  next = hasMore ? entries.at(-1)?.key : undefined;
+  const rows = byId('key-rows');
+  const hadFocus = rows.contains(document.activeElement);
+  rows.replaceChildren(...entries.map(({ row }) => row));
+  byId('key-head').hidden = keys.length === 0;
+  byId('key-table').hidden = entries.length === 0;
+  byId('key-table').scrollTop = 0;
+  byId('key-pages').hidden = cursors.length === 0 && !hasMore;
+  if (hadFocus) rows.querySelector('button')?.focus();
+}
+
+/** @param {BrowsedPage} page */
+function summaryOf({ keys, folders = [], hasMore }) {
+  const counts = Object.entries({ folder: folders.length, key: keys.length })
+    .flatMap(([noun, count]) => (count > 0 ? pluralText(count, noun) : []))
+    .join(', ');
+  if (cursors.length > 0 || hasMore) return `Page ${cursors.length + 1} · ${counts || 'no more keys'}`;
+  return counts || (prefix === '' ? 'The cluster has no keys.' : 'No key has this prefix.');
 }
 
 /**
@@ -81,25 +149,14 @@ function showStatus(text) {
   byId('next').ariaDisabled = `${next === undefined}`;
 }
 
-/** @param {BrowsedKey} found */
-function rowOf({ key, version, ttlMs, shard }) {
-  const button = make('button', { class: 'key' }, keyText(bytesOfHex(key)));
-  button.type = 'button';
-  const figures = Object.entries({ version: `${version}`, TTL: ttlText(ttlMs), shard: `${shard}` }).map(
-    ([label, text]) => make('td', { class: 'number', data: { label } }, text),
-  );
-  const row = make('tr', {}, make('td', {}, button), ...figures);
-  row.onclick = () => {
-    for (const each of byId('key-rows').children) each.ariaCurrent = each === row ? 'true' : null;
-    void openRecord(key, button);
-  };
-  return row;
-}
-
 byId('key-search').addEventListener('submit', (event) => {
   event.preventDefault();
-  search(input.value);
-  location.hash = keysFragment();
+  navigate(input.value);
+});
+
+select.addEventListener('change', () => {
+  delimiter = select.value;
+  navigate(input.value);
 });
 
 byId('previous').addEventListener('click', () => {

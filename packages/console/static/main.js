@@ -3,19 +3,23 @@
 import { Charts } from './charts.js';
 import { connect } from './connection.js';
 import { byId } from './dom.js';
-import { showFleet } from './fleet.js';
+import { showGroups } from './group-list.js';
 import { extendHistory, historyOf } from './history.js';
 import { showKeys } from './key-list.js';
 import { showOffline, showOnline } from './offline.js';
+import { showScaling } from './scaling.js';
 import { showShards } from './shards.js';
 import { showOmissions, showState } from './state.js';
 import { showStore } from './store.js';
+import { StoreList } from './store-list.js';
+import { storeRows } from './store-rows.js';
+import { SHORT_ROWS } from './table.js';
 import { showTime } from './time.js';
 import { showUsers } from './users.js';
 
 /**
  * The page is rendered from the latest view, the recent history and the URL fragment, which is empty or one of
- * `#group=GID`, `#store=ID` and `#keys=PREFIX`.
+ * `#group=GID`, `#store`, `#store=ID` and `#keys=PREFIX&delimiter=TEXT`.
  */
 
 /** @type {ClusterView | undefined} */
@@ -24,6 +28,8 @@ let view;
 let past;
 
 const charts = new Charts(byId('charts'), ['throughput', 'latency', 'errors']);
+const firstStores = new StoreList(byId('stores'), SHORT_ROWS);
+const allStores = new StoreList(byId('all-stores'), Number.POSITIVE_INFINITY);
 const span = /** @type {HTMLSelectElement} */ (byId('span'));
 
 function fragment() {
@@ -40,18 +46,25 @@ function draw() {
     byId(`${name}-page`).hidden = name !== page;
     byId(`${name}-link`).ariaCurrent = name === page ? 'page' : null;
   }
-  byId('summary').hidden = page === 'keys';
-  if (page === 'keys') showKeys(fragment().get('keys') ?? '');
+  const storeId = fragment().get('store');
+  byId('all-stores').hidden = storeId !== '';
+  byId('one-store').hidden = !storeId;
+  byId('summary').hidden = page === 'keys' || storeId === '';
+  if (page === 'keys') showKeys(fragment());
   if (view === undefined || past === undefined) return;
   const spanMs = Number(span.value);
-  if (page === 'store') showStore(view, fragment().get('store') || view.storeId, spanMs);
+  const stores = storeRows(view, past.columns.at(-1)?.traffic);
+  if (storeId) showStore(view, stores, storeId, spanMs);
+  if (storeId === '') allStores.show(stores);
   if (page !== 'overview') return;
   const shown = historyOf(past.columns, past.events, past.nowMs, spanMs);
   const chosen = Number(fragment().get('group')) || undefined;
   charts.show(shown);
   showOmissions(view, shown);
   showTime(shown, view.owners.length);
-  showFleet(view, past.columns.at(-1)?.traffic, { chosen, choose });
+  showScaling(view, stores);
+  firstStores.show(stores);
+  showGroups(view, { chosen, choose });
   showShards(view, chosen);
   showUsers(view);
 }
@@ -82,7 +95,10 @@ connect((next, isFirst) => {
 }, showOffline);
 
 draw();
-addEventListener('hashchange', draw);
+addEventListener('hashchange', () => {
+  draw();
+  if (fragment().get('store')) scrollTo(0, 0);
+});
 addEventListener('resize', draw);
 span.addEventListener('change', draw);
 

@@ -37,6 +37,7 @@ export function showOffline(cause) {
 /** @param {boolean} isLive */
 function showLive(isLive) {
   byId('offline').hidden = isLive;
+  byId('state').hidden = !isLive;
   byId('live').dataset.live = isLive ? 'yes' : 'no';
   setText(byId('live'), isLive ? 'live' : 'disconnected');
 }

@@ -62,12 +62,12 @@ export function shareOf(move) {
   return move.totalBytes === 0 ? 0 : Math.min(100, Math.round((100 * move.bytes) / move.totalBytes));
 }
 
-/** Approximate total area of the cells, in square pixels. */
-const AREA = 150_000;
+/** Approximate height of a map of many shards, in pixels. */
+const HEIGHT = 460;
 
 /** @param {number} count */
 function build(count) {
-  const size = Math.max(4, Math.min(34, Math.floor(Math.sqrt(AREA / count)) - 3));
+  const size = Math.max(4, Math.min(34, Math.floor(Math.sqrt((HEIGHT * map.clientWidth) / count)) - 3));
   setAttributes(map, { style: { '--cell': `${size}px`, '--gap': size < 14 ? '1px' : '3px' } });
   cells = Array.from({ length: count }, (_, shard) => {
     const cell = make('div', { class: 'shard' }, size >= 20 ? `${shard}` : '');

@@ -1,25 +1,29 @@
-/** @import { ClusterView, OverallProgress, StatusProblem } from '@flotilla/wire' */
+/** @import { ClusterView, StatusProblem } from '@flotilla/wire' */
 /** @import { History } from './history.js' */
-import { byId, make, renderIfChanged, setText } from './dom.js';
+import { byId, make, progressBar, renderIfChanged, setText } from './dom.js';
 import { groupAttributes } from './palette.js';
 import { shareOf } from './shards.js';
-import { durationText, pluralText, sentence, sizeText, timeText } from './text.js';
+import { durationText, listText, pluralText, sentence, sizeText, timeText } from './text.js';
 
 /** Renders the health summary, problems and active moves. */
 
+/** The loss of a zone causes dozens of problems, which would fill the page. */
+const PROBLEMS_SHOWN = 2;
+
 /** @param {ClusterView} view */
-export function showState({ status, storeId, moves, progress, lastBackup, tiering, atMs }) {
+export function showState({ status, storeId, moves, lastBackup, tiering, atMs }) {
   const { health, headline, clusterId, configNumber, problems } = status;
   byId('state').dataset.health = health;
+  setText(byId('health'), health);
+  byId('state').title = headline;
+  byId('headline').dataset.health = health;
   setText(byId('headline'), headline);
   document.title = `${health === 'healthy' ? '' : `${health}: `}Flotilla`;
   byId('cluster').textContent =
     `cluster ${clusterId.slice(0, 8)} · config ${configNumber} · seen from ${storeId}`;
-  renderIfChanged(byId('problems'), problems, () => problems.map(problemCard));
-  renderIfChanged(byId('moves'), moves, () =>
-    moves.length === 0 ? [make('li', { class: 'empty' }, 'No moves in progress.')] : moves.map(moveLine),
-  );
-  showProgress(progress);
+  showProblems(problems);
+  byId('moves-card').hidden = moves.length === 0;
+  renderIfChanged(byId('moves'), moves, () => moves.map(moveLine));
   setText(byId('backup'), backupText(lastBackup, atMs));
   byId('tiering').hidden = tiering === undefined;
   if (tiering !== undefined) setText(byId('tiering'), tieringText(tiering));
@@ -53,7 +57,7 @@ function backupText(backup, nowMs) {
 export function showOmissions({ status, counters = [] }, { columns }) {
   const reporting = new Set(counters.map(({ storeId }) => storeId));
   const older = status.stores.filter(({ storeId, up }) => up && !reporting.has(storeId));
-  const names = older.map(({ storeId }) => storeId).join(', ');
+  const names = listText(older.map(({ storeId }) => storeId));
   byId('older').hidden = older.length === 0;
   setText(byId('older'), `Stores of an older version report no errors, key counts, CPU or memory: ${names}.`);
   // The stores of a new cluster start at slightly different times.
@@ -65,20 +69,15 @@ export function showOmissions({ status, counters = [] }, { columns }) {
   );
 }
 
-/** @param {OverallProgress | undefined} progress */
-function showProgress(progress) {
-  byId('progress').hidden = progress === undefined;
-  if (progress === undefined) return;
-  const { shards, totalShards, bytes, totalBytes, percent, isPaused, etaMs } = progress;
-  const estimate = etaMs === undefined ? 'no estimate' : `about ${durationText(Math.max(1_000, etaMs))} left`;
-  const parts = [
-    `${percent} %`,
-    `${shards} of ${pluralText(totalShards, 'shard')}`,
-    `${sizeText(bytes)} of ${sizeText(totalBytes)}`,
-    isPaused ? 'paused' : estimate,
-  ];
-  setText(byId('progress-text'), parts.join(' · '));
-  byId('progress-bar').setAttribute('value', `${percent}`);
+/** @param {readonly StatusProblem[]} problems the most severe first */
+function showProblems(problems) {
+  const first = problems.filter(({ severity }) => severity !== 'advice').slice(0, PROBLEMS_SHOWN);
+  const rest = problems.filter((problem) => !first.includes(problem));
+  renderIfChanged(byId('problems'), first, () => first.map(problemCard));
+  renderIfChanged(byId('other-problems'), rest, () => rest.map(problemCard));
+  byId('findings').hidden = rest.length === 0;
+  setText(byId('findings-count'), pluralText(rest.length, first.length > 0 ? 'more finding' : 'note'));
+  setText(byId('findings-text'), rest.map(({ what }) => what).join(' · '));
 }
 
 /** @param {StatusProblem} problem */
@@ -106,13 +105,18 @@ function problemCard({ severity, what, evidence, next, command }) {
 /** @param {ClusterView['moves'][number]} move */
 function moveLine(move) {
   const { shard, source, target, state, bytesPerSecond, problem } = move;
-  const bar = make('progress');
-  bar.max = 100;
-  bar.value = shareOf(move);
-  bar.ariaLabel = `shard ${shard}`;
-  const from = source === 0 ? 'new' : make('i', { class: 'swatch', ...groupAttributes(source) });
-  const to = make('i', { class: 'swatch', ...groupAttributes(target) });
-  const way = make('span', { class: 'group' }, `${shard}`, from, '→', to);
+  const bar = progressBar(shareOf(move), `shard ${shard}`);
+  /** @param {number} gid */
+  const group = (gid) =>
+    gid === 0 ? ['new'] : [make('i', { class: 'swatch', ...groupAttributes(gid) }), `${gid}`];
+  const way = make(
+    'span',
+    { class: 'group' },
+    make('span', {}, `shard ${shard}`),
+    ...group(source),
+    ' →',
+    ...group(target),
+  );
   const rate = state === 'copying' ? `, ${sizeText(bytesPerSecond)}/s` : '';
   const text = make('span', { class: 'quiet' }, problem === '' ? `${state}${rate}` : problem);
   return make('li', {}, way, ...(state === 'waiting' ? [] : [bar]), text);

@@ -1,7 +1,7 @@
-/** @import { ClusterView, GroupStatus, LoadColumn, StoreStatus } from '@flotilla/wire' */
+/** @import { ClusterView, GroupStatus, LoadColumn } from '@flotilla/wire' */
+/** @import { StoreRow } from './store-rows.js' */
 import { Charts } from './charts.js';
 import { byId, factsOf, make, renderIfChanged, setText } from './dom.js';
-import { storeLink } from './fleet.js';
 import { historyOf } from './history.js';
 import { groupAttributes } from './palette.js';
 import { LatestRequest } from './request.js';
@@ -19,19 +19,13 @@ let traffic = { storeId: '', askedAtMs: 0, columns: [] };
 
 /**
  * @param {ClusterView} view
+ * @param {readonly StoreRow[]} stores
  * @param {string} storeId
  * @param {number} spanMsMax
  */
-export function showStore(view, storeId, spanMsMax) {
-  const { stores, groups } = view.status;
-  const store = stores.find((each) => each.storeId === storeId);
-  renderIfChanged(byId('store-links'), [stores.map((each) => [each.storeId, each.up]), storeId], () =>
-    stores.map((each) => {
-      const link = storeLink(each);
-      if (each === store) link.ariaCurrent = 'page';
-      return link;
-    }),
-  );
+export function showStore(view, stores, storeId, spanMsMax) {
+  const store = stores.find(({ id }) => id === storeId);
+  setText(byId('store-finding'), sentence(store?.finding ?? ''));
   setText(
     byId('store-title'),
     store === undefined ? `The cluster has no store ${storeId}.` : `Store ${storeId}`,
@@ -40,7 +34,8 @@ export function showStore(view, storeId, spanMsMax) {
   const facts = store === undefined ? {} : propertiesOf(store);
   renderIfChanged(byId('store-facts'), facts, () => factsOf(facts));
   if (store === undefined) return;
-  const rows = groups.flatMap((group) => replicaOf(group, storeId));
+  const rows = view.status.groups.flatMap((group) => replicaOf(group, storeId));
+  byId('replicas-card').hidden = rows.length === 0;
   renderIfChanged(byId('store-replicas'), rows, () => rows.map(replicaRow));
   if (traffic.storeId !== storeId) traffic = { storeId, askedAtMs: 0, columns: [] };
   const draw = () => charts.show(historyOf(traffic.columns, [], view.atMs, spanMsMax));
@@ -62,13 +57,13 @@ async function refresh() {
 }
 
 /**
- * @param {StoreStatus} store
+ * @param {StoreRow} row
  * @returns {Record<string, string>}
  */
-function propertiesOf(store) {
+function propertiesOf({ store, state, bytes }) {
   const { up, address, region, zone, node, clockAheadMs } = store;
   const location = [region, zone, node].filter(Boolean).join(' / ') || NO_VALUE;
-  const known = { State: up ? 'up' : 'down', Address: address, Location: location };
+  const known = { State: state, Address: address, Location: location };
   if (!up) return known;
   /** @param {number} ms */
   const measured = (ms) => (ms === 0 ? NO_VALUE : latencyText(Number(ms.toPrecision(2))));
@@ -77,6 +72,7 @@ function propertiesOf(store) {
     Version: store.version,
     Replicas: countText(store.replicas),
     'Groups led': countText(store.leaders),
+    Data: bytes === undefined ? NO_VALUE : sizeText(bytes),
     'Free disk': `${sizeText(store.diskFreeBytes)} of ${sizeText(store.diskTotalBytes)}`,
     'Log sync': measured(store.syncMs),
     'Slowest round trip': measured(store.roundTripMs),

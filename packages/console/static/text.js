@@ -2,6 +2,7 @@
 
 /** Shown in place of a figure that was not measured. */
 export const NO_VALUE = '–';
+const LISTED_MAX = 10;
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const compact = new Intl.NumberFormat('en', { notation: 'compact' });
@@ -41,6 +42,12 @@ export function sizeText(bytes) {
  */
 export function pluralText(count, noun) {
   return `${countText(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** @param {readonly (string | number)[]} items */
+export function listText(items) {
+  const rest = items.length - LISTED_MAX;
+  return items.slice(0, LISTED_MAX).join(', ') + (rest > 0 ? ` and ${countText(rest)} more` : '');
 }
 
 /** @param {number} ms */

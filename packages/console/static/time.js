@@ -26,6 +26,7 @@ let drawn = '';
  */
 export function showTime(history, shardCount) {
   shown = history;
+  byId('load').hidden = !history.columns.some(({ bands }) => bands.some((load) => load > 0));
   const perRow = Math.round(shardCount / (history.columns.at(-1)?.bands.length || 1));
   const rows = perRow > 1 ? `about ${perRow} shards per row` : 'one shard per row';
   setText(byId('load-rows'), `operations per second, ${rows}`);
@@ -99,14 +100,13 @@ function showAxis(history) {
 
 /** @param {History} history */
 function showEvents({ events }) {
+  byId('events-card').hidden = events.length === 0;
   renderIfChanged(byId('events'), events, () =>
-    events.length === 0
-      ? [make('li', { class: 'empty' }, 'Elections, moves and config changes appear here.')]
-      : events.toReversed().map(({ atMs, kind, what }) => {
-          const time = make('time', {}, timeText(atMs));
-          time.dateTime = new Date(atMs).toISOString();
-          return make('li', {}, time, make('i', { class: kind }), what);
-        }),
+    events.toReversed().map(({ atMs, kind, what }) => {
+      const time = make('time', {}, timeText(atMs));
+      time.dateTime = new Date(atMs).toISOString();
+      return make('li', {}, time, make('i', { class: kind }), what);
+    }),
   );
 }
 

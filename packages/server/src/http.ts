@@ -58,6 +58,7 @@ const routes: Readonly<Record<string, Handler>> = {
     body: `${JSON.stringify(handlers.status(), undefined, 2)}\n`,
   }),
   '/console/traffic': async (handlers, request) => json(await handlers.console.traffic(request)),
+  '/client/prefixes': async (handlers, request) => json(handlers.console.prefixes(request)),
   '/client/keys': async (handlers, request) => json(await handlers.console.keys(request)),
   '/client/value': async (handlers, request) => json(await handlers.console.value(request)),
 } satisfies Record<Exclude<Route, SocketPath>, Handler>;

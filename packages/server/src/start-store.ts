@@ -28,6 +28,7 @@ import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
 import { KeyBrowser } from './console/key-browser.ts';
+import { membershipChanges } from './console/membership-changes.ts';
 import { processUsage } from './console/process-usage.ts';
 import { consoleRoutes } from './console/routes.ts';
 import { LineageFile } from './datadir/lineage-file.ts';
@@ -286,6 +287,7 @@ async function compose(
     clock,
     timers,
     overview: (done) => node.overview(done),
+    changes: () => membershipChanges(node.config),
     configs: (from, done) => node.history(from, done),
     traffic: (done) => node.traffic(done),
     electionsSince: (ms) => electionsSince(node.host.replicas(), ms),

@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -7,6 +6,7 @@ import { connect } from '@flotilla/client';
 import type { ClusterView } from '@flotilla/wire';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { screenshot } from '../../console/page.ts';
 import { findChromium, launchChromium } from '../../support/process/browser.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
@@ -49,23 +49,13 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     removeDirectories();
   });
 
-  async function screenshot(name: string): Promise<void> {
-    const { FLOTILLA_PICTURES: directory } = process.env;
-    if (directory === undefined) return;
-    mkdirSync(directory, { recursive: true });
-    for (const colorScheme of ['light', 'dark'] as const) {
-      await page.emulateMedia({ colorScheme });
-      await page.screenshot({ path: join(directory, `${name}-${colorScheme}.png`), fullPage: true });
-    }
-  }
-
   test('summarizes a healthy cluster and shows each shard', async () => {
     await page.locator('#state[data-health="healthy"]').waitFor();
     expect(await page.locator('#headline').textContent()).toMatch(/^Healthy: 3 stores up/);
     expect(await page.locator('.shard[data-owner="1"]').count()).toBe(32);
     expect(await page.locator('.shard[data-owner="2"]').count()).toBe(32);
-    expect(await page.locator('#fleet .leader').count()).toBe(3);
-    await screenshot('healthy');
+    expect(await page.locator('#groups tbody .leader').count()).toBe(3);
+    await screenshot(page, 'healthy');
   });
 
   test('can be used without a mouse', async () => {
@@ -80,11 +70,11 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await page.locator('#shortcuts[open]').waitFor();
     await page.keyboard.press('Escape');
     // The table is rebuilt whenever its data changes, and must preserve keyboard focus.
-    const group = page.locator('#fleet button', { hasText: '1' }).first();
+    const group = page.locator('#groups tbody button', { hasText: '1' }).first();
     await group.focus();
     await page.keyboard.press('Enter');
     await page.keyboard.press('Enter');
-    expect(await page.locator('#fleet button:focus').count()).toBe(1);
+    expect(await page.locator('#groups button:focus').count()).toBe(1);
   });
 
   test('shows moving shards and their new owners', async () => {
@@ -97,13 +87,13 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect((await cluster.run(['join', '3', '--stores', 's1,s2,s3'])).code).toBe(0);
     await page.locator('.shard[data-moving="yes"]').first().waitFor();
     await page.locator('#moves li', { hasText: 'copying' }).first().waitFor();
-    await page.locator('#progress-text', { hasText: /^\d+ % · \d+ of 21 shards · .* left$/ }).waitFor();
+    await page.locator('#scaling dd', { hasText: /^\d+ % · \d+ of 21 shards · .* left$/ }).waitFor();
     await page.locator('#totals', { hasText: /^3,000 keys · 2\.9 MiB$/ }).waitFor();
-    await screenshot('moving');
+    await screenshot(page, 'moving');
     expect((await cluster.run(['policy', '--move-rate', 'unlimited'])).code).toBe(0);
     await page.locator('.shard[data-owner="3"]').nth(20).waitFor();
     await page.locator('#events li', { hasText: 'moved from group' }).first().waitFor();
-    await page.locator('#progress').waitFor({ state: 'hidden' });
+    await page.locator('#scaling').waitFor({ state: 'hidden' });
   });
 
   test('charts the traffic and shows the resources of each store', async () => {
@@ -121,8 +111,8 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     ]) {
       expect(await page.locator(`${line}[d]`).getAttribute('d')).toMatch(/^M\d/);
     }
-    await page.locator('#fleet tr', { hasText: /^CPU(\d+ %){3}$/ }).waitFor();
-    await page.locator('#fleet tr', { hasText: /^Memory([\d.]+ [MG]iB){3}$/ }).waitFor();
+    for (const hasText of [/\d %/, /%[\d.]+ [MG]iB/])
+      await page.locator('#stores tr', { hasText }).nth(2).waitFor();
     expect(await page.locator('#ramp-labels').textContent()).toMatch(/^0\/s([\d,.]+\/s){2}$/);
     expect(await page.locator('#older').isHidden()).toBe(true);
   });
@@ -137,11 +127,11 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await page.locator('#backup').textContent()).toBe('No backup has been recorded.');
     const [backup] = await cluster.json(['backup', 'create', join(temporaryDirectory(), 'backups')]);
     await page.locator('#backup', { hasText: `ago (${backup?.id})` }).waitFor();
-    await page.locator('#fleet a', { hasText: 's2' }).press('Enter');
+    await page.locator('#stores tbody a', { hasText: 's2' }).press('Enter');
     await page.locator('#store-charts [data-chart=memory] .legend', { hasText: /[MG]iB$/ }).waitFor();
     expect(await page.locator('#store-facts').textContent()).toContain(cluster.store('s2').address);
     expect(await page.locator('#store-replicas tr').count()).toBe(4);
-    await screenshot('store');
+    await screenshot(page, 'store');
     await page.goBack();
     const socket = new WebSocket(`ws://${cluster.store('s2').address}/console/live`, 'flotilla.v1');
     const [{ data }] = await once(socket, 'message');
@@ -181,6 +171,8 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     const { shard } = await db.admin.where(key);
     expect(await page.locator('#key-rows td').allTextContents()).toEqual([
       key,
+      '{"id":12345678901234567890,"a":"<u>"}',
+      '37 B',
       `${version}`,
       '2 d 0 h',
       `${shard}`,
@@ -192,7 +184,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     );
     expect(await page.locator('u').count()).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
-    await screenshot('record');
+    await screenshot(page, 'record');
     await page.keyboard.press('Escape');
     expect(await page.locator('#key-rows button:focus').count()).toBe(1);
 
@@ -241,7 +233,8 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await using other = await pageShowing({ ...lastView, keys, counters });
     expect(await other.locator('#older').textContent()).toMatch(/older version.*: s2, s3\.$/);
     expect(await other.locator('#totals').textContent()).toMatch(/^at least 1,234 keys/);
-    expect(await other.locator('#fleet tr', { hasText: 'Memory' }).textContent()).toMatch(/iB––$/);
+    const memory = await other.locator('#stores td:nth-last-child(2)').allTextContents();
+    expect(memory.sort().join('')).toMatch(/iB––$/);
   });
 
   test('shows markup as text, and fits long text into a narrow window', async () => {
@@ -264,7 +257,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await page.locator('#state[data-health="degraded"]').waitFor();
     const problem = page.locator('.problem', { hasText: /^Store s3 \S+ does not answer/ });
     expect(await problem.locator('code').textContent()).toContain('flotilla store --id s3');
-    await screenshot('lost');
+    await screenshot(page, 'lost');
     const headers = { 'flotilla-query': 'prefix=' };
     expect((await fetch(`http://${cluster.endpoints[0]}/client/keys`, { headers })).status).toBe(200);
   });
@@ -290,7 +283,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     try {
       await expectOffline(/^No response from store s1/);
       await page.locator('#offline-age', { hasText: /is ([6-9]|\d\d) s old/ }).waitFor();
-      await screenshot('hung');
+      await screenshot(page, 'hung');
     } finally {
       process.kill(pid, 'SIGCONT');
     }

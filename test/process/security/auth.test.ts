@@ -31,6 +31,7 @@ const statuses: Record<Route | '/console', readonly number[]> = {
   '/console/live': [401, 401, 403, 101],
   '/console/traffic': [401, 401, 403, 404],
   '/client': [401, 401, 101, 101],
+  '/client/prefixes': [401, 401, 403, 400],
   '/client/keys': [401, 401, 403, 400],
   '/client/value': [401, 401, 403, 400],
 };

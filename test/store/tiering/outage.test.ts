@@ -59,6 +59,7 @@ describe('client calls', () => {
     peek: [(db, key) => db.peek(key), cold],
     peekMany: [(db, key) => db.peekMany([key, 'absent']), [cold, undefined]],
     exists: [(db, key) => db.exists(key), true],
+    valueSize: [(db, key) => db.valueSize(key), VALUE.length],
     expiry: [(db, key) => db.expiry(key), { ttl: Number.POSITIVE_INFINITY }],
     ttl: [(db, key) => db.ttl(key), Number.POSITIVE_INFINITY],
     count: [(db, prefix) => db.count({ prefix }), 2],

@@ -51,9 +51,18 @@ export function peek(
 }
 
 export async function exists(scope: Scope, key: Bytes, options: ReadOptions | undefined): Promise<boolean> {
+  return (await valueSize(scope, key, options)) !== undefined;
+}
+
+export async function valueSize(
+  scope: Scope,
+  key: Bytes,
+  options: ReadOptions | undefined,
+): Promise<number | undefined> {
   const { core } = scope;
   const kind = supports(core.routes.config?.format ?? 0, 'existsReads') ? ReadKind.exists : peekKind(core);
-  return (await readKey(scope, key, options, kind)) !== undefined;
+  const record = await readKey(scope, key, options, kind);
+  return record?.value === undefined ? record?.size : record.value.length;
 }
 
 function readKey(

@@ -11,6 +11,7 @@ const routeRules = {
   '/console/live': 'monitor',
   '/console/traffic': 'monitor',
   '/client': 'user',
+  '/client/prefixes': 'monitor',
   // These also need read permission. A proxy that exposes only /console and /api exposes no keys.
   '/client/keys': 'monitor',
   '/client/value': 'monitor',

@@ -26,6 +26,7 @@ beforeEach(() => {
       polls++;
       done({ status, owners: [1], operations: [5], bytes: [9], moves: [] });
     },
+    changes: () => ({ joining: [], leaving: [], replicas: [], draining: [] }),
     configs: (from, done) => done([{ number: 1, cause: `from ${from}`, author: 'a', atMs: 7 }]),
     traffic: (done) => done(new Map()),
     electionsSince: (ms) =>

@@ -5,6 +5,7 @@ import type {
   ClusterView,
   ConfigSummary,
   LoadColumn,
+  MembershipChanges,
   MoveProgress,
   TrafficHistory,
 } from '@flotilla/wire';
@@ -26,6 +27,7 @@ export interface FeedOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly overview: (done: (overview: ClusterOverview) => void) => void;
+  readonly changes: () => MembershipChanges;
   /** Fetches config summaries starting at `from`; empty if the controller is unreachable. */
   readonly configs: (from: number, done: (summaries: readonly ConfigSummary[]) => void) => void;
   readonly traffic: (done: (histories: ReadonlyMap<string, TrafficHistory>) => void) => void;
@@ -162,7 +164,8 @@ export class ConsoleFeed {
     this.#timeline.record(atMs, overview);
     const { events, loads } = this.#timeline;
     const progress = this.#moves.update(clock.monoMs(), overview);
-    const common = { ...overview, moves: activeMoves(overview.moves), progress, atMs, storeId };
+    const changes = this.#options.changes();
+    const common = { ...overview, moves: activeMoves(overview.moves), progress, changes, atMs, storeId };
     for (const subscriber of this.#subscribers) {
       if (!subscriber.isAllowed()) {
         subscriber.socket.close('permission denied');

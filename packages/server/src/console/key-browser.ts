@@ -10,10 +10,21 @@ import {
 import type { Credential } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
 import { MemoryNetworkHub } from '@flotilla/transport';
-import { type BrowsedKey, type BrowsedPage, type BrowsedRecord, shardOf } from '@flotilla/wire';
+import {
+  type BrowsedKey,
+  type BrowsedPage,
+  type BrowsedRecord,
+  clusterFormat,
+  shardOf,
+  supports,
+  type ValuePreview,
+} from '@flotilla/wire';
 import { HttpError } from '../http-error.ts';
+import { type KeyQuery, listKeys } from './key-listing.ts';
 
-const PAGE_KEYS = 50;
+/** A page reads no larger values. */
+const PREVIEWED_BYTES_MAX = 4_096;
+const PREVIEW_BYTES = 128;
 const REQUESTS_MAX = 8;
 const TIMEOUT_MS = 5_000;
 
@@ -27,7 +38,7 @@ export interface KeyCaller {
  * stores check and audit it like any other. The client connects in memory to this store, which relays it to the others.
  */
 export class KeyBrowser {
-  readonly #node: Pick<StoreNode, 'acceptClient' | 'config'>;
+  readonly #node: Pick<StoreNode, 'acceptClient' | 'accessOf' | 'config'>;
   /** The advertised address of this store, which errors name. */
   readonly #address: string;
   readonly #ports: Omit<ClientPorts, 'network'>;
@@ -35,7 +46,7 @@ export class KeyBrowser {
   readonly #open = new Set<() => void>();
 
   constructor(
-    node: Pick<StoreNode, 'acceptClient' | 'config'>,
+    node: Pick<StoreNode, 'acceptClient' | 'accessOf' | 'config'>,
     address: string,
     ports: Omit<ClientPorts, 'network'>,
   ) {
@@ -44,15 +55,28 @@ export class KeyBrowser {
     this.#ports = ports;
   }
 
-  page(caller: KeyCaller, prefix: Uint8Array = EMPTY_BYTES, after?: Uint8Array): Promise<BrowsedPage> {
+  /** Returns the prefixes that the caller may read, in hexadecimal and sorted. None contains another. */
+  prefixes(caller: KeyCaller): readonly string[] {
+    const outermost: string[] = [];
+    for (const prefix of this.#node.accessOf(caller).rights.read.prefixes.map(hexEncode).sort()) {
+      const last = outermost.at(-1);
+      if (last === undefined || !prefix.startsWith(last)) outermost.push(prefix);
+    }
+    return outermost;
+  }
+
+  page(caller: KeyCaller, query: KeyQuery): Promise<BrowsedPage> {
     return this.#asClient(caller, async (db) => {
       // A scan's own timeout applies to each of its reads, and expired records can require many.
       const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
-      const range = { prefix, ...(after === undefined ? {} : { after }) };
-      const keys: BrowsedKey[] = [];
-      for await (const info of db.keys({ ...range, limit: PAGE_KEYS + 1, withTtl: true, signal }))
-        keys.push(this.#describe(info, info.ttl));
-      return { keys: keys.slice(0, PAGE_KEYS), hasMore: keys.length > PAGE_KEYS };
+      const { keys, folders, hasMore } = await listKeys(db, query, this.#ports.clock, signal);
+      // In older formats, only reading a value reveals its size.
+      const hasSizes = supports(clusterFormat(this.#node.config), 'existsReads');
+      const described = keys.map(async (info) => ({
+        ...this.#describe(info, info.ttl),
+        preview: hasSizes ? await previewOf(db, info.keyBytes, signal) : undefined,
+      }));
+      return { keys: await Promise.all(described), folders: folders.map(hexEncode), hasMore };
     });
   }
 
@@ -106,6 +130,17 @@ export class KeyBrowser {
       this.#open.delete(disconnect);
     }
   }
+}
+
+/** Returns undefined if the key has been deleted since the scan. */
+async function previewOf(db: Db, key: Uint8Array, signal: AbortSignal): Promise<ValuePreview | undefined> {
+  const size = await db.valueSize(key, { signal });
+  if (size === undefined) return undefined;
+  if (size > PREVIEWED_BYTES_MAX) return { size };
+  const record = await db.peek(key, { signal });
+  if (record === undefined) return undefined;
+  if (record.value === undefined) return { size: record.size, isCold: true };
+  return { size: record.value.length, start: hexEncode(record.value.subarray(0, PREVIEW_BYTES)) };
 }
 
 function statusOf(error: FlotillaError): number {

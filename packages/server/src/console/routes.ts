@@ -10,6 +10,7 @@ import { recordedColumns } from './recorded-columns.ts';
 
 /** The data that the console's pages request over HTTP. */
 export interface ConsoleRoutes {
+  prefixes(request: IncomingMessage): readonly string[];
   keys(request: IncomingMessage): Promise<BrowsedPage>;
   value(request: IncomingMessage): Promise<BrowsedRecord>;
   /** The last hour of one store. */
@@ -31,9 +32,13 @@ export function consoleRoutes(options: ConsoleRouteOptions): ConsoleRoutes {
     remoteAddress: formatAddress(request.socket.remoteAddress ?? '?', request.socket.remotePort ?? 0),
   });
   return {
+    prefixes(request) {
+      // It has no parameters, but the same protection from other sites.
+      keyQueryOf(request.headers, hosts);
+      return browser.prefixes(callerOf(request));
+    },
     keys(request) {
-      const query = keyQueryOf(request.headers, hosts);
-      return browser.page(callerOf(request), query.get('prefix'), query.get('after'));
+      return browser.page(callerOf(request), Object.fromEntries(keyQueryOf(request.headers, hosts)));
     },
     value(request) {
       return browser.record(callerOf(request), keyQueryOf(request.headers, hosts).get('key'));

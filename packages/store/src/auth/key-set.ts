@@ -11,10 +11,12 @@ interface Range {
 
 /** The keys that some granted prefixes cover. A lookup is a binary search. */
 export class KeySet {
+  readonly prefixes: readonly Uint8Array[];
   /** Sorted, with a gap between any two. */
   readonly #ranges: Range[] = [];
 
   constructor(prefixes: readonly Uint8Array[]) {
+    this.prefixes = prefixes;
     for (const range of prefixes.flatMap(rangesOf).sort((a, b) => compareBytes(a.from, b.from))) {
       const last = this.#ranges.at(-1);
       if (last === undefined || !reaches(last, range.from)) this.#ranges.push(range);

@@ -91,6 +91,21 @@ export interface ClusterOverview {
   readonly tiering?: TierStatus | undefined;
 }
 
+/** The changes of groups and stores that the config has ordered. */
+export interface MembershipChanges {
+  /** The groups that are receiving their first shards. */
+  readonly joining: readonly number[];
+  readonly leaving: readonly number[];
+  /** `from` is empty for an addition, and `to` for a removal. */
+  readonly replicas: readonly {
+    readonly gid: number;
+    readonly from: StoreId;
+    readonly to: StoreId;
+    readonly isCancelling: boolean;
+  }[];
+  readonly draining: readonly StoreId[];
+}
+
 export interface ClusterView extends ClusterOverview {
   readonly atMs: number;
   /** The store that produced this view. */
@@ -98,6 +113,7 @@ export interface ClusterView extends ClusterOverview {
   /** Events since the previous message. The first message carries the retained history. */
   readonly events: readonly ClusterEvent[];
   readonly loads: readonly LoadColumn[];
+  readonly changes?: MembershipChanges;
   /** Absent while no shard is moving. */
   readonly progress?: OverallProgress | undefined;
 }

@@ -1,5 +1,14 @@
 /** The JSON responses of the console's key browser. */
 
+export interface ValuePreview {
+  /** The length of the whole value. */
+  readonly size: number;
+  /** Its first bytes in hexadecimal. Absent if the value is large or cold. */
+  readonly start?: string;
+  /** Known only for values that are small enough for a preview. */
+  readonly isCold?: boolean;
+}
+
 export interface BrowsedKey {
   /** In hexadecimal. */
   readonly key: string;
@@ -8,11 +17,16 @@ export interface BrowsedKey {
   readonly ttlMs: number | null;
   readonly shard: number;
   readonly gid: number;
+  /** Only in a page, and from format 4. */
+  readonly preview?: ValuePreview | undefined;
 }
 
 /** The response of `/client/keys`. */
 export interface BrowsedPage {
   readonly keys: readonly BrowsedKey[];
+  /** In hexadecimal. Each is a prefix that ends with the requested delimiter, and `keys` omits its keys. */
+  readonly folders?: readonly string[];
+  /** The next page starts after the greatest key or folder. */
   readonly hasMore: boolean;
 }
 

@@ -1,0 +1,30 @@
+/** @import { ClusterView, GroupStatus } from '@flotilla/wire' */
+
+/** Lag, in entries, above which a replica is marked. Some entries are always in flight. */
+const LAG_ENTRIES_MAX = 1_000;
+
+/**
+ * Returns the voters, the incoming replica and the read replicas of a group.
+ * @param {GroupStatus} group
+ */
+export function replicasOf({ replicas, incoming, learners = [], commitIndex }) {
+  return [...replicas, ...(incoming === undefined ? [] : [incoming]), ...learners].map((replica) => {
+    const { storeId, role, match, snapshot } = replica;
+    const isBehind = snapshot !== undefined || (match > 0 && match < commitIndex - LAG_ENTRIES_MAX);
+    const kind = replica === incoming ? 'new' : learners.includes(replica) ? 'read' : 'voter';
+    // A new replica calls itself a follower until it has received the group's configuration.
+    const following = kind !== 'voter' ? 'learner' : isBehind ? 'behind' : role;
+    return { storeId, kind, mark: role === 'follower' ? following : role };
+  });
+}
+
+/**
+ * Returns the size of one replica of each group that has shards.
+ * @param {ClusterView} view
+ */
+export function replicaSizes({ owners, bytes }) {
+  /** @type {Map<number, number>} */
+  const sizes = new Map();
+  for (const [shard, gid] of owners.entries()) sizes.set(gid, (sizes.get(gid) ?? 0) + (bytes[shard] ?? 0));
+  return sizes;
+}

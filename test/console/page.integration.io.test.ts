@@ -1,0 +1,242 @@
+import type { ClusterView } from '@flotilla/wire';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { findChromium, launchChromium } from '../support/process/browser.ts';
+import { credentialOf, secure } from '../support/store/auth.ts';
+import { ClusterFixture, TWO_GROUPS } from '../support/store/cluster.ts';
+import { ConsoleFixture } from './fixture.ts';
+import { openConsole, screenshot } from './page.ts';
+
+// Tests the console in a real browser against clusters on virtual time.
+
+const executablePath = findChromium();
+
+/** Generates sixty stores. Store N leads group N, which serves N operations per second. Store 40 is down. */
+function sixtyStores(view: ClusterView): ClusterView {
+  const numbers = Array.from({ length: 60 }, (_, at) => at + 1);
+  const stores = numbers.map((n) => ({
+    ...view.status.stores[0],
+    storeId: `flotilla-${n}`,
+    address: `flotilla-${n}.flotilla.default.svc.cluster.local:7401`,
+    zone: `eu-west-1${'abc'[n % 3]}`,
+    up: n !== 40,
+  }));
+  const groups = numbers.map((gid) => {
+    const replicas = [...stores, ...stores].slice(gid - 1, gid + 2).map(({ storeId, up }, at) => {
+      const role = at === 0 ? 'leader' : 'follower';
+      return { raftId: at + 1, storeId, role: up ? role : 'unknown', match: 0 };
+    });
+    return {
+      ...view.status.groups[1],
+      gid,
+      leader: gid === 40 ? '' : `flotilla-${gid}`,
+      operations: gid,
+      replicas,
+    };
+  });
+  const problems = [
+    'group 40 has no leader',
+    'store flotilla-40 hangs',
+    'the disk of store flotilla-55 is slow',
+  ].map((what) => ({ severity: 'warning', what, evidence: '', next: '', command: '' }));
+  const status = { ...view.status, health: 'degraded', headline: 'Degraded.', stores, groups, problems };
+  return { ...view, status } as ClusterView;
+}
+
+describe.skipIf(executablePath === undefined)('the console', () => {
+  let browser: Browser;
+  let page: Page;
+  let small: ConsoleFixture;
+  let show: (view: ClusterView) => Promise<void>;
+  const errors: Error[] = [];
+  const texts = (selector: string): Promise<string[]> => page.locator(selector).allTextContents();
+  const names = (card: string): Promise<string[]> => texts(`#${card} td:first-child`);
+
+  beforeAll(async () => {
+    small = new ConsoleFixture(ClusterFixture.start({ groups: TWO_GROUPS }));
+    browser = await launchChromium(executablePath as string);
+    page = await browser.newPage({ reducedMotion: 'reduce' });
+    page.setDefaultTimeout(60_000);
+    page.on('pageerror', (error) => errors.push(error));
+    show = await openConsole(page, small);
+  });
+
+  afterEach(() => expect(errors).toEqual([]));
+  afterAll(() => browser?.close());
+
+  async function expectToFit(name: string): Promise<void> {
+    for (const width of [390, 1_280]) {
+      await page.setViewportSize({ width, height: 900 });
+      await screenshot(page, `${name}-${width}`);
+      const overflowing = `[...document.querySelectorAll('html, :has(> .rows), #key-table, #moves')]
+        .filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.textContent.slice(0, 80))`;
+      expect(await page.evaluate(overflowing), `${width} px`).toEqual([]);
+    }
+  }
+
+  test('shows three healthy stores with a badge, and no empty cards', async () => {
+    await show({ ...small.nextView(), events: [] });
+    expect(await texts('#health')).toEqual(['healthy']);
+    expect(await page.locator('#headline').boundingBox()).toMatchObject({ height: 1 });
+    expect(await names('stores')).toEqual(['s1', 's2', 's3']);
+    expect(
+      await texts(
+        ':is(#scaling, #load, [data-chart=latency], #moves-card, #events-card, #findings, .filter):visible',
+      ),
+    ).toEqual([]);
+    await expectToFit('three');
+  });
+
+  test('follows a cluster from three stores to six, and to four', async () => {
+    const fixture = new ConsoleFixture(ClusterFixture.start({ count: 6, groups: TWO_GROUPS }));
+    const { cluster } = fixture;
+    const lines = async (): Promise<string[]> => {
+      await show(fixture.nextView());
+      return (await page.locator('#scaling:visible dl > div').allInnerTexts()).map((text) =>
+        text.replace('\n', ': '),
+      );
+    };
+    const change = () => ({ requestId: cluster.core.requestId(), plan: false });
+    cluster.fill(Array.from({ length: 200 }, (_, at) => [`k${at}`, 'value'.repeat(200)]));
+    expect(await lines()).toEqual([
+      'Idle: stores s4, s5, s6 · no replicas. To use all stores, run flotilla scale',
+    ]);
+
+    cluster.policy({ moveBytesPerSecond: 10_000 });
+    cluster.join([3, 's4', 's5', 's6']);
+    expect(await lines()).toEqual([
+      'Joining: group 3',
+      expect.stringMatching(/^Moving shards: \d+ % · \d of 5 shards/),
+    ]);
+    expect(await texts('#groups tbody tr:first-child .replicas > *')).toEqual(['s4', 's5', 's6', 'joining']);
+    cluster.settled();
+    expect(await lines()).toEqual([]);
+
+    // The slow disk keeps the replacement open.
+    cluster.store('s4').diskMs = 600;
+    cluster.admin('replace', { ...change(), gid: 1, from: 's3', to: 's4' });
+    cluster.admin('leave', { ...change(), gids: [3] });
+    cluster.admin('drain', { ...change(), store: 's6' });
+    expect(await lines()).toEqual(
+      expect.arrayContaining([
+        'Leaving: group 3',
+        expect.stringMatching(/^Group 1: moving a replica from s3 to s4/),
+        'Draining: store s6 · 1 replica left',
+      ]),
+    );
+    await expectToFit('six');
+
+    cluster.store('s4').diskMs = 0.2;
+    cluster.policy({ moveBytesPerSecond: 0 });
+    await cluster.drive(
+      async () => void (await (await cluster.connect()).admin.scale({ without: ['s5', 's6'] })),
+    );
+    expect(await lines()).toEqual(['Drained: stores s5, s6']);
+
+    cluster.store('s2').freeBytes = 0;
+    cluster.run(2_000);
+    await show(fixture.nextView());
+    expect(await texts('#stores tr:has([data-state=warning]) a')).toEqual(['s2']);
+  });
+
+  test('lists sixty stores with the unhealthy ones first, and sorts and filters them', async () => {
+    const view = sixtyStores(small.nextView());
+    await show(view);
+    expect(await texts('#stores h2')).toEqual(['Stores 1 down · 1 warning · 58 up']);
+    expect(await names('stores')).toEqual([40, 55, 1, 2, 3, 4, 5, 6, 7, 8].map((n) => `flotilla-${n}`));
+    expect((await names('groups')).slice(0, 4)).toEqual(['40', '38', '39', '1']);
+    expect(await texts('#findings-count')).toEqual(['1 more finding']);
+    await expectToFit('sixty');
+
+    await page.locator('#stores th button', { hasText: 'Load' }).press('Enter');
+    await page.locator('#stores tbody a').first().focus();
+    const groups = view.status.groups.map((group) =>
+      group.gid === 7 ? { ...group, operations: 99 } : group,
+    );
+    await show({ ...view, status: { ...view.status, groups } });
+    expect((await names('stores')).slice(0, 2)).toEqual(['flotilla-7', 'flotilla-60']);
+    expect(await texts(':focus')).toEqual(['flotilla-60']);
+
+    await page.locator('#groups .table-footer button').press('Enter');
+    expect(await page.locator('#groups .replicas a').count()).toBe(180);
+    await page.locator('#groups .filter').fill('flotilla-1');
+    expect(await names('groups')).toEqual(['1', '59', '60']);
+    await page.locator('#stores .filter').fill('west-1b down');
+    expect(await names('stores')).toEqual(['flotilla-40']);
+
+    await page.locator('#store-link').press('Enter');
+    await page.locator('#all-stores tbody tr').nth(59).waitFor();
+    await page.locator('#all-stores tbody a').nth(1).press('Enter');
+    await page.locator('#store-finding', { hasText: 'flotilla-55 is slow' }).waitFor();
+    await expectToFit('one-of-sixty');
+  });
+
+  test('shows the five replica changes that have copied most', async () => {
+    const view = sixtyStores(small.nextView());
+    const groups = view.status.groups.map((group) => {
+      const snapshot = { bytes: group.gid, totalBytes: 100 };
+      return {
+        ...group,
+        incoming: { raftId: 4, storeId: 'b', role: 'follower', match: 0, snapshot } as const,
+      };
+    });
+    const replicas = groups.map(({ gid }) => ({ gid, from: 'a', to: 'b', isCancelling: false }));
+    await page.keyboard.press('s');
+    await show({
+      ...view,
+      status: { ...view.status, groups },
+      changes: { joining: [], leaving: [], draining: [], replicas },
+    });
+    const lines = await texts('#scaling dd:first-of-type');
+    expect([lines[0], lines[5]]).toEqual([
+      'moving a replica from a to b · 60 B of 100 B',
+      '55 replica changes',
+    ]);
+  });
+
+  test("opens a restricted user's prefixes and folders, and previews values as text", async () => {
+    await small.cluster.drive(async (cluster) => {
+      const root = await secure(cluster);
+      await root.admin.auth.addRole('more', { read: ['a/x', 'c/d'] });
+      await root.admin.auth.grantUser('alice', { roles: ['monitor', 'more'] });
+      const values = {
+        'a/<u>/k': '<u>\n\u202e',
+        'a/big': 'x'.repeat(5_000),
+        'a/c:1': '€'.repeat(99),
+        'a/z': '\0a',
+        'b/k': '',
+      };
+      await root.putMany(Object.entries(values));
+    });
+    small.credential = credentialOf('alice');
+    const listed = async (status: string): Promise<string[]> => {
+      await page.locator('#keys-status').getByText(status, { exact: true }).waitFor();
+      return texts('#key-rows :is(button, .preview)');
+    };
+    await show(small.nextView());
+    await page.keyboard.press('/');
+    expect(await listed('Your roles grant these prefixes.')).toEqual(['a/', 'c/d']);
+    await page.locator('.folder').first().press('Enter');
+    expect(await listed('1 folder, 3 keys')).toEqual([
+      '<u>/',
+      'big',
+      'large value',
+      'c:1',
+      `${'€'.repeat(42)}…`,
+      'z',
+      '00 61',
+    ]);
+    await expectToFit('folders');
+    await page.keyboard.press('Enter');
+    expect(await listed('1 key')).toEqual(['k', '<u> \\xe2\\x80\\xae']);
+    expect(await texts('#key-path a')).toEqual(['All keys', 'a/', '<u>/']);
+    expect(await page.locator('u').count()).toBe(0);
+    await page.goBack();
+    await listed('1 folder, 3 keys');
+    await page.locator('#delimiter').selectOption(':');
+    expect(await listed('1 folder, 3 keys')).toContain('a/c:');
+    await page.locator('#prefix').fill('b/');
+    await page.keyboard.press('Enter');
+    await page.locator('#keys-error', { hasText: 'permission denied' }).waitFor();
+  });
+});
