@@ -11,6 +11,8 @@ const TIME_SHARE = 3 / 4;
 /** While the scans that have begun need less than this for their next pages, a new one begins at this interval. */
 const BEGUN_MS_MAX = 2_000;
 const BEGIN_EVERY_MS = 100;
+/** The end of a queue is refused at this interval, so that callers that retry at once do not use up the CPU. */
+const TRIM_EVERY_MS = 250;
 const SLOW_BATCH_MS = 100;
 /** A shorter queue may only be waiting for a fuller batch, which says nothing about the store's capacity. */
 const BACKLOG_OPERATIONS = 128;
@@ -79,7 +81,9 @@ export function shedLoad(dispatcher: DispatchContext, lane: Lane, nowMs: number)
     return true;
   };
   const neededMs = Math.ceil(drain.waitMs(lane) + latencyMs);
-  while (takeIfLate(fresh.peek(), 0) || takeIfLate(fresh.last, drain.waitMs(lane)));
+  const trims = nowMs >= lane.nextTrimAtMs;
+  if (trims) lane.nextTrimAtMs = nowMs + TRIM_EVERY_MS;
+  while (takeIfLate(fresh.peek(), 0) || (trims && takeIfLate(fresh.last, drain.waitMs(lane))));
   const why = `group ${lane.group.gid} needs about ${neededMs} ms for this client's earlier calls, which is too long for the timeout`;
   for (const operation of late) failOverloaded(dispatcher, operation, why, Math.ceil(neededMs / 2));
 }

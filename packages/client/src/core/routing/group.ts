@@ -61,6 +61,8 @@ export class Lane {
   isSlow = false;
   /** See `beginNextScan`. */
   nextScanAtMs = 0;
+  /** See `shedLoad`. */
+  nextTrimAtMs = 0;
   /** The lane sends nothing before this time. */
   pausedUntilMs = 0;
   timer: TimerId | undefined;
