@@ -1,6 +1,5 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { must } from '@flotilla/base';
 import type { TestProject } from 'vitest/node';
 import { flotillaManifest } from '../../../tools/pack/manifests.ts';
 import { bundleFlotilla } from '../../../tools/pack/packages.ts';
@@ -10,7 +9,8 @@ import { bundleFlotilla } from '../../../tools/pack/packages.ts';
  * the bundle than from its sources. The smoke test still starts the sources.
  */
 export async function setup({ config }: TestProject): Promise<(() => void) | undefined> {
-  const directory = must(config.env.FLOTILLA_TEST_PACKAGE, 'a directory for the package');
+  const directory = config.env.FLOTILLA_TEST_PACKAGE;
+  if (directory === undefined) throw new Error('the project must set FLOTILLA_TEST_PACKAGE');
   // Several projects share the bundle. The first one builds and removes it.
   if (existsSync(directory)) return undefined;
   await bundleFlotilla(directory, { isEsmOnly: true });
