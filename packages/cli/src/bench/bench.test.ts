@@ -201,25 +201,6 @@ test('a closed loop keeps every caller busy and counts errors separately', async
   expect(loaded.operations + loaded.errors).toBe(target.calls.put);
 });
 
-test('an open loop counts the time that an operation waited for a free caller', async () => {
-  const target = new Target();
-  let release = (): void => {};
-  const stall = new Promise<void>((resolve) => {
-    release = resolve;
-  });
-  // Stall the first two operations, which delays everything scheduled meanwhile.
-  target.respond = () => (target.calls.put <= 2 ? stall : immediate());
-  const loaded = runLoad({ ...plan, callers: 2, rate: 1_000, seconds: 0.3 }, operationsOf('put'), [target]);
-  const begin = performance.now();
-  while (performance.now() - begin < 100) await immediate();
-  release();
-  const { latencies, operations } = await loaded;
-  expect(target.inFlightMax).toBe(2);
-  // The backlog was sent, and its queueing delay shows in the latencies.
-  expect(operations).toBeGreaterThan(200);
-  expect(latencies.percentileMs(80)).toBeGreaterThan(10);
-});
-
 describe('an open loop', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
@@ -233,6 +214,19 @@ describe('an open loop', () => {
     await vi.runAllTimersAsync();
     return loaded;
   }
+
+  test('counts the time that an operation waited for a free caller', async () => {
+    const target = new Target();
+    // Stall the first two operations, which delays everything scheduled meanwhile.
+    target.respond = () => (target.calls.put <= 2 ? after(100) : Promise.resolve());
+    const loaded = runLoad({ ...plan, callers: 2, rate: 1_000, seconds: 0.3 }, operationsOf('put'), [target]);
+    await vi.runAllTimersAsync();
+    const { latencies, operations } = await loaded;
+    expect(target.inFlightMax).toBe(2);
+    // The backlog was sent, and its queueing delay shows in the latencies.
+    expect(operations).toBeGreaterThan(200);
+    expect(latencies.percentileMs(80)).toBeGreaterThan(10);
+  });
 
   test('records the wait of operations left unsent by a final stall', async () => {
     const stallAt = performance.now() + 700;

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
 import { TestNetwork, until } from '../../contract/real-lab.ts';
 import { WsNetwork } from './network.ts';
-import { defaultWsTuning } from './tuning.ts';
+import { defaultWsTuning, type WsTuning } from './tuning.ts';
 
 /** A raw TCP connection that records what it receives. */
 class Raw {
@@ -55,19 +55,12 @@ describe('WebSocket limits and invalid input', () => {
   let port: number;
   let accepted: { readonly socket: Socket; readonly events: (Uint8Array | string)[] }[];
 
-  beforeEach(async () => {
+  async function listen(tuning: Partial<WsTuning> = {}): Promise<void> {
     accepted = [];
     network = new TestNetwork({
       origins: ['https://listed.example'],
       onHttpRequest: (request, response) => response.end(`you asked for ${request.url}`),
-      tuning: {
-        headersTimeoutMs: 150,
-        requestTimeoutMs: 200,
-        checkIntervalMs: 50,
-        closeTimeoutMs: 100,
-        strangersMax: 20,
-        connectionsMax: 30,
-      },
+      tuning: { closeTimeoutMs: 100, strangersMax: 20, connectionsMax: 30, ...tuning },
     });
     port = 0;
     network.listen(
@@ -87,7 +80,15 @@ describe('WebSocket limits and invalid input', () => {
       },
     );
     await until(() => port !== 0);
-  });
+  }
+
+  /** Only for tests of these timeouts, because a valid request can exceed them on a busy machine. */
+  async function shortenTimeouts(): Promise<void> {
+    await network.closeAll();
+    await listen({ headersTimeoutMs: 1_000, requestTimeoutMs: 1_200, checkIntervalMs: 50 });
+  }
+
+  beforeEach(() => listen());
   afterEach(() => network.closeAll());
 
   /** Opens a ws client and records its close code. */
@@ -227,6 +228,7 @@ describe('WebSocket limits and invalid input', () => {
   });
 
   test('times out slow upgrades and idle connections', async () => {
+    await shortenTimeouts();
     const dribbling = new Raw(port, 'GET /peer HTTP/1.1\r\nHost: x\r\n');
     const dribble = setInterval(() => dribbling.socket.write('X: y\r\n'), 20);
     const mute = new Raw(port);
@@ -237,6 +239,7 @@ describe('WebSocket limits and invalid input', () => {
   });
 
   test('limits idle connections and frees their slots', async () => {
+    await shortenTimeouts();
     const many = Array.from({ length: 40 }, () => new Raw(port));
     await until(() => many.filter((raw) => raw.ended).length >= 20);
     expect(many.filter((raw) => raw.ended).length).toBeLessThan(40);
