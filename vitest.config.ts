@@ -34,6 +34,28 @@ const bundled = {
     FLOTILLA_TEST_PACKAGE: join(import.meta.dirname, `node_modules/.cache/flotilla/package-${randomUUID()}`),
   },
 };
+/** Tunes the workers of tests on virtual time. Tests with I/O keep the defaults, under which the product runs. */
+const tuned = {
+  execArgv: [
+    // Much of the code runs only a few times in each test, and again in the next.
+    '--always-sparkplug',
+    '--no-lazy-feedback-allocation',
+    '--no-flush-bytecode',
+    // Optimized code should not depend on the objects of one cluster, which the next test replaces.
+    '--no-maglev-function-context-specialization',
+    '--no-allocation-site-pretenuring',
+    // Other workers occupy the other cores.
+    '--single-threaded-gc',
+    '--min-semi-space-size=64',
+    '--initial-old-space-size=1024',
+  ],
+  env: {
+    // Simulated stores free millions of small buffers. With glibc's defaults, that takes up to a fifth of the time.
+    GLIBC_TUNABLES: ['mxfast=0', 'tcache_count=65535', 'hugetlb=1', `top_pad=${16 * 2 ** 20}`]
+      .map((setting) => `glibc.malloc.${setting}`)
+      .join(':'),
+  },
+};
 const timed = 'test/process/{commands/start,faults/kill,faults/diagnostics,security/attacks}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
 const long = 'test/**/*.long.test.ts';
@@ -53,9 +75,10 @@ function project(
     test: {
       isolate: false,
       // Native imports avoid the module runner's transform of each module and its overhead on each access.
-      experimental: { viteModuleRunner: false },
-      execArgv: conditions.map((condition) => `--conditions=${condition}`),
+      // The loader parses each test file again to find its mocks, which only isolated files have.
+      experimental: { viteModuleRunner: false, nodeLoader: options?.isolate === true },
       ...options,
+      execArgv: [...conditions.map((condition) => `--conditions=${condition}`), ...(options?.execArgv ?? [])],
       name,
       include,
       exclude: [...alwaysExcluded, ...exclude],
@@ -95,7 +118,7 @@ function projectsOf(
       `${suite}:virtual`,
       [`${files}.test.ts`, `${files}.sim.test.ts`],
       [...others, '**/*.io.test.ts'],
-      options,
+      { ...options, ...tuned },
     ),
   ];
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shortenSourceImports } from '../../packages/cli/src/source-imports.ts';
 // Not the entry point of the test kit, which would load the modules before they can be patched.
 import { type Patch, patched } from '../../packages/testkit/src/patching/patch.ts';
 
@@ -47,6 +48,7 @@ export function patchedFiles(patches: readonly Patch[]): ReadonlyMap<string, str
 export function loadWith(patches: readonly Patch[], rewriting?: Rewriting): () => readonly Patch[] {
   const texts = patchedFiles(patches);
   const seen = new Set<string>();
+  shortenSourceImports();
   registerHooks({
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context);

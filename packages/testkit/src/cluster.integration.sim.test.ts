@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { failpointDescriptions } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 import { drawSchedule, type Schedule } from './schedule.ts';
@@ -77,7 +78,7 @@ function gainOf({ faults, rare, shape }: Schedule): number {
 }
 
 describe('clusters, half of them with shard moves, tolerate faults', () => {
-  test(`among seeds ${FIRST} to ${FIRST + SEEDS - 1}`, { timeout: TIMEOUT_MS }, () => {
+  test(`among seeds ${FIRST} to ${FIRST + SEEDS - 1}`, { timeout: TIMEOUT_MS }, async () => {
     const left = new Set(
       Array.from({ length: SEEDS }, (_, at) => FIRST + at)
         .map((seed) => ({ seed, ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) }))
@@ -89,6 +90,8 @@ describe('clusters, half of them with shard moves, tolerate faults', () => {
         .reduce((best, each) => (gainOf(each.schedule) > gainOf(best.schedule) ? each : best));
       left.delete(next);
       results.push(run(next.options));
+      // The buffers of the native compressor are freed only between turns of the event loop.
+      await setImmediate();
     }
   });
 

@@ -2,7 +2,8 @@ import type { Result } from './running.ts';
 
 /** Polling with a timeout, for conditions that raise no event. */
 
-const pollIntervalMs = 20;
+/** A poll often costs every store a request, so the interval grows with the time waited. */
+const POLL_INTERVAL = { msMin: 20, msMax: 250, shareOfWait: 0.1 };
 
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
@@ -14,12 +15,14 @@ export async function until<T>(
   poll: () => T | undefined | Promise<T | undefined>,
   timeoutMs = 30_000,
 ): Promise<T> {
-  const deadline = performance.now() + timeoutMs;
+  const { msMin, msMax, shareOfWait } = POLL_INTERVAL;
+  const startMs = performance.now();
   for (;;) {
     const found = await poll();
     if (found !== undefined) return found;
-    if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
-    await pause(pollIntervalMs);
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > timeoutMs) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
+    await pause(Math.min(msMax, Math.max(msMin, shareOfWait * waitedMs)));
   }
 }
 
