@@ -1,5 +1,6 @@
 // `npm test`: static checks, then the quick tests. `--check` runs only the checks, `--integration` only the integration
 // tests. Other arguments go to vitest (`npm test -- packages/raft`). The last line is `N passed, N failed, N skipped`.
+// `--project` replaces the suite's selection of projects.
 //
 // FLOTILLA_ALLOWED_SKIPS, if set, lists the paths (space-separated) whose tests may skip; any other skip is a failure.
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
@@ -44,7 +45,8 @@ if (suite === 'quick') {
 if (!checkOnly) {
   mkdirSync(dirname(report), { recursive: true });
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
-  await step(`${suite} tests`, [vitest, 'run', `--project=${suite}:*`, ...reporters, ...filters], { count });
+  const projects = filters.some((word) => word.startsWith('--project')) ? [] : [`--project=${suite}:*`];
+  await step(`${suite} tests`, [vitest, 'run', ...projects, ...reporters, ...filters], { count });
   rmSync(report, { force: true });
 }
 

@@ -24,7 +24,7 @@ function run(program: (cluster: ApiCluster, db: Db) => Promise<void>): Promise<v
     for (const user of ['a', 'b']) await db.admin.auth.addUser(user, { tokens: [tokenOf(user)] });
     await db.putMany(Array.from({ length: 1_000 }, (_, at): [string, string] => [`k${at}`, 'v']));
     await program(cluster, db);
-  }, 120_000);
+  });
 }
 
 async function ratesOf(cluster: ApiCluster, ms: number, ...all: GreedyCallers[]): Promise<number[]> {

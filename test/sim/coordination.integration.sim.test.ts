@@ -12,9 +12,7 @@ function run(options: SimulationOptions) {
   return result;
 }
 
-test('transactions, watches and backups keep their guarantees through faults, moves and an upgrade', {
-  timeout: 300_000,
-}, () => {
+test('transactions, watches and backups keep their guarantees through faults, moves and an upgrade', () => {
   const names = [
     'distributed',
     'conflicts',
@@ -42,7 +40,7 @@ test('transactions, watches and backups keep their guarantees through faults, mo
   expect(missing).toEqual([]);
 });
 
-test('a seed determines every event of a run with client crashes', { timeout: 300_000 }, () => {
+test('a seed determines every event of a run with client crashes', () => {
   const options = { seed: FIRST, workload: 'coordination', seconds: 2 } as const;
   expect(run(options).hash).toBe(run(options).hash);
 });

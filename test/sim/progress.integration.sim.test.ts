@@ -3,27 +3,25 @@ import { ApiCluster } from '../../packages/testkit/src/progress/api-cluster.ts';
 import { runProgress } from '../../packages/testkit/src/progress/progress-run.ts';
 import { Traffic } from '../../packages/testkit/src/progress/traffic.ts';
 
-const TIMEOUT_MS = 120_000;
-
 test.each([
   [14, 'a backup and a doubling'],
   [24, 'a restore and a doubling'],
   [28, 'a backup and a move'],
   [55, 'a finalization and a join'],
-])('the progress run of seed %i, which starts with %s, passes', { timeout: TIMEOUT_MS }, async (seed) => {
+])('the progress run of seed %i, which starts with %s, passes', async (seed) => {
   const { failure, counts } = await runProgress({ seed });
   expect(failure?.report()).toBeUndefined();
   expect(counts.pairs).toBeGreaterThanOrEqual(4);
   expect(counts.calls).toBeGreaterThan(50);
 });
 
-test('a seed determines all events of its progress run', { timeout: TIMEOUT_MS }, async () => {
+test('a seed determines all events of its progress run', async () => {
   const { counts } = await runProgress({ seed: 1 });
   expect((await runProgress({ seed: 1 })).counts).toEqual(counts);
 });
 
 // A refusal also counts as progress, so something must show that the actions can succeed.
-test('actions that do not conflict are not refused', { timeout: TIMEOUT_MS }, async () => {
+test('actions that do not conflict are not refused', async () => {
   const pairs = (['backup', 'move', 'double', 'join'] as const).map((name) => [name, 'compact'] as const);
   const { failure, counts } = await runProgress({ seed: 1, pairs });
   expect(failure?.report()).toBeUndefined();

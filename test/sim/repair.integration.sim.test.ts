@@ -4,7 +4,7 @@ import { uncovered } from './coverage.ts';
 
 const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
 
-test('groups grow, shrink and repair themselves under faults', { timeout: 300_000 }, () => {
+test('groups grow, shrink and repair themselves under faults', () => {
   const missing = uncovered(FIRST, ['added', 'removed', 'repairs'], (seed) => {
     const options = { seed, seconds: 6, stores: 5, clients: 2, thinkMs: 100, repairPercent: 100 };
     const result = simulate(options);

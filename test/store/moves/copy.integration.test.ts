@@ -19,15 +19,12 @@ import {
   writeCommand,
   writeWriteHead,
 } from '@flotilla/wire';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Appender, checkAppenders } from '../../support/store/appender.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { controlMove, moveProgress, proposeStep } from '../../support/store/moves.ts';
 import type { RawClient } from '../../support/store/raw-client.ts';
 import type { StoreFixture } from '../../support/store/store.ts';
-
-// These tests run whole clusters, which is slow on a busy machine.
-vi.setConfig({ testTimeout: 60_000 });
 
 const hasher = new Xxh64();
 
