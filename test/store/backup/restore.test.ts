@@ -13,6 +13,7 @@ import {
 import { describe, expect, it } from 'vitest';
 import { BackupError } from '../../../packages/client/src/backup/backup-error.ts';
 import type { RestoreSource } from '../../../packages/client/src/backup/ports.ts';
+import { ClusterFixture } from '../../support/store/cluster.ts';
 
 const SHARDS = 4;
 const REVISION = 5_000;
@@ -22,6 +23,7 @@ interface Transfer {
   readonly writes: Readonly<Record<string, string | undefined>>;
   readonly isDecided: boolean;
   readonly ttl?: TransactionWrite['ttl'];
+  readonly update?: 'increment';
 }
 
 interface Contents {
@@ -36,7 +38,11 @@ function shardOfText(key: string): number {
 }
 
 /** The intents of a transaction, and its decision in the last shard. */
-function itemsOf({ writes, isDecided, ttl = 0 }: Transfer, seq: number, shard: number): BackupSystemItem[] {
+function itemsOf(
+  { writes, isDecided, ttl = 0, update }: Transfer,
+  seq: number,
+  shard: number,
+): BackupSystemItem[] {
   const id = new Uint8Array(24).fill(seq, 23);
   const home = SHARDS - 1;
   const own = Object.entries(writes)
@@ -45,6 +51,7 @@ function itemsOf({ writes, isDecided, ttl = 0 }: Transfer, seq: number, shard: n
       key: utf8Encode(key),
       value: value === undefined ? undefined : utf8Encode(value),
       ttl,
+      ...(update && { update }),
     }));
   const attempt = { session: id.subarray(0, 16), floor: 0, seq };
   const part = { shard, checks: [], writes: own };
@@ -484,4 +491,16 @@ describe('a restore and a doubling', () => {
       expect(Object.keys(await contentsOf(db))).toHaveLength(6);
     }),
   );
+});
+
+it('refuses pending increments before it closes a shard of format 3', async () => {
+  const cluster = new ClusterFixture({ shardCount: SHARDS });
+  for (const store of cluster.stores) store.formatMax = 3;
+  cluster.bootstrap().join([1, 's1', 's2', 's3']);
+  await cluster.drive(async () => {
+    const db = await cluster.connect();
+    const from = backupOf({ transfers: [{ writes: { n: '1' }, isDecided: true, update: 'increment' }] });
+    await expect(db.admin.restore({ from })).rejects.toThrow('need format 4');
+    expect(await db.get('n')).toBeUndefined();
+  });
 });

@@ -1,11 +1,16 @@
 import { binaryText, FlotillaError } from '@flotilla/base';
 import {
   type ClusterConfig,
+  clusterFormat,
+  decodeTransactionCommand,
+  hasUpdates,
   isRestorableId,
+  Op,
   RestorePhase,
   RestoreStep,
   readConfig,
   restoreLimits,
+  supports,
 } from '@flotilla/wire';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -16,6 +21,7 @@ import {
   OverloadedError,
   RefusedError,
   UnavailableError,
+  UnsupportedError,
 } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
@@ -25,6 +31,8 @@ import { RestoreSteps, type ShardState } from './restore-steps.ts';
 import { checkCluster, type Floors, isFinished, RestoreTarget, SMALL_STEPS_MAX } from './restore-target.ts';
 
 const SHARDS_AT_ONCE = 8;
+/** The command of an intent follows its time. */
+const INTENT_COMMAND_AT = 8;
 /** Room for the changes that a shard of the lost cluster made after the backup, if the clock cannot provide it. */
 const REVISION_MARGIN = 2 ** 40;
 
@@ -100,10 +108,11 @@ export async function restoreCluster(
       bytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
     };
     if (!changed) return result;
+    const committed = await committedTransactions(steps, source);
+    if (!supports(clusterFormat(config), 'sharedCounters')) await refusePendingIncrements(source, committed);
     // Before the data, so that it is never unprotected. A resumed restore has already passed this step.
     if (source.auth !== undefined && options.skipAuth !== true && !result.resumed)
       await restoreAuth(core, source.auth, call);
-    const committed = await committedTransactions(steps, source);
     const progress = { records: 0, totalRecords: result.records, bytes: 0, totalBytes: result.bytes };
     const onLoaded = (records: number, bytes: number): void => {
       progress.records += records;
@@ -177,6 +186,21 @@ async function committedTransactions(steps: RestoreSteps, source: RestoreSource)
     }
   });
   return committed;
+}
+
+/** A cluster of an older format would reject such an intent only after the restore has closed its shards. */
+async function refusePendingIncrements(source: RestoreSource, committed: ReadonlySet<string>): Promise<void> {
+  if (committed.size === 0) return;
+  for (const { shard } of source.shards) {
+    for await (const { type, id, payload } of source.systemItems(shard)) {
+      if (type !== 'intent' || !committed.has(binaryText(id))) continue;
+      const command = decodeTransactionCommand(Op.prepare, payload.subarray(INTENT_COMMAND_AT));
+      if (command.op !== Op.prepare || !hasUpdates(command.part.writes)) continue;
+      throw new UnsupportedError(
+        'the backup has pending increments, which need format 4: upgrade all stores, then run `flotilla upgrade finalize`',
+      );
+    }
+  }
 }
 
 /** Orders the shards so that concurrent copies go to different groups. */
