@@ -34,6 +34,7 @@ spec:
         prometheus.io/port: "7401"
         prometheus.io/path: /metrics
     spec:
+      # SIGTERM starts a graceful shutdown, so there is no `preStop` hook.
       # Transferring leadership and finishing requests takes at most ten seconds, even without a quorum.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
@@ -138,6 +139,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           # No CPU limit: throttling stalls the event loop, which expires leases and triggers elections.
+          # A memory request that equals the limit makes eviction less likely.
           # The store sizes its buffers and cache for 75% of the memory limit, unless FLOTILLA_MEMORY is set.
           resources:
             requests:

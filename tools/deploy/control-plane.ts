@@ -14,6 +14,8 @@ import { pause, until } from '../../test/support/process/waits.ts';
 /** Without the node lifecycle controller, nodes need no heartbeats. */
 const controllers = [
   'statefulset',
+  'deployment',
+  'replicaset',
   'job',
   'disruption',
   'serviceaccount',

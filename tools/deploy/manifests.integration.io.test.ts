@@ -39,6 +39,8 @@ test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image 
     workload,
     workload,
   ]);
+  expect(ofKind(resources, 'Deployment')).toMatchObject([workload]);
+  expect(ofKind(resources, 'StatefulSet')[0]?.spec).not.toHaveProperty('replicas');
   const [command, backup] = jobsOf(resources).map(({ spec }) => spec.template.spec);
   const { env, volumeMounts } = command?.containers[0] ?? {};
   expect(backup).toMatchObject({ volumes: command?.volumes, initContainers: [{ env, volumeMounts }] });
@@ -127,7 +129,7 @@ describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the ov
   });
 
   test('uses the same image as the jobs', () => {
-    const images = [stores, ...jobsOf(jobs)].flatMap(({ spec }) =>
+    const images = [stores, ...ofKind(resources, 'Deployment'), ...jobsOf(jobs)].flatMap(({ spec }) =>
       [...(spec.template.spec.initContainers ?? []), ...spec.template.spec.containers].map(
         ({ image }) => image,
       ),

@@ -30,7 +30,7 @@ export interface PodObject {
 interface Started {
   readonly name: string;
   readonly node: string;
-  /** A store, or the container of a job. */
+  /** A store, or the container of a job or deployment. */
   readonly process: Pod | Running;
   phase: 'Running' | 'Succeeded' | 'Failed';
   isStopping: boolean;
@@ -84,7 +84,7 @@ export class Nodes {
     return process.exec(args);
   }
 
-  /** Returns all pods that have run for a job, oldest first. */
+  /** Returns all pods that have run for a job or deployment, oldest first. */
   podsOf(job: string): { readonly name: string; readonly container: Running }[] {
     return [...this.#started.values()].flatMap(({ name, process }) =>
       name.startsWith(`${job}-`) && !(process instanceof Pod) ? [{ name, container: process }] : [],
@@ -130,7 +130,7 @@ export class Nodes {
     const identity = { name, namespace: NAMESPACE, labels, node };
     const volumes = await this.#mount(pod, claims);
     const process =
-      labels['batch.kubernetes.io/job-name'] === undefined
+      labels['app.kubernetes.io/component'] === 'store'
         ? this.#network.startStore(identity, pod.spec, volumes)
         : this.#network.startJob(identity, pod.spec, volumes);
     const started: Started = { name, node, process, phase: 'Running', isStopping: false };
@@ -161,6 +161,7 @@ export class Nodes {
       const { status } = await this.#plane.call<{ status: { token: string } }>('POST', path, {});
       writeFileSync(join(directory, 'token'), status.token);
       writeFileSync(join(directory, 'ca.crt'), this.#plane.ca);
+      writeFileSync(join(directory, 'namespace'), NAMESPACE);
     }
     return volumes;
   }

@@ -1,6 +1,7 @@
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Running } from '../../test/support/process/running.ts';
+import type { MockApi } from './mock-api.ts';
 import { outputOf, type Pod } from './pod.ts';
 import { NAMESPACE, PodNetwork, type Volumes } from './pod-network.ts';
 import {
@@ -24,6 +25,7 @@ export class PodCluster {
   readonly #set: StatefulSet;
   readonly #directory: string;
   readonly #secrets: Readonly<Record<string, string>>;
+  readonly #api: MockApi | undefined;
   readonly #pods: Pod[] = [];
 
   /** `directory` holds volumes and DNS records. `secrets` maps secret names to directories. */
@@ -31,13 +33,15 @@ export class PodCluster {
     resources: readonly Resource[],
     directory: string,
     secrets: Readonly<Record<string, string>> = {},
+    api?: MockApi,
   ) {
     const [set] = ofKind(resources, 'StatefulSet');
     if (set === undefined) throw new Error('there is no StatefulSet to run');
     this.#set = set;
     this.#directory = directory;
     this.#secrets = secrets;
-    this.#network = new PodNetwork(ofKind(resources, 'Service'), directory);
+    this.#network = new PodNetwork(ofKind(resources, 'Service'), directory, api?.url);
+    this.#api = api;
     this.names = this.#network.names;
   }
 
@@ -109,9 +113,9 @@ export class PodCluster {
   /** Gives each volume a new directory, with the selected files of its secret if it has one. */
   #mountSecrets({ volumes = [] }: PodSpec): Volumes {
     const mounted: Record<string, string> = {};
-    for (const { name, secret } of volumes) {
+    for (const { name, secret, projected } of volumes) {
       const directory = mkdtempSync(join(this.#directory, `${name}-`));
-      mounted[name] = directory;
+      mounted[name] = (projected && this.#api?.credentials) ?? directory;
       if (secret === undefined) continue;
       const source = this.#secrets[secret.secretName] as string;
       const items = secret.items ?? readdirSync(source).map((key) => ({ key, path: key }));

@@ -1,18 +1,13 @@
-import { readFile } from 'node:fs/promises';
-import type { IncomingMessage } from 'node:http';
-import { get } from 'node:https';
-import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogSink } from '@flotilla/ports';
 import { type StoreConfig, settings } from './config/settings.ts';
+import { callKubernetes } from './kubernetes-api.ts';
 
 /** Before Kubernetes 1.35, a pod can learn its zone and region only by reading its node from the API server. */
 
 const ZONE_LABEL = 'topology.kubernetes.io/zone';
 const REGION_LABEL = 'topology.kubernetes.io/region';
 const ATTEMPTS = 3;
-const TIMEOUT_MS = 3_000;
 /** A network policy can take a moment to admit a new pod. */
 const RETRY_MS = 1_000;
 
@@ -44,18 +39,10 @@ export async function resolveLocation(
 }
 
 async function readLabels(url: URL, credentials: string): Promise<Location> {
-  const ca = await readFile(join(credentials, 'ca.crt'));
-  const token = await readFile(join(credentials, 'token'), 'utf8');
-  const headers = { authorization: `Bearer ${token.trim()}` };
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
-    get(url, { ca, headers, signal, agent: false }, resolve).on('error', reject);
-  });
-  if (response.statusCode !== 200) {
-    response.destroy();
-    throw new Error(`status ${response.statusCode}: check that the service account may get this node`);
-  }
-  const { metadata } = (await json(response)) as { metadata?: { labels?: Record<string, unknown> } };
+  const { metadata } = await callKubernetes<{ metadata?: { labels?: Record<string, unknown> } }>(
+    url,
+    credentials,
+  );
   const { [ZONE_LABEL]: zone = '', [REGION_LABEL]: region = '' } = metadata?.labels ?? {};
   return { zone: settings.zone.schema.parse(zone), region: settings.region.schema.parse(region) };
 }

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { ControlPlane } from '../../../tools/deploy/control-plane.ts';
 import { recipe, writeWorkspace } from '../../../tools/deploy/guide.ts';
 import { render } from '../../../tools/deploy/kustomize.ts';
@@ -23,17 +23,21 @@ import { pause, until } from '../../support/process/waits.ts';
 
 /** Only a hung step should reach this. A rolling restart takes minutes on a busy machine. */
 const WAIT_MS = 600_000;
-const workspace = temporaryDirectory();
+let workspace: string;
 let plane: ControlPlane;
 let network: PodNetwork;
 let nodes: Nodes;
 
-beforeAll(async () => {
+beforeAll(() => {
   process.env.PATH = [join(root, 'node_modules/.cache/control-plane/bin'), process.env.PATH].join(delimiter);
   const programs = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];
   const missing = programs.filter((program) => spawnSync(program, ['--help']).error !== undefined);
   if (missing.length > 0) throw new Error(`${missing.join(', ')} not found: run .ci/install-control-plane`);
   compile();
+}, 600_000);
+
+beforeEach(async () => {
+  workspace = temporaryDirectory();
   writeWorkspace(workspace);
   plane = await ControlPlane.start(temporaryDirectory());
   await createStorageClass(plane);
@@ -41,9 +45,10 @@ beforeAll(async () => {
   const directory = temporaryDirectory();
   network = new PodNetwork(ofKind(render(join(root, 'deploy', 'base')), 'Service'), directory, plane.url);
   nodes = new Nodes(plane, network, directory);
+  for (const zone of ['a', 'b', 'c']) await nodes.add(`${zone}1`, zone);
 }, 600_000);
 
-afterAll(async () => {
+afterEach(async () => {
   await nodes?.stop();
   await plane?.stop();
   await endAll();
@@ -65,6 +70,7 @@ async function follow(heading: string, adapt = (command: string): string => comm
     for (const command of recipe(heading)) await run(adapt(command));
   } catch (error) {
     console.log(await run('kubectl get pods,jobs,persistentvolumeclaims,events --output=wide'));
+    for (const { container } of nodes.podsOf('flotilla-scaler')) console.log(container.err.join('\n'));
     throw error;
   }
   console.log(`${heading}: ${Math.round((performance.now() - startedMs) / 1_000)} s`);
@@ -90,30 +96,50 @@ async function settledZones(db: Db): Promise<string[]> {
   );
 }
 
-async function install(): Promise<Db> {
-  for (const zone of ['a', 'b', 'c']) await nodes.add(`${zone}1`, zone);
-  await follow('Installing');
+async function runJob(name: string): Promise<void> {
+  await run(`kubectl create -k deploy/jobs/${name}`);
+  await run(`kubectl wait --for=condition=Complete --timeout=24h job/flotilla-${name}`);
+  await run(`kubectl delete job flotilla-${name}`);
+}
+
+function evict(name: string): Promise<unknown> {
+  return plane.call('POST', `${PODS}/${name}/eviction`, {
+    apiVersion: 'policy/v1',
+    kind: 'Eviction',
+    metadata: { name },
+  });
+}
+
+/** Connects to a new cluster, and checks that no request fails during the scenario. */
+async function underLoad(scenario: (db: Db, load: Appenders) => Promise<void>): Promise<void> {
   resolveFrom(network.names);
-  const db = await connect({ endpoints: 'flotilla:7401', timeoutMs: 60_000 });
+  await using db = await connect({ endpoints: 'flotilla:7401', timeoutMs: 60_000 });
   const { stores } = await db.admin.status();
   // This version of Kubernetes does not label pods, so the zones came from the API server.
   expect(stores.map(({ zone, node }) => `${zone} ${node}`).sort()).toEqual(['a a1', 'b b1', 'c c1']);
-  return db;
+  for (let at = 0; at < 200; at++) await db.put(`ballast${at}`, new Uint8Array(65_536));
+  const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
+  const load = new Appenders(db, { writers: 4, keys, restMs: 100 });
+  await Promise.race([scenario(db, load), nodes.done]);
+  await load.stop();
+  console.log(`${load.acknowledged} appends, slowest ${Math.round(load.slowestMs)} ms`);
+  expect([...load.refusals]).toEqual([]);
+  expect(await load.check()).toEqual([]);
 }
 
 /** Evicts the job while shards are moving. It must not count as complete, and its next pod must finish. */
 async function grow(db: Db): Promise<void> {
-  for (let at = 0; at < 200; at++) await db.put(`ballast${at}`, new Uint8Array(65_536));
   await db.admin.policy({ moveBytesPerSecond: 16_384 });
-  const evict = async (): Promise<void> => {
+  const interrupt = async (): Promise<void> => {
     const { name, container } = await until('the job', () => nodes.podsOf('flotilla-join')[0], WAIT_MS);
     await container.line(/copying/);
-    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } };
-    await plane.call('POST', `${PODS}/${name}/eviction`, eviction);
+    await evict(name);
     expect((await container.exit).code).toBe(1);
     await db.admin.policy({ moveBytesPerSecond: 0 });
   };
-  await Promise.all([follow('Adding stores'), evict()]);
+  await run('kubectl scale statefulset/flotilla --replicas=6');
+  await run('kubectl rollout status statefulset/flotilla');
+  await Promise.all([runJob('join'), interrupt()]);
   expect(nodes.podsOf('flotilla-join')).toHaveLength(2);
   expect(await db.admin.moves()).toEqual([]);
   expect(await settledZones(db)).toEqual(['abc', 'abc', 'abc', 'abc']);
@@ -149,29 +175,69 @@ async function loseZone(db: Db, load: Appenders): Promise<void> {
 }
 
 async function shrink(db: Db): Promise<void> {
-  await follow('Removing stores');
+  await runJob('drain');
+  await run('kubectl scale statefulset/flotilla --replicas=3');
+  await run('kubectl wait --for=delete --timeout=5m pod flotilla-3 flotilla-4 flotilla-5');
+  await run('kubectl exec flotilla-0 -- flotilla forget flotilla-3 flotilla-4 flotilla-5');
+  await run('kubectl delete pvc data-flotilla-3 data-flotilla-4 data-flotilla-5');
   expect(await settledZones(db)).toEqual(['abc', 'abc', 'abc', 'abc']);
-  await follow('Removing a group');
+  await runJob('leave');
   await eventually('group 3 to be removed', async () => (await db.admin.config()).groups.length === 2);
   const { stores } = await db.admin.status();
   expect(stores.map(({ storeId }) => storeId)).toEqual(['flotilla-0', 'flotilla-1', 'flotilla-2']);
 }
 
-async function growVolumes(db: Db): Promise<void> {
+async function addScalerAndGrowVolumes(db: Db): Promise<void> {
+  // This update would otherwise reset the replica count to 1.
+  await expect(run('kubectl apply -k deploy/overlays/scaled')).rejects.toThrow(/Forbidden/);
   const file = join(workspace, 'deploy', 'base', 'stores.yaml');
   writeFileSync(file, readFileSync(file, 'utf8').replace('storage: 50Gi', 'storage: 100Gi'));
   await expect(run('kubectl apply -k deploy/overlays/three-zone')).rejects.toThrow(/Forbidden/);
   const incarnations = async () => (await db.admin.config()).stores.map(({ incarnation }) => incarnation);
   const before = await incarnations();
   await follow('Growing volumes');
+  await follow('Recreating the StatefulSet');
+  await follow('Installing');
   const sizes = (await listClaims(plane)).map(({ spec }) => spec.resources.requests.storage);
   expect(sizes).toEqual(['100Gi', '100Gi', '100Gi']);
   expect(await incarnations()).toEqual(before);
 }
 
+async function expectEven(db: Db, count: number): Promise<void> {
+  expect(await settledZones(db)).toEqual(Array(count + 1).fill('abc'));
+  const { stores, groups } = await db.admin.config();
+  const voters = groups.flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId));
+  expect(stores.map(({ storeId }) => voters.filter((id) => id === storeId).length)).toEqual(
+    Array(count).fill(3),
+  );
+  expect(await run('kubectl get statefulset flotilla --output=jsonpath={.status.replicas}')).toBe(`${count}`);
+}
+
+async function evictScalerDuringMoves(db: Db): Promise<void> {
+  await db.admin.policy({ moveBytesPerSecond: 16_384 });
+  await eventually('shards to move', async () => (await db.admin.moves()).length > 0);
+  await evict(nodes.podsOf('flotilla-scaler')[0]?.name ?? '');
+  await eventually('another scaler', () => nodes.podsOf('flotilla-scaler').length === 2);
+  await db.admin.policy({ moveBytesPerSecond: 0 });
+}
+
+async function expectSixPodsProtected(): Promise<void> {
+  for (const command of [
+    'kubectl scale statefulset/flotilla --replicas=5',
+    'kubectl scale statefulset/flotilla --replicas=0',
+    `kubectl patch statefulset/flotilla -p '{"spec":{"replicas":null}}'`,
+  ])
+    await expect(run(command)).rejects.toThrow('Flotilla uses 6 pods: change the annotation');
+  await expect(run('kubectl apply -k deploy/overlays/three-zone')).rejects.toThrow(/Forbidden/);
+  await run('kubectl delete statefulset flotilla --cascade=orphan');
+  await expect(run('kubectl apply -k deploy/overlays/scaled')).rejects.toThrow(
+    'Flotilla uses 6 pods: create',
+  );
+}
+
 test('the API server accepts every overlay and job', async () => {
   await run('kubectl create namespace shop');
-  const overlays = ['dev', 'three-zone', 'three-zone-tls'].map((name) => `deploy/overlays/${name}`);
+  const overlays = ['dev', 'scaled', 'three-zone', 'three-zone-tls'].map((name) => `deploy/overlays/${name}`);
   const jobs = ['first-groups', 'join', 'leave', 'drain', 'backup', 'restore'].map(
     (name) => `deploy/jobs/${name}`,
   );
@@ -180,19 +246,33 @@ test('the API server accepts every overlay and job', async () => {
   }
 });
 
-test('a cluster grows to six stores, survives the loss of a zone and shrinks to three', async () => {
-  const scenario = async (): Promise<void> => {
-    await using db = await install();
-    const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
-    const load = new Appenders(db, { writers: 4, keys, restMs: 100 });
+test('one number takes a cluster from three stores to six, to three, and to six on the retained volumes', async () => {
+  await follow('Installing');
+  await underLoad(async (db) => {
+    await expectEven(db, 3);
+    await Promise.all([evictScalerDuringMoves(db), follow('Scaling')]);
+    await expectEven(db, 6);
+    const incarnations = async () => (await db.admin.config()).stores.map(({ incarnation }) => incarnation);
+    const before = await incarnations();
+    // The overlay still asks for three stores.
+    await follow('Installing');
+    await expectEven(db, 3);
+    await follow('Scaling');
+    await expectEven(db, 6);
+    expect(await incarnations()).toEqual(before);
+    await expectSixPodsProtected();
+    await run('kubectl exec flotilla-0 -- flotilla verify');
+  });
+}, 3_600_000);
+
+test('with jobs, a cluster grows to six stores, survives the loss of a zone and shrinks to three', async () => {
+  await run('kubectl apply -k deploy/overlays/three-zone');
+  await run('kubectl rollout status statefulset/flotilla');
+  await runJob('first-groups');
+  await underLoad(async (db, load) => {
     await grow(db);
     await loseZone(db, load);
     await shrink(db);
-    await growVolumes(db);
-    await load.stop();
-    console.log(`${load.acknowledged} appends, slowest ${Math.round(load.slowestMs)} ms`);
-    expect([...load.refusals]).toEqual([]);
-    expect(await load.check()).toEqual([]);
-  };
-  await Promise.race([scenario(), nodes.done]);
+    await addScalerAndGrowVolumes(db);
+  });
 }, 3_600_000);

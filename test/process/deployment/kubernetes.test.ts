@@ -6,10 +6,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { connect } from '@flotilla/client';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { writeWorkspace } from '../../../tools/deploy/guide.ts';
 import { hasKubectl, render } from '../../../tools/deploy/kustomize.ts';
+import { MockApi } from '../../../tools/deploy/mock-api.ts';
 import { PodCluster } from '../../../tools/deploy/pod-cluster.ts';
 import { resolveFrom } from '../../../tools/deploy/pod-names.ts';
 import { type Deployment, type Job, ofKind } from '../../../tools/deploy/resources.ts';
@@ -106,7 +107,7 @@ test.skipIf(!hasKubectl)(
 );
 
 test.skipIf(!hasKubectl)(
-  'pods with certificates serve jobs, gateways and scrapers, and reject unauthenticated clients',
+  'pods with certificates serve jobs, the scaler, gateways and scrapers, and reject unauthenticated clients',
   async () => {
     const directory = temporaryDirectory();
     writeWorkspace(directory);
@@ -123,12 +124,22 @@ test.skipIf(!hasKubectl)(
       writeFileSync(join(secret, `${store}.crt`), cert);
       writeFileSync(join(secret, `${store}.key`), key);
     }
-    const pods = new PodCluster(render(join(deploy, 'overlays', 'three-zone-tls')), directory, {
-      'flotilla-tls': secret,
-      'flotilla-gateway': secret,
-    });
+    const api = await MockApi.start(temporaryDirectory());
+    onTestFinished(() => api.close());
+    const pods = new PodCluster(
+      render(join(deploy, 'overlays', 'three-zone-tls')),
+      directory,
+      {
+        'flotilla-tls': secret,
+        'flotilla-gateway': secret,
+      },
+      api,
+    );
     await pods.start();
     await pods.run(job(join(directory, 'shop', 'join')));
+    const scaler = pods.startOne(
+      ofKind(render(join(directory, 'shop', 'stores')), 'Deployment')[0] as Deployment,
+    );
     resolveFrom(pods.names);
     const db = await connect({ endpoints: 'flotilla:7401', tls });
     await db.put('greeting', 'hello');
@@ -147,6 +158,11 @@ test.skipIf(!hasKubectl)(
     expect(await redis.send('AUTH the-token-that-jobs-use', 'GET greeting')).toEqual(['+OK', '$hi']);
     expect(await scrape(authority.ca)).toContain('flotilla_ready');
     await expect(connect({ endpoints: 'flotilla:7401', tls: { ca: authority.ca } })).rejects.toThrow();
+    await until(
+      'the scaler to add groups',
+      async () => (await db.admin.config()).groups.length === 3 || undefined,
+    );
+    expect((await scaler.stop()).code).toBe(0);
     await db.close();
     await pods.stop();
   },

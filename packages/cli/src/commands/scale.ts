@@ -71,9 +71,20 @@ export const scaleCommand: CommandSpec = {
     command
       .option('--without <ids...>', 'comma-separated IDs of the stores to empty')
       .option('--groups <n>', 'number of data groups (default: one per store, unless there are more)')
-      .option('--plan', 'dry run: show the steps and the bytes to copy');
+      .option('--plan', 'dry run: show the steps and the bytes to copy')
+      .option('--statefulset <name>', "follow this StatefulSet's annotation flotilla/stores until stopped")
+      .option('--kubernetes-api <url>', 'API server for --statefulset', 'https://kubernetes.default.svc')
+      .option(
+        '--kubernetes-credentials <dir>',
+        'directory with the files token, ca.crt and namespace',
+        '/var/run/secrets/kubernetes.io/serviceaccount',
+      );
   },
   async run(context, _args, options) {
+    if (options.statefulset !== undefined) {
+      const { serveScaler } = await import('../scale/kubernetes/serve.ts');
+      return serveScaler(context, options);
+    }
     const { output } = context;
     const target = targetOf(options);
     const isDryRun = options.plan === true;

@@ -1,0 +1,113 @@
+import { formatList } from '@flotilla/base';
+import type { Db } from '@flotilla/client';
+import { CommandFailure, failureOf } from '../../failure.ts';
+import type { KubernetesObjects, StatefulSet, StateMap } from './objects.ts';
+import { hasShrunk, type PodStore, podStores, TARGET_ADVICE, targetOf } from './pods.ts';
+import { ScaleRun } from './run.ts';
+
+/** Makes a StatefulSet and its cluster follow the wanted number of stores (decision 125). */
+export class Scaler {
+  readonly #objects: KubernetesObjects;
+  readonly #connect: () => Promise<Db>;
+  readonly #log: (text: string) => void;
+  #db: Db | undefined;
+  #run: ScaleRun | undefined;
+  #status = 'starting';
+
+  constructor(objects: KubernetesObjects, connect: () => Promise<Db>, log: (text: string) => void) {
+    this.#objects = objects;
+    this.#connect = connect;
+    this.#log = log;
+  }
+
+  /** Takes the next step. After a failure, the next call starts again with the current credentials. */
+  async reconcile(): Promise<void> {
+    let status: string;
+    try {
+      status = (await this.#step()) ?? this.#status;
+    } catch (error) {
+      status = `waiting: ${failureOf(error).report.message}`;
+      await this.disconnect();
+    }
+    if (status !== this.#status) this.#log(status);
+    this.#status = status;
+    try {
+      await this.#objects.record(await this.#objects.readState(), { status });
+    } catch {
+      // The log has the status, and the next call records it.
+    }
+  }
+
+  async disconnect(): Promise<void> {
+    await this.#stopRun();
+    await this.#db?.close();
+    this.#db = undefined;
+  }
+
+  /** Returns the status, if there is a new one. Both objects are read before the config, so an outdated decision fails its patch. */
+  async #step(): Promise<string | undefined> {
+    const state = await this.#objects.readState();
+    const set = await this.#objects.readSet();
+    if ((set.spec.ordinals?.start ?? 0) !== 0)
+      throw new CommandFailure('the pods are not numbered from 0: scale this StatefulSet without the scaler');
+    const target = targetOf(set);
+    if (this.#run?.target !== target) await this.#stopRun();
+    // The cluster may need these pods to respond.
+    const minimum = Number(state.data?.minReplicas) || 0;
+    const least = Math.max(target ?? 0, minimum || set.spec.replicas);
+    if (minimum < least || set.spec.replicas < least) return this.#reserve(state, set, least);
+    if (target === undefined) throw new CommandFailure(TARGET_ADVICE);
+
+    this.#db ??= await this.#connect();
+    const config = await this.#db.admin.config();
+    const surplus = podStores(set, config).filter(({ ordinal }) => ordinal >= target);
+    const needed = Math.max(target, ...surplus.map(({ ordinal, isInUse }) => (isInUse ? ordinal + 1 : 0)));
+    if (needed !== minimum) return this.#reserve(state, set, needed);
+    if (needed < set.spec.replicas) return this.#resize(set, needed);
+
+    // Once the target has been reached, replicas and leaders stay where self-repair or an operator puts them.
+    const isReached = this.#run?.isDone() ?? state.data?.stores === String(target);
+    if (isReached && needed === target && config.groups.length > 0)
+      return this.#finish(this.#db, state, set, surplus);
+    await this.#objects.record(state, { stores: '' });
+    if (this.#run === undefined || isReached) {
+      const stores = Array.from({ length: target }, (_, ordinal) => `${set.metadata.name}-${ordinal}`);
+      this.#run = new ScaleRun(
+        this.#db,
+        stores,
+        surplus.map(({ storeId }) => storeId),
+        this.#log,
+      );
+    }
+    return this.#run.progress;
+  }
+
+  /** Protects pods before they start. Pods are removed by a later step, when the admission policy has seen the minimum. */
+  async #reserve(state: StateMap, set: StatefulSet, count: number): Promise<string | undefined> {
+    await this.#objects.record(state, { minReplicas: String(count), stores: '' });
+    return count > set.spec.replicas ? this.#resize(set, count) : undefined;
+  }
+
+  async #resize(set: StatefulSet, count: number): Promise<string> {
+    await this.#objects.resize(set, count);
+    return `changing from ${set.spec.replicas} to ${count} pods`;
+  }
+
+  async #finish(db: Db, state: StateMap, set: StatefulSet, surplus: readonly PodStore[]): Promise<string> {
+    const stores = surplus.map(({ storeId }) => storeId);
+    // A forgotten store that restarts would register again, without its draining flag.
+    if (stores.length > 0 && !hasShrunk(set)) return `waiting: Kubernetes must delete ${formatList(stores)}`;
+    for (const store of stores) {
+      await db.admin.forget(store);
+      this.#log(`forget ${store}`);
+    }
+    await this.#objects.record(state, { stores: String(set.spec.replicas) });
+    await this.#stopRun();
+    return `scaled to ${set.spec.replicas} stores`;
+  }
+
+  async #stopRun(): Promise<void> {
+    await this.#run?.stop();
+    this.#run = undefined;
+  }
+}

@@ -1,0 +1,196 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { CommandFailure } from '../../packages/cli/src/failure.ts';
+import { KubernetesObjects } from '../../packages/cli/src/scale/kubernetes/objects.ts';
+import { Scaler } from '../../packages/cli/src/scale/kubernetes/scaler.ts';
+import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
+import type { Db, ScaleOptions } from '../../packages/client/src/index.ts';
+import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
+import { MockApi } from './mock-api.ts';
+import { NAMESPACE } from './pod-network.ts';
+
+// The scaler's decisions, with a mock API server and a mock cluster. The long suite `control-plane` uses real ones.
+
+afterAll(removeDirectories);
+
+const store = (ordinal: number, draining = false) => ({ storeId: `flotilla-${ordinal}`, draining });
+
+/** A cluster that has been scaled to `count` stores. Only the first three have replicas. */
+async function scaledTo(count: number) {
+  const api = await MockApi.start(temporaryDirectory());
+  onTestFinished(() => api.close());
+  const state = { minReplicas: `${count}`, stores: `${count}`, status: `scaled to ${count} stores` };
+  Object.assign(api, { target: `${count}`, replicas: count, pods: count, state });
+  const stores = Array.from({ length: count }, (_, ordinal) => store(ordinal));
+  const group = { replicas: stores.slice(0, 3) };
+  const config = { stores, controller: { ...group }, groups: [group] };
+  const runs: (ScaleOptions & { finish(): void; fail(error: Error): void })[] = [];
+  const admin = {
+    config: vi.fn(async () => config),
+    scale: (options: ScaleOptions) =>
+      new Promise((resolve, fail) => {
+        options.signal?.addEventListener('abort', fail);
+        runs.push({ ...options, finish: () => resolve({ notes: [] }), fail });
+      }),
+    forget: vi.fn(async (id: string) =>
+      stores.splice(
+        stores.findIndex(({ storeId }) => storeId === id),
+        1,
+      ),
+    ),
+  };
+  const connect = vi.fn(async () => ({ admin, close: async () => {} }) as unknown as Db);
+  const location = { api: api.url, credentials: api.credentials, namespace: NAMESPACE, name: 'flotilla' };
+  const log: string[] = [];
+  const scaler = new Scaler(new KubernetesObjects(location), connect, (text) => log.push(text));
+  const rounds = async (times: number): Promise<void> => {
+    for (let round = 0; round < times; round++) await scaler.reconcile();
+  };
+  return { api, config, stores, group, runs, admin, connect, log, rounds };
+}
+
+test('pods are protected and added without a cluster, but never removed', async () => {
+  const { api, connect, rounds } = await scaledTo(6);
+  Object.assign(api, { replicas: 1, state: {} });
+  connect.mockRejectedValue(new CommandFailure('no store responds'));
+  await rounds(1);
+  expect(api.patches.slice(0, 2)).toEqual([{ minReplicas: '6', stores: '' }, { replicas: 6 }]);
+  Object.assign(api, { target: '3', replicas: 2 });
+  await rounds(2);
+  expect(api).toMatchObject({
+    replicas: 6,
+    state: { minReplicas: '6', status: 'waiting: no store responds' },
+  });
+});
+
+test('a pod is removed after its drain, and its store is forgotten after its deletion', async () => {
+  const { api, stores, runs, admin, rounds } = await scaledTo(4);
+  api.target = '3';
+  await rounds(2);
+  expect(runs).toMatchObject([
+    { stores: ['flotilla-0', 'flotilla-1', 'flotilla-2'], without: ['flotilla-3'] },
+  ]);
+  expect(api).toMatchObject({ replicas: 4, state: { minReplicas: '4', stores: '' } });
+  stores[3] = store(3, true);
+  runs[0]?.finish();
+  await rounds(3);
+  expect(api).toMatchObject({ replicas: 3, state: { status: 'waiting: Kubernetes must delete flotilla-3' } });
+  expect(admin.forget).not.toHaveBeenCalled();
+  api.pods = 3;
+  await rounds(2);
+  expect(admin.forget.mock.calls).toEqual([['flotilla-3']]);
+  expect(api.state).toEqual({ minReplicas: '3', stores: '3', status: 'scaled to 3 stores' });
+  expect(runs).toHaveLength(1);
+});
+
+test.each([{ replicas: [store(4)] }, { learners: [store(4)] }, { change: { add: store(4) } }])(
+  'a draining store gets its pod back if a group has %j',
+  async (fields) => {
+    const { api, stores, group, rounds } = await scaledTo(3);
+    stores.push(store(4, true));
+    Object.assign(group, fields);
+    await rounds(1);
+    expect(api).toMatchObject({ replicas: 5, state: { minReplicas: '5' } });
+  },
+);
+
+test('no pod is removed if the number changes during the decision', async () => {
+  const { api, config, admin, rounds } = await scaledTo(3);
+  api.replicas = 6;
+  admin.config.mockImplementationOnce(async () => {
+    api.target = '6';
+    return config;
+  });
+  await rounds(1);
+  expect(api).toMatchObject({ replicas: 6, state: { status: expect.stringContaining('status 409') } });
+});
+
+test('a reversed change stops its run, and removes pods that never started', async () => {
+  const { api, runs, rounds } = await scaledTo(3);
+  api.target = '1024';
+  await rounds(2);
+  api.target = '3';
+  await rounds(3);
+  expect(runs.map(({ stores, signal }) => `${stores?.length} ${signal?.aborted}`)).toEqual([
+    '1024 true',
+    '3 false',
+  ]);
+  expect(api.replicas).toBe(3);
+});
+
+test('a restarted scaler leaves empty and drained stores alone, but gives a new cluster its groups', async () => {
+  const { api, config, stores, runs, rounds } = await scaledTo(5);
+  stores[4] = store(4, true);
+  await rounds(2);
+  expect([...runs, ...api.patches]).toEqual([]);
+  config.groups = [];
+  await rounds(1);
+  expect(runs).toHaveLength(1);
+});
+
+test('a refusal is logged once, and retried on a new connection', async () => {
+  const { api, runs, connect, log, rounds } = await scaledTo(4);
+  api.target = '3';
+  for (const attempt of [0, 1]) {
+    await rounds(1);
+    runs[attempt]?.fail(new CommandFailure('too few stores'));
+    await rounds(1);
+  }
+  expect(log).toEqual(['waiting: too few stores']);
+  expect(connect).toHaveBeenCalledTimes(2);
+  expect(api.replicas).toBe(4);
+});
+
+test('a store outside the StatefulSet stops scaling, unless it has only read replicas', async () => {
+  const { api, stores, group, runs, rounds } = await scaledTo(4);
+  api.target = '3';
+  stores.push({ storeId: 'flotilla-eu-7', draining: false });
+  await rounds(1);
+  expect(api.state.status).toContain('outside the StatefulSet flotilla (flotilla-eu-7)');
+  expect(runs).toEqual([]);
+  Object.assign(group, { learners: stores.slice(4) });
+  await rounds(1);
+  expect(runs).toMatchObject([{ without: ['flotilla-3'] }]);
+});
+
+test('without a valid number, the pods are only protected', async () => {
+  const { api, connect, rounds } = await scaledTo(4);
+  Object.assign(api, { target: '', state: {} });
+  await rounds(1);
+  for (api.target of ['', '2', '1025', '1e1', 'six']) {
+    await rounds(1);
+    const status = expect.stringContaining('a number from 3 to 1024');
+    expect(api).toMatchObject({ replicas: 4, state: { minReplicas: '4', status } });
+  }
+  expect(connect).not.toHaveBeenCalled();
+});
+
+test('the scaler outlasts an expired token and an oversized response', async () => {
+  const { api, log, rounds } = await scaledTo(3);
+  api.token = 'second';
+  await rounds(1);
+  writeFileSync(join(api.credentials, 'token'), api.token);
+  for (api.target of ['3'.repeat(8 * 1024 * 1024), '3']) await rounds(1);
+  expect(log.join('\n')).toMatch(/status 401: refused\n.*too large.*\nscaled to 3 stores$/);
+});
+
+test('the command rejects invalid options before any request', async () => {
+  const { api } = await scaledTo(3);
+  const valid = [
+    '--statefulset=flotilla',
+    `--kubernetes-api=${api.url}`,
+    `--kubernetes-credentials=${temporaryDirectory()}`,
+  ];
+  for (const [options, message] of [
+    [[...valid, '--plan'], 'cannot be used with --plan'],
+    [[...valid, '--statefulset=sts/flotilla'], 'not the name of a StatefulSet'],
+    [[...valid, `--kubernetes-api=${api.url.replace('https', 'http')}`], 'not an HTTPS URL'],
+    [valid, 'run the scaler in a pod'],
+  ] as const) {
+    expect(await runInProcess(['scale', ...options])).toMatchObject({
+      code: 1,
+      err: expect.stringContaining(message),
+    });
+  }
+});
