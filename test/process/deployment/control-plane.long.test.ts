@@ -221,20 +221,6 @@ async function evictScalerDuringMoves(db: Db): Promise<void> {
   await db.admin.policy({ moveBytesPerSecond: 0 });
 }
 
-async function expectSixPodsProtected(): Promise<void> {
-  for (const command of [
-    'kubectl scale statefulset/flotilla --replicas=5',
-    'kubectl scale statefulset/flotilla --replicas=0',
-    `kubectl patch statefulset/flotilla -p '{"spec":{"replicas":null}}'`,
-  ])
-    await expect(run(command)).rejects.toThrow('Flotilla uses 6 pods: change the annotation');
-  await expect(run('kubectl apply -k deploy/overlays/three-zone')).rejects.toThrow(/Forbidden/);
-  await run('kubectl delete statefulset flotilla --cascade=orphan');
-  await expect(run('kubectl apply -k deploy/overlays/scaled')).rejects.toThrow(
-    'Flotilla uses 6 pods: create',
-  );
-}
-
 test('the API server accepts every overlay and job', async () => {
   await run('kubectl create namespace shop');
   const overlays = ['dev', 'scaled', 'three-zone', 'three-zone-tls'].map((name) => `deploy/overlays/${name}`);
@@ -246,6 +232,33 @@ test('the API server accepts every overlay and job', async () => {
   }
 });
 
+test('only the scaler may remove pods, also after a second installation', async () => {
+  // No pod runs in this namespace.
+  const kubectl = (args: string): Promise<string> => run(`kubectl -n shop ${args}`);
+  const refused = (args: string, advice: string): Promise<unknown> =>
+    eventually(`a refusal of ${args}`, async () =>
+      (await kubectl(`${args} --dry-run=server`).catch(String)).includes(`Flotilla uses 6 pods: ${advice}`),
+    );
+  await kubectl('create namespace shop');
+  await kubectl('apply -k shop/stores');
+  await kubectl(`patch configmap flotilla-scaler -p '{"data":{"minReplicas":"6"}}'`);
+  await kubectl('delete statefulset flotilla');
+  await refused('apply -k shop/stores', 'create');
+  await kubectl('delete -k shop/stores --ignore-not-found');
+  // The API server reloads its policies every second.
+  await pause(3_000);
+  await kubectl('apply -k shop/stores');
+  await kubectl('scale statefulset/flotilla --replicas=6');
+  await refused('scale statefulset/flotilla --replicas=5', 'change');
+  await refused('scale statefulset/flotilla --replicas=0', 'change');
+  await refused(`patch statefulset/flotilla -p '{"spec":{"replicas":null}}'`, 'change');
+  const asScaler = '--as=system:serviceaccount:shop:flotilla-scaler';
+  await kubectl(`scale statefulset/flotilla --replicas=5 ${asScaler}`);
+  await expect(kubectl(`rollout restart statefulset/flotilla ${asScaler}`)).rejects.toThrow('forbidden');
+  await kubectl('delete deployment,rolebinding flotilla-scaler');
+  await kubectl('scale statefulset/flotilla --replicas=0');
+}, 300_000);
+
 test('one number takes a cluster from three stores to six, to three, and to six on the retained volumes', async () => {
   await follow('Installing');
   await underLoad(async (db) => {
@@ -254,13 +267,13 @@ test('one number takes a cluster from three stores to six, to three, and to six 
     await expectEven(db, 6);
     const incarnations = async () => (await db.admin.config()).stores.map(({ incarnation }) => incarnation);
     const before = await incarnations();
+    await expect(run('kubectl apply -k deploy/overlays/three-zone')).rejects.toThrow(/Forbidden/);
     // The overlay still asks for three stores.
     await follow('Installing');
     await expectEven(db, 3);
     await follow('Scaling');
     await expectEven(db, 6);
     expect(await incarnations()).toEqual(before);
-    await expectSixPodsProtected();
     await run('kubectl exec flotilla-0 -- flotilla verify');
   });
 }, 3_600_000);

@@ -15,7 +15,7 @@ export interface StatefulSet {
 }
 
 export interface ScalerState {
-  /** The admission policy refuses fewer pods. */
+  /** An admission policy refuses to create the StatefulSet with fewer pods. */
   readonly minReplicas?: string;
   /** The number of stores that was reached. It is empty during a change. */
   readonly stores?: string;

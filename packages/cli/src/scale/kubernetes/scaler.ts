@@ -82,7 +82,7 @@ export class Scaler {
     return this.#run.progress;
   }
 
-  /** Protects pods before they start. Pods are removed by a later step, when the admission policy has seen the minimum. */
+  /** Records how many pods are needed, and then adds the missing ones. */
   async #reserve(state: StateMap, set: StatefulSet, count: number): Promise<string | undefined> {
     await this.#objects.record(state, { minReplicas: String(count), stores: '' });
     return count > set.spec.replicas ? this.#resize(set, count) : undefined;
