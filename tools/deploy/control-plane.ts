@@ -57,10 +57,12 @@ export class ControlPlane {
     const plane = new ControlPlane(directory, port, authority.ca);
     plane.#writeKubeconfig();
     plane.#startApiServer(port, plane.#startEtcd(port + 1, port + 2), cert, key);
-    await plane.#ready();
+    // The controller manager exits if the API server does not become healthy soon.
+    await plane.#waitFor('/readyz');
     const common = { kubeconfig: plane.#kubeconfig, 'secure-port': 0, 'leader-elect': false };
     plane.#run('kube-controller-manager', { ...common, controllers: controllers.join(',') });
     plane.#run('kube-scheduler', common);
+    await plane.#waitFor('/api/v1/namespaces/default/serviceaccounts/default');
     return plane;
   }
 
@@ -80,7 +82,7 @@ export class ControlPlane {
     const { statusCode = 0 } = response;
     const reply = await text(response);
     if (statusCode >= 300) throw new ApiError(statusCode, `${method} ${path}: ${statusCode} ${reply}`);
-    return JSON.parse(reply) as T;
+    return (response.headers['content-type'] === 'application/json' ? JSON.parse(reply) : reply) as T;
   }
 
   /** Starts a shell command in which kubectl uses this control plane. */
@@ -146,14 +148,14 @@ export class ControlPlane {
     });
   }
 
-  async #ready(): Promise<void> {
+  async #waitFor(path: string): Promise<void> {
     const poll = async (): Promise<unknown> => {
       const ended = this.#processes.find(({ running }) => !running);
       if (ended !== undefined)
         throw new Error(`the control plane failed:\n${ended.err.slice(-20).join('\n')}`);
-      return this.call('GET', '/api/v1/namespaces/default').catch(() => pause(500));
+      return this.call('GET', path).catch(() => pause(500));
     };
-    await until('the API server', poll, 180_000);
+    await until(path, poll, 180_000);
   }
 
   #write(name: string, content: string): string {
