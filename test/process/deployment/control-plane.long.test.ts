@@ -132,7 +132,7 @@ async function grow(db: Db): Promise<void> {
   await db.admin.policy({ moveBytesPerSecond: 16_384 });
   const interrupt = async (): Promise<void> => {
     const { name, container } = await until('the job', () => nodes.podsOf('flotilla-join')[0], WAIT_MS);
-    await container.line(/copying/);
+    await container.line(/\d+ of \d+ shards/);
     await evict(name);
     expect((await container.exit).code).toBe(1);
     await db.admin.policy({ moveBytesPerSecond: 0 });
