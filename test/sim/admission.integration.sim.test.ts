@@ -11,6 +11,7 @@ import {
 
 /** This seed has fast disks and links, so that a light client has the most to lose. */
 const SEED = 34;
+const VIRTUAL_MS_MAX = 120_000;
 const LARGE = new Uint8Array(100_000);
 
 type Load = [name: string, callers: number, call: (db: Db, caller: number) => Promise<unknown>];
@@ -24,7 +25,7 @@ function run(program: (cluster: ApiCluster, db: Db) => Promise<void>): Promise<v
     for (const user of ['a', 'b']) await db.admin.auth.addUser(user, { tokens: [tokenOf(user)] });
     await db.putMany(Array.from({ length: 1_000 }, (_, at): [string, string] => [`k${at}`, 'v']));
     await program(cluster, db);
-  });
+  }, VIRTUAL_MS_MAX);
 }
 
 async function ratesOf(cluster: ApiCluster, ms: number, ...all: GreedyCallers[]): Promise<number[]> {
@@ -75,6 +76,18 @@ describe('fair shares', () => {
     }),
   );
 
+  test("a put is not starved by its own client's transactions", () =>
+    run(async (cluster, db) => {
+      modelCosts(cluster, slowerCosts(200));
+      const value = new Uint8Array(10_000);
+      const greedy = new GreedyCallers(cluster, 150, (caller) =>
+        db.atomic({ writes: [{ type: 'put', key: `{x}${caller}`, value }] }),
+      );
+      await cluster.sleep(4_000);
+      expect(await lightMedianMs(cluster, db, '{x}', 3)).toBeLessThan(4_000);
+      expect(greedy.completed).toBeGreaterThan(150);
+    }));
+
   test("a lock is renewed behind its own client's backlog of several TTLs", () =>
     run(async (cluster, db) => {
       const lock = await db.lock('job', { ttl: 2_000 });
@@ -92,6 +105,11 @@ test.each<Load>([
   ['scans', 4, (db) => Array.fromAsync(db.scan({ prefix: 'k', timeout }))],
   ['counts', 4, (db) => db.count({ prefix: 'k', timeout })],
   ['puts', 40, (db, caller) => db.put(`p${caller}`, 'x', { timeout })],
+  [
+    'atomic writes to one shard',
+    40,
+    (db, caller) => db.atomic({ writes: [{ type: 'put', key: `{x}${caller}`, value: 'x' }] }, { timeout }),
+  ],
   [
     'transactions',
     10,
@@ -138,6 +156,31 @@ describe('a rate limit', () => {
       const [first] = (await db.admin.status()).users ?? [];
       expect(first).toMatchObject({ user: 'a', busiest: expect.stringMatching(/^a[12]/) });
       expect(first?.refused).toBeGreaterThan(0);
+    }));
+
+  test('lets a client that closes leave the queue of a lock', () =>
+    run(async (cluster, db) => {
+      await db.admin.auth.limitUser('a', { operationsPerSecond: 100 });
+      const limited = cluster.client('a', 'a').db;
+      const held = await db.lock('{x}', { ttl: 30_000 });
+      const waiting = limited.lock('{x}', { ttl: 30_000 }).catch(() => {});
+      await cluster.sleep(200);
+      await Promise.all(Array.from({ length: 150 }, (_, at) => limited.put(`{x}${at}`, 'x')));
+      await Promise.all([limited.close(), waiting, cluster.sleep(50)]);
+      await held.release();
+      const startMs = cluster.nowMs;
+      await db.lock('{x}', { ttl: 30_000 });
+      expect(cluster.nowMs - startMs).toBeLessThan(100);
+    }));
+
+  test('charges a read once, although it is deferred to later batches', () =>
+    run(async (cluster, db) => {
+      await db.put('large', LARGE);
+      await db.admin.auth.limitUser('a', { operationsPerSecond: 200 });
+      const limited = cluster.client('a', 'a').db;
+      const startMs = cluster.nowMs;
+      await Promise.all(Array.from({ length: 200 }, () => limited.get('large')));
+      expect(cluster.nowMs - startMs).toBeLessThan(500);
     }));
 
   test('counts the results of reads, refuses a call that cannot wait, and can be removed', () =>

@@ -112,6 +112,7 @@ export * from './data/placement.ts';
 export * from './data/reads.ts';
 export * from './data/requests.ts';
 export * from './data/results.ts';
+export * from './data/urgency.ts';
 export * from './data/watch.ts';
 export * from './data/watch-policy.ts';
 export * from './deprecated.ts';

@@ -1,4 +1,5 @@
 import { VirtualTime } from '@flotilla/base';
+import type { Urgency } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { openAccess } from '../auth/open-access.ts';
 import type { Account } from './accounts.ts';
@@ -27,12 +28,12 @@ class Rig {
   write(
     group: { commitMs: number },
     account: Account,
-    { timeoutMs = 1e6, isUrgent = false } = {},
+    { timeoutMs = 1e6, urgency = 'normal' as Urgency } = {},
   ): { state: string } {
     const { admission, time } = this;
     const request = {
       account,
-      isUrgent,
+      urgency,
       bytes: MIB,
       deadlineMs: time.monoMs() + timeoutMs,
       isDone: false,
@@ -79,16 +80,35 @@ test('a write that would wait too long is refused at once, unless it is urgent o
   const timeoutMs = 1_000;
   expect(rig.write(group, greedy, { timeoutMs }).state).toBe('queue-delay');
   const admitted = [
-    rig.write(group, greedy, { timeoutMs, isUrgent: true }),
+    rig.write(group, greedy, { timeoutMs, urgency: 'urgent' }),
     rig.write(group, other, { timeoutMs }),
   ];
   rig.time.advance(200);
   expect(admitted.map(({ state }) => state)).toEqual(['proposed', 'proposed']);
 });
 
+test('a cleanup waits behind the earlier writes of its connection, even beyond its timeout', () => {
+  const rig = new Rig();
+  const account = rig.connect();
+  const group = { commitMs: 100 };
+  const writes = Array.from({ length: 30 }, () => rig.write(group, account));
+  rig.time.advance(2_000);
+  const cleanup = rig.write(group, account, { timeoutMs: 100, urgency: 'cleanup' });
+  rig.time.advance(950);
+  expect([writes.at(-1)?.state, cleanup.state]).toEqual(['proposed', 'queued']);
+  rig.time.advance(100);
+  expect(cleanup.state).toBe('proposed');
+});
+
+test('a cleanup passes a rate limit that is in debt, and is charged', () => {
+  const limiter = new RateLimiter({ operationsPerSecond: 100, bytesPerSecond: 0 }, 0);
+  expect([200, 100].map((operations) => limiter.admit(operations, 1, 'cleanup', 0))).toEqual([0, 0]);
+  expect(limiter.debtMs(0)).toBe(2_000);
+});
+
 test('urgent requests pass a rate limit that is in debt, up to a quarter of it', () => {
   const limiter = new RateLimiter({ operationsPerSecond: 100, bytesPerSecond: 0 }, 0);
-  expect(limiter.admit(1_100, MIB, false, 0)).toBe(0);
-  expect(limiter.admit(1, 1, false, 0)).toBe(10_000);
-  expect([25, 1, 1].map((operations) => limiter.admit(operations, 1, true, 0))).toEqual([0, 0, 40]);
+  expect(limiter.admit(1_100, MIB, 'normal', 0)).toBe(0);
+  expect(limiter.admit(1, 1, 'normal', 0)).toBe(10_000);
+  expect([25, 1, 1].map((operations) => limiter.admit(operations, 1, 'urgent', 0))).toEqual([0, 0, 40]);
 });

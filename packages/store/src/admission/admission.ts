@@ -1,4 +1,5 @@
 import { type TransferPart, TransferWindow } from '@flotilla/base';
+import type { Urgency } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
 import { type Account, Accounts } from './accounts.ts';
 import { FairQueue } from './fair-queue.ts';
@@ -103,9 +104,9 @@ export class Admission {
   }
 
   /** Counts a request against the rate limits of its user. */
-  checkRate({ user }: Account, operations: number, bytes: number, isUrgent: boolean): Rejection | undefined {
+  checkRate({ user }: Account, operations: number, bytes: number, urgency: Urgency): Rejection | undefined {
     const { limiter, totals } = user;
-    const retryAfterMs = Math.ceil(limiter?.admit(operations, bytes, isUrgent, this.#options.now()) ?? 0);
+    const retryAfterMs = Math.ceil(limiter?.admit(operations, bytes, urgency, this.#options.now()) ?? 0);
     if (retryAfterMs === 0) {
       totals.operations += operations;
       totals.bytes += bytes;
@@ -233,11 +234,11 @@ export class Admission {
     request: Kind,
     nowMs: number,
   ): Rejection | undefined {
-    const { account, bytes, deadlineMs, isUrgent } = request;
-    const waitMs = isUrgent ? 0 : queue.waitMs(account);
+    const { account, bytes, deadlineMs, urgency } = request;
+    const waitMs = urgency === 'normal' ? queue.waitMs(account) : 0;
     // What waits for one group must not keep the connection from another.
     const isOverShare =
-      !isUrgent &&
+      urgency === 'normal' &&
       queue.length > 0 &&
       account.queuedBytes + bytes > QUEUED_BYTES * this.accounts.shareOf(account);
     if (this.#queuedBytes + bytes > (isOverShare ? 1 : 2) * QUEUED_BYTES)
@@ -253,7 +254,7 @@ export class Admission {
   }
 
   #expires(request: Request, nowMs: number): boolean {
-    if (nowMs < request.deadlineMs) return false;
+    if (nowMs < request.deadlineMs || request.urgency === 'cleanup') return false;
     this.#countQueued(request, -1);
     request.reject(EXPIRED);
     return true;

@@ -1,3 +1,4 @@
+import type { Urgency } from '@flotilla/wire';
 import { RoundRobin } from './round-robin.ts';
 
 /** The number of recent requests over which a user's rate of completion is averaged. */
@@ -9,8 +10,7 @@ interface Sender {
 
 export interface Queued {
   readonly account: Sender;
-  /** It goes ahead of the other requests of its connection. */
-  readonly isUrgent: boolean;
+  readonly urgency: Urgency;
   /** No part of it is left to start. */
   readonly isDone: boolean;
 }
@@ -50,7 +50,7 @@ export class FairQueue<Request extends Queued> {
     if (requests.length === 0) user.senders++;
     if (user.length++ === 0) user.completedAtMs = nowMs;
     this.length++;
-    const at = request.isUrgent ? requests.findIndex(({ isUrgent }) => !isUrgent) : -1;
+    const at = request.urgency === 'urgent' ? requests.findIndex(({ urgency }) => urgency !== 'urgent') : -1;
     requests.splice(at < 0 ? requests.length : at, 0, request);
   }
 

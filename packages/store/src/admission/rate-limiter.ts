@@ -1,5 +1,5 @@
 import { TokenBucket } from '@flotilla/base';
-import type { UserLimits } from '@flotilla/wire';
+import type { Urgency, UserLimits } from '@flotilla/wire';
 
 /** Urgent requests may exceed a limit by this fraction. */
 const RESERVE = 1 / 4;
@@ -22,6 +22,11 @@ class Budget {
     if (this.#operations.isLimited) this.#operations.take(operations);
     if (this.#bytes.isLimited) this.#bytes.take(bytes);
   }
+
+  refund(operations: number, bytes: number): void {
+    this.#operations.refund(operations);
+    this.#bytes.refund(bytes);
+  }
 }
 
 /** Enforces a user's limits on one store. A request of any size passes unless earlier ones have left a debt. */
@@ -41,12 +46,18 @@ export class RateLimiter {
   }
 
   /** Charges a request and returns 0, or returns the time after which it would pass. */
-  admit(operations: number, bytes: number, isUrgent: boolean, nowMs: number): number {
-    const usesReserve = isUrgent && this.#reserve.debtMs(nowMs) < this.debtMs(nowMs);
+  admit(operations: number, bytes: number, urgency: Urgency, nowMs: number): number {
+    const usesReserve = urgency === 'urgent' && this.#reserve.debtMs(nowMs) < this.debtMs(nowMs);
     const budget = usesReserve ? this.#reserve : this.#budget;
     const debtMs = budget.debtMs(nowMs);
-    if (debtMs === 0) budget.take(operations, bytes);
-    return debtMs;
+    if (debtMs > 0 && urgency !== 'cleanup') return debtMs;
+    budget.take(operations, bytes);
+    return 0;
+  }
+
+  /** Returns the charge for operations that were not executed, because their retry is charged again. */
+  refund(operations: number, bytes: number): void {
+    this.#budget.refund(operations, bytes);
   }
 
   /** Charges the results of a read. */

@@ -13,7 +13,7 @@ export interface Rejection {
 export interface Request extends Queued {
   readonly account: Account;
   readonly bytes: number;
-  /** No step starts after this time. */
+  /** No step starts after this time, except for a cleanup. */
   readonly deadlineMs: number;
   /** Answers the request without starting the rest of it. */
   reject(rejection: Rejection): void;

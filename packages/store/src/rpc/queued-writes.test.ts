@@ -37,7 +37,10 @@ test.each([
   ['an unknown outcome if any part was lost', [results, unknown], unknown],
 ])('a divided batch is answered once, with %s', (_, outcomes, expected) => {
   const entry = entryOf(0, 1, 2);
-  let [parts, answers] = [0, 0];
+  let [parts, answers, refunded] = [0, 0, 0];
+  const refund = (operations: number): void => {
+    refunded += operations;
+  };
   const connection = { replies: new Writer(), replied: () => answers++ };
   const propose = (part: Uint8Array, target: ReplyTarget): void => {
     expect(part).toEqual(entryOf(parts));
@@ -55,7 +58,7 @@ test.each([
     ...outline,
     entry,
     request: 1,
-    account: unused,
+    account: { user: { limiter: { refund } } } as never,
     deadlineMs: 0,
     partCommandsMax: 3,
     connection,
@@ -68,6 +71,7 @@ test.each([
     reply.status === results ? [0, 1, 2].map(() => readResult(reply.results).status) : reply.status,
   ).toEqual(expected);
   expect(answers).toBe(1);
+  expect(refunded).toBe(3 - parts);
 });
 
 test('a malformed batch is not divided', () => {

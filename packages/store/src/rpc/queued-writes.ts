@@ -9,12 +9,13 @@ import {
   type EntryBody,
   emptyCommand,
   endResults,
-  isUrgentCommand,
   readBatchHead,
   readBatchReply,
   readCommand,
   readEntryHead,
   Status,
+  type Urgency,
+  urgencyOf,
   writeWait,
 } from '@flotilla/wire';
 import type { Account } from '../admission/accounts.ts';
@@ -26,7 +27,8 @@ const scratch: Command = emptyCommand();
 interface Outline {
   /** The offset of each command, and of the end. */
   readonly offsets: readonly number[];
-  readonly isUrgent: boolean;
+  /** `normal` unless all commands have the same. */
+  readonly urgency: Urgency;
 }
 
 /** Finds the commands of a batch. Returns undefined if it is malformed. */
@@ -38,14 +40,15 @@ export function outlineOf(entry: Uint8Array): Outline | undefined {
     readBatchHead(from);
     checkCommandCount(count, from);
     const offsets = [from.at];
-    let isUrgent = true;
+    let urgency: Urgency = 'normal';
     while (offsets.length <= count) {
       readCommand(from, scratch);
-      isUrgent &&= isUrgentCommand(scratch);
+      const own = urgencyOf(scratch);
+      urgency = offsets.length === 1 || own === urgency ? own : 'normal';
       offsets.push(from.at);
     }
     from.expectEnd();
-    return { offsets, isUrgent };
+    return { offsets, urgency };
   } catch (cause) {
     if (cause instanceof DecodeError) return undefined;
     throw cause;
@@ -80,7 +83,7 @@ export class QueuedWrites implements WriteRequest {
   readonly account: Account;
   readonly bytes: number;
   readonly deadlineMs: number;
-  readonly isUrgent: boolean;
+  readonly urgency: Urgency;
   readonly #options: Options;
   readonly #count: number;
   readonly #parts: Part[] = [];
@@ -95,7 +98,7 @@ export class QueuedWrites implements WriteRequest {
     this.account = options.account;
     this.bytes = options.entry.length;
     this.deadlineMs = options.deadlineMs;
-    this.isUrgent = options.isUrgent;
+    this.urgency = options.urgency;
     this.#count = options.offsets.length - 1;
   }
 
@@ -105,7 +108,7 @@ export class QueuedWrites implements WriteRequest {
 
   propose(weightMax: number): number {
     if (this.#hasFailed) {
-      this.#addPart(this.#count).replied();
+      this.#skipRest().replied();
       return 0;
     }
     const from = this.#next;
@@ -117,7 +120,13 @@ export class QueuedWrites implements WriteRequest {
   }
 
   reject(rejection: Rejection): void {
-    this.#options.reject(rejection, this.#addPart(this.#count));
+    this.#options.reject(rejection, this.#skipRest());
+  }
+
+  #skipRest(): ReplyTarget {
+    const bytes = this.bytes - (this.#options.offsets[this.#next] as number);
+    this.account.user.limiter?.refund(this.#count - this.#next, bytes);
+    return this.#addPart(this.#count);
   }
 
   #weightOf(from: number, to: number): number {

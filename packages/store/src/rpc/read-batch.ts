@@ -16,6 +16,7 @@ import {
   writeWait,
 } from '@flotilla/wire';
 import type { Account } from '../admission/accounts.ts';
+import type { RateLimiter } from '../admission/rate-limiter.ts';
 import type { ReadRequest, Rejection } from '../admission/request.ts';
 import { checkRead } from '../auth/check-requests.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
@@ -43,6 +44,8 @@ interface Evaluation {
   readonly cold: { readonly from: number; readonly to: number; readonly holes: readonly ColdHole[] }[];
   remaining: number;
   executed: number;
+  /** The reads that the client must send again. */
+  deferred: number;
 }
 
 /**
@@ -53,7 +56,7 @@ interface Evaluation {
 export class ClientReadBatch implements ReadBatch, ReadRequest {
   readonly account: Account;
   readonly deadlineMs: number;
-  readonly isUrgent = false;
+  readonly urgency = 'normal';
   readonly #owner: BatchOwner;
   readonly #replica: DataReplica;
   readonly #connection: ClientConnection;
@@ -61,6 +64,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
   readonly #body: Uint8Array;
   readonly #bodyAt: number;
   readonly #bytesMax: number;
+  readonly #limiter: RateLimiter | undefined;
   readonly #arrivedAt: number;
   #evaluation: Evaluation | undefined;
   #leaderTime: number | undefined;
@@ -80,6 +84,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
       readonly at: number;
       readonly bytesMax: number;
       readonly account: Account;
+      /** The limiter that has charged the batch. */
+      readonly limiter?: RateLimiter | undefined;
     },
     nowMs: number,
   ) {
@@ -92,6 +98,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     this.#bytesMax = request.bytesMax;
     this.#arrivedAt = nowMs;
     this.account = request.account;
+    this.#limiter = request.limiter;
     this.deadlineMs = nowMs + request.head.timeLeftMs;
     this.#cutoff = request.head.level === ReadLevel.stale ? 0 : Number.POSITIVE_INFINITY;
   }
@@ -141,6 +148,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
       cold: [],
       remaining: this.#head.count,
       executed: 0,
+      deferred: 0,
     };
   }
 
@@ -181,6 +189,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
       readRead(from, read);
       if (out.length > bytesMax) {
         writeWait(out, Status.notReady, 0);
+        evaluation.deferred++;
         continue;
       }
       if (!checkRead(this.#connection, read, out)) continue;
@@ -251,8 +260,13 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     });
   }
 
+  #refund(reads: number): void {
+    if (reads > 0) this.#limiter?.refund(reads, (this.bytes * reads) / this.#head.count);
+  }
+
   #reply(): void {
-    const { out } = this.#evaluation as Evaluation;
+    const { out, deferred } = this.#evaluation as Evaluation;
+    this.#refund(deferred);
     this.#connection.replies.raw(out.bytes.subarray(0, out.length));
     this.#connection.replied();
   }
@@ -262,6 +276,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
   }
 
   refused(refusal: Refusal): void {
+    this.#refund(this.#head.count - (this.#evaluation?.executed ?? 0));
     this.#evaluation = undefined;
     const { replies } = this.#connection;
     const { request } = this.#head;
@@ -270,17 +285,17 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     this.#connection.replied();
   }
 
+  /** Answers the batch without results, and lets the client retry it. */
+  postpone(retryAfterMs: number, why: string): void {
+    this.#refund(this.#head.count);
+    writeBatchWait(this.#connection.replies, this.#head.request, BatchStatus.notNow, retryAfterMs, why);
+    this.#connection.replied();
+  }
+
   expired(nowMs: number): boolean {
     if (nowMs < this.deadlineMs) return false;
     // The client has timed out; the reply only keeps the in-flight count correct.
-    writeBatchWait(
-      this.#connection.replies,
-      this.#head.request,
-      BatchStatus.notNow,
-      0,
-      'its deadline expired',
-    );
-    this.#connection.replied();
+    this.postpone(0, 'its deadline expired');
     return true;
   }
 }

@@ -69,6 +69,10 @@ function weightOf(entry: Uint8Array): number {
   return entry.length + COMMAND_WEIGHT * entryCount(entry);
 }
 
+function refund({ user }: Account, entry: Uint8Array): void {
+  user.limiter?.refund(entryCount(entry), entry.length);
+}
+
 /** A client waits after `notNow` without spending its retry budget, so a rate limit slows it down and fails no call. */
 function reject(
   { reason, retryAfterMs, what }: Rejection,
@@ -119,7 +123,8 @@ export class RpcService implements BatchOwner {
     this.#options.clients.writeNotLeader(out, request, replica);
   }
 
-  writeRefused(refusal: Refusal): void {
+  writeRefused(refusal: Refusal, account: Account, entry: Uint8Array): void {
+    refund(account, entry);
     this.stats.writeRefused(refusal);
   }
 
@@ -166,8 +171,8 @@ export class RpcService implements BatchOwner {
     const { admission } = this;
     const account = admission.accounts.open(connection);
     const entry = body.subarray(WRITE_HEAD_BYTES);
-    const isUrgent = account.user.limiter !== undefined && outlineOf(entry)?.isUrgent === true;
-    const overRate = admission.checkRate(account, entryCount(entry), entry.length, isUrgent);
+    const urgency = (account.user.limiter && outlineOf(entry)?.urgency) ?? 'normal';
+    const overRate = admission.checkRate(account, entryCount(entry), entry.length, urgency);
     if (overRate !== undefined) {
       this.stats.refused[overRate.reason]++;
       reject(overRate, request, timeLeftMs, connection);
@@ -204,7 +209,10 @@ export class RpcService implements BatchOwner {
         const isRunning =
           this.#options.host.replica(replica.group.gid) === replica && replica.broken === undefined;
         if (isRunning && replica.isLeader) this.#propose(origin, part, target);
-        else this.#redirect(replica, request, target);
+        else {
+          refund(origin.account, part);
+          this.#redirect(replica, request, target);
+        }
       },
       reject: (rejection, target) => {
         this.stats.refused[rejection.reason]++;
@@ -232,6 +240,7 @@ export class RpcService implements BatchOwner {
     if (isSupportedFormat(entry[0]) && entry[0] > group.format) {
       // The config is ahead of a group until its leader has proposed the upgrade entry.
       const why = `the group has not switched to format ${entry[0]} yet`;
+      refund(account, batch);
       writeBatchWait(target.replies, request, BatchStatus.notNow, 50, why);
       target.replied();
       return;
@@ -264,7 +273,7 @@ export class RpcService implements BatchOwner {
     const part = this.admission.beginProposal(replica, account, weightOf(entry));
     this.#options.host.propose(
       replica,
-      new WriteBatch(this, replica, target, request, entry, rangeKeys, part, denials),
+      new WriteBatch(this, replica, target, request, entry, rangeKeys, part, account, denials),
     );
   }
 
@@ -282,8 +291,9 @@ export class RpcService implements BatchOwner {
     }
     const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
     const account = this.admission.accounts.open(connection);
+    const limiter = isServedHere ? account.user.limiter : undefined;
     const overRate = isServedHere
-      ? this.admission.checkRate(account, head.count, body.length, false)
+      ? this.admission.checkRate(account, head.count, body.length, 'normal')
       : undefined;
     if (overRate !== undefined) {
       reject(overRate, head.request, head.timeLeftMs, connection);
@@ -297,33 +307,26 @@ export class RpcService implements BatchOwner {
       this,
       replica,
       connection,
-      { head, body, at: from.at, bytesMax, account },
+      { head, body, at: from.at, bytesMax, account, limiter },
       now,
     );
-    if (isServedHere && replica.machine.prefetcher.isActive)
-      this.#prefetch(replica, work, connection, head, from);
-    else this.#serve(replica, work, connection, head);
+    if (isServedHere && replica.machine.prefetcher.isActive) this.#prefetch(replica, work, head, from);
+    else this.#serve(replica, work, head);
   }
 
-  #prefetch(
-    replica: DataReplica,
-    work: ClientReadBatch,
-    connection: ClientConnection,
-    head: ReadHead,
-    reads: Reader,
-  ): void {
+  #prefetch(replica: DataReplica, work: ClientReadBatch, head: ReadHead, reads: Reader): void {
     const loaded = (): void => {
-      if (this.#options.host.replica(head.gid) === replica) this.#serve(replica, work, connection, head);
+      if (this.#options.host.replica(head.gid) === replica) this.#serve(replica, work, head);
       else work.refused({ kind: 'not-leader' });
       this.#options.clients.flush();
     };
     if (!replica.machine.prefetcher.reads(reads.bytes, reads.at, head.count, loaded))
-      this.#serve(replica, work, connection, head);
+      this.#serve(replica, work, head);
   }
 
-  #serve(replica: Replica, work: ClientReadBatch, connection: ClientConnection, head: ReadHead): void {
+  #serve(replica: Replica, work: ClientReadBatch, head: ReadHead): void {
     if (head.level === ReadLevel.stale) {
-      this.#readStale(replica, work, connection, head.request, head.maxAgeMs);
+      this.#readStale(replica, work, head.maxAgeMs);
     } else if (head.level === ReadLevel.linearizable && !replica.isLeader) {
       this.#options.host.wake(replica);
       work.refused({ kind: 'not-leader' });
@@ -332,13 +335,7 @@ export class RpcService implements BatchOwner {
     }
   }
 
-  #readStale(
-    replica: Replica,
-    work: ClientReadBatch,
-    connection: ClientConnection,
-    request: number,
-    maxAgeMs: number,
-  ): void {
+  #readStale(replica: Replica, work: ClientReadBatch, maxAgeMs: number): void {
     const staleness = this.#options.host.stalenessMs(replica);
     // A quiesced replica ages. Waking it early keeps steady readers from being sent to another region.
     if (staleness > maxAgeMs / 2) this.#options.host.wake(replica);
@@ -350,7 +347,6 @@ export class RpcService implements BatchOwner {
     const why = Number.isFinite(staleness)
       ? `this replica may be ${Math.ceil(staleness)} ms behind`
       : 'the staleness of this replica is unknown';
-    writeBatchWait(connection.replies, request, BatchStatus.notNow, 50, why);
-    connection.replied();
+    work.postpone(50, why);
   }
 }

@@ -10,6 +10,7 @@ import {
   writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
+import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
 import { type Denials, insertDenials } from '../auth/check-writes.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
@@ -33,7 +34,7 @@ export interface BatchOwner {
   /** Runs work on the replica's state. Returns false if the replica has stopped, before or during it. */
   attempt(replica: Replica, work: () => void): boolean;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
-  writeRefused(refusal: Refusal): void;
+  writeRefused(refusal: Refusal, account: Account, entry: Uint8Array): void;
   /** Called when a write batch has been answered. Releases the keys reserved for its range deletes. */
   writeAnswered(arrivedAtMs: number, rangeKeys: number): void;
   readAnswered(arrivedAtMs: number): void;
@@ -51,6 +52,7 @@ export class WriteBatch implements Proposal {
   readonly #rangeKeys: number;
   readonly #denials: Denials | undefined;
   readonly #part: TransferPart;
+  readonly #account: Account;
   #resultsAt = -1;
 
   constructor(
@@ -61,6 +63,7 @@ export class WriteBatch implements Proposal {
     entry: Uint8Array,
     rangeKeys: number,
     part: TransferPart,
+    account: Account,
     denials?: Denials,
   ) {
     this.#owner = owner;
@@ -71,6 +74,7 @@ export class WriteBatch implements Proposal {
     this.#rangeKeys = rangeKeys;
     this.#denials = denials;
     this.#part = part;
+    this.#account = account;
   }
 
   spares(): boolean {
@@ -97,7 +101,7 @@ export class WriteBatch implements Proposal {
   }
 
   refused(refusal: Refusal): void {
-    this.#owner.writeRefused(refusal);
+    this.#owner.writeRefused(refusal, this.#account, this.data);
     const { replies } = this.#target;
     if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, this.#request, this.#replica);
     else {

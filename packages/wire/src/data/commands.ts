@@ -237,20 +237,6 @@ export function hasSession(op: Op): boolean {
   return operation?.hasSession !== false;
 }
 
-const RENEWAL_FLAGS = Flag.ifVersion | Flag.ttl;
-const urgentOps: ReadonlySet<Op> = new Set([
-  Op.commit,
-  Op.resolve,
-  Op.renewFeed,
-  Op.release,
-  Op.closeSession,
-]);
-
-/** Whether a command renews or frees something, so that a delay would lose a lease or block other clients. */
-export function isUrgentCommand({ op, flags, version }: Command): boolean {
-  return op === Op.put ? flags === RENEWAL_FLAGS && version > 0 : urgentOps.has(op);
-}
-
 export function isFeedOp(op: Op): boolean {
   return op === Op.openFeed || op === Op.renewFeed;
 }

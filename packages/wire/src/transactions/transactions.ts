@@ -321,6 +321,14 @@ export function decodeTransactionCommand(
   return command;
 }
 
+/** The attempt and the priority precede the count of a commit's participants. */
+const PARTICIPANTS_AT = SESSION_BYTES + 8 + 2 + 8;
+
+/** Whether the body of a commit names participants. The rest of it is not decoded. */
+export function hasParticipants(body: Uint8Array): boolean {
+  return body.length >= PARTICIPANTS_AT + 2 && new Reader(body, PARTICIPANTS_AT).u16() > 0;
+}
+
 /** The highest shard that the command refers to without having a part in it; 0 if there is none. */
 export function highestPeerShard(command: TransactionCommand): number {
   if (command.op === Op.prepare) return command.home;

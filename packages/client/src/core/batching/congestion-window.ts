@@ -20,6 +20,13 @@ export class CongestionWindow {
   #batches = Number.POSITIVE_INFINITY;
   #operations = Number.POSITIVE_INFINITY;
   #shortestMs = Number.POSITIVE_INFINITY;
+  #initialOperations = Number.POSITIVE_INFINITY;
+
+  /** Limits a burst before any reply is late. Such a window doubles only while it is in use. */
+  startAt(operations: number): void {
+    this.#initialOperations = operations;
+    this.#operations = operations;
+  }
 
   hasCapacity(inFlight: number): boolean {
     return inFlight + 1 <= this.#batches;
@@ -38,18 +45,20 @@ export class CongestionWindow {
   /** Called on a leader change: the old leader may have rejected batches only because of the transfer. */
   reset(): void {
     this.#batches = Number.POSITIVE_INFINITY;
-    this.#operations = Number.POSITIVE_INFINITY;
+    this.#operations = this.#initialOperations;
   }
 
   /** Grows the window by one batch per window of successful batches, and fits its operations to the latency. */
-  onSuccess({ operations, operationsInFlight, timeLeftMs }: Answered, latencyMs: number): void {
+  onSuccess(batch: Answered, latencyMs: number): void {
+    const { operations, operationsInFlight, timeLeftMs } = batch;
     this.#batches += 1 / Math.floor(this.#batches);
     // So few operations cause no queue, so their latency is that of the path.
     if (operationsInFlight <= OPERATIONS_MIN || latencyMs < this.#shortestMs) this.#shortestMs = latencyMs;
     const targetMs = 1.5 * this.#shortestMs + Math.max(QUEUE_MS_MIN, QUEUE_SHARE * timeLeftMs);
     const fitting = Math.max(OPERATIONS_MIN, (operationsInFlight * targetMs) / latencyMs);
+    const mayDouble = !Number.isFinite(this.#initialOperations) || this.hasLimited(batch);
     if (latencyMs > targetMs) this.#operations = Math.min(this.#operations, fitting);
-    else if (2 * latencyMs < targetMs) this.#operations += operations;
+    else if (mayDouble && 2 * latencyMs < targetMs) this.#operations += operations;
     else if (fitting > this.#operations) this.#operations += (fitting - this.#operations) / 2;
   }
 

@@ -1,6 +1,6 @@
 import { utf8Decode } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
-import { FrameKind, hasSession, isKeyRead, isUrgentCommand } from '@flotilla/wire';
+import { FrameKind, hasSession, isKeyRead, isTransactionOp, urgencyOf } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
@@ -24,17 +24,17 @@ import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { FinalCommands } from './final-commands.ts';
 import { OperationQueue } from './operation-queue.ts';
-import { beginNextScan, shedLoad, shortestBacklogMs } from './overload.ts';
+import { BACKLOG_OPERATIONS, beginNextScan, shedLoad, shortestBacklogMs } from './overload.ts';
 import { ReplyHandler } from './reply-handler.ts';
 
 /**
  * Whether an operation goes to the front of its queue. Whatever holds a sequence number, as a transaction does, must
- * not wait behind writes that wait for the window.
+ * not wait behind writes that wait for the window. The lane of transactions has none, and its new steps can be shed.
  */
-function goesFirst(operation: Operation, isRetry: boolean): boolean {
+function goesFirst(operation: Operation, lane: Lane, isRetry: boolean): boolean {
   if (!(operation instanceof WriteOperation))
     return isRetry || (operation.isContinuation && !isKeyRead((operation as ReadOperation).kind));
-  if (!hasSession(operation.op)) return true;
+  if (!hasSession(operation.op)) return isRetry || !lane.group.isTransactionLane(lane);
   return isRetry && (operation.session !== undefined || operation.retryReason !== retryReasons.cold);
 }
 
@@ -223,7 +223,7 @@ export class Dispatcher implements DispatchContext {
       const reason = operation.retryReason?.kind ?? 'route';
       this.ports.observe?.({ event: 'retry', shard: operation.shard, gid, reason });
     }
-    (goesFirst(operation, isRetry) ? lane.retries : lane.fresh).push(operation);
+    (goesFirst(operation, lane, isRetry) ? lane.retries : lane.fresh).push(operation);
     if (!isWrite && lane.length % largeReadCount(operation as ReadOperation) === 0)
       this.#earlyLanes.push(lane);
     this.#backlog.add(lane);
@@ -360,13 +360,21 @@ export class Dispatcher implements DispatchContext {
     return group;
   }
 
-  /** An urgent command gets a batch of its own only if it would otherwise be delayed. */
+  /**
+   * All writes share a lane until it is delayed. Then each urgency needs its own batches, and the steps of transactions,
+   * which go first, would starve the other writes.
+   */
   #writeLane(group: Group, operation: WriteOperation): Lane {
     const lane = group.writeLane();
-    if (!isUrgentCommand(operation)) return lane;
     const isDelayed =
-      lane.retryReason?.kind === 'overload' || lane.isSlow || lane.bytes > this.settings.batchBytesMax;
-    return isDelayed ? group.urgentLane() : lane;
+      lane.retryReason?.kind === 'overload' ||
+      lane.isSlow ||
+      lane.retries.length > BACKLOG_OPERATIONS ||
+      lane.bytes > this.settings.batchBytesMax;
+    if (!isDelayed) return lane;
+    const urgency = urgencyOf(operation);
+    if (urgency !== 'normal') return group.separateLane(urgency);
+    return isTransactionOp(operation.op) ? group.separateLane('transactions') : lane;
   }
 
   #readLane(group: Group, operation: ReadOperation): Lane {

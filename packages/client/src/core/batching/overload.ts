@@ -15,7 +15,7 @@ const BEGIN_EVERY_MS = 100;
 const TRIM_EVERY_MS = 250;
 const SLOW_BATCH_MS = 100;
 /** A shorter queue may only be waiting for a fuller batch, which says nothing about the store's capacity. */
-const BACKLOG_OPERATIONS = 128;
+export const BACKLOG_OPERATIONS = 128;
 const BACKLOG_BYTES = 1_048_576;
 
 export function recordReply(batch: Batch, nowMs: number): void {

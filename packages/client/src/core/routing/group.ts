@@ -9,13 +9,15 @@ import type { Operation } from '../operations/operation.ts';
 
 /**
  * A lane queues operations for one group. Writes and each kind of read have separate lanes, because a frame
- * holds one kind and goes to one store. Urgent writes and reads of ranges have their own, so that their queues are separate.
+ * holds one kind and goes to one store. Reads of ranges have their own, and under load so do some kinds of writes.
  */
 
 type LaneKind = 'writes' | 'keys' | 'ranges';
 
 const WRITE_LANE = 0;
-const URGENT_LANE = -1;
+const separateLanes = { urgent: -1, cleanup: -2, transactions: -3 } as const;
+/** A step costs several times as much as a write, so an unlimited burst could occupy a store beyond every deadline. */
+const INITIAL_STEPS = 128;
 
 const FORGET_SEARCH_MS = 3_000;
 
@@ -166,8 +168,12 @@ export class Group {
     return this.#lane(WRITE_LANE, 'writes', ReadLevel.linearizable, 0);
   }
 
-  urgentLane(): Lane {
-    return this.#lane(URGENT_LANE, 'writes', ReadLevel.linearizable, 0);
+  separateLane(name: keyof typeof separateLanes): Lane {
+    return this.#lane(separateLanes[name], 'writes', ReadLevel.linearizable, 0);
+  }
+
+  isTransactionLane(lane: Lane): boolean {
+    return lane === this.lanes.get(separateLanes.transactions);
   }
 
   readLane(level: ReadLevel, maxAgeMs: number, isRange: boolean): Lane {
@@ -185,6 +191,7 @@ export class Group {
       // Callers choose `maxAgeMs`, so the number of lanes is unbounded unless idle ones are dropped.
       if (this.lanes.size > 16) this.#dropIdleLanes();
       lane = new Lane(this, kind, level, maxAgeMs);
+      if (number === separateLanes.transactions) lane.congestion.startAt(INITIAL_STEPS);
       this.lanes.set(number, lane);
     }
     return lane;
