@@ -56,7 +56,7 @@ export {
   policyExtensionNames,
   type ReplicaTarget,
 } from './config/config-extensions.ts';
-export { configForProtocol } from './config/config-header.ts';
+export { configForProtocol, readConfigNumber } from './config/config-header.ts';
 export {
   type PlacementChange,
   placementLimits,

@@ -30,7 +30,7 @@ const rows: readonly Row[] = [
     'peers record only a start that survives a power cut',
     ['disk never saved'],
     { test: 'packages/transport/src/lineage/guard.test.ts' },
-    ledger('findPeer(this.#durable, peer)', 'findPeer(this.#latest, peer)'),
+    ledger('findPeer(durable, peer)', 'findPeer(this.#latest, peer)'),
   ],
 ];
 

@@ -37,16 +37,15 @@ export interface Replacement {
  */
 export function planLayout(groups: readonly LayoutGroup[], wanted: readonly LayoutStore[]): Replacement[] {
   const replacements: Replacement[] = [];
-  const byLoad = [...wanted];
+  const lighterFirst = (left: LayoutStore, right: LayoutStore): number => left.replicas - right.replicas;
+  const byLoad = wanted.toSorted(lighterFirst);
   /** Changes each group at most once per pass, so that consecutive replacements can run together. */
-  const sweep = (find: (group: LayoutGroup, unused: LayoutStore[]) => Replacement | undefined): boolean => {
+  const sweep = (
+    find: (group: LayoutGroup, byLoad: readonly LayoutStore[]) => Replacement | undefined,
+  ): boolean => {
     let isChanged = false;
     for (const group of groups) {
-      byLoad.sort((left, right) => left.replicas - right.replicas);
-      const found = find(
-        group,
-        byLoad.filter((store) => !group.voters.includes(store)),
-      );
+      const found = find(group, byLoad);
       if (found === undefined) continue;
       isChanged = true;
       group.voters = replaced(found);
@@ -54,6 +53,7 @@ export function planLayout(groups: readonly LayoutGroup[], wanted: readonly Layo
       if (group.gid === 0) continue;
       found.from.replicas--;
       found.to.replicas++;
+      byLoad.sort(lighterFirst);
     }
     return isChanged;
   };
@@ -61,9 +61,13 @@ export function planLayout(groups: readonly LayoutGroup[], wanted: readonly Layo
   const balance = (): boolean =>
     [...new Set(wanted.map(({ replicas }) => replicas))]
       .sort((left, right) => right - left)
-      .some((level) => sweep((group, unused) => balancing(group, unused, level)));
+      .some((level) => sweep((group) => balancing(group, byLoad, level)));
   while (sweep(evacuation) || sweep(riskReduction) || balance());
   return replacements;
+}
+
+function unusedBy({ voters }: LayoutGroup, stores: readonly LayoutStore[]): LayoutStore[] {
+  return stores.filter((store) => !voters.includes(store));
 }
 
 function replaced({ group, from, to }: Replacement): readonly LayoutStore[] {
@@ -71,11 +75,11 @@ function replaced({ group, from, to }: Replacement): readonly LayoutStore[] {
 }
 
 /** A voter on a store that is down goes first, because the group needs the others. */
-function evacuation(group: LayoutGroup, unused: readonly LayoutStore[]): Replacement | undefined {
+function evacuation(group: LayoutGroup, byLoad: readonly LayoutStore[]): Replacement | undefined {
   const { policy, voters } = group;
   const unwanted = voters.filter(({ isWanted }) => !isWanted);
   for (const from of unwanted.sort((left, right) => Number(left.isUp) - Number(right.isUp))) {
-    const suitable = bestReplacements(policy, voters, from.storeId, unused);
+    const suitable = bestReplacements(policy, voters, from.storeId, unusedBy(group, byLoad));
     const to = chooseStore(
       suitable,
       voters.filter((store) => store !== from),
@@ -85,12 +89,13 @@ function evacuation(group: LayoutGroup, unused: readonly LayoutStore[]): Replace
   return undefined;
 }
 
-function riskReduction(group: LayoutGroup, unused: readonly LayoutStore[]): Replacement | undefined {
+function riskReduction(group: LayoutGroup, byLoad: readonly LayoutStore[]): Replacement | undefined {
   let least = riskOf(group.policy, group.voters);
   let best: Replacement | undefined;
   for (const from of group.voters.toSorted((left, right) => right.replicas - left.replicas)) {
-    for (const to of unused) {
+    for (const to of byLoad) {
       if (least === 0) return best;
+      if (group.voters.includes(to)) continue;
       const risk = riskAfter({ group, from, to });
       if (risk < least) [least, best] = [risk, { group, from, to }];
     }
@@ -100,16 +105,16 @@ function riskReduction(group: LayoutGroup, unused: readonly LayoutStore[]): Repl
 
 function balancing(
   group: LayoutGroup,
-  unused: readonly LayoutStore[],
+  byLoad: readonly LayoutStore[],
   level: number,
 ): Replacement | undefined {
   if (group.gid === 0) return undefined;
   for (const from of group.voters.filter(({ replicas }) => replicas === level)) {
     const risk = riskOf(group.policy, group.voters);
-    const to = unused.find(
-      (store) => store.replicas < level - 1 && riskAfter({ group, from, to: store }) <= risk,
-    );
-    if (to !== undefined) return { group, from, to };
+    for (const to of byLoad) {
+      if (to.replicas >= level - 1) break;
+      if (!group.voters.includes(to) && riskAfter({ group, from, to }) <= risk) return { group, from, to };
+    }
   }
   return undefined;
 }

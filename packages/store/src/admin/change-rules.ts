@@ -11,6 +11,7 @@ import {
   type AdminReply,
   type AdminRequest,
   type ClusterConfig,
+  namedReplicas,
   policyExtensionNames,
 } from '@flotilla/wire';
 import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
@@ -37,6 +38,8 @@ export interface ChangeContext extends StoreStates {
 export interface ChangeRule<M extends ChangeMethod = ChangeMethod> {
   /** Collects the reports of all stores first. */
   readonly surveys?: true;
+  /** Restricts the survey to these stores. */
+  surveyed?(params: AdminParams[M], config: ClusterConfig): readonly string[];
   /** Builds the controller command. By default the command consists of the request's params. */
   command?(params: AdminParams[M], context: ChangeContext): ControllerCommand;
   /** Checks what the config does not show, such as which stores are up. A reply ends the request. */
@@ -90,6 +93,10 @@ const rules: ChangeRules = {
 
   replace: {
     surveys: true,
+    surveyed({ gid, to }, config) {
+      const group = groupOf(config, gid);
+      return [to, ...(group === undefined ? [] : namedReplicas(group)).map(({ storeId }) => storeId)];
+    },
     command({ gid, from, to }, { config, configBeforeSurvey, isRetry }) {
       // Only `replaceProblem` shows that a replica is corrupt. An open change may end before this command is applied.
       const isChecked = !isRetry && !isChanging(config, gid);

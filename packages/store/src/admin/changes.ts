@@ -71,8 +71,8 @@ export interface ChangesOptions {
   readonly relay: Relay;
   readonly log: LogSink;
   readonly stampFor: (replica: Replica) => number;
-  /** Surveys all stores. The map contains those that responded. */
-  readonly reports: (done: (reports: Reports) => void) => void;
+  /** Surveys all stores, or `only` some. The map contains those that responded. */
+  readonly reports: (done: (reports: Reports) => void, only?: readonly StoreId[]) => void;
 }
 
 /**
@@ -105,7 +105,8 @@ export class Changes {
       const early = this.#run(request, author, config, reports, reply);
       if (early !== undefined) reply(early);
     };
-    if (ruleOf(request).surveys) this.#options.reports(run);
+    const rule = ruleOf(request);
+    if (rule.surveys) this.#options.reports(run, rule.surveyed?.(request.params, config));
     else run();
   }
 

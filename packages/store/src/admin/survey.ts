@@ -1,5 +1,5 @@
 import { DecodeError, type StoreId } from '@flotilla/base';
-import type { ControlCodec, ControlValue, PeerLinks } from '@flotilla/ports';
+import type { ControlCodec, ControlValue, PeerLinks, Timers } from '@flotilla/ports';
 import { type ClusterConfig, limits } from '@flotilla/wire';
 import { longestRoundTripMs } from '../calls/round-trip.ts';
 import type { Forwarding } from './forwarding.ts';
@@ -12,6 +12,9 @@ const REPORT_MS = 600;
 const RELAY_MS = 200;
 /** Number of relays used for a store that is not directly reachable. It covers the other voters of the largest group. */
 const RELAYS_MAX = limits.replicasPerGroup - 1;
+/** Requests leave in batches, because decoding the reports of hundreds of stores at once would outlast a lease. */
+const BATCH_REQUESTS = 32;
+const BATCH_INTERVAL_MS = 25;
 
 /** How long later pages of a result reuse the survey of its first page. */
 export const PAGING_MS = 1_000;
@@ -26,18 +29,19 @@ interface ReportCodec<T> {
 
 /**
  * Collects the reports of all stores, including this one. Late and undecodable reports are omitted. `only` restricts
- * the other stores to one.
+ * the other stores.
  */
 export type Survey<T> = (
   params: ControlObject,
   done: (reports: ReadonlyMap<StoreId, T>) => void,
-  only?: StoreId,
+  only?: readonly StoreId[],
 ) => void;
 
 export interface SurveyOptions {
   readonly storeId: StoreId;
   readonly admin: AdminRouter;
   readonly links: PeerLinks;
+  readonly timers: Timers;
   readonly codec: ControlCodec;
   readonly forwarding: Forwarding;
   readonly config: () => ClusterConfig;
@@ -82,13 +86,15 @@ export class Surveys {
     own: T,
     decode: ReportCodec<T>['decode'],
     done: (reports: ReadonlyMap<StoreId, T>) => void,
-    only?: StoreId,
+    only?: readonly StoreId[],
   ): void {
     const { storeId, links, config } = this.#options;
     const reports = new Map<StoreId, T>([[storeId, own]]);
-    const others = config()
+    const peers = config()
       .stores.map((store) => store.storeId)
-      .filter((id) => id !== storeId && id === (only ?? id));
+      .filter((id) => id !== storeId);
+    const isAsked = (id: StoreId): boolean => only?.includes(id) ?? true;
+    const others = peers.filter(isAsked);
     const direct = others.filter((id) => links.isUp(id)).map((id) => ({ about: id, through: id }));
     const take = ({ about }: Route, payload: Uint8Array): void => {
       const report = this.#read(payload, decode);
@@ -97,9 +103,8 @@ export class Surveys {
     this.#round(direct, request, take, () => {
       const responding = [...reports.keys()].filter((id) => id !== storeId);
       const missing = others.filter((id) => !reports.has(id));
-      const relayed = missing.flatMap((about) =>
-        relaysTo(about, responding, config()).map((through) => ({ about, through })),
-      );
+      const unasked = peers.filter((id) => !isAsked(id) && links.isUp(id));
+      const relayed = relayedRoutes(missing, [...responding, ...unasked], config());
       this.#round(relayed, request, take, () => done(reports));
     });
   }
@@ -120,14 +125,14 @@ export class Surveys {
     take: (ask: Route, payload: Uint8Array) => void,
     done: () => void,
   ): void {
-    const { codec, forwarding, links } = this.#options;
+    const { codec, forwarding, links, timers } = this.#options;
     let open = routes.length;
     if (open === 0) {
       done();
       return;
     }
     const roundTripMs = longestRoundTripMs(links);
-    for (const ask of routes) {
+    const send = (ask: Route): void => {
       const isRelayed = ask.about !== ask.through;
       const payload = codec.encode(isRelayed ? { ...request, about: ask.about } : request);
       // The relay applies the same timeout as a direct request.
@@ -137,7 +142,13 @@ export class Surveys {
         open--;
         if (open === 0) done();
       });
-    }
+    };
+    const sendFrom = (first: number): void => {
+      const end = first + BATCH_REQUESTS;
+      for (const ask of routes.slice(first, end)) send(ask);
+      if (end < routes.length) timers.set(BATCH_INTERVAL_MS, () => sendFrom(end));
+    };
+    sendFrom(0);
   }
 
   #read<T>(payload: Uint8Array, decode: ReportCodec<T>['decode']): T | undefined {
@@ -152,19 +163,23 @@ export class Surveys {
   }
 }
 
-/** Prefers stores that share a group with `about`, because a leader is connected to a quorum of those. */
-function relaysTo(
-  about: StoreId,
-  responding: readonly StoreId[],
+/** Prefers relays that share a group with the missing store, because a leader is connected to a quorum of those. */
+function relayedRoutes(
+  missing: readonly StoreId[],
+  relays: readonly StoreId[],
   { controller, groups }: ClusterConfig,
-): StoreId[] {
-  const shared = [controller, ...groups].filter(({ replicas }) =>
-    replicas.some(({ storeId }) => storeId === about),
+): Route[] {
+  const partners = new Map(missing.map((about) => [about, new Set<StoreId>()]));
+  for (const { replicas } of [controller, ...groups]) {
+    for (const { storeId } of replicas)
+      for (const other of replicas) partners.get(storeId)?.add(other.storeId);
+  }
+  return [...partners].flatMap(([about, peers]) =>
+    relays
+      .toSorted((left, right) => Number(peers.has(right)) - Number(peers.has(left)))
+      .slice(0, RELAYS_MAX)
+      .map((through) => ({ about, through })),
   );
-  const peers = new Set(shared.flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId)));
-  return responding
-    .toSorted((left, right) => Number(peers.has(right)) - Number(peers.has(left)))
-    .slice(0, RELAYS_MAX);
 }
 
 /** Encodes a short report as a control value, which `read` validates. */

@@ -22,6 +22,8 @@ export interface ConfigChange {
   readonly from: number;
   /** The delta from the previous config; undefined if there was none. */
   readonly delta: Uint8Array | undefined;
+  /** False if it comes from this store's controller replica. */
+  readonly isFromPeer: boolean;
 }
 
 function deltaOf(former: ClusterConfig, config: ClusterConfig): Uint8Array | undefined {
@@ -107,7 +109,7 @@ export class ConfigHolder {
   }
 
   /** Adopts the config if it is newer than the current one. */
-  offer(config: ClusterConfig): void {
+  offer(config: ClusterConfig, isFromPeer = false): void {
     if (config.number <= this.#config.number) return;
     const former = this.#config;
     this.#config = config;
@@ -118,7 +120,13 @@ export class ConfigHolder {
       if (failure !== undefined) this.#failed(failure);
       else this.#durableNumber = Math.max(this.#durableNumber, config.number);
     });
-    const change = { config, encoded: this.#encoded, from: former.number, delta: deltaOf(former, config) };
+    const change = {
+      config,
+      encoded: this.#encoded,
+      from: former.number,
+      delta: deltaOf(former, config),
+      isFromPeer,
+    };
     for (const listener of this.#listeners) listener(change);
   }
 
@@ -128,11 +136,11 @@ export class ConfigHolder {
     if (delta.number <= this.#config.number) return true;
     const config = applyConfigDelta(this.#config, delta);
     if (config === undefined) return false;
-    this.offer(config);
+    this.offer(config, true);
     return true;
   }
 
   offerEncoded(encoded: Uint8Array): void {
-    this.offer(readConfig(encoded));
+    this.offer(readConfig(encoded), true);
   }
 }

@@ -29,6 +29,6 @@ export class HistoryAdmin {
         new Map(stores.map(({ storeId }) => [storeId, reports.get(storeId) ?? { nowMs: 0, samples: [] }])),
       );
     };
-    this.#survey({}, collected, only);
+    this.#survey({}, collected, only === undefined ? undefined : [only]);
   }
 }

@@ -148,7 +148,7 @@ export class StoreComponents {
     serveAdminFrames(context);
 
     // Reading and changing the config
-    const reports: ChangesOptions['reports'] = (done) => this.status.survey({}, done);
+    const reports: ChangesOptions['reports'] = (done, only) => this.status.survey({}, done, only);
     const changes = new Changes({ ...context, relay: admin.relay, reports });
     this.changes = changes;
     serveChanges(context, changes);

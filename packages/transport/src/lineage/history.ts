@@ -11,7 +11,10 @@ export function currentPosition(lineage: Lineage): LineagePosition {
   return must(lineage.starts.at(-1), 'a running store has a start');
 }
 
-export function findPeer(lineage: Lineage, { storeId, incarnation }: DirectoryId): LineagePeer | undefined {
+export function findPeer(
+  lineage: Pick<Lineage, 'peers'>,
+  { storeId, incarnation }: DirectoryId,
+): LineagePeer | undefined {
   return lineage.peers.find((peer) => peer.storeId === storeId && peer.incarnation === incarnation);
 }
 

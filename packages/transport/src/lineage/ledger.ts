@@ -1,5 +1,6 @@
+import { groupBy, type StoreId } from '@flotilla/base';
 import type { Clock, Random } from '@flotilla/ports';
-import type { Lineage, LineagePosition } from '@flotilla/wire';
+import type { Lineage, LineagePeer, LineagePosition } from '@flotilla/wire';
 import {
   currentPosition,
   type DirectoryId,
@@ -35,6 +36,8 @@ export class LineageLedger {
   readonly #options: LedgerOptions;
   #latest: Lineage;
   #durable: Lineage = EMPTY_LINEAGE;
+  /** The peers of `#durable`. Every lost link looks up all of them. */
+  #durablePeers: ReadonlyMap<StoreId, readonly LineagePeer[]> = new Map();
   #isSaving = false;
   #isFlushQueued = false;
   #savedAtMs = 0;
@@ -58,7 +61,8 @@ export class LineageLedger {
   /** The position that the peer may record; undefined until the disk shows that this start is announced to it. */
   prepareAnnouncement(peer: DirectoryId): LineagePosition | undefined {
     const { start, nonce } = currentPosition(this.#latest);
-    if (findPeer(this.#durable, peer)?.announcedStart === start) {
+    const durable = { peers: this.#durablePeers.get(peer.storeId) ?? [] };
+    if (findPeer(durable, peer)?.announcedStart === start) {
       return { start, nonce, sequence: this.#options.storage.sequence() };
     }
     const known = findPeer(this.#latest, peer);
@@ -92,7 +96,10 @@ export class LineageLedger {
     this.#savedAtMs = clock.monoMs();
     storage.save(lineage, (failure) => {
       this.#isSaving = false;
-      if (failure === undefined) this.#durable = lineage;
+      if (failure === undefined) {
+        this.#durable = lineage;
+        this.#durablePeers = groupBy(lineage.peers, ({ storeId }) => storeId);
+      }
       if (this.#isFlushQueued) this.flush();
       onSaved(failure);
     });

@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import { Lane } from '@flotilla/ports';
+import { Lane, type Random } from '@flotilla/ports';
 import type { PeerDirectory } from './discovery/directory.ts';
 import { DISCOVERY, laneName } from './handshake/hello.ts';
 import { Link, type LinkOwner } from './link.ts';
@@ -10,11 +10,19 @@ import type { RateLimitedLog } from './rate-limited-log.ts';
 /** Marks a close reason that explains an outage better than the failed dials that follow it. */
 export const FATAL_PREFIX = 'it stopped: ';
 
+/**
+ * A handshake carries a record of every store, so hundreds of them at once would stall a store. Dials are spread over a period
+ * that grows with each peer beyond the first few.
+ */
+const PEERS_DIALLED_AT_ONCE = 16;
+const SPREAD_MS_PER_PEER = 8;
+
 export interface DiallerOptions {
   readonly owner: LinkOwner;
   readonly network: PeerMeshOptions['network'];
   readonly peers: PeerMap;
   readonly directory: PeerDirectory;
+  readonly random: Random;
   readonly log: RateLimitedLog;
   readonly isRunning: () => boolean;
 }
@@ -72,8 +80,8 @@ export class Dialler {
     for (const slot of this.#options.peers.getOrCreate(storeId).slots) this.advance(slot);
   }
 
-  /** Schedules a dial if the lane needs one. */
-  advance(slot: Slot): void {
+  /** Schedules a dial if the lane needs one. The first attempt to replace a lost link is not spread. */
+  advance(slot: Slot, isLinkLost = false): void {
     const { storeId } = slot.peer;
     if (!this.#options.isRunning() || !this.#options.directory.wanted.has(storeId)) return;
     if (slot.link !== undefined || slot.dial !== undefined || slot.timer !== undefined) return;
@@ -84,12 +92,18 @@ export class Dialler {
     if (conflict?.outdated === 'self' && conflict.address === this.#options.directory.addressOf(storeId))
       return;
     const delayMs = this.#options.owner.failpoints.take('peer-dialled-at-once') ? 0 : slot.backoff.delayMs();
-    slot.timer = this.#options.owner.timers.set(delayMs, () => {
+    slot.timer = this.#options.owner.timers.set(isLinkLost ? delayMs : delayMs + this.#spreadMs(), () => {
       slot.timer = undefined;
       const address = this.#options.directory.addressOf(storeId);
       if (slot.link !== undefined || slot.dial !== undefined || address === undefined) return;
       slot.dial = this.#dial(address, slot.lane, slot);
     });
+  }
+
+  #spreadMs(): number {
+    const { directory, random } = this.#options;
+    const excess = directory.wanted.size - PEERS_DIALLED_AT_ONCE;
+    return excess > 0 ? random.below(excess * SPREAD_MS_PER_PEER) : 0;
   }
 
   #dial(address: string, lane: number, slot: Slot | undefined): Link {

@@ -4,6 +4,9 @@ import type { AddressBook } from './discovery/address-book.ts';
 import type { Link } from './link.ts';
 import type { PeerMeshTuning } from './tuning.ts';
 
+/** One tick pings all links, so the addresses of many restarted stores are passed on over several ticks. */
+const ADDRESS_CHANGES_PER_PING_MAX = 16;
+
 /** Pings every link periodically and closes unresponsive ones. All links share one timer. */
 export class Keepalive {
   readonly #clock: Clock;
@@ -49,8 +52,8 @@ export class Keepalive {
 
   ping(link: Link): void {
     const since = this.#failpoints.take('book-told-whole') ? 0 : link.bookRevision;
-    const addressBook = this.#book.changedSince(since);
-    link.bookRevision = this.#book.revision;
+    link.bookRevision = Math.min(this.#book.revision, link.bookRevision + ADDRESS_CHANGES_PER_PING_MAX);
+    const addressBook = this.#book.changedSince(since, link.bookRevision);
     const ping = { sentMonoMs: this.#clock.monoMs(), clusterId: this.#clusterId(), addressBook };
     link.sendNow(FrameKind.ping, (out) => writePing(out, ping));
   }

@@ -116,7 +116,8 @@ export class Link implements SocketHandler {
     this.#clearDeadline();
     this.phase = 'up';
     this.#socket?.vouch('member');
-    this.hello = hello;
+    // Each list has an item for every store, and only the handshake needs them.
+    this.hello = { ...hello, addressBook: [], lineage: hello.lineage && { ...hello.lineage, peers: [] } };
     this.clusterId = hello.clusterId;
     const { consensusQueueBytes, bulkQueueBytes, urgentReserveBytes } = this.#owner.tuning;
     const queueBytes = this.lane === Lane.consensus ? consensusQueueBytes : bulkQueueBytes;

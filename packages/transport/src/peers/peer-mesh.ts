@@ -152,6 +152,7 @@ export class PeerMesh implements PeerLinks {
     this.#dialler = new Dialler({
       owner: this.#owner,
       network: options.network,
+      random: options.random,
       peers: this.#peers,
       directory: this.#directory,
       log: this.#log,
@@ -502,8 +503,9 @@ export class PeerMesh implements PeerLinks {
     if (this.#directory.discovery.closed(link)) return;
     const slot = this.#dialler.closed(link, reason);
     if (slot === undefined) return;
-    if (slot.link === link) this.#linkLost(slot, link, reason);
-    this.#dialler.advance(slot);
+    const isLinkLost = slot.link === link;
+    if (isLinkLost) this.#linkLost(slot, link, reason);
+    this.#dialler.advance(slot, isLinkLost);
     this.#directory.discovery.advance();
   }
 

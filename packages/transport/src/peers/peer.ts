@@ -80,7 +80,11 @@ export class PeerMap {
 
   /** Returns a copy of the established links, so callers may close links while iterating. */
   links(): readonly Link[] {
-    return [...this.#peers.values()].flatMap((peer) => peer.links);
+    const links: Link[] = [];
+    for (const { slots } of this.#peers.values()) {
+      for (const { link } of slots) if (link !== undefined) links.push(link);
+    }
+    return links;
   }
 }
 

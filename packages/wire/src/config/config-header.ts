@@ -38,6 +38,13 @@ export function readConfigHeader(
   throw new DecodeError(`${what} format ${layout} is not known here`, { format: layout });
 }
 
+/** Reads the number of an encoded config without decoding its shards, groups and stores. */
+export function readConfigNumber(encoded: Uint8Array): number {
+  const from = new Reader(encoded);
+  readExtensions(from, readConfigHeader(from, 'config').format);
+  return from.u53();
+}
+
 /**
  * Converts an encoded config or delta for a client, which must not receive the users and roles. Protocol 1 clients
  * reject every layout but the first.

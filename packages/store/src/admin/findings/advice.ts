@@ -1,4 +1,5 @@
 import { formatBytes, formatList, formatRoundedDuration, shell } from '@flotilla/base';
+import { groupsByStore } from './by-store.ts';
 import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 
 /** Clock skew from which advice is given. */
@@ -59,9 +60,9 @@ function roundTrips({ config, reports, addProblem }: FindingContext): void {
   const regions = new Map(config.stores.map(({ storeId, region }) => [storeId, region]));
   for (const [from, { vitals }] of reports) {
     for (const { storeId, isUp, rttMs } of vitals.links) {
+      if (!isUp || rttMs < ROUND_TRIP_MS) continue;
       const isDuplicate = from > storeId && reports.has(storeId);
-      if (!isUp || rttMs < ROUND_TRIP_MS || isDuplicate || regions.get(from) !== regions.get(storeId))
-        continue;
+      if (isDuplicate || regions.get(from) !== regions.get(storeId)) continue;
       addProblem({
         severity: 'advice',
         what: `a round trip between stores ${from} and ${storeId} takes ${formatRoundedDuration(rttMs)}`,
@@ -75,11 +76,10 @@ function roundTrips({ config, reports, addProblem }: FindingContext): void {
 
 /** Reports draining stores. A draining store receives no new replicas, which is easy to forget. */
 function draining({ config, groups, reports, addProblem }: FindingContext): void {
+  const used = groupsByStore(groups);
   for (const { storeId } of config.stores.filter((store) => store.draining)) {
-    const held = groups.filter(({ replicas, incoming, learners = [] }) =>
-      [...replicas, ...learners, incoming].some((replica) => replica?.storeId === storeId),
-    );
-    if (held.length > 0) {
+    const held = used.get(storeId);
+    if (held !== undefined) {
       addProblem({
         severity: 'advice',
         what: `store ${storeId} is draining`,

@@ -78,7 +78,7 @@ function lostReplicas(context: FindingContext): void {
   const { config, addProblem } = context;
   const recoverable = [config.controller, ...config.groups]
     .map((record) => ({ record, lost: storesWithLostData(record, context) }))
-    .filter(({ record, lost }) => lost.length <= toleratedFailures(record));
+    .filter(({ record, lost }) => lost.length > 0 && lost.length <= toleratedFailures(record));
   for (const { storeId } of config.stores) {
     const gids = recoverable.filter(({ lost }) => lost.includes(storeId)).map(({ record }) => record.gid);
     if (gids.length === 0) continue;

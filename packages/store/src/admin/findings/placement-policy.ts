@@ -1,21 +1,23 @@
 import { formatPlacement, placementViolations, planPlacement, shell } from '@flotilla/base';
-import { blockedDrain, groupOf, policyOf } from '@flotilla/controller';
+import { blockedDrain, policyOf } from '@flotilla/controller';
 import type { GroupRecord } from '@flotilla/wire';
 import { type FindingContext, formatGroup } from './context.ts';
-import { type LocatedStore, locatedStores } from './located-stores.ts';
+import { type LocatedStore, locatedStores, locatedVoters } from './located-stores.ts';
 
 /** Finds groups that violate their placement policy, and drains that it blocks. */
 export function findInPlacementPolicies(context: FindingContext): void {
   const { config, groups } = context;
   if (config.extensions?.placements === undefined) return;
   const stores = locatedStores(context);
+  const located = locatedVoters(context, stores);
+  const records = new Map([config.controller, ...config.groups].map((group) => [group.gid, group]));
   for (const { gid, leader } of groups) {
-    const group = groupOf(config, gid);
+    const group = records.get(gid);
     if (group === undefined) continue;
-    const voters = stores.filter((store) => group.replicas.some(({ storeId }) => storeId === store.storeId));
+    const voters = located.get(gid) ?? [];
     misplacedVoters(context, group, voters, stores);
     misplacedLeader(context, gid, leader, voters);
-    waitingDrain(context, group);
+    if (voters.some(({ isUsable }) => !isUsable)) waitingDrain(context, group);
   }
 }
 

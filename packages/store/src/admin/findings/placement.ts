@@ -10,7 +10,7 @@ import {
 } from '@flotilla/base';
 import { policyOf } from '@flotilla/controller';
 import { type FindingContext, formatGroups } from './context.ts';
-import { locatedStores } from './located-stores.ts';
+import { locatedStores, locatedVoters } from './located-stores.ts';
 import { findInPlacementPolicies } from './placement-policy.ts';
 
 /** Finds groups that would not survive the loss of one node or zone, and stores that cannot be checked. */
@@ -22,12 +22,11 @@ export function findInPlacement(context: FindingContext): void {
 
 /** Reports each domain once, with a command for the first of its groups that can be repaired. */
 function concentratedQuorums(context: FindingContext): void {
-  const { config, groups, addProblem } = context;
+  const { config, addProblem } = context;
   const stores = locatedStores(context);
   const candidates = stores.filter(({ isUsable }) => isUsable);
   const found = new Map<string, { gids: number[]; stores: Set<string>; command: string }>();
-  for (const { gid, replicas } of groups) {
-    const members = stores.filter((store) => replicas.some(({ storeId }) => storeId === store.storeId));
+  for (const [gid, members] of locatedVoters(context, stores)) {
     const domain = quorumDomain(members);
     if (domain === undefined) continue;
     const finding = found.get(domain.name) ?? { gids: [], stores: new Set(), command: '' };

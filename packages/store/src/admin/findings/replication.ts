@@ -8,6 +8,7 @@ import {
 } from '@flotilla/base';
 import { intendedStores, policyOf, repairDelayMs } from '@flotilla/controller';
 import { clusterFormat, incomingReplica, supports } from '@flotilla/wire';
+import { groupsByStore, linksToSilentStores } from './by-store.ts';
 import { type FindingContext, formatGroup } from './context.ts';
 import { locatedStores } from './located-stores.ts';
 import { toleratedFailures } from './quorum.ts';
@@ -17,8 +18,10 @@ export function findInReplication(context: FindingContext): void {
   underReplicatedController(context);
   waitingRemovals(context);
   maintenanceMode(context);
-  pendingRepair(context);
-  emptyStores(context);
+  const down = downStores(context);
+  if (down.length === 0) return;
+  pendingRepair(context, down);
+  emptyStores(context, down);
 }
 
 function underReplicatedController(context: FindingContext): void {
@@ -94,13 +97,10 @@ function maintenanceMode({ config, addProblem }: FindingContext): void {
 }
 
 /** Stores that do not answer and to which no other store is connected. */
-function downStores({ config, reports }: FindingContext): StoreId[] {
-  const isConnected = (storeId: StoreId): boolean =>
-    [...reports.values()].some(({ vitals }) =>
-      vitals.links.some((link) => link.storeId === storeId && link.isUp),
-    );
-  return config.stores
-    .filter(({ storeId, draining }) => !draining && !reports.has(storeId) && !isConnected(storeId))
+function downStores(context: FindingContext): StoreId[] {
+  const silent = linksToSilentStores(context);
+  return context.config.stores
+    .filter(({ storeId, draining }) => !draining && silent.get(storeId)?.every(({ link }) => !link.isUp))
     .map(({ storeId }) => storeId);
 }
 
@@ -108,17 +108,18 @@ function downStores({ config, reports }: FindingContext): StoreId[] {
  * Reports a self-repair that is about to start. Replicas do not move back, so the operator should learn of a repair
  * before it starts.
  */
-function pendingRepair(context: FindingContext): void {
+function pendingRepair(context: FindingContext, down: readonly StoreId[]): void {
   const { config, reports, addProblem } = context;
   const delayMs = repairDelayMs(config.policy);
   if (delayMs === undefined) return;
   const running = config.stores.filter(({ storeId, draining }) => !draining && reports.has(storeId));
-  const replaceable = downStores(context).filter((down) =>
-    [config.controller, ...config.groups].some((group) => {
+  const withSpare = new Set(
+    [config.controller, ...config.groups].flatMap((group) => {
       const intended = intendedStores(config, group);
-      return intended.includes(down) && running.some(({ storeId }) => !intended.includes(storeId));
+      return running.some(({ storeId }) => !intended.includes(storeId)) ? intended : [];
     }),
   );
+  const replaceable = down.filter((storeId) => withSpare.has(storeId));
   if (replaceable.length === 0) return;
   addProblem({
     severity: 'advice',
@@ -133,13 +134,10 @@ function pendingRepair(context: FindingContext): void {
  * Reports stores that are down and hold no replica, as self-repair leaves them. A drain would prefer them as
  * targets, because they have the fewest replicas.
  */
-function emptyStores(context: FindingContext): void {
-  const { groups, addProblem } = context;
-  for (const storeId of downStores(context)) {
-    const isUsed = groups.some(({ replicas, incoming, learners = [] }) =>
-      [...replicas, ...learners, incoming].some((replica) => replica?.storeId === storeId),
-    );
-    if (isUsed) continue;
+function emptyStores({ groups, addProblem }: FindingContext, down: readonly StoreId[]): void {
+  const used = groupsByStore(groups);
+  for (const storeId of down) {
+    if (used.has(storeId)) continue;
     addProblem({
       severity: 'advice',
       what: `store ${storeId} is down and holds no replicas`,

@@ -1,6 +1,7 @@
 import { formatBytes, formatRoundedDuration, type StoreId } from '@flotilla/base';
-import { LINEAGE_CONFLICT } from '@flotilla/wire';
+import { type GroupStatus, LINEAGE_CONFLICT } from '@flotilla/wire';
 import type { Vitals } from '../status/vitals.ts';
+import { groupsByStore, type IncomingLink, linksToSilentStores } from './by-store.ts';
 import { type FindingContext, formatGroups, startCommand } from './context.ts';
 
 const CLOCK_AHEAD_MAX_MS = 2_000;
@@ -9,9 +10,10 @@ export const SILENT_MS = 4_000;
 
 /** Finds unresponsive stores and the problems that stores report about themselves. */
 export function findInStores(context: FindingContext): void {
-  for (const { storeId } of context.config.stores) {
-    if (!context.reports.has(storeId) && !hasLineageConflict(storeId, context))
-      unresponsive(storeId, context);
+  const voting = groupsByStore(context.groups, ({ replicas }) => replicas);
+  for (const [storeId, seen] of linksToSilentStores(context)) {
+    const used = voting.get(storeId);
+    if (used !== undefined && !hasLineageConflict(seen)) unresponsive(storeId, used, seen, context);
   }
   conditions(context);
   for (const [storeId, { vitals }] of context.reports) {
@@ -39,17 +41,17 @@ function conditions({ reports, addProblem }: FindingContext): void {
  * Whether a peer refuses the store because of its lineage. A condition then explains why the store does not answer,
  * and restarting it would not help.
  */
-function hasLineageConflict(storeId: StoreId, { reports }: FindingContext): boolean {
-  return [...reports.values()].some(({ vitals }) =>
-    vitals.links.some((link) => link.storeId === storeId && link.lastError === LINEAGE_CONFLICT),
-  );
+function hasLineageConflict(seen: readonly IncomingLink[]): boolean {
+  return seen.some(({ link }) => link.lastError === LINEAGE_CONFLICT);
 }
 
-/** Reports an unresponsive store, unless it has no replicas. */
-function unresponsive(storeId: StoreId, context: FindingContext): void {
-  const { config, groups, addProblem } = context;
-  const used = groups.filter(({ replicas }) => replicas.some((replica) => replica.storeId === storeId));
-  if (used.length === 0) return;
+function unresponsive(
+  storeId: StoreId,
+  used: readonly GroupStatus[],
+  seen: readonly IncomingLink[],
+  context: FindingContext,
+): void {
+  const { config, addProblem } = context;
   const address = config.stores.find((store) => store.storeId === storeId)?.address ?? '';
   const atRisk = used.filter((group) => {
     const present = group.replicas.filter(({ role }) => role !== 'unknown').length;
@@ -58,7 +60,7 @@ function unresponsive(storeId: StoreId, context: FindingContext): void {
   const facts = [`it holds replicas of ${formatGroups(used.map(({ gid }) => gid))}`];
   if (atRisk.length > 0)
     facts.push(`${formatGroups(atRisk.map(({ gid }) => gid))} cannot tolerate another failure`);
-  const { how, next, details } = diagnoseSilence(storeId, context);
+  const { how, next, details } = diagnoseSilence(seen);
   if (details !== '') facts.push(details);
   addProblem({
     severity: 'warning',
@@ -70,13 +72,7 @@ function unresponsive(storeId: StoreId, context: FindingContext): void {
 }
 
 /** Diagnoses an unresponsive store from the state of its peers' connections to it. */
-function diagnoseSilence(
-  storeId: StoreId,
-  { reports }: FindingContext,
-): Record<'how' | 'next' | 'details', string> {
-  const seen = [...reports].flatMap(([from, { vitals }]) =>
-    vitals.links.filter((link) => link.storeId === storeId).map((link) => ({ from, link })),
-  );
+function diagnoseSilence(seen: readonly IncomingLink[]): Record<'how' | 'next' | 'details', string> {
   const open = seen.filter(({ link }) => link.isUp);
   if (open.some(({ link }) => link.silentMs < SILENT_MS)) {
     const next = 'check again; if this persists, check its log and the load on its machine';

@@ -7,7 +7,7 @@ import { type Respond, success } from '../replies.ts';
 import { PAGING_MS, type Survey } from '../survey.ts';
 import { makeOverview } from './overview.ts';
 import { decodeReport, reportReply, type StoreReport } from './report.ts';
-import { makeStatus, type StatusSurvey, wholeStatus } from './status.ts';
+import { type StatusSurvey, statusPage, type WholeStatus, wholeStatus } from './status.ts';
 import { transitionsPage } from './transitions.ts';
 import type { Usage } from './usage.ts';
 
@@ -25,7 +25,8 @@ export class StatusAdmin {
   readonly survey: Survey<StoreReport>;
   readonly #context: FeatureContext;
   readonly #sources: StatusSources;
-  #last: (StatusSurvey & { readonly atMs: number }) | undefined;
+  /** For later pages. They list no problems, so they do not depend on the caller's rights. */
+  #last: { readonly status: WholeStatus; readonly atMs: number } | undefined;
 
   constructor(context: FeatureContext, sources: StatusSources) {
     const { admin, surveys, host } = context;
@@ -59,13 +60,13 @@ export class StatusAdmin {
   #page(after: string, showsPaths: boolean, reply: Respond): void {
     const { now } = this.#context;
     const last = this.#last;
-    if (after !== '' && last !== undefined && now() - last.atMs < PAGING_MS) {
-      reply(success(makeStatus({ ...last, after, showsPaths })));
+    if (Number(after) > 0 && last !== undefined && now() - last.atMs < PAGING_MS) {
+      reply(success(statusPage(last.status, after)));
       return;
     }
     this.survey({}, (reports) => {
-      this.#last = { ...this.#withConfig(reports), atMs: now() };
-      reply(success(makeStatus({ ...this.#last, after, showsPaths })));
+      this.#last = { status: wholeStatus({ ...this.#withConfig(reports), showsPaths }), atMs: now() };
+      reply(success(statusPage(this.#last.status, after)));
     });
   }
 

@@ -10,7 +10,7 @@ import {
 import { expect, test } from 'vitest';
 import { startCommand } from '../findings/context.ts';
 import type { ReplicaReport, StoreReport } from './report.ts';
-import { makeStatus } from './status.ts';
+import { type StatusSurvey, statusPage, wholeStatus } from './status.ts';
 
 const SHARDS = 128;
 
@@ -65,6 +65,10 @@ function reportOf(storeId: string, replicas: readonly ReplicaReport[]): StoreRep
   const times = { syncMs: 0, writeMs: 0, readMs: 0 };
   const vitals = { version: '1.0.0', aheadMs: 0, ...disk, ...times, links: [], conditions: [] };
   return { storeId, vitals, replicas, stuck: [] };
+}
+
+function makeStatus({ after, ...survey }: StatusSurvey & { readonly after: string }): StatusPage {
+  return statusPage(wholeStatus(survey), after);
 }
 
 function statusOf(config: ClusterConfig, missing: readonly number[] = [], after = ''): StatusPage {

@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { groupBy, type StoreId } from '@flotilla/base';
 import {
   type ClusterConfig,
   type GroupRecord,
@@ -17,6 +17,7 @@ import {
   type StoreStatus,
 } from '@flotilla/wire';
 import type { ProvenStores } from '../../evidence/proven-stores.ts';
+import { groupsByStore } from '../findings/by-store.ts';
 import type { StartOptions } from '../findings/context.ts';
 import { findProblems } from '../findings/problems.ts';
 import { shardReports } from '../moves/move-plan.ts';
@@ -40,6 +41,8 @@ export interface StatusSurvey extends StartOptions {
   readonly observer?: StoreId;
 }
 
+export type WholeStatus = Omit<StatusPage, 'next'>;
+
 /** Builds the cluster status by comparing the stores' reports with the config. */
 export function wholeStatus({
   clusterId,
@@ -48,10 +51,16 @@ export function wholeStatus({
   proven,
   observer,
   ...start
-}: StatusSurvey): Omit<StatusPage, 'next'> {
+}: StatusSurvey): WholeStatus {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
-  const groups = records.map((record) => groupStatus(record, config, reports));
-  const stores = config.stores.map((store) => storeStatus(store, groups, reports.get(store.storeId)));
+  const owned = groupBy(config.shards.keys(), (shard) => config.shards[shard]?.owner);
+  // Owner 0 means no group.
+  owned.delete(0);
+  const groups = records.map((record) => groupStatus(record, owned.get(record.gid) ?? [], config, reports));
+  const held = groupsByStore(groups);
+  const stores = config.stores.map((store) =>
+    storeStatus(store, held.get(store.storeId) ?? [], reports.get(store.storeId)),
+  );
   const problems = findProblems(config, groups, reports, start, proven?.(config));
   return {
     ...summarizeHealth({ config, groups, stores, problems, observer }),
@@ -69,8 +78,7 @@ export function wholeStatus({
 }
 
 /** Returns one page of the status. Stores and groups are paginated; the other lists are on the first page. */
-export function makeStatus({ after, ...survey }: StatusSurvey & { readonly after: string }): StatusPage {
-  const whole = wholeStatus(survey);
+export function statusPage(whole: WholeStatus, after: string): StatusPage {
   const begin = after === '' ? 0 : Number(after);
   const hasLearners = whole.groups.some(({ learners }) => learners !== undefined);
   const end = begin + (hasLearners ? ITEMS_PER_PAGE_WITH_LEARNERS : ITEMS_PER_PAGE);
@@ -118,6 +126,7 @@ function incoming({ change }: GroupRecord): readonly ReplicaPlace[] {
 
 function groupStatus(
   record: GroupRecord,
+  owned: readonly number[],
   config: ClusterConfig,
   reports: ReadonlyMap<StoreId, StoreReport>,
 ): GroupStatus {
@@ -144,14 +153,10 @@ function groupStatus(
   const replicas = record.replicas.map(statusOf);
   const [added] = incoming(record).map(statusOf);
   const serving = new Set((leader?.serving ?? []).map(({ shard }) => shard));
-  const notServing: number[] = [];
-  let owned = 0;
-  config.shards.forEach(({ owner, intent }, shard) => {
-    if (record.gid === 0 || owner !== record.gid) return;
-    owned++;
-    // A moving shard is briefly unserved during a normal cutover.
-    if (intent === undefined && !serving.has(shard)) notServing.push(shard);
-  });
+  // A moving shard is briefly unserved during a normal cutover.
+  const notServing = owned.filter(
+    (shard) => config.shards[shard]?.intent === undefined && !serving.has(shard),
+  );
   return {
     gid: record.gid,
     incarnation: record.incarnation,
@@ -162,7 +167,7 @@ function groupStatus(
     replicas,
     incoming: added,
     ...(record.learners === undefined ? {} : { learners: record.learners.map(statusOf) }),
-    shards: owned,
+    shards: owned.length,
     operations: (leader?.serving ?? []).reduce((sum, { rate }) => sum + (rate?.operations ?? 0), 0),
     bytes: leader?.serving.reduce((sum, { bytes }) => sum + bytes, 0),
     commitIndex: leader?.commitIndex ?? 0,

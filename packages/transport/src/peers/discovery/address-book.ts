@@ -46,6 +46,11 @@ export class AddressBook {
     return this.#revision;
   }
 
+  /** Includes this store. */
+  get size(): number {
+    return this.#entries.size;
+  }
+
   /** The entry for this store. */
   get own(): AddressEntry {
     return (this.#entries.get(this.#self) as TrackedEntry).entry;
@@ -61,13 +66,14 @@ export class AddressBook {
   }
 
   /**
-   * Returns the entries that have changed since a revision. It always includes this store's entry, which a peer with
+   * Returns the entries that have changed after `revision`, up to `until`. It always includes this store's entry, which a peer with
    * a slow clock may have ignored as too far ahead.
    */
-  changedSince(revision: number): AddressEntry[] {
+  changedSince(revision: number, until: number = this.#revision): AddressEntry[] {
+    if (revision === until) return [this.own];
     const changed: AddressEntry[] = [];
     for (const { entry, changedAt } of this.#entries.values()) {
-      if (changedAt > revision || entry.storeId === this.#self) changed.push(entry);
+      if ((changedAt > revision && changedAt <= until) || entry.storeId === this.#self) changed.push(entry);
     }
     return changed.sort((left, right) => (left.storeId < right.storeId ? -1 : 1));
   }

@@ -123,7 +123,7 @@ export class PeerDirectory {
    */
   #needsDiscovery(): boolean {
     if (!this.#mesh.isRunning()) return false;
-    if (this.knownStores().length === 0 || this.#mesh.failpoints.take('seeds-asked')) return true;
+    if (this.book.size === 1 || this.#mesh.failpoints.take('seeds-asked')) return true;
     if (this.#mesh.clusterId() === '' && this.#seedResponses().some((answer) => answer !== 'blank'))
       return true;
     let reached = this.#wanted.size === 0;
