@@ -19,7 +19,9 @@ spec:
   matchConditions:
     # The scale subresource omits a count of 0.
     - name: removes-pods
-      expression: object.?spec.?replicas.orValue(0) < oldObject.?spec.?replicas.orValue(0)
+      expression: >-
+        object.?spec.?replicas.orValue(0) < oldObject.?spec.?replicas.orValue(0) ||
+        object.?spec.?ordinals.?start.orValue(0) != oldObject.?spec.?ordinals.?start.orValue(0)
     - name: has-scaler
       expression: >-
         authorizer.serviceAccount(request.namespace, 'flotilla-scaler').group('apps').resource('statefulsets')

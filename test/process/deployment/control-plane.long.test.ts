@@ -251,6 +251,7 @@ test('only the scaler may remove pods, also after a second installation', async 
   await kubectl('scale statefulset/flotilla --replicas=6');
   await refused('scale statefulset/flotilla --replicas=5', 'change');
   await refused('scale statefulset/flotilla --replicas=0', 'change');
+  await refused(`patch statefulset flotilla -p '{"spec":{"ordinals":{"start":3}}}'`, 'change');
   await refused(`patch statefulset/flotilla -p '{"spec":{"replicas":null}}'`, 'change');
   const asScaler = '--as=system:serviceaccount:shop:flotilla-scaler';
   await kubectl(`scale statefulset/flotilla --replicas=5 ${asScaler}`);
