@@ -26,6 +26,20 @@ test('scale names the store that it waits for, and stops at its signal', async (
   });
 });
 
+test('concurrent runs with different targets do not undo each other forever', async () => {
+  using cluster = testCluster({ stores: 5, groups: 1, shards: 4 });
+  const { admin } = cluster.client();
+  await cluster.run(
+    async () => {
+      const runs = await Promise.allSettled(['s4', 's5'].map((store) => admin.scale({ without: [store] })));
+      expect(runs.find(({ status }) => status === 'rejected')).toMatchObject({
+        reason: { reason: 'scale-conflict' },
+      });
+    },
+    { withinMs: 30_000 },
+  );
+});
+
 test('the plan of several drains moves no replica between those stores, and changes nothing', async () => {
   using cluster = testCluster({ stores: 5, groups: 1 });
   const { admin } = cluster.client();

@@ -82,7 +82,10 @@ type RetryReasonName =
 
 export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } = {
   noConfig: { kind: 'route', text: 'no store has sent a cluster config yet' },
-  noOwner: { kind: 'route', text: 'no group owns this shard yet: join a group with `flotilla join`' },
+  noOwner: {
+    kind: 'route',
+    text: 'no group owns this shard yet: create groups with `flotilla scale` or `flotilla join`',
+  },
   noGroup: { kind: 'route', text: 'the group is not in the latest known config' },
   moved: { kind: 'route', text: 'the shard is not at the group named by the latest known config' },
   unreachable: { kind: 'unreachable', text: 'no store of the group is accepting connections' },

@@ -7,13 +7,19 @@ import { checkOptions } from '../options/check.ts';
 import { scaleRules } from '../options/rules.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { wholeNumber } from '../values.ts';
-import type { ScaleStatus } from './goal.ts';
+import { refusal, type ScaleStatus } from './goal.ts';
 import { planScale } from './plan.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
 
 const POLL_MS = 500;
 /** A store with a slow disk or a skewed clock gives a leadership back. */
 const LEADER_ROUNDS_MAX = 3;
+/** A late step of an interrupted run can undo a change once. */
+const SAME_CHANGE_MAX = 2;
+
+const CONFLICT =
+  'another client keeps undoing the steps of this run, probably a scale with another target: ' +
+  'wait for it or stop it, then scale again';
 
 /** The options of `scale`. The timeout applies to each request, not to the whole run. */
 export interface ScaleOptions extends ScaleTarget, CallOptions {
@@ -40,6 +46,7 @@ export async function runScale(
   let { plan } = planScale(...state, target);
   if (isDryRun === true) return plan;
   const taken = { steps: [] as ScaleStep[], copies: 0, bytes: 0 };
+  const changes = new Map<string, number>();
   let [configNumber, leaderRounds] = [0, 0];
   for (let failure: string | undefined; ; ) {
     // A store that lags may not know the last step yet.
@@ -63,18 +70,29 @@ export async function runScale(
       failure = error.message;
     };
     for (const step of next) {
+      const change = changeOf(step, state?.[0]);
+      const times = changes.get(change) ?? 0;
+      if (times === SAME_CHANGE_MAX) throw refusal('scale-conflict', CONFLICT);
       const result = await start(core, step, call).catch(tolerate);
       if (result === undefined) {
         if (step.kind === 'transferLeader') continue;
         break;
       }
       if ('configNumber' in result) configNumber = Math.max(configNumber, result.configNumber);
+      if (step.kind !== 'transferLeader') changes.set(change, times + 1);
       taken.steps.push(step);
       onStep?.(step);
     }
     await new Promise<void>((resolve) => core.ports.timers.set(POLL_MS, resolve));
     state = await observe(call).catch(tolerate);
   }
+}
+
+/** Identifies what a step achieves. Repeating it may involve other group IDs or another receiving store. */
+function changeOf(step: ScaleStep, config: ClusterConfig | undefined): string {
+  if (step.kind === 'replace') return `replace ${step.gid} ${step.from}`;
+  if (step.kind === 'join') return `join after ${config?.groups.length}`;
+  return JSON.stringify(step);
 }
 
 function checkTarget(target: ScaleTarget): ScaleTarget {
