@@ -1,7 +1,9 @@
 import { type Span, SpanSet } from './spans.ts';
 
-/** How long a reservation lasts, and how long a waiter is remembered, in ms of log time. */
+/** How long a reservation lasts, and the least time for which a waiter's attempt protects it, in ms of log time. */
 const LIFE_MS = 1_000;
+/** How long a waiter is remembered after an attempt. */
+const MEMORY_MS = 5_000;
 /** An operation that locks have blocked for this long holds off new locks. */
 const STARVED_MS = 100;
 /** The most reservations, and the most waiters, in one shard. Further ones are ignored. */
@@ -12,16 +14,26 @@ interface Reservation {
   readonly untilMs: number;
 }
 
-interface Waiter extends Reservation {
-  readonly span: Span;
-  readonly isWrite: boolean;
-  readonly sinceMs: number;
-}
-
-interface CounterWaiter {
-  readonly names: ReadonlySet<string>;
+/** The first and the last attempt of a waiter, and the end of its protection. */
+interface Wait {
   readonly sinceMs: number;
   readonly lastMs: number;
+  readonly untilMs: number;
+}
+
+interface Waiter extends Reservation, Wait {
+  readonly span: Span;
+  readonly isWrite: boolean;
+}
+
+interface CounterWaiter extends Wait {
+  readonly names: ReadonlySet<string>;
+}
+
+/** The protection must last until the next attempt, even if the client is distant or slow. */
+function continued(wait: Wait | undefined, nowMs: number): Wait {
+  const { sinceMs = nowMs, lastMs = nowMs } = wait ?? {};
+  return { sinceMs, lastMs: nowMs, untilMs: nowMs + Math.max(LIFE_MS, 2 * (nowMs - lastMs)) };
 }
 
 /**
@@ -66,28 +78,28 @@ export class Reservations {
   noteAttempt(span: Span, isWrite: boolean, isBlocked: boolean, nowMs: number): void {
     const name = `${isWrite ? 'w' : 'r'}${span.from}`;
     this.#expire(nowMs);
-    const sinceMs = this.#waiters.get(name)?.sinceMs ?? nowMs;
+    const wait = continued(this.#waiters.get(name), nowMs);
     this.#waiters.delete(name);
     if (!isBlocked || this.#waiters.size >= COUNT_MAX) return;
-    this.#waiters.set(name, { span, keys: new SpanSet([span]), untilMs: nowMs + LIFE_MS, isWrite, sinceMs });
+    this.#waiters.set(name, { span, keys: new SpanSet([span]), isWrite, ...wait });
   }
 
   /** Records the counters for which a transaction has to wait. Without any, its wait has ended. */
   noteCounterWait(priority: number, names: ReadonlySet<string>, nowMs: number): void {
     const waiters = this.#counterWaiters;
     this.#expire(nowMs);
-    const sinceMs = waiters.get(priority)?.sinceMs ?? nowMs;
+    const wait = continued(waiters.get(priority), nowMs);
     waiters.delete(priority);
-    if (names.size > 0 && waiters.size < COUNT_MAX) waiters.set(priority, { names, sinceMs, lastMs: nowMs });
+    if (names.size > 0 && waiters.size < COUNT_MAX) waiters.set(priority, { names, ...wait });
   }
 
   /** Whether an older transaction is starved of one of these counters. Waiters do not delay each other. */
   delaysIncrements(counters: readonly string[], priority: number, nowMs: number): boolean {
     this.#expire(nowMs);
     if (this.#counterWaiters.has(priority)) return false;
-    for (const [waiter, { names, sinceMs, lastMs }] of this.#counterWaiters) {
-      if (waiter < priority && lastMs - sinceMs >= STARVED_MS && counters.some((name) => names.has(name)))
-        return true;
+    for (const [waiter, { names, sinceMs, lastMs, untilMs }] of this.#counterWaiters) {
+      const isStarved = nowMs < untilMs && lastMs - sinceMs >= STARVED_MS;
+      if (waiter < priority && isStarved && counters.some((name) => names.has(name))) return true;
     }
     return false;
   }
@@ -104,16 +116,18 @@ export class Reservations {
   /** Returns the starved plain operations that these locks would block. */
   starvedBy(checks: readonly Span[], writes: readonly Span[], nowMs: number): readonly Waiter[] {
     this.#expire(nowMs);
-    return [...this.#waiters.values()].filter(({ keys, isWrite, sinceMs }) => {
+    return [...this.#waiters.values()].filter(({ keys, isWrite, sinceMs, untilMs }) => {
       const overlaps = (span: Span): boolean => keys.overlaps(span);
-      return nowMs - sinceMs >= STARVED_MS && (writes.some(overlaps) || (isWrite && checks.some(overlaps)));
+      const isStarved = nowMs < untilMs && nowMs - sinceMs >= STARVED_MS;
+      return isStarved && (writes.some(overlaps) || (isWrite && checks.some(overlaps)));
     });
   }
 
   #expire(nowMs: number): void {
     for (const [priority, { untilMs }] of this.#reads) if (untilMs <= nowMs) this.#reads.delete(priority);
-    for (const [name, { untilMs }] of this.#waiters) if (untilMs <= nowMs) this.#waiters.delete(name);
+    for (const [name, { lastMs }] of this.#waiters)
+      if (lastMs + MEMORY_MS <= nowMs) this.#waiters.delete(name);
     for (const [priority, { lastMs }] of this.#counterWaiters)
-      if (lastMs + LIFE_MS <= nowMs) this.#counterWaiters.delete(priority);
+      if (lastMs + MEMORY_MS <= nowMs) this.#counterWaiters.delete(priority);
   }
 }
