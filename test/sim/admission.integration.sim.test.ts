@@ -183,6 +183,33 @@ describe('a rate limit', () => {
       expect(cluster.nowMs - startMs).toBeLessThan(500);
     }));
 
+  test.each<Load>([
+    ['large puts', 6, (db) => db.put('{a}', LARGE)],
+    ['large commits', 6, (db) => db.atomic({ writes: [{ type: 'put', key: '{a}', value: LARGE }] })],
+    [
+      'large commits across groups',
+      6,
+      (db, caller) =>
+        db.transaction(async (tx) => {
+          for (const tag of 'abcdx') tx.put(`{${tag}}${caller}`, tag === 'a' ? LARGE : 'x');
+        }),
+    ],
+    ['small commits', 200, (db) => db.atomic({ writes: [{ type: 'put', key: '{a}', value: 'x' }] })],
+  ])('spares renewals beside %s', (_, count, call) =>
+    run(async (cluster, db) => {
+      await db.admin.auth.limitUser('a', { operationsPerSecond: 20, bytesPerSecond: 40_000 });
+      const limited = cluster.client('a', 'a').db;
+      const lock = await limited.lock('{a}', { ttl: 2_000 });
+      const greedy = new GreedyCallers(cluster, count, async (caller) => {
+        await cluster.sleep(caller / 10);
+        await call(limited, caller);
+      });
+      await cluster.sleep(8_000);
+      expect(greedy.completed).toBeGreaterThan(0);
+      expect(lock.signal.aborted).toBe(false);
+    }),
+  );
+
   test('counts the results of reads, refuses a call that cannot wait, and can be removed', () =>
     run(async (cluster, db) => {
       await db.put('large', LARGE);
@@ -190,6 +217,9 @@ describe('a rate limit', () => {
       await db.admin.auth.limitUser('a', { operationsPerSecond: 0 });
       const limited = cluster.client('a', 'a').db;
       await limited.get('large');
+      // A new policy must not cancel the debt.
+      await db.admin.auth.addUser('c');
+      await cluster.sleep(50);
       const startMs = cluster.nowMs;
       await expect(limited.put('large', 'x')).rejects.toMatchObject({
         code: 'FLOTILLA_OVERLOADED',

@@ -86,7 +86,11 @@ export class Accounts {
     }
     account.idleTicks = 0;
     const limits = record?.limits;
-    if (account.user.limiter?.limits !== limits)
+    const enforced = account.user.limiter?.limits;
+    if (
+      enforced?.operationsPerSecond !== limits?.operationsPerSecond ||
+      enforced?.bytesPerSecond !== limits?.bytesPerSecond
+    )
       account.user.limiter = limits && new RateLimiter(limits, this.#now());
     return account;
   }

@@ -1,4 +1,4 @@
-import type { Urgency } from '@flotilla/wire';
+import { overtakes, type Urgency } from '@flotilla/wire';
 import { RoundRobin } from './round-robin.ts';
 
 /** The number of recent requests over which a user's rate of completion is averaged. */
@@ -50,7 +50,7 @@ export class FairQueue<Request extends Queued> {
     if (requests.length === 0) user.senders++;
     if (user.length++ === 0) user.completedAtMs = nowMs;
     this.length++;
-    const at = request.urgency === 'urgent' ? requests.findIndex(({ urgency }) => urgency !== 'urgent') : -1;
+    const at = overtakes(request.urgency) ? requests.findIndex(({ urgency }) => !overtakes(urgency)) : -1;
     requests.splice(at < 0 ? requests.length : at, 0, request);
   }
 

@@ -1,7 +1,7 @@
 import { TokenBucket } from '@flotilla/base';
-import type { Urgency, UserLimits } from '@flotilla/wire';
+import { overtakes, type Urgency, type UserLimits } from '@flotilla/wire';
 
-/** Urgent requests may exceed a limit by this fraction. */
+/** Urgent requests and renewals may each exceed a limit by this fraction. */
 const RESERVE = 1 / 4;
 
 /** A budget for operations and one for bytes, each of which holds one second of its rate. */
@@ -33,12 +33,15 @@ class Budget {
 export class RateLimiter {
   readonly limits: UserLimits;
   readonly #budget: Budget;
-  readonly #reserve: Budget;
+  readonly #reserves: { readonly urgent: Budget; readonly renewal: Budget };
 
   constructor(limits: UserLimits, nowMs: number) {
     this.limits = limits;
     this.#budget = new Budget(limits, 1, nowMs);
-    this.#reserve = new Budget(limits, RESERVE, nowMs);
+    this.#reserves = {
+      urgent: new Budget(limits, RESERVE, nowMs),
+      renewal: new Budget(limits, RESERVE, nowMs),
+    };
   }
 
   debtMs(nowMs: number): number {
@@ -47,8 +50,8 @@ export class RateLimiter {
 
   /** Charges a request and returns 0, or returns the time after which it would pass. */
   admit(operations: number, bytes: number, urgency: Urgency, nowMs: number): number {
-    const usesReserve = urgency === 'urgent' && this.#reserve.debtMs(nowMs) < this.debtMs(nowMs);
-    const budget = usesReserve ? this.#reserve : this.#budget;
+    const usesReserve = overtakes(urgency) && this.#reserves[urgency].debtMs(nowMs) < this.debtMs(nowMs);
+    const budget = usesReserve ? this.#reserves[urgency] : this.#budget;
     const debtMs = budget.debtMs(nowMs);
     if (debtMs > 0 && urgency !== 'cleanup') return debtMs;
     budget.take(operations, bytes);

@@ -1,6 +1,6 @@
 import { utf8Decode } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
-import { FrameKind, hasSession, isKeyRead, isTransactionOp, urgencyOf } from '@flotilla/wire';
+import { FrameKind, hasSession, isKeyRead, isTransactionOp, overtakes, urgencyOf } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
@@ -248,6 +248,18 @@ export class Dispatcher implements DispatchContext {
     if (lane.timer !== undefined) this.ports.timers.clear(lane.timer);
     lane.timer = undefined;
     this.scheduleLane(lane, lane.pausedUntilMs - now);
+    if (retryReason.kind === 'overload' && lane.isWrite && lane === lane.group.writeLane())
+      this.#rerouteUrgent(lane);
+  }
+
+  /** Renewals and urgent commands that were queued before a pause must not wait for its end. */
+  #rerouteUrgent(lane: Lane): void {
+    for (const queue of [lane.retries, lane.fresh]) {
+      for (const operation of queue.takeAll()) {
+        if (overtakes(urgencyOf(operation as WriteOperation))) this.route(operation);
+        else queue.push(operation);
+      }
+    }
   }
 
   /** Schedules a flush at the end of this turn. */

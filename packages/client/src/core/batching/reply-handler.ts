@@ -113,7 +113,8 @@ export class ReplyHandler implements BatchOwner {
     lane.overloads = 0;
     lane.misses = 0;
     lane.search.end();
-    lane.retryReason = undefined;
+    // The refusal of a later batch can arrive first.
+    if (now >= lane.pausedUntilMs || lane.retryReason?.kind !== 'overload') lane.retryReason = undefined;
     if (lane.needsLeader) lane.group.confirmLeader(link.storeId);
     else if (batch.isBehind) lane.skip(link.storeId, now);
   }

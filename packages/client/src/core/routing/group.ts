@@ -15,7 +15,7 @@ import type { Operation } from '../operations/operation.ts';
 type LaneKind = 'writes' | 'keys' | 'ranges';
 
 const WRITE_LANE = 0;
-const separateLanes = { urgent: -1, cleanup: -2, transactions: -3 } as const;
+const separateLanes = { urgent: -1, cleanup: -2, transactions: -3, renewal: -4 } as const;
 /** A step costs several times as much as a write, so an unlimited burst could occupy a store beyond every deadline. */
 const INITIAL_STEPS = 128;
 
