@@ -29,6 +29,9 @@ export const RESULT_BYTES_SOFT = 2_097_152;
 /** The clock is read after each scan, and after this many gets or this many bytes that they have read. */
 const UNTIMED_GETS = 64;
 const UNTIMED_BYTES = 262_144;
+/** The reply starts with room for a small result per read, because each growth allocates and copies. */
+const RESULT_BYTES = 256;
+const INITIAL_BYTES_MAX = 16_384;
 /** A batch in flight delays the later ones of its client, so it waits only briefly for cold values. */
 const COLD_WAIT_MS = 100;
 
@@ -138,7 +141,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
   }
 
   #begin(): void {
-    const out = new Writer(256);
+    const out = new Writer(Math.min(RESULT_BYTES * Math.max(1, this.#head.count), INITIAL_BYTES_MAX));
     this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
     this.#evaluation = {
       from: new Reader(this.#body, this.#bodyAt),
