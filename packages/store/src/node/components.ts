@@ -11,7 +11,7 @@ import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { serveDrainPlans } from '../admin/plan-drain.ts';
 import { AdminRouter } from '../admin/router.ts';
 import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
-import { diskConditions } from '../admin/status/disk-conditions.ts';
+import { backlogConditions, diskConditions } from '../admin/status/disk-conditions.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
 import { makeReport } from '../admin/status/report.ts';
 import { StatusAdmin } from '../admin/status/status-admin.ts';
@@ -156,6 +156,7 @@ export class StoreComponents {
 
     // The disk, the clock and the peers
     register({ conditions: () => diskConditions(options.storeId, ports.disk) });
+    register({ conditions: () => backlogConditions(options.storeId, host.stats()) });
     register(new LogTimeObserver(host, this.logClock));
     register(new PeerSelector(context));
     register(new LogTimeMonitor(this.logClock, ports.log));

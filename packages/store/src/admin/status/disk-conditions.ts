@@ -1,4 +1,5 @@
 import type { StoreId } from '@flotilla/base';
+import type { HostStats } from '@flotilla/host';
 import type { DiskSpace } from '@flotilla/ports';
 import type { StatusProblem } from '@flotilla/wire';
 
@@ -11,6 +12,19 @@ export function diskConditions(storeId: StoreId, disk: DiskSpace): StatusProblem
       evidence: 'its log or its state has no space left to write to',
       next: 'remove other files from its volume or enlarge the volume; it resumes without a restart',
       command: '',
+    },
+  ];
+}
+
+export function backlogConditions(storeId: StoreId, { isBacklogFull }: HostStats): StatusProblem[] {
+  if (isBacklogFull !== true) return [];
+  return [
+    {
+      severity: 'warning',
+      what: `store ${storeId} is too far behind, and receives new writes only where a quorum needs it`,
+      evidence: 'its disk cannot keep up; if another store fails, writes wait until this one has caught up',
+      next: 'stop no other store; reduce the write rate, or use a faster disk',
+      command: 'iostat -x 1',
     },
   ];
 }

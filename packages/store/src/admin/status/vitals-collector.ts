@@ -62,6 +62,6 @@ export class VitalsCollector {
   }
 }
 
-function cannotKeepUp({ isStateSlow, isLogSlow, isBacklogFull }: HostStats): boolean {
-  return isStateSlow || isLogSlow === true || isBacklogFull === true;
+function cannotKeepUp({ isStateSlow, isLogSlow }: HostStats): boolean {
+  return isStateSlow || isLogSlow === true;
 }
