@@ -35,6 +35,7 @@ describe('a running cluster, with synthetic histories', () => {
       admin: {
         status: async () => status({ stores, groups: [group(0), group(1), group(7)], shardCount: 4 }),
         config: async () => ({ stores: [{ storeId: 's5', draining: true }] }),
+        scale: async () => ({ steps: [{ kind: 'replace', gid: 1, from: 's1', to: 's4' }] }),
         loadHistory: async (id: string) => history(hours, id === 's1' ? shape : () => ({})),
       },
       close: async () => {},
@@ -49,6 +50,7 @@ describe('a running cluster, with synthetic histories', () => {
     expect([code, out.split('\n')[0]]).toEqual([0, 'The disk of s1 is full in 40 days.']);
     expect(out).toContain('2 groups x 140 GiB needed within 90 days / 90 GiB available = 4 groups');
     expect(out).toContain('flotilla join 8=s4,NEW1,NEW2 9=NEW3,NEW4,NEW5\n');
+    expect(out).toContain('store s4 holds no data: run flotilla scale');
     expect(await json('--days=30')).toMatchObject({ shortages: [], join: null });
     expect(await json('--days=365')).toMatchObject({ join: { needsMoreShards: true } });
   });

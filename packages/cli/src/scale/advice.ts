@@ -14,9 +14,7 @@ export async function scaleAdvice(
   const most = Math.max(...counts.values());
   const light = [...counts].filter(([, count]) => count < Math.max(1, most - 1));
   if (health !== 'healthy' || most === 0 || light.length === 0) return [];
-  const plan = await admin.scale({ plan: true }).catch((error: unknown) => {
-    if (!(error instanceof FlotillaError)) throw error;
-  });
+  const plan = await admin.scale({ plan: true }).catch(withoutAdvice);
   const receivers = new Set(
     plan?.steps.flatMap((step) => {
       if (step.kind === 'join') return Object.values(step.groups).flat();
@@ -40,6 +38,12 @@ export async function scaleAdvice(
 
 /** The same advice as one line, for commands that do not list problems. */
 export async function scaleHints(database: Db): Promise<string[]> {
-  const advice = await scaleAdvice(database, await database.admin.status());
+  const status = await database.admin.status().catch(withoutAdvice);
+  const advice = status === undefined ? [] : await scaleAdvice(database, status);
   return advice.map(({ what, command }) => `note: ${what}: run ${command}`);
+}
+
+/** A command that has done its work does not fail for lack of advice. */
+function withoutAdvice(error: unknown): undefined {
+  if (!(error instanceof FlotillaError)) throw error;
 }
