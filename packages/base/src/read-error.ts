@@ -1,16 +1,10 @@
 import { CorruptionError } from './errors.ts';
 
-/** Node.js reports the name, and LMDB the number. */
-const EIO_CODES: readonly unknown[] = ['EIO', 5];
-
 /** Whether an error is, or was caused by, an I/O error. Unlike a wrong checksum, that does not show that data is lost. */
 export function isReadError(error: unknown): boolean {
   if (error instanceof CorruptionError && error.cause instanceof Error && 'syscall' in error.cause)
     return true;
-  return (
-    error instanceof Error &&
-    (('code' in error && EIO_CODES.includes(error.code)) || isReadError(error.cause))
-  );
+  return error instanceof Error && (('code' in error && error.code === 'EIO') || isReadError(error.cause));
 }
 
 /** For offline work that would delete what it cannot read. */
