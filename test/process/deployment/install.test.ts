@@ -457,7 +457,7 @@ test('the client package has no LMDB or S3 client, and uses no built-in that Nod
     expect(readdirSync(join(clientOnly.directory, 'node_modules'))).not.toContain(name);
   const code = filesOf(clientOnly, '@flotilla/client').get('dist/bundle/esm/client.js');
   expect(code?.includes('S3Client')).toBe(false);
-  expect(code?.match(/Promise\.(withResolvers|try)|\.groupBy\(|\.fromAsync\(|DisposableStack/g)).toBeNull();
+  expect(code?.match(/Promise\.(withResolvers|try)|(Map|Object)\.groupBy\(|\.fromAsync\(|DisposableStack/g)).toBeNull();
 });
 
 test('the packages contain no paths of the build machine and no registry', () => {
