@@ -8,6 +8,7 @@ test.each([
   [24, 'a restore and a doubling'],
   [28, 'a backup and a move'],
   [55, 'a finalization and a join'],
+  [6_201_007, 'actions that leave five groups to a greedy client'],
 ])('the progress run of seed %i, which starts with %s, passes', async (seed) => {
   const { failure, counts } = await runProgress({ seed });
   expect(failure?.report()).toBeUndefined();

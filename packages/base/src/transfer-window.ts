@@ -70,6 +70,11 @@ export class TransferWindow {
     this.inFlightBytes -= part.bytes;
   }
 
+  /** Gives up the unused part of the window, so that its next decrease limits the transfer. */
+  trim(): void {
+    this.bytes = Math.max(BYTES_MIN, Math.min(this.bytes, this.inFlightBytes));
+  }
+
   /** Starts again from the minimum size, after a timeout or a refusal. */
   collapse(): void {
     this.bytes = BYTES_MIN;

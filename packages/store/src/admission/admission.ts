@@ -171,6 +171,7 @@ export class Admission {
     const group = this.#group(replica);
     const { window, queue } = group;
     this.#proposedWeight -= part.bytes;
+    if (this.#pace === paces.besideLight) window.trim();
     // Under any load, an entry also waits for the commit that is in progress.
     if (isApplied) window.acknowledge(part, this.#options.now(), window.shortestMs + this.#pace.queueMs);
     else window.release(part);
