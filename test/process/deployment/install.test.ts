@@ -424,7 +424,18 @@ test('import and require give the same classes', async () => {
 });
 
 test('the simulator runs in worker threads', async () => {
-  const output = await full.run(FLOTILLA, 'sim', '--seeds', '2', '--workers', '2', '--seconds', '1');
+  const output = await full.run(
+    FLOTILLA,
+    'sim',
+    '--seed',
+    '1',
+    '--seeds',
+    '2',
+    '--workers',
+    '2',
+    '--seconds',
+    '1',
+  );
   expect(output.match(/^seed \d+ /gm)).toHaveLength(2);
 });
 
@@ -457,7 +468,9 @@ test('the client package has no LMDB or S3 client, and uses no built-in that Nod
     expect(readdirSync(join(clientOnly.directory, 'node_modules'))).not.toContain(name);
   const code = filesOf(clientOnly, '@flotilla/client').get('dist/bundle/esm/client.js');
   expect(code?.includes('S3Client')).toBe(false);
-  expect(code?.match(/Promise\.(withResolvers|try)|(Map|Object)\.groupBy\(|\.fromAsync\(|DisposableStack/g)).toBeNull();
+  expect(
+    code?.match(/Promise\.(withResolvers|try)|(Map|Object)\.groupBy\(|\.fromAsync\(|DisposableStack/g),
+  ).toBeNull();
 });
 
 test('the packages contain no paths of the build machine and no registry', () => {
