@@ -1,5 +1,5 @@
 import type { Db } from '@flotilla/client';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { ApiCluster, tokenOf } from '../../packages/testkit/src/progress/api-cluster.ts';
 import {
   GreedyCallers,
@@ -241,3 +241,16 @@ describe('a rate limit', () => {
         });
     }));
 });
+
+test('a count that one group has no time for costs the other groups nothing', () =>
+  run(async (cluster) => {
+    const { db, core } = cluster.client('counter');
+    await db.putMany(Array.from({ length: 50 }, (_, at): [string, string] => [`{x}${at}`, 'v']));
+    modelCosts(cluster, slowerCosts(50));
+    const greedy = new GreedyCallers(cluster, 600, () => db.count({ prefix: '{x}', timeout: 4 * timeout }));
+    await cluster.sleep(12_000);
+    expect(greedy.completed).toBeGreaterThan(0);
+    const submit = vi.spyOn(core, 'submit');
+    await expect(db.count({ prefix: 'k', timeout })).rejects.toMatchObject({ code: 'FLOTILLA_OVERLOADED' });
+    expect(new Set(submit.mock.calls.map(([{ shard }]) => shard)).size).toBeLessThanOrEqual(1);
+  }));

@@ -85,6 +85,11 @@ export class ClientCore implements LinkOwner {
     return this.#dispatcher.openOperations;
   }
 
+  /** How long a read of a range in every group would take behind this client's earlier ones. */
+  get rangeBacklogMs(): number {
+    return this.#dispatcher.rangeBacklogMs;
+  }
+
   /** How long a get and a write would queue in this client, whatever their group. */
   get backlogMs(): number {
     return this.#dispatcher.backlogMs;

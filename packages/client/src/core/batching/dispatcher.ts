@@ -24,7 +24,13 @@ import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { FinalCommands } from './final-commands.ts';
 import { OperationQueue } from './operation-queue.ts';
-import { BACKLOG_OPERATIONS, beginNextScan, shedLoad, shortestBacklogMs } from './overload.ts';
+import {
+  BACKLOG_OPERATIONS,
+  beginNextScan,
+  longestRangeBacklogMs,
+  shedLoad,
+  shortestBacklogMs,
+} from './overload.ts';
 import { ReplyHandler } from './reply-handler.ts';
 
 /**
@@ -112,6 +118,10 @@ export class Dispatcher implements DispatchContext {
   /** Operations that are not settled yet. */
   get openOperations(): number {
     return this.#count;
+  }
+
+  get rangeBacklogMs(): number {
+    return longestRangeBacklogMs(this.#groups.values());
   }
 
   get backlogMs(): number {

@@ -12,7 +12,7 @@ const TIME_SHARE = 3 / 4;
 const BEGUN_MS_MAX = 2_000;
 const BEGIN_EVERY_MS = 100;
 /** The end of a queue is refused at this interval, so that callers that retry at once do not use up the CPU. */
-const TRIM_EVERY_MS = 250;
+export const TRIM_EVERY_MS = 250;
 const SLOW_BATCH_MS = 100;
 /** A shorter queue may only be waiting for a fuller batch, which says nothing about the store's capacity. */
 export const BACKLOG_OPERATIONS = 128;
@@ -45,6 +45,18 @@ export function shortestBacklogMs(groups: Iterable<Group>): number {
     shortestMs = Math.min(shortestMs ?? totalMs, totalMs);
   }
   return shortestMs ?? 0;
+}
+
+/** How long a read of a range would take, for the group with the longest queue. */
+export function longestRangeBacklogMs(groups: Iterable<Group>): number {
+  let longestMs = 0;
+  for (const { lanes } of groups) {
+    for (const lane of lanes.values()) {
+      if (lane.kind === 'ranges' && lane.length > 0)
+        longestMs = Math.max(longestMs, lane.drain.waitMs(lane) + lane.drain.latencyMs);
+    }
+  }
+  return longestMs;
 }
 
 export function failOverloaded(

@@ -1,5 +1,6 @@
 import { keyAfter } from '@flotilla/base';
 import { limits, ReadKind, Status, supports } from '@flotilla/wire';
+import { TRIM_EVERY_MS } from '../batching/overload.ts';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
@@ -15,6 +16,8 @@ const SHARE = 1 / 4;
 const RECORDS_MIN = 16;
 /** The size of a page of keys from a store that cannot count. */
 const PAGE_BYTES = 262_144;
+/** A count may plan to wait for this fraction of its time. It is below the limit of a queue, so an admitted count finishes. */
+const WAIT_SHARE = 1 / 2;
 
 type CountOptions = Pick<ScanOptions, 'level' | 'maxAgeMs' | 'limit' | 'timeoutMs'>;
 
@@ -65,9 +68,25 @@ export class RangeCount {
     }
     core.whenRouted(core.deadlineMs(this.#options.timeoutMs), (reason) => {
       if (reason !== undefined) this.#finish(reason);
-      else
-        this.#continue(0, core.routes.shards(core.ports.hasher, taggedPrefix(this.#range)), this.#range.from);
+      else this.#admit(core.routes.shards(core.ports.hasher, taggedPrefix(this.#range)));
     });
+  }
+
+  /** Decides for all shards at once. Otherwise the groups with short queues would work for counts that another one refuses. */
+  #admit(shards: readonly ShardId[]): void {
+    const core = this.#core;
+    const { clock, timers } = core.ports;
+    const neededMs = shards.length > 1 ? Math.ceil(core.rangeBacklogMs) : 0;
+    const allowedMs = WAIT_SHARE * (core.deadlineMs(this.#options.timeoutMs) - clock.monoMs());
+    if (neededMs === 0 || neededMs <= allowedMs) {
+      this.#continue(0, shards, this.#range.from);
+      return;
+    }
+    const retryAfterMs = Math.ceil(neededMs / 2);
+    const message = `this client's earlier calls need about ${neededMs} ms, which is too long for the timeout: reduce the load, or retry in ${retryAfterMs} ms`;
+    timers.set(Math.min(TRIM_EVERY_MS, allowedMs), () =>
+      this.#finish(failure('overloaded', message, 'not-applied', { retryAfterMs })),
+    );
   }
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
