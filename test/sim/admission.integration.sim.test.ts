@@ -247,7 +247,10 @@ test('a count that one group has no time for costs the other groups nothing', ()
     const { db, core } = cluster.client('counter');
     await db.putMany(Array.from({ length: 50 }, (_, at): [string, string] => [`{x}${at}`, 'v']));
     modelCosts(cluster, slowerCosts(50));
-    const greedy = new GreedyCallers(cluster, 600, () => db.count({ prefix: '{x}', timeout: 4 * timeout }));
+    const count = (): Promise<number> => db.count({ prefix: '{x}', timeout: 4 * timeout });
+    // The client learns the latency without a queue.
+    await count();
+    const greedy = new GreedyCallers(cluster, 600, count);
     await cluster.sleep(12_000);
     expect(greedy.completed).toBeGreaterThan(0);
     const submit = vi.spyOn(core, 'submit');
