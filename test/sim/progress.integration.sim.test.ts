@@ -9,6 +9,7 @@ test.each([
   [28, 'a backup and a move'],
   [55, 'a finalization and a join'],
   [6_201_007, 'actions that leave five groups to a greedy client'],
+  [6_202_187, 'actions that leave a light client on a saturated follower'],
 ])('the progress run of seed %i, which starts with %s, passes', async (seed) => {
   const { failure, counts } = await runProgress({ seed });
   expect(failure?.report()).toBeUndefined();

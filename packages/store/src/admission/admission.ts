@@ -20,6 +20,8 @@ const WINDOW_INITIAL = 1_048_576;
 const WINDOW_MAX = 33_554_432;
 /** A window has at least this weight per ms of its shortest latency, so that jitter cannot starve a distant group. */
 const WINDOW_PER_MS = 8_192;
+/** A longer queueing delay beside a light connection shows that the stores are saturated. */
+const SATURATED_MS = 4;
 const PAUSE_MS_MAX = 100;
 /** Beyond this size of all queues, a connection may queue only its share of it. Twice the size is never exceeded. */
 const QUEUED_BYTES = 134_217_728;
@@ -175,11 +177,24 @@ export class Admission {
     // Under any load, an entry also waits for the commit that is in progress.
     if (isApplied) window.acknowledge(part, this.#options.now(), window.shortestMs + this.#pace.queueMs);
     else window.release(part);
-    if (isApplied && this.#pace === paces.besideLight && part.bytes > group.limit) this.#pause(group);
+    if (isApplied && this.#pace === paces.besideLight && this.#needsPause(group, part)) this.#pause(group);
     if (queue.length > 0) this.#schedule();
   }
 
-  /** A command that exceeds the window cannot be divided, so it leaves the light connections as much time as it took. */
+  /**
+   * Whether the window cannot protect the light connections. A command that exceeds it cannot be divided. A peer that the quorum does not
+   * wait for can be saturated by even the smallest window.
+   */
+  #needsPause({ limit, queue, window }: GroupWrites, part: TransferPart): boolean {
+    if (part.bytes > limit) return true;
+    return (
+      this.#options.peerHasLight() &&
+      queue.length > 0 &&
+      window.latestMs > 2 * window.shortestMs + SATURATED_MS
+    );
+  }
+
+  /** Leaves the light connections as much time as the last proposal has queued. */
   #pause(group: GroupWrites): void {
     if (group.isPaused) return;
     group.isPaused = true;
