@@ -177,28 +177,24 @@ export class Admission {
     // Under any load, an entry also waits for the commit that is in progress.
     if (isApplied) window.acknowledge(part, this.#options.now(), window.shortestMs + this.#pace.queueMs);
     else window.release(part);
-    if (isApplied && this.#pace === paces.besideLight && this.#needsPause(group, part)) this.#pause(group);
+    if (isApplied && this.#pace === paces.besideLight) this.#pause(group, this.#pauseMs(group, part));
     if (queue.length > 0) this.#schedule();
   }
 
-  /**
-   * Whether the window cannot protect the light connections. A command that exceeds it cannot be divided. A peer that the quorum does not
-   * wait for can be saturated by even the smallest window.
-   */
-  #needsPause({ limit, queue, window }: GroupWrites, part: TransferPart): boolean {
-    if (part.bytes > limit) return true;
-    return (
-      this.#options.peerHasLight() &&
-      queue.length > 0 &&
-      window.latestMs > 2 * window.shortestMs + SATURATED_MS
-    );
+  /** The time to leave to the light connections where the window cannot protect them; otherwise 0. */
+  #pauseMs({ limit, queue, window }: GroupWrites, part: TransferPart): number {
+    const queuedMs = window.latestMs - window.shortestMs;
+    // A command that exceeds the window cannot be divided.
+    if (part.bytes > limit) return queuedMs;
+    // Together, even the smallest windows can saturate a peer that no quorum waits for.
+    const isSaturating = queue.length > 0 && queuedMs > window.shortestMs + SATURATED_MS;
+    return isSaturating && this.#options.peerHasLight() ? queuedMs * this.#backlogged.size : 0;
   }
 
-  /** Leaves the light connections as much time as the last proposal has queued. */
-  #pause(group: GroupWrites): void {
-    if (group.isPaused) return;
+  #pause(group: GroupWrites, ms: number): void {
+    if (ms === 0 || group.isPaused) return;
     group.isPaused = true;
-    this.#options.timers.set(Math.min(PAUSE_MS_MAX, group.window.latestMs - group.window.shortestMs), () => {
+    this.#options.timers.set(Math.min(PAUSE_MS_MAX, ms), () => {
       group.isPaused = false;
       this.#schedule();
     });
