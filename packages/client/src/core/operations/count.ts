@@ -16,7 +16,7 @@ const SHARE = 1 / 4;
 const RECORDS_MIN = 16;
 /** The size of a page of keys from a store that cannot count. */
 const PAGE_BYTES = 262_144;
-/** A count may plan to wait for this fraction of its time. It is below the limit of a queue, so an admitted count finishes. */
+/** A count may plan to wait for this fraction of its time. It is below the limit of a queue, so most admitted counts finish. */
 const WAIT_SHARE = 1 / 2;
 
 type CountOptions = Pick<ScanOptions, 'level' | 'maxAgeMs' | 'limit' | 'timeoutMs'>;
