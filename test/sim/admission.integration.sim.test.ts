@@ -141,7 +141,7 @@ test.each<Load>([
 );
 
 describe('a rate limit', () => {
-  test('slows down all connections of its user without errors, spares renewals, and shows in the status', () =>
+  test('slows down all connections of its user without errors, exempts renewals, and shows in the status', () =>
     run(async (cluster, db) => {
       await db.admin.auth.limitUser('a', { operationsPerSecond: 100 });
       const clients = [cluster.client('a1', 'a').db, cluster.client('a2', 'a').db] as const;
@@ -195,7 +195,7 @@ describe('a rate limit', () => {
         }),
     ],
     ['small commits', 200, (db) => db.atomic({ writes: [{ type: 'put', key: '{a}', value: 'x' }] })],
-  ])('spares renewals beside %s', (_, count, call) =>
+  ])('exempts renewals beside %s', (_, count, call) =>
     run(async (cluster, db) => {
       await db.admin.auth.limitUser('a', { operationsPerSecond: 20, bytesPerSecond: 40_000 });
       const limited = cluster.client('a', 'a').db;

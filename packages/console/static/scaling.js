@@ -3,7 +3,7 @@
 import { byId, make, progressBar, renderIfChanged, setText } from './dom.js';
 import { durationText, listText, pluralText, sizeText } from './text.js';
 
-/** The progress of `flotilla scale`. Nothing records a run, so this shows the open changes, whoever ordered them. */
+/** The progress of `flotilla scale`. Nothing records a run, so this shows the open changes, including those of other commands. */
 
 /** @typedef {{ name: string, text: string, percent?: number, command?: string }} Line */
 

@@ -56,7 +56,7 @@ test('a closed session executes nothing, before and after its eviction', () => {
   expect(rig.group.shard(0)).toMatchObject({ rowCount: 0, revision: 3 });
 });
 
-test('a cutoff spares existing rows, newer sessions and other users, and never decreases', () => {
+test('a cutoff exempts existing rows, newer sessions and other users, and never decreases', () => {
   const rig = upgraded();
   for (const at of [2, 5, 3]) append(rig, session(at));
   evict(rig, [session(5), session(3)], 2);
