@@ -9,7 +9,7 @@ import { type Column, tableLines } from '../text/table.ts';
 import { type Listed, listBackups } from './catalog.ts';
 import { createBackup } from './create.ts';
 import { readKeyFile } from './key-file.ts';
-import { openBackupStore } from './open-store.ts';
+import { openDestination } from './open-store.ts';
 import { planPrune, readRevisions, removeBackup, verifySuccessor } from './prune.ts';
 
 /** The actions of `flotilla backup`. */
@@ -28,11 +28,7 @@ const create: Action = async (context, location, options) => {
   const signKey = readKeyFile('--sign-key', options.signKey);
   const stop = new AbortController();
   const { signal } = stop;
-  const store = await openBackupStore(location, {
-    output,
-    signal,
-    addressing: options.s3Addressing as string | undefined,
-  });
+  const store = await openDestination(output, location, options, signal);
   const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : CREATE_TIMEOUT_MS);
   const startedAt = performance.now();
   const incremental = options.incremental === true;
@@ -67,10 +63,7 @@ function rowOf(backup: Listed): string[] {
 }
 
 const list: Action = async ({ output }, location, options) => {
-  const store = await openBackupStore(location, {
-    output,
-    addressing: options.s3Addressing as string | undefined,
-  });
+  const store = await openDestination(output, location, options);
   const backups = await listBackups(store);
   if (output.json) {
     for (const backup of backups) await output.value(backup);
@@ -97,10 +90,7 @@ const prune: Action = async ({ output }, location, options) => {
   if (keep < 1)
     throw new CommandFailure('backup prune needs --keep with a number of 1 or more, like --keep 7');
   const plan = options.plan === true;
-  const store = await openBackupStore(location, {
-    output,
-    addressing: options.s3Addressing as string | undefined,
-  });
+  const store = await openDestination(output, location, options);
   const backups = await listBackups(store);
   const planned = planPrune(backups, await readRevisions(store, backups), keep, Date.now());
   for (const id of planned.diverged) {

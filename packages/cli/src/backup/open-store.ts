@@ -1,4 +1,6 @@
 import { parseS3Location } from '@flotilla/server/objects';
+import type { Options } from '../command-spec.ts';
+import type { Output } from '../output.ts';
 import type { Destination, StoreOptions } from './destination.ts';
 import { DirectoryStore } from './directory-store.ts';
 
@@ -9,4 +11,15 @@ export async function openBackupStore(location: string, options: StoreOptions = 
   // Loaded lazily, because the S3 client is large.
   const { S3Store } = await import('./s3/s3-store.ts');
   return new S3Store(s3.bucket, s3.prefix, options);
+}
+
+/** Opens a location as `destinationFlags` say. Commands use only this function, so that none of them ignores a flag. */
+export function openDestination(
+  output: Output,
+  location: string,
+  options: Options,
+  signal?: AbortSignal,
+): Promise<Destination> {
+  const addressing = options.s3Addressing as string | undefined;
+  return openBackupStore(location, { output, signal, addressing });
 }

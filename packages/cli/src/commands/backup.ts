@@ -1,5 +1,7 @@
+import { destinationFlags } from '../backup/destination-flags.ts';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { addFlags } from '../flags.ts';
 import { flagOf } from './arguments.ts';
 
 const optionsByAction = {
@@ -25,11 +27,6 @@ function actionOf(text: string, options: Options): Action {
   return text as Action;
 }
 
-export const addressingOption = [
-  '--s3-addressing <style>',
-  'path or virtual: whether the bucket goes in the path or the host name (FLOTILLA_S3_ADDRESSING; default: path if AWS_ENDPOINT_URL is set)',
-] as const;
-
 export const backupCommand: CommandSpec = {
   usage: 'backup <action> <dest>',
   summary: 'create, list, verify or prune the backups in a directory or s3://BUCKET/PREFIX',
@@ -45,8 +42,8 @@ export const backupCommand: CommandSpec = {
       .option('--id <id>', 'verify: the backup to check (default: the latest)')
       .option('--verify-key <file>', 'verify: require a signature by this public key')
       .option('--keep <count>', 'prune: keep this many backups of each cluster, and those they depend on')
-      .option('--plan', 'prune: dry run; show which backups would be removed')
-      .option(...addressingOption);
+      .option('--plan', 'prune: dry run; show which backups would be removed');
+    addFlags(command, destinationFlags);
   },
   async run(context, [text = '', location = ''], options) {
     const action = actionOf(text, options);

@@ -13,7 +13,9 @@ import { restoreIntoDev, shapeFor } from '../dev/restore.ts';
 import { securePlan } from '../dev/secure.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
+import { addFlags, rejectFlags } from '../flags.ts';
 import { openSource } from '../restore/open-source.ts';
+import { sourceFlags } from '../restore/source-flags.ts';
 import { SHARD_COUNT_MAX } from '../shards/limits.ts';
 import { integerOption } from './arguments.ts';
 
@@ -71,16 +73,13 @@ export const devCommand: CommandSpec = {
       .option('--ephemeral', 'use a temporary data directory and delete it on exit')
       .option('--secure', 'use TLS, with certificates that are created in the data directory')
       .option('--restart', 'restart stores that exit')
-      .option('--restore <dest>', 'load a backup into the new cluster, which takes its shard count')
-      .option('--id <id>', 'with --restore: the backup to load (default: the latest)')
-      .option('--verify-key <file>', 'with --restore: require a signature by this public key');
+      .option('--restore <dest>', 'load a backup into the new cluster, which takes its shard count');
+    addFlags(command, sourceFlags, '--restore');
   },
   async run({ output, globals }, _args, options) {
     const directory = directoryOf(options);
-    const { restore: dest, id } = options as Record<string, string | undefined>;
-    if (id !== undefined && dest === undefined) throw new CommandFailure('--id needs --restore DEST');
-    if (options.verifyKey !== undefined && dest === undefined)
-      throw new CommandFailure('--verify-key needs --restore DEST');
+    const dest = options.restore as string | undefined;
+    if (dest === undefined) rejectFlags(options, sourceFlags, 'needs --restore DEST');
     const secure = options.secure === true;
     if (options.tlsPostQuantum !== undefined && !secure)
       throw new CommandFailure('--tls-post-quantum needs --secure');

@@ -1,9 +1,10 @@
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { addFlags } from '../flags.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { openSource } from '../restore/open-source.ts';
 import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
-import { addressingOption } from './backup.ts';
+import { sourceFlags } from '../restore/source-flags.ts';
 
 function floorOf(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
@@ -16,12 +17,10 @@ export const restoreCommand: CommandSpec = {
   summary: 'load a backup into a new, empty cluster; run it again to resume',
   examples: ['restore /mnt/backups', 'restore s3://backups/flotilla --id 20260115T020000.123Z-9f86d081'],
   options: (command) => {
+    addFlags(command, sourceFlags);
     command
-      .option('--id <id>', 'the backup to restore (default: the latest)')
-      .option('--verify-key <file>', 'require a signature by this public key')
       .option('--skip-auth', "omit the backup's users and roles, and do not enable access control")
-      .option('--revision-floor <n>', 'new versions exceed this number (default: the time in microseconds)')
-      .option(...addressingOption);
+      .option('--revision-floor <n>', 'new versions exceed this number (default: the time in microseconds)');
   },
   async run(context, args, options) {
     const { output, globals } = context;

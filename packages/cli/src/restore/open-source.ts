@@ -1,11 +1,11 @@
 import type { RestoreSource } from '@flotilla/client';
 import { readKeyFile } from '../backup/key-file.ts';
-import { openBackupStore } from '../backup/open-store.ts';
+import { openDestination } from '../backup/open-store.ts';
 import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 
-/** Verifies the backup that `--id` names, or the latest, and returns its contents. Honours `--verify-key`. */
+/** Verifies the backup that `sourceFlags` select, and returns its contents. */
 export async function openSource(
   output: Output,
   dest: string,
@@ -16,11 +16,7 @@ export async function openSource(
   const { isBackupId, openBackup } = await import('@flotilla/client');
   const { latestBackupId } = await import('../backup/catalog.ts');
   const verifyKey = readKeyFile('--verify-key', options.verifyKey);
-  const store = await openBackupStore(dest, {
-    output,
-    signal,
-    addressing: options.s3Addressing as string | undefined,
-  });
+  const store = await openDestination(output, dest, options, signal);
   const id = (options.id as string | undefined) ?? (await latestBackupId(store));
   if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
   const progress = new LoggedProgress(output, 'verifying');
