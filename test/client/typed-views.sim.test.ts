@@ -229,3 +229,47 @@ test('mistaken arguments are rejected with advice', () =>
     for (const other of [db.namespace('other/'), cluster.client()])
       expect(() => view.in(other.begin())).toThrow('outside the transaction');
   }));
+
+test('the check of a lock works in every view and namespace, until the lock is released', () =>
+  withClient(async (db) => {
+    for (const owner of [db, db.namespace('jobs/')]) {
+      const lock = await owner.lock('report', { ttl: 10_000 });
+      const calls = [db, db.namespace('jobs/'), db.namespace('other/')].flatMap((space) => [
+        () => space.atomic({ checks: [{ ...lock.check }], writes: [] }),
+        () => space.json('users/').transaction(async (tx) => tx.check(lock.check)),
+      ]);
+      for (const call of calls) await call();
+      await lock.release();
+      for (const call of calls) await expect(call()).rejects.toThrow(/flotilla\/lock\/report".*it was lost/);
+    }
+  }));
+
+test('update loses no change and keeps the expiry, and count and keys ignore the values', () =>
+  withClient(async (db) => {
+    const view = db.json('n/', { schema: z.number() });
+    expect(await view.update('a', (value = 0) => value, { ttl: 60_000 })).toBe(0);
+    const values = await Promise.all(Array.from({ length: 100 }, () => view.update('a', async (n = 0) => n + 1)));
+    expect(new Set(values).size).toBe(100);
+    await expect(view.update('a', () => 'x' as never)).rejects.toThrow('is invalid');
+    await expect(view.update('a', () => undefined as never)).rejects.toThrow('returned undefined');
+    await expect(view.update('a', 1 as never)).rejects.toThrow('needs a function');
+    await expect(view.update('a', () => 1, { requestId: 'r' } as never)).rejects.toThrow('use transaction()');
+    expect((await view.get('a'))?.value).toBe(100);
+    expect(await db.ttl('n/a')).toBeLessThan(60_000);
+    await db.putMany({ 'n/b': 'not JSON', other: '1' });
+    expect([await view.count(), await view.count({ prefix: 'b' })]).toEqual([2, 1]);
+    expect(await Array.fromAsync(view.keys(), ({ key }) => key)).toEqual(['a', 'b']);
+  }));
+
+test('JSON.stringify shows the bytes of a record as text or hexadecimal', () =>
+  withClient(async (db) => {
+    const binary = Uint8Array.of(0xff, 0);
+    await db.putMany([['n/é', '[1]'], [binary, binary]]);
+    const versions = { version: expect.any(Number), createVersion: expect.any(Number) };
+    const records = [await db.get('n/é'), await db.json('n/').get('é'), await db.get(binary)];
+    expect(JSON.parse(JSON.stringify(records))).toEqual([
+      { key: 'n/é', value: '[1]', ...versions },
+      { key: 'é', value: [1], ...versions },
+      { keyHex: 'ff00', valueHex: 'ff00', ...versions },
+    ]);
+  }));

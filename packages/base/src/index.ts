@@ -73,3 +73,4 @@ export type { TransferPart } from './transfer-window.ts';
 export { TransferWindow } from './transfer-window.ts';
 export { VirtualTime } from './virtual-time.ts';
 export { Xxh64 } from './xxh64.ts';
+export { parseStrictJson } from './strict-json.ts';

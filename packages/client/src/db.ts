@@ -27,7 +27,8 @@ import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { traced, tracedScan } from './telemetry.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
-import type { AtomicRequest, ListingTx, OpenTx } from './transactions/types.ts';
+import { settle } from './transactions/receipt.ts';
+import type { AtomicRequest, CommitOptions, CommitResult, ReportingTx, SettleOptions, TransactionResult, ListingTx, OpenTx } from './transactions/types.ts';
 import { type Bytes, bytesOf, type ColdRecord, type KeyInfo, type KeyRecord, wholeNumber } from './values.ts';
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
 import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
@@ -226,23 +227,43 @@ export class Db implements AsyncDisposable {
     );
   }
 
+  /** Runs a transaction at most once for its `requestId`, or returns the results of its increments. */
+  transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CommitOptions): Promise<TransactionResult<T>>;
   /**
    * Runs `body` as a strictly serializable transaction and returns its result. If something that it read has changed
    * by the commit, `body` runs again. A run that will be repeated may see inconsistent data, so `body` must have no
    * side effects. `timeout` covers all runs.
    */
-  transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<T> {
+  transaction<T>(body: (tx: ListingTx) => Promise<T>, options?: CallOptions): Promise<T>;
+ transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<unknown> {
     return traced(this.#scope, 'transaction', runTransaction(this.#scope, body, options));
   }
 
+  /** Starts a transaction that commits at most once for its `requestId`, or returns the results of its increments. */
+ begin(options: CommitOptions): ReportingTx;
   /** Starts a transaction that the caller commits. It takes no locks before then. */
-  begin(options: CallOptions = {}): OpenTx & ListingTx {
+  begin(options?: CallOptions): OpenTx & ListingTx;
+begin(options: CallOptions = {}): ListingTx {
     return new OpenTransaction(this.#scope, options);
   }
 
+  /**
+   * Applies a request at most once for its `requestId`, or returns the results of its increments. Throws
+   * `RequestIdReusedError` if a different request was applied with the ID.
+   */
+ atomic(request: AtomicRequest, options: CommitOptions): Promise<CommitResult>;
   /** Applies all writes if all checks hold, and otherwise throws `ConflictError`. */
-  atomic(request: AtomicRequest, options: CallOptions = {}): Promise<void> {
+  atomic(request: AtomicRequest, options?: CallOptions): Promise<void>;
+atomic(request: AtomicRequest, options: CallOptions = {}): Promise<unknown> {
     return traced(this.#scope, 'atomic', runAtomic(this.#scope, request, options));
+  }
+
+  /**
+   * Returns whether a commit with this `requestId` was applied. If none was, it cancels the ID, so the answer is final.
+   * Call it within the commit's `requestTtl`: after that, an applied request is reported as `not-applied` too.
+   */
+  settle(requestId: string, options: SettleOptions = {}): Promise<'applied' | 'not-applied'> {
+    return traced(this.#scope, 'settle', settle(this.#scope, requestId, options), requestId);
   }
 
   /**

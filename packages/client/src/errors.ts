@@ -158,10 +158,28 @@ export class OutOfRangeError extends ClientError {
   override readonly retry = 'never';
   /** The key of the increment. */
   readonly key: string;
-  constructor(key: string, message: string) {
-    super(message, { details: { key } });
+  /**
+   * The value to which the increment could not be added. Beyond 2^53 it is rounded; `details.current` has the exact
+   * decimal text. Absent until the upgrade to 0.4.0 is finalized.
+   */
+  readonly current?: number;
+  constructor(key: string, message: string, current?: string) {
+    super(message, { details: current === undefined ? { key } : { key, current } });
     this.key = key;
+    if (current !== undefined) this.current = Number(current);
   }
+}
+
+/** A different request was applied with this request ID, and this one was not. Use a new ID for each request. */
+export class RequestIdReusedError extends ClientError {
+  override readonly code = 'FLOTILLA_REQUEST_ID_REUSED';
+  override readonly retry = 'never';
+}
+
+/** `settle` has reported this request ID as not applied, which is final. Send the request with a new ID. */
+export class RequestCancelledError extends ClientError {
+  override readonly code = 'FLOTILLA_REQUEST_CANCELLED';
+  override readonly retry = 'never';
 }
 
 /** `append` would make the value larger than 1 MiB. Continue in another key. */

@@ -96,7 +96,7 @@ export {
   OverloadedError,
   PermissionDeniedError,
   ProtocolError,
-  RefusedError,
+  RefusedError, RequestCancelledError, RequestIdReusedError,
   SessionExpiredError,
   UnavailableError,
   UnsupportedError,
@@ -110,7 +110,7 @@ export type { JsonTx } from './json/transaction.ts';
 export type {
   JsonOptions,
   JsonRecord,
-  JsonScanRange,
+  JsonScanRange, JsonUpdateOptions,
   JsonWriteOptions,
   JsonWriteResult,
 } from './json/types.ts';
@@ -134,7 +134,7 @@ export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telem
 export type {
   AtomicRequest,
   Check,
-  ListingTx,
+  ListingTx, CommitOptions, CommitResult, IncrementedValue, ReportingTx, SettleOptions, TransactionResult,
   OpenTx,
   Tx,
   TxPutOptions,

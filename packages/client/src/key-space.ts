@@ -42,6 +42,11 @@ export class KeySpace {
     return this.#prefix.length === 0 ? stored : stored.subarray(this.#prefix.length);
   }
 
+  /** Returns the key for an error. That of a lock or a receipt can lie outside the namespace, and is then given in full. */
+  nameOf(stored: Uint8Array): string {
+    return textOf(startsWithBytes(stored, this.#prefix) ? this.visible(stored) : stored);
+  }
+
   range(options: RangeOptions): KeyRange {
     const range = rangeOf(options);
     if (this.#prefix.length === 0) return range;

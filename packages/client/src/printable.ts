@@ -1,7 +1,7 @@
-import { isUtf8 } from 'node:buffer';
+import { Buffer, isUtf8 } from 'node:buffer';
 import { type InspectOptions, inspect } from 'node:util';
 
-/** How `console.log` shows records and events. */
+/** How `console.log` and `JSON.stringify` show records and events. */
 
 const HEX_BYTES_MAX = 32;
 const CONTROL = /[^\P{Cc}\t\n\r]/u;
@@ -31,9 +31,24 @@ function fieldsOf(this: Readonly<Record<string, unknown>>): object {
   return Object.fromEntries(names.map((name) => [name, shown(this[name])]));
 }
 
+/** Bytes become text if they are UTF-8. Otherwise they are hexadecimal, in a field such as `valueHex`, as in a dump. */
+function jsonFieldsOf(this: Readonly<Record<string, unknown>>): object {
+  const fields: Record<string, unknown> = {};
+  for (const [field, value] of Object.entries(this)) {
+    if (field === 'key' && this.keyBytes instanceof Uint8Array) continue;
+    const name = field === 'keyBytes' ? 'key' : field;
+    if (!(value instanceof Uint8Array)) fields[name] = value;
+    else if (isUtf8(value)) fields[name] = Buffer.from(value).toString();
+    else fields[`${name}Hex`] = Buffer.from(value).toString('hex');
+  }
+  return fields;
+}
+
+const jsonMethod: PropertyDescriptor = { value: jsonFieldsOf, writable: true, configurable: true };
 const method: PropertyDescriptor = { value: fieldsOf };
 
 /** Makes an object, or the instances of a prototype, print bytes as text or hex. It adds no enumerable property. */
 export function printable<T extends object>(target: T): T {
+  Object.defineProperty(target, 'toJSON', jsonMethod);
   return Object.defineProperty(target, inspect.custom, method);
 }

@@ -129,6 +129,8 @@ function unexpectedStatus(result: Result | undefined): ProtocolError {
 
 export class PromisedWrite extends WriteOperation implements Cancellable {
   resolve!: (result: never) => void;
+  /** The lowest entry format, if it does not follow from the other fields. */
+  declare format?: number;
   /** The condition to report in a `ConflictError`. */
   expectation: Expectation = 'value';
   unwatch: () => void = noop;
@@ -175,7 +177,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
       case Status.overflow:
         return updateError(TransactionFailure.overflow, key, this.value);
       case Status.outOfRange:
-        return updateError(TransactionFailure.outOfRange, key, this.value);
+        return updateError(TransactionFailure.outOfRange, key, this.value, result.current);
       case Status.tooLarge:
         return updateError(TransactionFailure.valueTooLarge, key, this.value);
       default:

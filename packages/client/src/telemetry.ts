@@ -31,6 +31,7 @@ export interface OperationMessage {
     | 'transaction'
     | 'atomic'
     | 'commit'
+    | 'settle'
     | 'scan'
     | 'keys'
     | 'mirror'

@@ -80,6 +80,8 @@ export const transactionLimits = {
   expiryAlignment: 1_000,
   writes: 10_000,
   writesInFormat2: 1000,
+  /** Increments whose results are returned. A session row stores 8 bytes for each. */
+  results: 100,
   checks: 10_000,
   /** Encoded checks and writes. */
   bytes: 2_097_152,

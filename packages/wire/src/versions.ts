@@ -80,6 +80,8 @@ export const features = {
   exactExpiry: 4,
   /** The command `closeSession`, eviction entries, session cutoffs and the status `sessionTooOld`. */
   sessionEviction: 4,
+  /** A transaction can ask for the results of its increments, and a violated bound reports the current value. */
+  incrementResults: 4,
 } as const;
 export type Feature = keyof typeof features;
 

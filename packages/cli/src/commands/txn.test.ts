@@ -29,7 +29,18 @@ test('a value that is not a string is its JSON text, with every digit and in the
   expect([code, values]).toEqual([0, ['[]', '{"n":12345678901234567890,"1":[1.0," ] "]}', '{ }', 'false']]);
 });
 
+test('numbers may be written as text', async () => {
+  const atomic = vi.fn();
+  vi.spyOn(connector, 'open').mockResolvedValue({ atomic, close: async () => {} } as unknown as Db);
+  const input = '{"checks":[{"key":"a","version":"7"}],"writes":[{"type":"put","key":"a","value":"","ttl":"5000"}]}';
+  await runInProcess(['txn'], { stdin: inputOf([input]) });
+  expect(atomic.mock.calls[0]?.[0]).toMatchObject({ checks: [{ version: 7 }], writes: [{ ttl: 5000 }] });
+});
+
 test.each([
+  ['{"checks":[{"key":"b","value":"1"}],"checks":[]}', /"checks" appears twice/],
+  ['{"writes":[{"type":"put","key":"a","key":"b","value":""}]}', /"key" appears twice/],
+  ['{"writes":[],\n}', /line 1, column 13: not JSON: remove the comma/],
   ['{"writes":[{"type":"put","key":"a","value":null}]}', /writes\[0\]: "value" is null.*"delete"/],
   ['{"checks":[{"key":"a","value":null}]}', /checks\[0\]: "value" is null.*"version": 0/],
   ['{"writes":[{"type":"put","key":"a","value":1,"valueHex":"00"}]}', /either "value" or "valueHex"/],

@@ -1,4 +1,4 @@
-import { plural } from '@flotilla/base';
+import { parseStrictJson, plural } from '@flotilla/base';
 import type { AtomicRequest, Check, Write } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
 import type { CommandSpec } from '../command-spec.ts';
@@ -9,12 +9,14 @@ import { bytesOfHex, bytesOfText } from '../text/bytes.ts';
 import { decodeInput } from '../transfer/decode.ts';
 import { childrenOf, memberText } from '../transfer/json-text.ts';
 import { readLines } from '../transfer/line-reader.ts';
-import { int64 } from './data-arguments.ts';
+import { int64, wholeNumberOf } from './data-arguments.ts';
 
 /** The `txn` command: one atomic request, as JSON. */
 
 /** Enough for the largest transaction in hexadecimal. */
 const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
+/** The depth of a check or a write. Deeper objects are values, which are stored as written. */
+const FIELD_DEPTH = 3;
 const SHAPE =
   '{"checks": [{"key": "a", "version": 0}], "writes": [{"type": "put", "key": "a", "value": "1"}]}';
 
@@ -55,7 +57,8 @@ function checkOf(given: unknown, source: string): Check {
   const fields = fieldsOf(given, ['key', 'keyHex', 'version', 'createVersion', 'value', 'valueHex']);
   const { key: _key, keyHex: _keyHex, valueHex, ...condition } = fields;
   const value = 'value' in fields || valueHex !== undefined ? { value: valueIn(fields, source) } : {};
-  return { ...condition, ...value, key: bytesIn(fields, 'key') } as Check;
+const versions = numbersIn(fields, ['version', 'createVersion'], (text) => wholeNumberOf(text, 'the version'));
+  return { ...condition, ...versions, ...value, key: bytesIn(fields, 'key') } as Check;
 }
 
 const writeFields = {
@@ -84,7 +87,7 @@ function writeOf(given: unknown, source: string): Write {
     type,
     key: bytesIn(fields, 'key'),
     ...(type === 'put' || type === 'append' ? { value: valueIn(fields, source) } : {}),
-    ...numbersIn(fields, ['ttl', 'initialTtl'], parseDuration),
+    ...numbersIn(fields, ['ttl', 'initialTtl'], (text) => (/^\d+$/.test(text) ? Number(text) : parseDuration(text))),
     ...numbersIn(fields, ['by', 'min', 'max'], int64),
   } as Write;
 }
@@ -104,7 +107,7 @@ function listOf<T>(
 function parseTransaction(text: string): Required<AtomicRequest> {
   if (text.trim() === '') throw new CommandFailure(`the input is empty: expected ${SHAPE}`);
   const fields = fieldsOf(
-    parseOption('not JSON', () => JSON.parse(text)),
+    parseStrictJson(text, FIELD_DEPTH),
     ['checks', 'writes'],
   );
   return { checks: listOf(fields, text, 'checks', checkOf), writes: listOf(fields, text, 'writes', writeOf) };

@@ -11,12 +11,12 @@ import type { Scope } from './scope.ts';
 
 /** The options of `deleteRange`. */
 export interface DeleteRangeOptions extends RangeOptions, CallOptions {
-  /** Keeps the locks and elections of all namespaces. This is slower, because the keys are deleted by name. */
+  /** Keeps the locks, elections and request IDs of all namespaces. This is slower, because the keys are deleted by name. */
   readonly keepLocks?: boolean;
 }
 
 /** Any text can be a namespace. Every version of the client has used these keys. */
-const LOCK_KEY = /flotilla\/(?:lock|election)\//;
+const LOCK_KEY = /flotilla\/(?:lock|election|request)\//;
 const KEYS_PER_STEP = 4096;
 
 /** Returns the number of deleted records. */

@@ -4,7 +4,8 @@ import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
 import type { WriteOptions } from '../options/write.ts';
 import { TransactionBuffer } from '../transactions/buffer.ts';
-import type { Tx, TxRange } from '../transactions/types.ts';
+import { leaseKeyOf } from '../transactions/lease-check.ts';
+import type { Check, Tx, TxRange } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { type JsonCodec, orThrow } from './codec.ts';
 import type { JsonRecord } from './types.ts';
@@ -36,7 +37,7 @@ export class JsonTx<T, Input = T> {
     this.#codec = codec;
   }
 
-  /** The whole transaction, without the view's prefix: for other views, counters and the check of a lease. */
+  /** The whole transaction, without the view's prefix: for other views and counters. */
   get raw(): Tx {
     return this.#tx;
   }
@@ -70,11 +71,13 @@ export class JsonTx<T, Input = T> {
     this.#tx.delete(this.#inner.stored(key));
   }
 
-  /** Adds a condition on a key of the view. The commit fails with `ConflictError` unless it holds. */
-  check(
-    check: { readonly key: Bytes } & ({ readonly version: number } | { readonly createVersion: number }),
-  ): void {
-    this.#tx.check({ ...check, key: this.#inner.stored(check?.key) });
+  /**
+   * Adds a condition on a key of the view, or the check of a lease. The commit fails with `ConflictError` unless it holds.
+   * A `value` is compared as JSON text.
+   */
+  check(check: Check): void {
+    const isOfLease = leaseKeyOf(check?.key) !== undefined;
+    this.#tx.check(isOfLease ? check : { ...check, key: this.#inner.stored(check?.key) });
   }
 
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {

@@ -1,6 +1,7 @@
 import type { ScanRange } from '../calls/ranges.ts';
 import type { InvalidValueError } from '../errors.ts';
 import type { WriteOptions } from '../options/write.ts';
+import type { CallOptions } from '../promise-operations.ts';
 import type { KeyInfo } from '../values.ts';
 import type { StandardSchema } from './schema.ts';
 
@@ -18,6 +19,12 @@ export interface JsonRecord<T> extends KeyInfo {
 
 /** The options of a write in a typed view. Equal values can differ as JSON text, so there is no `ifValue`. */
 export type JsonWriteOptions = Omit<WriteOptions, 'ifValue'>;
+
+/** The options of `update`. */
+export interface JsonUpdateOptions extends CallOptions {
+  /** Sets the time to live in ms. By default the key keeps its expiry. */
+  readonly ttl?: number;
+}
 
 /** The result of a write in a typed view. */
 export interface JsonWriteResult<T> {

@@ -2,16 +2,17 @@ import { type Entries, type PutManyOptions, pairsOf } from '../calls/many-keys.t
 import type { ScanRange } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError, InvalidValueError } from '../errors.ts';
-import { typeName } from '../options/check.ts';
+import { checkOptions, typeName } from '../options/check.ts';
+import { updateRules } from '../options/rules.ts';
 import type { WriteOptions } from '../options/write.ts';
 import type { CallOptions, ReadOptions, WriteResult } from '../promise-operations.ts';
-import type { Tx } from '../transactions/types.ts';
-import type { Bytes, KeyRecord } from '../values.ts';
+import type { CommitOptions, TransactionResult, Tx } from '../transactions/types.ts';
+import type { Bytes, KeyInfo, KeyRecord } from '../values.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
 import { JsonCodec, orThrow } from './codec.ts';
 import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
 import { JsonTx } from './transaction.ts';
-import type { JsonOptions, JsonRecord, JsonScanRange, JsonWriteOptions, JsonWriteResult } from './types.ts';
+import type { JsonOptions, JsonUpdateOptions, JsonRecord, JsonScanRange, JsonWriteOptions, JsonWriteResult } from './types.ts';
 import { type JsonWatch, type JsonWatchOptions, typedWatch } from './watch.ts';
 
 /** The methods of `Db` that a view builds on. */
@@ -24,6 +25,8 @@ interface UntypedCalls {
   scan(options: ScanRange): AsyncIterable<KeyRecord>;
   transaction<R>(body: (tx: Tx) => Promise<R>, options?: CallOptions): Promise<R>;
   watch(options: WatchOptions): Watch;
+ keys(options?: ScanRange): AsyncGenerator<KeyInfo, void, undefined>;
+ count(options?: ScanRange): Promise<number>;
 }
 
 type OnInvalid = ((error: InvalidValueError) => void) | undefined;
@@ -54,7 +57,7 @@ function checkCondition(options: JsonWriteOptions | undefined): void {
  * The keys with a prefix, whose values are JSON of the type `T`. Created by `db.json`. Like a namespace, it adds the
  * prefix to the keys that it is given and removes it from those that it returns. A value that is not JSON or fails the
  * schema causes an `InvalidValueError`. `Input` differs from `T` if the schema has defaults or transforms values.
- * For other calls, such as `count` and `expire`, use `db.namespace` with the same prefix.
+ * For other calls, such as `ttl` and `expire`, use `db.namespace` with the same prefix.
  */
 export class JsonView<T, Input = T> {
   readonly #raw: UntypedCalls;
@@ -121,8 +124,40 @@ export class JsonView<T, Input = T> {
     }
   }
 
+  /** Like `scan`, without reading or validating the values. */
+  keys(options?: ScanRange): AsyncGenerator<KeyInfo, void, undefined> {
+    return this.#raw.keys(options);
+  }
+
+  /** Counts the keys in a range, including those with invalid values; by default, in the whole view. Not a snapshot. */
+  count(options?: ScanRange): Promise<number> {
+    return this.#raw.count(options);
+  }
+
+  /**
+   * Atomically replaces a value by the result of `change`, and returns the new value as `get` would. `change` receives
+   * undefined for an absent key. It runs again after a conflict, so it must have no side effects.
+   */
+  async update(key: Bytes, change: (value: T | undefined) => Input | Promise<Input>, options: JsonUpdateOptions = {}): Promise<T> {
+    if (typeof change !== 'function')
+      throw new InvalidArgumentError(`update needs a function, not ${typeName(change)}: use update(key, (value) => ({ ...value, ...changes }))`);
+    checkOptions('update', options, updateRules);
+    const { ttl, timeout, signal } = options;
+    const body = async (tx: JsonTx<T, Input>): Promise<T> => {
+      const value = await change((await tx.get(key))?.value);
+      if (value === undefined)
+        throw new InvalidArgumentError('the function of update returned undefined: return the new value, or delete the key in a transaction');
+      tx.put(key, value, ttl === undefined ? { keepTtl: true } : { ttl });
+      return ((await tx.get(key)) as JsonRecord<T>).value;
+    };
+    return await this.transaction(body, { timeout, signal } as CallOptions);
+  }
+
+  /** Like `db.transaction` with these options. The `requestId` does not get the view's prefix, so `db.settle` accepts it. */
+  transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options: CommitOptions): Promise<TransactionResult<R>>;
   /** Short for `db.transaction((tx) => body(view.in(tx)))`. The key of a `ConflictError` includes the view's prefix. */
-  transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options?: CallOptions): Promise<R> {
+  transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options?: CallOptions): Promise<R>;
+transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options?: CallOptions): Promise<unknown> {
     return this.#parent.transaction(typeof body === 'function' ? (tx) => body(this.in(tx)) : body, options);
   }
 

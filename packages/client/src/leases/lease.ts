@@ -16,6 +16,7 @@ import { checkOptions } from '../options/check.ts';
 import { leaseRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
+import { leaseCheck } from '../transactions/lease-check.ts';
 import type { Check } from '../transactions/types.ts';
 import { type Bytes, keyOf, textOf, valueBytes, wholeNumber } from '../values.ts';
 
@@ -34,7 +35,7 @@ export interface Lease extends AsyncDisposable {
    * protect writes with `check` or `token`.
    */
   readonly signal: AbortSignal;
-  /** A condition that makes a transaction fail unless the lease is still held at its commit. */
+  /** A condition that makes a transaction fail unless the lease is still held at its commit. It works in any namespace or view. */
   readonly check: Check;
   /** Stops the renewals and deletes the record. `await using` also releases the lease. */
   release(): Promise<void>;
@@ -74,7 +75,7 @@ class HeldLease implements Lease {
 
   constructor(scope: Scope, terms: Terms, token: number, sentAtMs: number) {
     this.token = token;
-    this.check = { key: terms.key, createVersion: token };
+    this.check = leaseCheck(scope.keys, terms.key, token);
     this.#scope = scope;
     this.#terms = terms;
     this.#version = token;

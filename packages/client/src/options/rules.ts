@@ -72,9 +72,18 @@ export const deleteManyRules: OptionRules = {
   suggest: () => 'pass the keys as one array',
 };
 
+export const settleRules: OptionRules = {
+  names: ['requestTtl', ...call],
+  essential: ['requestTtl'],
+  harmful: adviceByName({ 'use "requestTtl", in ms': 'ttl', 'settle has no dry run': PREVIEWS }),
+};
+
 export const transactionRules: OptionRules = {
-  names: call,
+  names: ['requestId', 'requestTtl', 'results', ...call],
+  booleans: ['results'],
+  essential: ['requestId', 'requestTtl'],
   harmful: adviceByName({
+    'use "requestId"': 'idempotencyKey idempotency_key clientRequestToken',
     'pass it in the request or inside the transaction': 'checks writes ttl',
     'a transaction has no dry run': PREVIEWS,
   }),
@@ -155,6 +164,16 @@ export const jsonRules: OptionRules = {
     'pass it to each write': 'ttl',
   }),
   suggest: () => 'use json(prefix, { schema })',
+};
+
+export const updateRules: OptionRules = {
+  names: ['ttl', ...call],
+  essential: ['ttl'],
+  harmful: adviceByName({
+    'use transaction()': `${CONDITIONS} previous initialTtl requestId ${PREVIEWS}`,
+    'use "ttl", in ms': 'ex px expire expires expiresIn expiresAt lease',
+  }),
+  suggest: () => 'use, for example, { ttl: 5000 }',
 };
 
 export const adminReadRules: OptionRules = {

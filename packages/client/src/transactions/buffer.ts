@@ -2,7 +2,7 @@ import { binaryText, compareBytes, keyAfter } from '@flotilla/base';
 import {
   CheckKind,
   foldWrites,
-  hasUpdates,
+  hasUpdates, type IncrementResults,
   ReadLevel,
   supports,
   type TransactionWrite,
@@ -35,6 +35,7 @@ import {
   wholeNumber,
 } from '../values.ts';
 import { waitOf } from './contention.ts';
+import { leaseKeyOf } from './lease-check.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
 import type { Check, ListingTx, TxPutOptions, TxRange } from './types.ts';
 
@@ -59,6 +60,8 @@ export class TransactionBuffer implements ListingTx {
   readonly explicit: PlacedCheck[] = [];
   /** Asynchronous validations of written values, which must succeed before the commit. */
   readonly validations: Promise<unknown>[] = [];
+  /** Set if the commit returns results. It has the increments in the caller's order, and the commit fills in their values. */
+  results: IncrementResults | undefined;
   isOpen = true;
   /** By key, in order. A key has several only if one is an increment or an append. */
   readonly #writes = new Map<string, TransactionWrite[]>();
@@ -232,7 +235,8 @@ export class TransactionBuffer implements ListingTx {
         'a check needs a key and exactly one of version, createVersion and value; version: 0 means absent',
       );
     }
-    const key = this.#stored(check.key);
+    this.#checkOpen();
+const key = leaseKeyOf(check.key) ?? this.#stored(check.key);
     if ('value' in check)
       this.explicit.push({
         kind: CheckKind.value,
@@ -317,7 +321,12 @@ export class TransactionBuffer implements ListingTx {
   #update(update: 'append' | 'increment', key: Uint8Array, value: Uint8Array, options: UpdateOptions): void {
     const initialTtl = initialTtlOf(options);
     const ttl = options.ttl === undefined ? initialTtl || 'keep' : wholeNumber(options.ttl, 'ttl', 1);
-    this.#write({ key, value, ttl, update, isTtlInitial: initialTtl > 0 });
+    let write: TransactionWrite = { key, value, ttl, update, isTtlInitial: initialTtl > 0 };
+    if (update === 'increment' && this.results !== undefined) {
+      write = { ...write, returnsResult: true };
+      this.results.set(write, 0n);
+    }
+    this.#write(write);
   }
 
   /** Buffers a write. An update is never replaced, because it can fail the transaction. */
@@ -351,7 +360,7 @@ export class TransactionBuffer implements ListingTx {
     const replacedAt = writes.findLastIndex(({ update }) => update === undefined);
     const result = foldWrites(key, record?.value, writes.slice(Math.max(0, replacedAt)));
     const name = this.#scope.keys.visible(key).slice();
-    if ('reason' in result) throw updateError(result.reason, textOf(name), result.write.value as Uint8Array);
+    if ('reason' in result) throw updateError(result.reason, textOf(name), result.write.value as Uint8Array, result.current);
     return result.value && new KeyRecord(textOf(name), name, result.value, 0, 0);
   }
 

@@ -1,5 +1,5 @@
 import { formatBytes } from '@flotilla/base';
-import { CheckKind, partBytes, ReadLevel, Status, transactionLimits } from '@flotilla/wire';
+import { CheckKind, type IncrementResults, resultCount, partBytes, ReadLevel, Status, transactionLimits } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import {
   type Conflict,
@@ -23,32 +23,36 @@ function checkLimits({ checks, writes }: TransactionRequest): void {
     problem = `${checks.length} reads and checks (limit ${transactionLimits.checks})`;
   else if (bytes > transactionLimits.bytes)
     problem = `${formatBytes(bytes)} (limit ${formatBytes(transactionLimits.bytes)})`;
+  else if (resultCount(writes) > transactionLimits.results)
+ problem = `${resultCount(writes)} increments with results (limit ${transactionLimits.results})`;
   else return;
   throw new InvalidArgumentError(
     `the transaction has ${problem}: nothing was applied; split it into smaller ones`,
   );
 }
 
-/** Commits a transaction, or returns the check that did not hold. */
+/** Commits a transaction, or returns the check that did not hold. A commit adds the results of its increments to `results`. */
 export async function commit(
   scope: Scope,
   request: TransactionRequest,
   options: CallOptions,
+ results?: IncrementResults,
 ): Promise<Conflict | undefined> {
   const { core } = scope;
   checkLimits(request);
   const deadlineMs = core.deadlineMs(options.timeout);
-  const { conflict, failedUpdate } = await runToEnd(
+  const { conflict, failedUpdate, results: returned } = await runToEnd(
     options.signal,
     (done) => new TransactionCommit(core, request, deadlineMs, done),
   );
+  for (const [write, value] of returned) results?.set(write, value);
   if (failedUpdate === undefined) return conflict;
   // A check in another group may have failed too. It takes precedence: the update may stem from a stale read.
   const timeout = Math.max(1, Math.ceil(deadlineMs - core.ports.clock.monoMs()));
   const stale = await commit(scope, { ...request, writes: [] }, { ...options, timeout });
   if (stale !== undefined) return stale;
-  const { reason, write } = failedUpdate;
-  throw updateError(reason, textOf(scope.keys.visible(write.key)), write.value as Uint8Array);
+  const { reason, write, current } = failedUpdate;
+  throw updateError(reason, textOf(scope.keys.visible(write.key)), write.value as Uint8Array, current);
 }
 
 /** Validates the reads of a transaction that has no writes. */
@@ -76,7 +80,7 @@ export async function validate(
 }
 
 export function conflictError({ keys }: Scope, { check, version }: Conflict): ConflictError {
-  const key = textOf(keys.visible(check.key));
+  const key = keys.nameOf(check.key);
   switch (check.kind) {
     case CheckKind.version:
       return new ConflictError(key, check.version, version);

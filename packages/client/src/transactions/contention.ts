@@ -5,7 +5,6 @@ import type { ClientFailure, Contender, Footprint } from '../core/index.ts';
 import { DeadlineError, errorOf } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
-import { textOf } from '../values.ts';
 
 /** Resolves when a wait of the contender ends. */
 export function waitOf(
@@ -36,7 +35,7 @@ export function withContendedKey({ core, keys }: Scope, contender: Contender, er
   // A timer can fire a moment early.
   const isOver = core.ports.clock.monoMs() >= contender.waitsUntilMs - 2;
   if (!(error instanceof DeadlineError) || contendedKey === undefined || !isOver) return error;
-  const key = textOf(keys.visible(contendedKey));
+  const key = keys.nameOf(contendedKey);
   return new DeadlineError(
     `the transaction timed out under contention for "${key}", after ${plural(contender.conflicts, 'conflict')}: ` +
       `${error.message}; ${adviceFor(contendedKey, contender.lastRun)}spread the load over more keys, or increase the timeout`,

@@ -10,9 +10,30 @@ import { traced } from '../telemetry.ts';
 import { TransactionBuffer } from './buffer.ts';
 import { commit, conflictError, validate } from './commit.ts';
 import { waitOf, withContendedKey } from './contention.ts';
-import type { AtomicRequest, ListingTx, OpenTx, Tx, Write } from './types.ts';
+import { digestOf, Receipt } from './receipt.ts';
+import type { AtomicRequest, CommitOptions, CommitResult, TransactionResult, ListingTx, Tx, Write } from './types.ts';
 
 /** The three ways to run a transaction. */
+
+type Options = Partial<CommitOptions>;
+
+const REPEATED = Object.freeze({ repeated: true, increments: Object.freeze([]) });
+
+/** An ID that is undefined by mistake must not make a retry unsafe, so it is an error. */
+function receiptOf(scope: Scope, options: Options): Receipt | undefined {
+  if ('requestId' in Object(options)) return new Receipt(scope, options.requestId, options);
+  if (options.requestTtl !== undefined) throw new InvalidArgumentError('requestTtl needs a requestId: add one');
+  return undefined;
+}
+
+function returnsResult({ requestId, results }: Options): boolean {
+  return requestId !== undefined || results !== undefined;
+}
+
+function resultOf({ keys }: Scope, { results }: TransactionBuffer): CommitResult & { readonly repeated: false } {
+  const increments = Array.from(results ?? [], ([{ key }, sum]) => ({ key: keys.nameOf(key), value: Number(sum), text: String(sum) }));
+  return { repeated: false, increments };
+}
 
 /**
  * Returns the checks and writes of a transaction. Explicit checks come first, so that a part reports them before a
@@ -25,14 +46,16 @@ function footprintOf(tx: TransactionBuffer): Footprint {
 function finish(
   scope: Scope,
   tx: TransactionBuffer,
-  { checks, writes }: Footprint,
+  run: Footprint,
   contender: Contender,
   options: CallOptions,
+ receipt: Receipt | undefined,
 ): Promise<Conflict | undefined> {
   const { priority, tickets } = contender;
-  contender.lastRun = { checks, writes };
+  contender.lastRun = run;
+ const { checks, writes } = receipt?.addTo(run) ?? run;
   const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
-  return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, tickets }, options);
+  return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, tickets }, options, tx.results);
 }
 
 /** Returns a conflict unless the body saw consistent data. If that stays unknown, the error that says why is thrown. */
@@ -66,20 +89,32 @@ async function refuse({ core }: Scope): Promise<never> {
 export async function runTransaction<T>(
   scope: Scope,
   body: (tx: ListingTx) => Promise<T>,
-  options: CallOptions,
-): Promise<T> {
+  options: Options,
+): Promise<T | TransactionResult<T>> {
   if (typeof body !== 'function')
     throw new InvalidArgumentError(
       `a transaction needs a function, not ${typeName(body)}: use transaction(async (tx) => ...), or atomic()`,
     );
   checkOptions('transaction', options, transactionRules);
+  const receipt = receiptOf(scope, options);
+  if (receipt !== undefined) return (await receipt.once(() => contend(scope, body, receipt.options, receipt))) ?? REPEATED;
+  const result = await contend(scope, body, options, undefined);
+  return returnsResult(options) ? result : result.value;
+}
+
+async function contend<T>(
+  scope: Scope,
+  body: (tx: ListingTx) => Promise<T>,
+  options: Options,
+  receipt: Receipt | undefined,
+): Promise<TransactionResult<T> & { readonly repeated: false }> {
   const timeoutMs = timeoutOf(options) ?? scope.core.settings.timeoutMs;
   if (ROUND_TRIPS * scope.core.backlogMs > timeoutMs) await refuse(scope);
   const contender = new Contender(scope.core, timeoutMs);
   try {
-    const { value, run } = await runUntilValid(scope, body, options, contender);
+    const { value, run, tx } = await runUntilValid(scope, body, options, contender, receipt);
     contender.end(run);
-    return value;
+    return { ...resultOf(scope, tx), value };
   } catch (error) {
     contender.end(undefined);
     throw withContendedKey(scope, contender, error);
@@ -89,9 +124,10 @@ export async function runTransaction<T>(
 async function runUntilValid<T>(
   scope: Scope,
   body: (tx: ListingTx) => Promise<T>,
-  options: CallOptions,
+  options: Options,
   contender: Contender,
-): Promise<{ readonly value: T; readonly run: Footprint }> {
+ receipt: Receipt | undefined,
+): Promise<{ readonly tx: TransactionBuffer; readonly value: T; readonly run: Footprint }> {
   const limit = new TimeLimit(
     scope.core,
     options,
@@ -100,6 +136,7 @@ async function runUntilValid<T>(
   for (;;) {
     checkSignal(options.signal);
     const tx = new TransactionBuffer(scope, () => limit.next(), contender);
+if (options.results === true) tx.results = new Map();
     let end: { readonly value: T } | { readonly thrown: unknown };
     try {
       end = { value: await body(tx) };
@@ -112,9 +149,9 @@ async function runUntilValid<T>(
     const run = footprintOf(tx);
     let conflict: Conflict | undefined;
     if ('value' in end) {
-      conflict = await finish(scope, tx, run, contender, limit.next());
-      if (conflict === undefined) return { value: end.value, run };
-      if (tx.explicit.includes(conflict.check)) throw conflictError(scope, conflict);
+      conflict = await finish(scope, tx, run, contender, limit.next(), receipt);
+      if (conflict === undefined) return { value: end.value, run, tx };
+      if (tx.explicit.includes(conflict.check) || receipt?.owns(conflict.check)) throw conflictError(scope, conflict);
     } else {
       conflict = await staleRead(scope, tx, contender.priority, limit, end.thrown);
       if (conflict === undefined) throw end.thrown;
@@ -125,37 +162,51 @@ async function runUntilValid<T>(
 }
 
 /** The timeout applies to each read and to the commit. */
-export class OpenTransaction extends TransactionBuffer implements OpenTx {
+export class OpenTransaction extends TransactionBuffer {
   readonly #scope: Scope;
   readonly #options: CallOptions & { readonly timeout: number };
   readonly #priority: number;
+ readonly #receipt: Receipt | undefined;
+ readonly #returnsResult: boolean;
 
-  constructor(scope: Scope, options: CallOptions) {
+  constructor(scope: Scope, options: Options) {
     checkOptions('a transaction', options, transactionRules);
-    const timeout = timeoutOf(options) ?? scope.core.settings.timeoutMs;
+    const receipt = receiptOf(scope, options);
+const timeout = timeoutOf(receipt?.options ?? options) ?? scope.core.settings.timeoutMs;
     const known = options.signal === undefined ? { timeout } : { timeout, signal: options.signal };
     super(scope, () => known);
     this.#scope = scope;
     this.#options = known;
     this.#priority = newPriority(scope.core);
+this.#receipt = receipt;
+this.#returnsResult = returnsResult(options);
+if (options.results === true) this.results = new Map();
   }
 
-  commit(): Promise<void> {
-    return traced(this.#scope, 'commit', this.apply());
+  commit(): Promise<CommitResult | undefined> {
+    return traced(this.#scope, 'commit', this.apply(false));
   }
 
-  /** Commits without publishing a call. */
-  async apply(): Promise<void> {
+  /** Commits without publishing a call. The repeat of an atomic request must have the same checks and writes. */
+  async apply(isAtomic: boolean): Promise<CommitResult | undefined> {
     if (!this.isOpen) throw new InvalidArgumentError('the transaction has already ended: begin a new one');
     this.isOpen = false;
     for (const validation of this.validations) await validation;
-    const scope = this.#scope;
     const run = footprintOf(this);
+    const receipt = this.#receipt;
+    if (receipt === undefined) return await this.#commit(run);
+    if (isAtomic) receipt.digest = digestOf(run);
+    return (await receipt.once(() => this.#commit(run))) ?? REPEATED;
+  }
+
+  async #commit(run: Footprint): Promise<CommitResult | undefined> {
+    const scope = this.#scope;
     const contender = new Contender(scope.core, this.#options.timeout, this.#priority);
     try {
-      const conflict = await finish(scope, this, run, contender, this.#options);
+      const conflict = await finish(scope, this, run, contender, this.#options, this.#receipt);
       if (conflict !== undefined) throw conflictError(scope, conflict);
       contender.end(run);
+ return this.#returnsResult ? resultOf(scope, this) : undefined;
     } catch (error) {
       contender.end(undefined);
       throw withContendedKey(scope, contender, error);
@@ -194,7 +245,7 @@ function addWrite(tx: Tx, write: Write): void {
   }
 }
 
-export async function runAtomic(scope: Scope, request: AtomicRequest, options: CallOptions): Promise<void> {
+export async function runAtomic(scope: Scope, request: AtomicRequest, options: Options): Promise<CommitResult | undefined> {
   const {
     checks = [],
     writes,
@@ -203,11 +254,11 @@ export async function runAtomic(scope: Scope, request: AtomicRequest, options: C
   // A misspelled list of checks must not make the writes unconditional.
   if (!Array.isArray(checks) || !Array.isArray(writes) || Object.keys(rest).length > 0) {
     throw new InvalidArgumentError(
-      'atomic needs exactly { checks, writes }, both arrays; checks may be omitted',
+      'atomic needs exactly { checks, writes }, both arrays; checks may be omitted, and requestId belongs in the options',
     );
   }
   const tx = new OpenTransaction(scope, options);
   for (const check of checks) tx.check(check);
   for (const write of writes) addWrite(tx, write);
-  await tx.apply();
+  return await tx.apply(true);
 }

@@ -1,5 +1,6 @@
 import type { IncrementBounds, UpdateOptions } from '../options/update.ts';
 import type { WriteOptions } from '../options/write.ts';
+import type { CallOptions } from '../promise-operations.ts';
 import type { Bytes, ColdRecord, KeyInfo, KeyRecord, RangeOptions } from '../values.ts';
 
 /** A condition of a transaction. A version of 0 means that the key is absent. */
@@ -24,6 +25,45 @@ export interface AtomicRequest {
   /** Applied together, or not at all. */
   readonly writes: readonly Write[];
 }
+
+/** The options of `settle`. */
+export interface SettleOptions extends CallOptions {
+  /** How long the cluster remembers the request ID, in ms. Default and minimum: one hour. */
+  readonly requestTtl?: number;
+}
+
+/** The options with which a commit returns a {@link CommitResult}. At least one of `requestId` and `results` is required. */
+export type CommitOptions = SettleOptions & {
+  /** Of all commits with this ID, from any process, at most one is applied. The timeout is then at most 10 minutes. */
+  readonly requestId?: string;
+  /** Returns the results of the increments, at most 100. Such increments do not share their locks between groups. */
+  readonly results?: boolean;
+} & ({ readonly requestId: string } | { readonly results: boolean });
+
+/** The result of an increment in a transaction. */
+export interface IncrementedValue {
+  /** The key of the increment. */
+  readonly key: string;
+  /** The value after this increment. Beyond 2^53 it is rounded; use `text`. */
+  readonly value: number;
+  /** The exact value in decimal. */
+  readonly text: string;
+}
+
+/** The result of a commit with {@link CommitOptions}. */
+export interface CommitResult {
+  /** An earlier call with the same `requestId` was applied, and this one changed nothing. */
+  readonly repeated: boolean;
+  /** With `results: true`, one for each increment, in order. Empty otherwise, and if `repeated` is true. */
+  readonly increments: readonly IncrementedValue[];
+}
+
+/** The result of `transaction` with {@link CommitOptions}. `value` is what the body returned, unless the call is a repeat. */
+export type TransactionResult<T> = CommitResult &
+  ({ readonly repeated: false; readonly value: T } | { readonly repeated: true; readonly value?: undefined });
+
+/** A transaction from `begin` with {@link CommitOptions}. */
+export type ReportingTx = ListingTx & Omit<OpenTx, 'commit'> & { commit(): Promise<CommitResult> };
 
 /** The options of a put in a transaction. */
 export interface TxPutOptions extends Pick<WriteOptions, 'ttl' | 'keepTtl'> {

@@ -252,7 +252,7 @@ export class BatchApplier {
     }
     row ??= this.#sessions.create(shard, this.#session, this.#sessionMix);
     const executor = this.#executor;
-    executor.run(shard, command as SessionCommand, now);
+    executor.run(shard, command as SessionCommand, now, format);
     row.storeResult(seq, this.#floor, shard.revision, executor.outcome);
     this.#sessions.touch(row);
     if (out !== undefined) writeOutcome(out, executor.outcome);

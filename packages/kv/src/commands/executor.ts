@@ -7,7 +7,7 @@ import {
   Flag,
   limits,
   Op,
-  Status,
+  Status, supports,
   type TransactionCommand,
   WAITER_BYTES,
 } from '@flotilla/wire';
@@ -59,7 +59,8 @@ export class Executor {
     this.#locks = locks;
   }
 
-  run(shard: Shard, command: SessionCommand, now: number): void {
+  /** `format` is the entry's. */
+  run(shard: Shard, command: SessionCommand, now: number, format: number): void {
     shard.advanceRevision();
     if (command.op === Op.deleteRange) {
       this.#deleteRange(shard, command, now);
@@ -89,7 +90,7 @@ export class Executor {
         this.#append(shard, command, now);
         return;
       case Op.increment:
-        this.#increment(shard, command, now);
+        this.#increment(shard, command, now, format);
         return;
       case Op.acquire:
         this.#acquire(shard, command, now);
@@ -190,12 +191,14 @@ export class Executor {
     this.#write(shard, command, now, records.expiresAt, old, command.value);
   }
 
-  #increment(shard: Shard, command: Command, now: number): void {
+  #increment(shard: Shard, command: Command, now: number, format: number): void {
     const records = this.#records;
     const add = (command.flags & Flag.bounds) === 0 ? addDecimals : addWithin;
-    const sum = add(records.version === 0 ? ZERO_TEXT : records.value(), command.value);
+    const current = records.version === 0 ? ZERO_TEXT : records.value();
+const sum = add(current, command.value);
     if (typeof sum === 'number') {
-      this.#setOutcome(sum, 0);
+      const isReported = sum === Status.outOfRange && supports(format, 'incrementResults');
+this.#setOutcome(sum, 0, isReported ? new Uint8Array(current) : EMPTY_BYTES);
       return;
     }
     this.#write(shard, command, now, records.expiresAt, EMPTY_BYTES, sum, sum);

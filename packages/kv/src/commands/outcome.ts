@@ -14,7 +14,7 @@ import { setU16, setU32 } from '../records/fields.ts';
 /**
  * The results of executed commands, which session rows store. `extra` is the new value for an increment,
  * count u32 · next bytes16 for a range delete, reason u8 · shard u16 · index u32 for a failed transaction, and
- * otherwise empty.
+ * the results of its increments for another. From format 4, a violated bound appends the current value.
  */
 export type StoredStatus =
   | typeof Status.ok
@@ -41,8 +41,11 @@ export function emptyOutcome(): Outcome {
 /** The command has met a cold value. Once this is recorded, no delayed copy can execute it. */
 export const COLD_OUTCOME: Readonly<Outcome> = { status: Status.notReady, version: 0, extra: EMPTY_BYTES };
 
-export function failedTransaction(reason: TransactionFailure, shard = 0, index = 0, number = 0): Outcome {
-  const extra = new Uint8Array(7);
+const FAILURE_BYTES = 7;
+
+export function failedTransaction(reason: TransactionFailure, shard = 0, index = 0, number = 0, current: Uint8Array = EMPTY_BYTES): Outcome {
+  const extra = new Uint8Array(FAILURE_BYTES + current.length);
+ extra.set(current, FAILURE_BYTES);
   extra[0] = reason;
   setU16(extra, 1, shard);
   setU32(extra, 3, index);
@@ -65,14 +68,20 @@ export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
       out.u53(outcome.version);
       out.raw(outcome.extra);
       return;
-    case Status.transactionFailed:
-      out.u8(Status.transactionFailed);
-      out.raw(outcome.extra);
+    case Status.transactionFailed: {
+      const current = outcome.extra.subarray(FAILURE_BYTES);
+      out.u8(current.length === 0 ? Status.transactionFailed : Status.transactionFailedWithValue);
+      out.raw(outcome.extra.subarray(0, FAILURE_BYTES));
       out.u53(outcome.version);
+      if (current.length > 0) out.bytes16(current);
+      return;
+    }
+    case Status.outOfRange:
+      out.u8(outcome.extra.length === 0 ? Status.outOfRange : Status.outOfRangeWithValue);
+      if (outcome.extra.length > 0) out.bytes16(outcome.extra);
       return;
     case Status.notANumber:
     case Status.overflow:
-    case Status.outOfRange:
     case Status.tooLarge:
       writeStatus(out, outcome.status);
       return;

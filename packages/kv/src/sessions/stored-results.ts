@@ -18,7 +18,7 @@ export class StoredResults {
   readonly #numbers: number[] = [];
   #first = 0;
   #end = 0;
-  /** Extra payloads by sequence number. Only increments and range deletes have one. */
+  /** Extra payloads by sequence number. Most results have none. */
   #extras: Map<number, Uint8Array> | undefined;
   #extraBytes = 0;
 

@@ -4,7 +4,7 @@ import {
   type Attempt,
   type Commit,
   encodeTransactionCommand,
-  Op,
+  Op, encodeIncrementResults, type IncrementResults,
   type Part,
   type Prepare,
   partBytes,
@@ -99,6 +99,7 @@ export class TransactionApplier {
   readonly #sharedCounts: TransactionCounts | undefined;
   /** Set while a caller awaits the answer. */
   #counts: TransactionCounts | undefined;
+  readonly #results: IncrementResults = new Map();
   #entryFormat = 0;
   #stamp = 0;
   #work = 0;
@@ -143,6 +144,7 @@ export class TransactionApplier {
     this.#counts = out && this.#sharedCounts;
     this.#validator.begin(this.#format());
     const answer = this.#answer(shard, command, body);
+    if (this.#results.size > 0) this.#results.clear();
     if (out !== undefined) writeAnswer(out, answer);
     return this.#work + this.#validator.bytes;
   }
@@ -224,7 +226,7 @@ export class TransactionApplier {
     const stored = part === command.part ? body : encodeTransactionCommand({ ...command, part });
     if (intentBytes + stored.length > transactionLimits.intentBytesPerShard) return FULL;
     this.#table.addIntent(shard, { ...command, part }, stored, this.#now(shard));
-    return OK;
+    return this.#success([command.part]);
   }
 
   /** The commit point. The home's group takes no locks: it validates and writes in this one step. */
@@ -248,12 +250,17 @@ export class TransactionApplier {
     if (isDistributed) this.#table.addDecision(home, command);
     this.#table.committed.push(priority);
     if (this.#counts !== undefined) this.#counts.committed++;
-    return OK;
+    return this.#success(parts);
+  }
+
+  #success(parts: readonly Part[]): Outcome {
+    return this.#results.size === 0 ? OK : { ...OK, extra: encodeIncrementResults(parts, this.#results) };
   }
 
   #evaluate(part: Part): Part | Outcome {
     const shard = this.#shards.get(part.shard) as Shard;
-    return evaluateUpdates(this.#records, shard, part, this.#now(shard));
+const results = supports(this.#entryFormat, 'incrementResults') ? this.#results : undefined;
+    return evaluateUpdates(this.#records, shard, part, this.#now(shard), transactionLimits.bytes, results);
   }
 
   /** Returns undefined if this group serves all parts at their depths. */

@@ -18,12 +18,12 @@ function groupAt(format: number): Rig {
   return rig;
 }
 
-function commit(rig: Rig, seq: number, writes: TransactionWrite[]) {
+function commit(rig: Rig, seq: number, writes: TransactionWrite[], format = rig.group.format) {
   const attempt = { session: sessionOf(rig.now, 50), floor: 0, seq };
   const parts = [{ shard: 0, checks: [], writes }];
   const fields = transactionFields(0, { op: Op.commit, attempt, priority: 1, participants: [], parts });
   return readResult(
-    rig.apply(batchOf([command({ ...fields, epoch: EPOCH })], NO_SESSION, 0, rig.group.format)),
+    rig.apply(batchOf([command({ ...fields, epoch: EPOCH })], NO_SESSION, 0, format)),
   );
 }
 
@@ -72,4 +72,22 @@ test('the results of appends count towards the size of a part', () => {
   const appends = keys.map((key): TransactionWrite => ({ key, value: key, ttl: 'keep', update: 'append' }));
   expect(commit(rig, 4, appends)).toMatchObject({ reason: TransactionFailure.tooLarge });
   expect(commit(rig, 5, new Array(1_000).fill(appends[0])).status).toBe(Status.ok);
+});
+
+test('only entries of format 4 report values, and a retry gets the same ones', () => {
+  const rig = groupAt(4);
+  const reported: TransactionWrite = { ...add('5'), returnsResult: true };
+  const plain = (format: number) => {
+    const increment = command({ op: Op.increment, key: bytes('n'), value: bytes('1,,0'), flags: Flag.bounds });
+    return readResult(rig.apply(batchOf([increment], sessionOf(rig.now, format), 0, format)));
+  };
+  expect(commit(rig, 1, [reported], 3).status).toBe(Status.refused);
+  expect(commit(rig, 1, new Array(101).fill(reported)).status).toBe(Status.refused);
+  for (let copy = 0; copy < 2; copy++) {
+    expect(commit(rig, 2, [reported])).toMatchObject({ value: Uint8Array.of(5, 0, 0, 0, 0, 0, 0, 0) });
+    expect(commit(rig, 3, [add('1,,0')])).toMatchObject({ current: bytes('5') });
+    expect(commit(rig, 4, [add('1,,0')], 3)).not.toHaveProperty('current');
+    expect([plain(3), plain(4)]).toEqual([{ status: Status.outOfRange }, { status: Status.outOfRange, current: bytes('5') }]);
+    commit(rig, 5, [add('1')]);
+  }
 });

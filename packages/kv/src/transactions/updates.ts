@@ -1,7 +1,7 @@
 import { binaryText, groupBy } from '@flotilla/base';
 import {
   foldWrites,
-  hasUpdates,
+  hasUpdates, type IncrementResults,
   type Part,
   partBytes,
   TransactionFailure,
@@ -15,7 +15,7 @@ import { valueOrPlaceholder } from '../tiering/stub.ts';
 
 /**
  * Replaces the increments and appends of a validated part by puts of their results, or returns why one fails. It
- * changes nothing.
+ * changes no record. With `results`, it reports values: those of increments there, and the current one in a failure.
  */
 export function evaluateUpdates(
   records: RecordTable,
@@ -23,6 +23,7 @@ export function evaluateUpdates(
   part: Part,
   now: number,
   bytesMax: number = transactionLimits.bytes,
+ results?: IncrementResults,
 ): Part | Outcome {
   if (!hasUpdates(part.writes)) return part;
   const writes: TransactionWrite[] = [];
@@ -34,9 +35,10 @@ export function evaluateUpdates(
       key,
       records.version === 0 ? undefined : valueOrPlaceholder(records.stored),
       ofKey,
+ results,
     );
     if ('reason' in result)
-      return failedTransaction(result.reason, shard.number, part.writes.indexOf(result.write));
+      return failedTransaction(result.reason, shard.number, part.writes.indexOf(result.write), 0, results && result.current);
     writes.push(result);
   }
   const evaluated = { ...part, writes };

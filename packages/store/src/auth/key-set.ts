@@ -1,7 +1,7 @@
 import { compareBytes, concatBytes, prefixEnd, startsWithBytes, utf8Encode } from '@flotilla/base';
 
-/** Where clients store locks and elections by name. Sorted. */
-const NAMED_SPACES = ['flotilla/election/', 'flotilla/lock/'].map(utf8Encode);
+/** Where clients store locks, elections and the receipts of requests by name. Sorted. */
+const NAMED_SPACES = ['flotilla/election/', 'flotilla/lock/', 'flotilla/request/'].map(utf8Encode);
 
 /** A key range. `to` is exclusive; undefined means unbounded. */
 interface Range {
@@ -53,7 +53,7 @@ function reaches({ to }: Range, bound: Uint8Array | undefined): boolean {
 }
 
 /**
- * Returns the key ranges that a granted prefix covers. A prefix covers its keys, and the locks and elections whose
+ * Returns the key ranges that a granted prefix covers. A prefix covers its keys, and the locks, elections and receipts whose
  * names start with it. It does not cover the others just because their keys start with it, as they do with `f`.
  */
 function rangesOf(prefix: Uint8Array): Range[] {

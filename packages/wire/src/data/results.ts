@@ -8,7 +8,7 @@ import { protocolSupports } from '../versions.ts';
  */
 
 export const Status = {
-  /** version u53 · value bytes32 (result of an increment; empty otherwise). */
+  /** version u53 · value bytes32 (result of an increment, or those of a transaction; empty otherwise). */
   ok: 0,
   /** A condition failed: actual version u53 (0: absent). */
   conflict: 1,
@@ -58,6 +58,10 @@ export const Status = {
   transactionFailed: 64,
   /** The result of an increment would be outside its bounds: nothing changed. Since format 3. */
   outOfRange: 65,
+  /** Like `outOfRange`, and decoded as such, followed by the current value bytes16. Only for entries since format 4. */
+  outOfRangeWithValue: 66,
+  /** The same extension of `transactionFailed`. */
+  transactionFailedWithValue: 67,
   /** The session has never executed a command in this shard, and never will. Only for entries since format 4. */
   sessionTooOld: 70,
   /** The shard has no such feed, or not all events after the position. Since format 2. */
@@ -97,6 +101,8 @@ export interface FailedTransaction {
   readonly shard: number;
   readonly index: number;
   readonly number: number;
+  /** The value at which an increment violated its bounds. */
+  readonly current?: Uint8Array;
 }
 
 /** The command was not executed, and may be sent again after a while. */
@@ -104,6 +110,7 @@ export type WaitStatus = typeof Status.notReady | typeof Status.tooManySessions 
 
 export type Result =
   | FailedTransaction
+  | { readonly status: typeof Status.outOfRange; readonly current?: Uint8Array }
   | {
       readonly status: typeof Status.split;
       readonly depth: number;
@@ -148,7 +155,6 @@ export type Result =
         | typeof Status.badSession
         | typeof Status.notANumber
         | typeof Status.overflow
-        | typeof Status.outOfRange
         | typeof Status.tooLarge
         | typeof Status.cursorExpired
         | typeof Status.tooManyFeeds
@@ -346,13 +352,17 @@ export function readResult(from: Reader): Result {
       }
       return { status: Status.page, records, more: from.bool() };
     }
+    case Status.outOfRangeWithValue:
+      return { status: Status.outOfRange, current: from.bytes16(limits.keyBytes) };
     case Status.transactionFailed:
+    case Status.transactionFailedWithValue:
       return {
-        status,
+        status: Status.transactionFailed,
         reason: readFailure(from),
         shard: from.u16(),
         index: from.u32(),
         number: from.u53(),
+ ...(status === Status.transactionFailed ? {} : { current: from.bytes16(limits.keyBytes) }),
       };
     case Status.split:
       return { status, depth: from.u8(), epoch: from.u32(), revision: from.u53() };

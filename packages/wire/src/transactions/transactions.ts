@@ -58,9 +58,11 @@ export interface TransactionWrite {
   readonly update?: 'append' | 'increment';
   /** An update sets `ttl` only if it creates the key. */
   readonly isTtlInitial?: boolean;
+  /** The answer has the result of this increment, which therefore shares no lock. Since format 4. */
+  readonly returnsResult?: true;
 }
 
-const WriteKind = { delete: 0, put: 1, append: 2, increment: 3 } as const;
+const WriteKind = { delete: 0, put: 1, append: 2, increment: 3, incrementWithResult: 4 } as const;
 const ExpiryKind = { set: 0, keep: 1, initial: 2, aligned: 3 } as const;
 
 /** The checks and writes of a transaction in one shard. */
@@ -129,12 +131,17 @@ export function partsOf(command: TransactionCommand): readonly Part[] {
 /** The oldest entry format that can express a transaction with these writes. */
 export function formatOfWrites(writes: readonly TransactionWrite[]): number {
   if (writes.some(({ alignTo }) => alignTo !== undefined)) return features.exactExpiry;
+  if (resultCount(writes) > 0) return features.incrementResults;
   if (writes.length > transactionLimits.writesInFormat2) return features.largeTransactions;
   return hasUpdates(writes) ? features.updates : features.transactions;
 }
 
 export function hasUpdates(writes: readonly TransactionWrite[]): boolean {
   return writes.some(({ update }) => update !== undefined);
+}
+
+export function resultCount(writes: readonly TransactionWrite[]): number {
+  return writes.reduce((count, { returnsResult }) => (returnsResult ? count + 1 : count), 0);
 }
 
 function writesMax(format: number): number {
@@ -183,9 +190,10 @@ function writePart(out: Writer, part: Part): void {
     out.u16(check.count);
   }
   out.u16(writes.length);
-  for (const { key, value, ttl, update, isTtlInitial, alignTo } of writes) {
+  for (const { key, value, ttl, update, isTtlInitial, alignTo, returnsResult } of writes) {
     out.bytes16(key);
-    out.u8(value === undefined ? WriteKind.delete : WriteKind[update ?? 'put']);
+    if (returnsResult) out.u8(WriteKind.incrementWithResult);
+ else     out.u8(value === undefined ? WriteKind.delete : WriteKind[update ?? 'put']);
     if (value === undefined) continue;
     if (alignTo !== undefined) out.u8(ExpiryKind.aligned);
     else
@@ -233,7 +241,8 @@ function readWrite(from: Reader, format: number): TransactionWrite {
   const kind = from.u8();
   if (kind === WriteKind.delete) return { key, value: undefined, ttl: 0 };
   const isUpdate = kind !== WriteKind.put;
-  if (isUpdate && (kind > WriteKind.increment || !supports(format, 'updates')))
+  const kindMax = supports(format, 'incrementResults') ? WriteKind.incrementWithResult : WriteKind.increment;
+  if (isUpdate && (kind > kindMax || !supports(format, 'updates')))
     throw new DecodeError(`unknown write kind ${kind}`, { kind });
   const expiry = from.u8();
   if (expiry === ExpiryKind.aligned && !isUpdate && supports(format, 'exactExpiry'))
@@ -244,7 +253,8 @@ function readWrite(from: Reader, format: number): TransactionWrite {
   const value = from.bytes32(limits.valueBytes);
   if (!isUpdate) return { key, value, ttl };
   const update = kind === WriteKind.append ? 'append' : 'increment';
-  return { key, value, ttl, update, isTtlInitial: expiry === ExpiryKind.initial };
+  const write: TransactionWrite = { key, value, ttl, update, isTtlInitial: expiry === ExpiryKind.initial };
+ return kind === WriteKind.incrementWithResult ? { ...write, returnsResult: true } : write;
 }
 
 function readPart(from: Reader, format: number): Part {
@@ -353,12 +363,15 @@ export function readTransactionCommand(
     return `its first part is not that of shard ${shardOfField(shard)}`;
   let checks = 0;
   let writes = 0;
+  let results = 0;
   for (const part of parts) {
     checks += part.checks.length;
     writes += part.writes.length;
+ results += resultCount(part.writes);
     const count = shardCount << (part.depth ?? 0);
     if (part.shard >= count) return `shard ${part.shard} of a cluster that has ${count}`;
   }
+  if (results > transactionLimits.results) return `a transaction with ${results} results`;
   const isLarge = checks > transactionLimits.checks || writes > writesMax(format);
   return isLarge ? `a transaction of ${checks} checks and ${writes} writes` : command;
 }

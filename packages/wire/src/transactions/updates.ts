@@ -1,5 +1,5 @@
 import { binaryText, groupBy } from '@flotilla/base';
-import { addWithin } from '../data/decimal.ts';
+import { addWithin, counterValue } from '../data/decimal.ts';
 import { Status, TransactionFailure } from '../data/results.ts';
 import { limits } from '../limits.ts';
 import { CheckKind, hasUpdates, type Part, type TransactionWrite } from './transactions.ts';
@@ -8,6 +8,35 @@ import { CheckKind, hasUpdates, type Part, type TransactionWrite } from './trans
 export interface FailedUpdate {
   readonly reason: TransactionFailure;
   readonly write: TransactionWrite;
+  /** The value at which an increment violated its bounds. */
+  readonly current?: Uint8Array | undefined;
+}
+
+/** The results of the increments that have `returnsResult`. */
+export type IncrementResults = Map<TransactionWrite, bigint>;
+
+const RESULT_BYTES = 8;
+
+function writesWithResults(parts: readonly Part[]): TransactionWrite[] {
+  return parts.flatMap(({ writes }) => writes.filter(({ returnsResult }) => returnsResult));
+}
+
+/** Returns the value of the answer to a prepare or a commit: an i64 for each result, in the order of the writes. */
+export function encodeIncrementResults(parts: readonly Part[], results: IncrementResults): Uint8Array {
+  const view = new DataView(new ArrayBuffer(RESULT_BYTES * results.size));
+  for (const [at, write] of writesWithResults(parts).entries())
+    view.setBigInt64(RESULT_BYTES * at, results.get(write) as bigint, true);
+  return new Uint8Array(view.buffer);
+}
+
+/** Adds the results in an answer to `results`. Returns false if the answer does not fit the parts. */
+export function readIncrementResults(parts: readonly Part[], value: Uint8Array, results: IncrementResults): boolean {
+  const writes = writesWithResults(parts);
+  if (writes.length === 0) return true;
+  if (value.length !== RESULT_BYTES * writes.length) return false;
+  const view = new DataView(value.buffer, value.byteOffset, value.length);
+  for (const [at, write] of writes.entries()) results.set(write, view.getBigInt64(RESULT_BYTES * at, true));
+  return true;
 }
 
 const ZERO_TEXT = Uint8Array.of(0x30);
@@ -15,7 +44,6 @@ const ZERO_TEXT = Uint8Array.of(0x30);
 const failureOf = {
   [Status.notANumber]: TransactionFailure.notANumber,
   [Status.overflow]: TransactionFailure.overflow,
-  [Status.outOfRange]: TransactionFailure.outOfRange,
 } as const;
 
 /**
@@ -26,6 +54,7 @@ export function foldWrites(
   key: Uint8Array,
   stored: Uint8Array | undefined,
   writes: readonly TransactionWrite[],
+  results?: IncrementResults,
 ): TransactionWrite | FailedUpdate {
   /** Joined only when needed, so that many appends take linear time. */
   let pieces = stored && [stored];
@@ -44,8 +73,11 @@ export function foldWrites(
       continue;
     }
     if (value !== undefined && write.update === 'increment') {
-      const sum = addWithin(pieces === undefined ? ZERO_TEXT : join(pieces, length), value);
+      const current = pieces === undefined ? ZERO_TEXT : join(pieces, length);
+      const sum = addWithin(current, value);
+      if (sum === Status.outOfRange) return { reason: TransactionFailure.outOfRange, write, current };
       if (typeof sum === 'number') return { reason: failureOf[sum], write };
+if (write.returnsResult) results?.set(write, counterValue(sum) as bigint);
       value = sum;
     }
     pieces = value && [value];
@@ -54,15 +86,15 @@ export function foldWrites(
   return { key, value: pieces && join(pieces, length), ttl, ...(alignTo === undefined ? {} : { alignTo }) };
 }
 
-/** Returns the writes, by key, of the keys that a part only increments: it neither checks them nor replaces their TTLs. */
+/** Returns the writes, by key, of the keys that a part only increments: it does not check them, replace their TTLs or need their results. */
 export function commutingIncrements({
   checks,
   writes,
 }: Part): ReadonlyMap<string, readonly TransactionWrite[]> {
   if (!hasUpdates(writes)) return new Map();
   const byKey = groupBy(writes, ({ key }) => binaryText(key));
-  const commutes = ({ update, ttl, isTtlInitial }: TransactionWrite): boolean =>
-    update === 'increment' && (ttl === 'keep' || isTtlInitial === true);
+  const commutes = ({ update, ttl, isTtlInitial, returnsResult }: TransactionWrite): boolean =>
+    update === 'increment' && !returnsResult && (ttl === 'keep' || isTtlInitial === true);
   for (const [name, ofKey] of byKey) if (!ofKey.every(commutes)) byKey.delete(name);
   for (const { kind, key } of checks) if (kind !== CheckKind.range) byKey.delete(binaryText(key));
   return byKey;

@@ -6,7 +6,7 @@ import {
   type FailedUpdate,
   features,
   formatOfWrites,
-  Op,
+  Op, type IncrementResults, hasUpdates, partsOf, readIncrementResults, supports,
   type Part,
   Status,
   type TransactionCheck,
@@ -59,6 +59,8 @@ export class TransactionCommit {
   failure: ClientFailure | undefined;
   conflict: Conflict | undefined;
   failedUpdate: FailedUpdate | undefined;
+  /** Complete on success. Each attempt replaces the results of the one before. */
+  readonly results: IncrementResults = new Map();
   readonly #core: ClientCore;
   readonly #request: TransactionRequest;
   readonly #deadlineMs: number;
@@ -189,7 +191,10 @@ export class TransactionCommit {
   }
 
   #send(shard: number, command: TransactionCommand, isDoubtful = false): void {
-    const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step));
+    const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step, partsOf(command)));
+    // Only an entry of this format reports the value at which a bound was violated.
+    if (hasUpdates(this.#request.writes) && supports(this.#core.routes.config?.format ?? 0, 'incrementResults'))
+      step.format = Math.max(step.format, features.incrementResults);
     step.doubtful = isDoubtful;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
     const key = command.op === Op.prepare ? busiestKey(exclusivePart(this.#core, command.part)) : undefined;
@@ -199,7 +204,7 @@ export class TransactionCommit {
     this.#core.submit(step);
   }
 
-  #settled(step: Step): void {
+  #settled(step: Step, parts: readonly Part[]): void {
     const attempt = this.#attempt;
     if (!this.#steps.delete(step) || attempt === undefined) return;
     const { result, queueKey } = step;
@@ -219,7 +224,7 @@ export class TransactionCommit {
       this.#startWhenGranted(tickets);
     } else if (result?.status === Status.transactionFailed) {
       this.#refused(attempt, step, result);
-    } else if (result?.status !== Status.ok) {
+    } else if (result?.status !== Status.ok || !readIncrementResults(parts, result.value, this.results)) {
       this.#fail({
         ...unexpectedStatus('transaction', result?.status),
         outcome: attempt.mayCommit ? 'unknown' : 'not-applied',
@@ -248,7 +253,7 @@ export class TransactionCommit {
     tickets.contendedKey ??= part && (busiestKey(part) ?? part.checks[0]?.key);
   }
 
-  #refused(attempt: OpenAttempt, step: Step, { reason, shard, index, number }: FailedTransaction): void {
+  #refused(attempt: OpenAttempt, step: Step, { reason, shard, index, number, current }: FailedTransaction): void {
     if (reason === TransactionFailure.sessionAhead) attempt.session.isRefused = true;
     if (reason === TransactionFailure.sessionExpired) attempt.session.expired = true;
     if (attempt.mayCommit && reason === TransactionFailure.sessionAhead) {
@@ -283,7 +288,7 @@ export class TransactionCommit {
       case TransactionFailure.outOfRange: {
         const write = writes[index];
         if (write === undefined) this.failure = unexpectedStatus('transaction', Status.transactionFailed);
-        else this.failedUpdate = { reason, write };
+        else this.failedUpdate = { reason, write, current: current && new Uint8Array(current) };
         this.#finish();
         return;
       }

@@ -5,6 +5,7 @@ import { WriteOperation } from '../operations/operation.ts';
 export class Step extends WriteOperation {
   /** Set for a prepare whose transaction would rather queue for this key than poll a lock. */
   queueKey: Uint8Array | undefined;
+  declare format: number;
   readonly #done: (step: Step) => void;
 
   constructor(shard: number, command: TransactionCommand, deadlineMs: number, done: (step: Step) => void) {
