@@ -18,3 +18,4 @@ lockfileIncludeTarballUrl: false
 
 # npx runs the exact pnpm of the packageManager field, so pnpm need not manage its own version.
 pmOnFail: ignore
+updateNotifier: false

@@ -23,7 +23,7 @@ export async function runWorker(db: Db, { name, invoices, work }: WorkerOptions)
         lease.signal.throwIfAborted();
         await work(last + 1);
         await numbers.transaction(async (tx) => {
-          tx.raw.check(lease.check);
+          tx.check(lease.check);
           tx.put('last-invoice', last + 1);
           tx.put(`invoice/${last + 1}`, lease.token);
         });

@@ -88,3 +88,10 @@ test.each([false, true])('the stack of an error names the awaiting caller (telem
     ]);
   }),
 );
+
+test('common mistakes in arguments get advice that fits', () =>
+  withClient(async (db) => {
+    await expect(db.increment('k', 1.5)).rejects.toThrow('smaller unit');
+    await expect(db.increment('k', 2 ** 60)).rejects.toThrow('bigint');
+    await expect(db.put('k', '', { ttl: '10s' as never })).rejects.toThrow('not "10s": give it in milliseconds');
+  }));

@@ -28,6 +28,7 @@ import { MEASUREMENTS_MIN } from './steady/rise.ts';
 import { STEADY_POLICY, STEADY_RECORDS, steadySettings } from './steady/settings.ts';
 import { storageActivities } from './storage-activities.ts';
 import { startTiering, tierActivities } from './tier-activities.ts';
+import { requestIds } from './request-ids.ts';
 import { typedActivities } from './typed-activities.ts';
 import { watchActivities } from './watch-activities.ts';
 
@@ -93,6 +94,7 @@ function allActivities(): [string, Activity][] {
     ...watchActivities,
     ...shellActivities,
     ...typedActivities,
+ 'request IDs': requestIds,
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,

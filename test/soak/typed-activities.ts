@@ -18,12 +18,16 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
   await watch.ready;
   await db.put(`soak/carts/${broken}`, '{"items":[1,1]}');
   await assert.rejects(carts.put(shared, { items: [0.5] }), { code: 'FLOTILLA_INVALID_VALUE', key: shared });
-  await together(CALLERS, (caller) =>
-    carts.transaction(
+  await together(CALLERS, async (caller) =>
+ caller % 2 === 0 ? carts.update(shared, (cart) => ({ items: [...(cart?.items ?? []), caller] }), { timeout: 60_000, signal }) :    carts.transaction(
       async (tx) => tx.put(shared, { items: [...((await tx.get(shared))?.value.items ?? []), caller] }),
       { timeout: 60_000, signal },
     ),
   );
+  assert.equal(await carts.count(), 2);
+  assert.deepEqual(await Array.fromAsync(carts.keys(), ({ key }) => key), [broken, shared]);
+  await using lock = await db.lock(`soak/${shared}`, { ttl: 120_000, signal });
+  await carts.transaction(async (tx) => tx.check(lock.check), { timeout: 60_000, signal });
   let [puts, invalid] = [0, 0];
   for await (const event of watch) {
     if (event.type === 'put' && event.key === shared) assert.equal(event.value.items.length, ++puts);

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '@flotilla/server/texts';
 import type { ConnectOptions, Db } from '@flotilla/client';
 import { readTokens } from './auth/token-files.ts';
 import { CommandFailure } from './failure.ts';
@@ -14,9 +14,9 @@ export function checkPostQuantum({ tlsCa, tlsPostQuantum }: Access): void {
 function readCredentials(access: Access): Partial<ConnectOptions> {
   checkPostQuantum(access);
   const { tlsCa, tlsCert, tlsKey, tlsPostQuantum: postQuantum, tokenFile } = access;
-  const cert = tlsCert === undefined ? {} : { cert: readFileSync(tlsCert) };
-  const key = tlsKey === undefined ? {} : { key: readFileSync(tlsKey) };
-  const tls = tlsCa === undefined ? {} : { tls: { ca: readFileSync(tlsCa), ...cert, ...key, postQuantum } };
+  const cert = tlsCert === undefined ? {} : { cert: readTextFile(tlsCert) };
+  const key = tlsKey === undefined ? {} : { key: readTextFile(tlsKey) };
+  const tls = tlsCa === undefined ? {} : { tls: { ca: readTextFile(tlsCa), ...cert, ...key, postQuantum } };
   return tokenFile === undefined ? tls : { ...tls, token: readTokens(tokenFile)[0] as string };
 }
 
@@ -29,7 +29,11 @@ async function open(
 ): Promise<Db> {
   const { connect } = await import('@flotilla/client');
   const credentials = access === undefined ? {} : readCredentials(access);
-  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
+  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials }).catch((error: Error) => {
+    if (error.message.includes('no TLS at the other end'))
+      error.message += '. TLS is on because of --tls-ca or FLOTILLA_TLS_CA: for a cluster without TLS, omit the --tls flags and unset the FLOTILLA_TLS_* variables';
+    throw error;
+  });
 }
 
 /** Whether a store of this cluster accepts a connection at the address. */

@@ -23,6 +23,7 @@ export interface FailureReport {
   readonly key?: unknown;
   readonly expected?: unknown;
   readonly actual?: unknown;
+  readonly current?: unknown;
 }
 
 const notApplied = { retry: 'never', outcome: 'not-applied' };
@@ -125,10 +126,10 @@ export function failureOf(error: unknown): Failure {
   }
   if (isCoded(error)) {
     const { code, message, retry, outcome, details } = error;
-    const { key, expected, actual } =
+    const { key, expected, actual, current } =
       code === CONFLICT || code === 'FLOTILLA_OUT_OF_RANGE' ? (details ?? {}) : {};
     // JSON.stringify omits undefined fields.
-    const report = { code, message, retry, outcome, key, expected, actual };
+    const report = { code, message, retry, outcome, key, expected, actual, current };
     return { exitCode: exitCodeOf(error), report };
   }
   const system = error as NodeJS.ErrnoException;

@@ -117,7 +117,7 @@ describe('a load that ends early', () => {
         .split('\n')
         .map((line) => JSON.parse(line));
       expect(reported.map(({ line }) => line)).toEqual([1, 3, 4, 5, undefined]);
-      expect(reported.at(-1).error.message).toContain('Line 3 is the first that is not known to be stored');
+      expect(reported.at(-1).error.message).toContain('The lines before line 3 have been processed');
     },
   );
 

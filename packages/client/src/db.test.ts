@@ -234,6 +234,7 @@ test('endpoints are parsed from a list or a URL', () => {
   expect(parseEndpoints(['a:1', '[::1]:2'])).toEqual(['a:1', '[::1]:2']);
   expect(() => parseEndpoints('')).toThrow('no endpoints');
   expect(() => parseEndpoints('flotilla://a')).toThrow('"a" is not an endpoint');
+  expect(() => parseEndpoints('http://a:1')).toThrow('without http://, for example');
 });
 
 test('undefined endpoints are an InvalidArgumentError', async () => {

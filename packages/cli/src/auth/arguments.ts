@@ -12,6 +12,11 @@ export function repeated(value: string, earlier: readonly string[] = []): string
   return [...earlier, value];
 }
 
+/** Collects a repeatable option whose values cannot contain commas, and may be separated by them. */
+export function repeatedList(list: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, ...list.split(',').map((value) => value.trim())];
+}
+
 /**
  * Parses the action and the name of a user or role command. `grants` names the options that say what to grant or
  * revoke. The name is empty for `list`.

@@ -1,12 +1,13 @@
+import { readTextFile } from '@flotilla/server/texts';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { parseTokens } from '@flotilla/server/texts';
 import { CommandFailure, failureOf } from '../failure.ts';
 
 /** Tokens are passed in files, because arguments and output end up in shell histories and logs. */
 
 export function readTokens(path: string): readonly string[] {
-  const text = readFileSync(path, 'utf8');
+  const text = readTextFile(path);
   try {
     return parseTokens(text);
   } catch (error) {

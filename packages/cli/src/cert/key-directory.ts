@@ -1,5 +1,6 @@
+import { readTextFile } from '@flotilla/server/texts';
 import { createPrivateKey, createPublicKey, type KeyObject, randomUUID, X509Certificate } from 'node:crypto';
-import { linkSync, lstatSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { linkSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandFailure } from '../failure.ts';
 
@@ -71,7 +72,7 @@ export class KeyDirectory {
 
   #parse<T>(name: string, suffix: Suffix, parse: (pem: string) => T): T {
     const path = this.pathOf(name, suffix);
-    const pem = readFileSync(path, 'utf8');
+    const pem = readTextFile(path);
     try {
       return parse(pem);
     } catch (cause) {

@@ -1,4 +1,5 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readTextFile } from '@flotilla/server/texts';
+import { statSync } from 'node:fs';
 import { certificatePeriods, expiryProblems } from '@flotilla/server/endpoint';
 import type { Access } from '../globals.ts';
 import type { ProblemInput } from '../text/status.ts';
@@ -7,7 +8,7 @@ import type { ProblemInput } from '../text/status.ts';
 export function ownExpiryProblems({ tlsCert, tlsCa }: Access): readonly ProblemInput[] {
   const certificates = [tlsCert, tlsCa].flatMap((path) =>
     // A pipe has been read already.
-    path !== undefined && statSync(path).isFile() ? certificatePeriods(path, readFileSync(path, 'utf8')) : [],
+    path !== undefined && statSync(path).isFile() ? certificatePeriods(path, readTextFile(path)) : [],
   );
   return expiryProblems('this command', certificates, Date.now());
 }

@@ -101,7 +101,9 @@ const get: CommandSpec = {
       await output.write(hex && !isRaw ? hexOf(record.value) : record.value);
       if (!isRaw) await output.write('\n');
     }
-    if (record === undefined) throw new QuietExit(ExitCode.refused);
+    if (record !== undefined) return;
+ if (context.inShell && !output.json) output.note('(no such key)');
+ throw new QuietExit(ExitCode.refused);
   },
 };
 

@@ -11,6 +11,13 @@ import { bytesOf, hexOption, wholeNumberOf } from './data-arguments.ts';
 /** Limits the time before the question of `del --prefix`. */
 const COUNTED_KEYS = 1_000_000;
 
+/** Explains an empty result to a person: in the shell, or after what looks like a pattern. */
+function noteNoKeys({ output, inShell }: Context, prefix = ''): void {
+  if (output.json) return;
+  if (prefix.includes('*')) output.note('(no keys: the argument is a prefix, so * matches only itself)');
+  else if (inShell) output.note('(no keys)');
+}
+
 export const scan: CommandSpec = {
   usage: 'scan <prefix>',
   summary: 'list the keys with a prefix and their values, in key order',
@@ -36,18 +43,19 @@ export const scan: CommandSpec = {
       ...(typeof options.after === 'string' ? { after: bytesOf(options.after, '--after', options) } : {}),
       ...(options.reverse === true ? { reverse: true } : {}),
     };
+let isEmpty = true;
     if (options.keys === true) {
-      for await (const { keyBytes: key } of database.keys(wanted)) {
+      for await (const { keyBytes: key } of database.keys(wanted)) { isEmpty = false;
         if (output.closed) break;
         await (output.json ? output.value(jsonField('key', key, hex)) : output.line(printable(key, hex)));
       }
-      return;
-    }
-    for await (const record of database.scan(wanted)) {
+} else {
+ for await (const record of database.scan(wanted)) { isEmpty = false;
       if (output.closed) break;
       if (output.json) await output.value(jsonRecord(record, hex));
       else await output.line(`${printable(record.keyBytes, hex)}\t${printable(record.value, hex)}`);
-    }
+    }}
+if (isEmpty) noteNoKeys(context, args[0]);
   },
 };
 
@@ -61,6 +69,7 @@ export const count: CommandSpec = {
     const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
     const keys = await (await context.database()).count({ prefix, ...globals.read });
     await (output.json ? output.value({ count: keys }) : output.line(String(keys)));
+if (keys === 0) noteNoKeys(context, args[0]);
   },
 };
 
@@ -102,4 +111,5 @@ export async function deletePrefix(
   const keys = plan ? await database.count({ prefix }) : (await database.deleteRange({ prefix })).deleted;
   if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
   else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);
+if (keys === 0) noteNoKeys(context, args[0]);
 }

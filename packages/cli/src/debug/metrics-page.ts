@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '@flotilla/server/texts';
 import { get, type IncomingMessage, type RequestOptions } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';
@@ -16,7 +16,7 @@ export async function metricsPage(
     const options: RequestOptions = { signal };
     const secure = {
       ...options,
-      ca: tlsCa && readFileSync(tlsCa),
+      ca: tlsCa && readTextFile(tlsCa),
       ...(postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768', minVersion: 'TLSv1.3' as const } : {}),
       // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
       rejectUnauthorized: true,

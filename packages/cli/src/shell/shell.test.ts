@@ -103,7 +103,7 @@ describe('a script', () => {
   beforeEach(() => {
     put.mockReset().mockResolvedValue({ version: 1 });
     close.mockReset().mockResolvedValue();
-    vi.spyOn(connector, 'open').mockImplementation(async () => ({ put, close }) as unknown as Db);
+    vi.spyOn(connector, 'open').mockImplementation(async () => ({ put, close, get: async () => undefined, scan: () => [] }) as unknown as Db);
   });
 
   afterEach(() => void vi.restoreAllMocks());
@@ -124,6 +124,11 @@ describe('a script', () => {
     const { code, err } = await script(['put a 1', line, 'put a 2']);
     expect([code, put.mock.calls.length]).toEqual([1, 1]);
     expect(err).toMatch(new RegExp(`^error: .*${message}.*\nline 2 ended with exit code 1; later lines`));
+  });
+
+  test('explains an empty result on standard error', async () => {
+    const { out, err } = await script(['scan a/', 'scan a/*', 'get a']);
+    expect([out, err]).toEqual(['', expect.stringMatching(/^\(no keys\)\n.*is a prefix.*\n\(no such key\)/)]);
   });
 
   test('suggests commands that it accepts, also under npx', async () => {

@@ -5,7 +5,7 @@ import type { Child } from './json-text.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import {
   type FieldOptions,
-  knownFields,
+fold,   knownFields,
   type LoadRecord,
   quoted,
   recordOf,
@@ -20,6 +20,7 @@ import {
   malformedInput,
   peek,
 } from './source.ts';
+import { TableLayout } from './table-layout.ts';
 import { guessCells, hasQuotesAsData } from './tsv-quotes.ts';
 
 /** Reads CSV and TSV. The header row determines the delimiter. Cells are never converted. */
@@ -45,11 +46,6 @@ interface Header {
   readonly names: readonly string[];
   /** The names as written. Set if rows are stored whole. */
   readonly labels: readonly string[] | undefined;
-}
-
-/** Normalizes a header name, so that case and word separators do not matter. */
-function fold(name: string): string {
-  return name.toLowerCase().replace(/[\s_-]/g, '');
 }
 
 function namesOf(cells: readonly string[], options: FieldOptions): string[] {
@@ -195,6 +191,7 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Table
   const isGuess =
     options.quotes === undefined && header.syntax.delimiter === '\t' && !/(^|\t)"/.test(sample[0] as string);
   const quotesAreData = isGuess && hasQuotesAsData(sample.join(''));
+const layout = new TableLayout(header.syntax.delimiter, options.warn);
   const rows: Row[] = [];
   const parser = new Parser({
     ...header.syntax,
@@ -226,7 +223,8 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Table
       if (nextLine > line + 1 && cellsOf(raw, header.syntax) === undefined)
         throw malformedInput(BROKEN_QUOTE, line);
       if (line === headerLine || record.every((cell) => cell.trim() === '')) continue;
-      const cells = isGuess ? guessCells(row, quotesAreData, options.warn) : record;
+      const cells = layout.cellsOf(isGuess ? guessCells(row, quotesAreData, options.warn) : record, raw);
+if (cells === undefined) continue;
       if (isHeader(record, header)) options.warn('rows that repeat the header are ignored');
       else yield { line, nextLine, parse: () => rowRecord(cells, header, options) };
     }

@@ -6,6 +6,7 @@ import { readJsonDocument } from './json-document.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
 import { type Line, NOT_UTF8, readLinesByChunk } from './line-reader.ts';
 import type { FieldOptions } from './record.ts';
+import { warnOfRepeatedKeys } from './repeated-keys.ts';
 import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, peek } from './source.ts';
 
 /** Detects the format of the input and reads its records. */
@@ -97,7 +98,11 @@ async function dialectOf(input: Chunks, start: string, options: InputOptions): P
   return [fallback, again];
 }
 
-export async function* readEntries(chunks: Chunks, options: InputOptions): Entries {
+export function readEntries(chunks: Chunks, options: InputOptions): Entries {
+ return warnOfRepeatedKeys(readAnyFormat(chunks, options), options.warn);
+}
+
+async function* readAnyFormat(chunks: Chunks, options: InputOptions): Entries {
   const { head, from } = await peek(decodeInput(chunks, options.encoding), hasFirstLine);
   const banner = NPM_BANNER.exec(head.toString('latin1', 0, HEAD_BYTES_MAX))?.[0] ?? '';
   if (banner !== '') options.warn('the npm banner at the start is ignored; npm run --silent omits it');

@@ -1,3 +1,4 @@
+import { parseStrictJson, type UsageError } from '@flotilla/base';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { consulRecordOf } from './consul.ts';
@@ -13,16 +14,25 @@ import { type FieldOptions, type Fields, type LoadRecord, recordOf, wholeRecordO
 /** How a JSON record is interpreted. `unknown` is `plain`, except that it rejects a record that may also be from etcd. */
 export type Dialect = 'plain' | 'etcd' | 'consul' | 'map' | 'unknown';
 
+const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
+  [/^#/, 'this is a comment, as in a .env or YAML file, which load does not read. Convert the file to JSON or CSV, without comments'],
+  [/^((export )?[\w.-]+ ?=|\[[a-z][\w. -]*\]$)/i, 'this looks like a .env, INI or TOML file, which load does not read. Convert it to a JSON map, {"NAME": "value"}'],
+  [/^(---|- |[\w./-]+:( |$))/, 'this looks like YAML, which load does not read. Convert it to JSON, for example with yq'],
+  [/^</, 'this looks like XML or HTML, which load does not read. Convert it to JSON or CSV'],
+  [/^[^{[].*[,;\t|]/, 'for a table, use --format csv'],
+];
+
 /** Throws {@link CommandFailure} for an invalid record. The caller adds the line number. */
 export function parseJsonRecord(text: string, dialect: Dialect, options: FieldOptions): LoadRecord {
   if (dialect === 'map') return parseMember(text, options);
   let fields: Fields;
   try {
-    fields = JSON.parse(text);
+    // Values are stored as written, so only the record's own fields must be unique.
+    fields = parseStrictJson(text, 1) as Fields;
   } catch (error) {
-    const mayBeTable = /^[^{[].*[,;\t]/.test(text.trim().slice(0, 1024));
-    const advice = mayBeTable ? '. For a table, use --format csv' : '';
-    throw new CommandFailure(`not JSON: ${(error as Error).message}${advice}`);
+    const start = text.trim().slice(0, 1024);
+    const advice = OTHER_FORMATS.find(([pattern]) => pattern.test(start))?.[1];
+    throw new CommandFailure(advice === undefined ? String((error as UsageError).details.why) : `not JSON: ${advice}`);
   }
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
     throw new CommandFailure('not a JSON object: expected {"key": "…", "value": …}');

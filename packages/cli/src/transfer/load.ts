@@ -189,14 +189,16 @@ export async function loadEntries(
 export function loadFailure(name: string, summary: LoadSummary): CommandFailure {
   const { failed, resumeLine, writeFailure, interruption } = summary;
   const lines = `${plural(failed, 'line')} of ${name}`;
-  const howFar = resumeLine === undefined ? '' : `${resumeText(resumeLine)}. `;
+  const howFar = resumeLine === undefined || resumeLine === 1 ? '' : `The lines before line ${resumeLine} have been processed. `;
   if (writeFailure === undefined && interruption !== undefined) {
     const { exitCode, report } = interruption;
     if (report.code === MALFORMED_INPUT) {
       const advice = summary.stored === 0 ? '' : `. Correct the file and load it again: ${RETRY_IS_SAFE}`;
       return new CommandFailure(`${name}: ${report.message}${advice}`, exitCode, report.code);
     }
-    const advice = `Load ${name} again, from the start or from that line: ${RETRY_IS_SAFE}`;
+    if (resumeLine === 1 && summary.stored === 0)
+ return new CommandFailure(`${report.message}. Nothing was stored`, exitCode, report.code, report);
+    const advice = `Load ${name} again, from the start or from line ${resumeLine}: ${RETRY_IS_SAFE}`;
     return new CommandFailure(`${report.message}. ${howFar}${advice}`, exitCode, report.code, report);
   }
   if (writeFailure === undefined) {
@@ -211,8 +213,4 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
   const also = interruption === undefined ? '' : `, and ${interruption.report.message}`;
   const advice = `Resolve the cause and load the file again: ${RETRY_IS_SAFE}`;
   return new CommandFailure(`${lines} ${what}${also}. ${howFar}${advice}`, exitCode, report.code, report);
-}
-
-function resumeText(line: number): string {
-  return `Line ${line} is the first that is not known to be stored, unless an earlier one is named above`;
 }

@@ -1,7 +1,9 @@
+import { shellWord } from '@flotilla/base';
 import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
+import { parseTimestamp } from './timestamp.ts';
 import type { Child } from './json-text.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
@@ -9,6 +11,7 @@ import type { Child } from './json-text.ts';
 const KEY_BYTES_MAX = 1024;
 const VALUE_BYTES_MAX = 1_048_576;
 const NAMES_SHOWN_MAX = 10;
+const WRAPPERS_MAX = 3;
 const SETTINGS = ['ttl', 'expiresAt', 'ifAbsent'];
 
 export interface LoadRecord {
@@ -43,13 +46,28 @@ export function quoted(value: unknown): string {
   return text.length > 80 ? `${text.slice(0, 80)}…` : text;
 }
 
-/** Starts the only kind of warning whose text depends on the input. */
+/** Starts the only kind of warning that a file can cause with any number of different texts. */
 export const IGNORED_FIELD = 'the field';
+
+/** Normalizes a field name, so that case and word separators do not matter. */
+export function fold(name: string): string {
+  return name.toLowerCase().replace(/[\s_-]/g, '');
+}
+
+const SETTING_ALIASES: ReadonlyMap<string, string> = new Map([
+  ...SETTINGS.map((name) => [fold(name), name] as const),
+  ...['ttlms', 'timetolive', 'expiresin'].map((name) => [name, 'ttl'] as const),
+  ...['expireat', 'expires', 'expiry', 'expiration'].map((name) => [name, 'expiresAt'] as const),
+  ['ifnotexists', 'ifAbsent'],
+]);
 
 export function warnOfUnknownFields(fields: Fields, known: readonly string[], options: FieldOptions): void {
   for (const name of Object.keys(fields)) {
     if (known.includes(name) || options.ignoredFields.includes(name)) continue;
-    options.warn(`${IGNORED_FIELD} ${quoted(name)} is ignored`);
+    // Only a suggestion: an existing file may use the name for its own purposes, and its keys must not start to expire.
+    const meant = SETTING_ALIASES.get(fold(name));
+    const advice = meant !== undefined && known.includes(meant) ? `: to apply it, rename it to "${meant}"` : '';
+    options.warn(`${IGNORED_FIELD} ${quoted(name)} is ignored${advice}`);
   }
 }
 
@@ -137,13 +155,26 @@ export function recordOf(fields: Fields, options: FieldOptions, sourceOf: Source
   };
 }
 
+/** Returns the jq path of a list of objects with the field `name`, at most `depth` objects deep. */
+function listPath(value: unknown, name: string, depth: number): string | undefined {
+  if (Array.isArray(value)) return Object.hasOwn(Object(value[0]), name) ? '' : undefined;
+  if (depth === 0 || typeof value !== 'object' || value === null) return undefined;
+  for (const [member, inner] of Object.entries(value)) {
+    const path = listPath(inner, name, depth - 1);
+    if (path !== undefined) return `.${/^[a-z_]\w*$/i.test(member) ? member : JSON.stringify(member)}${path}`;
+  }
+  return undefined;
+}
+
 function missingField(what: string, name: string, fields: Fields): CommandFailure {
   const names = Object.keys(fields).slice(0, NAMES_SHOWN_MAX).map(quoted).join(', ');
+  const list = listPath(fields, name, WRAPPERS_MAX);
   const whole = what === 'value' ? ', --whole-record stores all fields as the value' : '';
   return new CommandFailure(
     `"${name}" is missing: expected {"key": "…", "value": …}, found ${names || 'no fields'}. ` +
       (Array.isArray(fields.kvs)
         ? 'For etcdctl output, use --format etcd'
+ : list !== undefined ? `To load the list inside, use: jq ${shellWord(list)} FILE | flotilla load -`
         : `--${what}-field selects another field${whole}, and --format map stores each field under its name`),
   );
 }
@@ -177,13 +208,12 @@ function ttlOf(given: unknown, { warn }: FieldOptions): number | undefined {
 
 function expiryOf(given: unknown, { warn }: FieldOptions): number | undefined {
   if (given === undefined) return undefined;
-  const isTimestamp =
-    typeof given === 'string' &&
-    /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/i.test(given);
-  const ms = isTimestamp ? Date.parse(given) : Number.NaN;
+  // PostgreSQL writes these for no limit and for null.
+ if (given === 'infinity' || given === '\\N') return undefined;
+ const ms = typeof given === 'string' ? parseTimestamp(given) : Number.NaN;
   if (!Number.isNaN(ms)) return ms;
   // Not an error, because existing files may use this name for their own purposes.
-  warn('"expiresAt" is ignored where it is not a time with a zone, like 2030-01-31T12:00:00Z');
+  warn('"expiresAt" is ignored where it is not a time with a zone, like 2030-01-31T12:00:00Z, so those keys will not expire at that time');
   return undefined;
 }
 

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../config/text-file.ts';
 import { UsageError } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
 import { TokenList } from './tokens.ts';
@@ -7,7 +7,7 @@ import { TokenList } from './tokens.ts';
 export function readRecoveryTokens(path: string | undefined, log: LogSink): TokenList | undefined {
   if (path === undefined) return undefined;
   try {
-    const tokens = new TokenList(readFileSync(path, 'utf8'));
+    const tokens = new TokenList(readTextFile(path));
     log.log('info', 'recovery-token-enabled', { path });
     return tokens;
   } catch (cause) {

@@ -1,4 +1,5 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readTextFile } from '../config/text-file.ts';
+import { statSync } from 'node:fs';
 import { UsageError } from '@flotilla/base';
 import { type CertificatePeriod, certificatePeriods } from './certificate-expiry.ts';
 import { describeRejections, type Rejections } from './handshake-check.ts';
@@ -73,7 +74,7 @@ export class WatchedFiles<T> {
   #load(): Loaded<T> {
     // Stat before reading, so that the next poll detects a concurrent change.
     const fingerprint = this.#fingerprint();
-    const texts = this.paths.map((path) => withPathInError(path, () => readFileSync(path, 'utf8')));
+    const texts = this.paths.map((path) => withPathInError(path, () => readTextFile(path)));
     const value = withPathInError(this.paths.join(', '), () => this.#files.make(texts));
     const certificates = [...new Set(this.paths)].flatMap((path) =>
       certificatePeriods(path, texts[this.paths.indexOf(path)] as string),

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
+import { UsageError } from '@flotilla/base';
 
 /** Paths from flags, environment variables and config files. */
 
@@ -14,11 +15,19 @@ export function resolvePath(text: string): string {
   return caller && text !== '' && !isAbsolute(text) ? join(caller, text) : text;
 }
 
+/** A variable of a shell, Kubernetes, Windows or a template. */
+const VARIABLE = /\$\{[^}]*\}|\$\(\w+\)|(?<![^/\\-])\$[A-Z_]\w*|%[A-Z_]\w{2,}%|\{\{.*\}\}/i;
+
 /**
  * Like {@link resolvePath}, for a directory that contains the file `marker` once it holds data. Version 0.1
  * took paths literally. Data that it stored there stays in use, so that an upgraded store does not start empty.
  */
 export function resolveDataPath(text: string, marker = 'identity.json'): string {
   const path = resolvePath(text);
-  return existsSync(join(text, marker)) && !existsSync(join(path, marker)) ? text : path;
+  if (existsSync(join(text, marker)) && !existsSync(join(path, marker))) return text;
+  const variable = VARIABLE.exec(text);
+  if (variable === null || existsSync(resolvePath(text.slice(0, variable.index) + variable[0])) || existsSync(path)) return path;
+  throw new UsageError(
+    `the variable ${variable[0]} is not expanded: write its value, or ~ for the home directory. To use "${text}" as written, create that directory first`,
+  );
 }

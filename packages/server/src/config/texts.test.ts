@@ -47,6 +47,11 @@ describe('sizes', () => {
     },
   );
 
+  test('may be written as in Kubernetes, where m means a thousandth', () => {
+    expect(['2Gi', '500M', '1k'].map(parseBytes)).toEqual([2 ** 31, 5e8, 1e3]);
+    expect(() => parseBytes('500m')).toThrow(UsageError);
+  });
+
   test('are written back in their shortest form', () => {
     const sizes = [0, 1, 1_000, 1_024, 16_000_000, 16_777_216, 1_500_000_000, 2 ** 31, 1_234_567];
     expect(sizes.map(sizeText)).toEqual([

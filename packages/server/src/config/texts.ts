@@ -4,6 +4,7 @@ import { UsageError } from '@flotilla/base';
 import { resolvePath } from './paths.ts';
 
 export { resolveDataPath, resolvePath } from './paths.ts';
+export { readTextFile } from './text-file.ts';
 
 /**
  * Parsers for durations, sizes, addresses and tokens. Each throws a {@link UsageError} that describes the
@@ -50,9 +51,9 @@ const sizes: Readonly<Record<string, number>> = {
   B: 1,
 };
 
-/** `16MB`, `64KiB`, `1.5GB`, `100B` in bytes. A number without a unit is refused. */
+/** `16MB`, `64KiB`, `1.5GB`, `100B`, or `2Gi` and `500M` as in Kubernetes, in bytes. A number without a unit is refused. */
 export function parseBytes(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)([KMGT]i?)?B$/i.exec(text.trim());
+  const match = /^(\d+(?:\.\d+)?)([KMGT]i?)?B$/i.exec(text.trim().replace(/([KMGT]i?|k)$/, '$1B'));
   const unit = Object.keys(sizes).find((name) => name.toLowerCase() === `${match?.[2] ?? ''}b`.toLowerCase());
   const bytes =
     match === null ? Number.NaN : Math.round(Number(match[1]) * (sizes[unit as string] as number));
@@ -154,7 +155,7 @@ const TOKENS_MAX = 64;
  * restart.
  */
 export function parseTokens(text: string): string[] {
-  const lines = text.split('\n').map((line) => line.trim());
+  const lines = text.split(/\r\n?|\n/).map((line) => line.trim());
   const tokens = lines.filter((line, at) => {
     if (line === '' || line.startsWith('#')) return false;
     const isRight = /^[\x21-\x7e]+$/.test(line) && line.length >= TOKEN_CHARACTERS_MIN;

@@ -1,3 +1,4 @@
+import { parseStrictJson, type UsageError } from '@flotilla/base';
 import { fieldsOf, flagOf, InputError, integerOf, listOf, numberOf, oneOf, textOf } from '../input.ts';
 import type { Call, Condition, Operation, Outcome, ScanObservation } from './history.ts';
 import type { ListTransaction } from './transactions/history.ts';
@@ -60,9 +61,9 @@ export class HistoryReader {
       );
     let value: unknown;
     try {
-      value = JSON.parse(text);
+      value = parseStrictJson(text);
     } catch (error) {
-      throw new InputError('', `not JSON: ${(error as Error).message}`);
+      throw new InputError('', String((error as UsageError).details.why));
     }
     const verb = oneOf(fieldsOf(value, '').call, 'call', [...calls, 'transaction'] as const);
     this.#checkKind(verb === 'transaction');

@@ -403,6 +403,7 @@ export class TestCluster implements Disposable {
   }
 
   /** Warns about a call awaited outside `run`, which would otherwise hang silently. */
+  /** The timer keeps the process alive. Otherwise Node.js would exit first, and report only an unsettled promise. */
   #warnIfStalled(): void {
     if (this.#programs.isDriving || this.#stallTimer !== undefined) return;
     this.#stallTimer = setTimeout(() => {
@@ -412,7 +413,6 @@ export class TestCluster implements Disposable {
         'a call to a test cluster is pending while virtual time is stopped: use it within cluster.run',
       );
     }, STALLED_CALL_MS);
-    this.#stallTimer.unref();
   }
 }
 

@@ -10,7 +10,7 @@ type Probe = () => CopyLimit | undefined;
 
 /** Samples what the copies of this store wait for, and reports the most frequent answer of the last period. */
 export class CopyLimits {
-  slowCopies: readonly SlowCopy[] = [];
+  #lastPeriod: readonly SlowCopy[] = [];
   readonly #probes: readonly { readonly kind: SlowCopy['kind']; readonly probe: Probe; seen: CopyLimit[] }[];
   readonly #task: PeriodicTask;
   #samples = 0;
@@ -21,6 +21,11 @@ export class CopyLimits {
     this.#task = new PeriodicTask(now, PERIOD_MS);
   }
 
+  /** Omits the copies that have ended since the last period. */
+  get slowCopies(): readonly SlowCopy[] {
+    return this.#lastPeriod.filter((copy) => this.#probes.some(({ kind, probe }) => kind === copy.kind && probe() !== undefined));
+  }
+
   tick(): void {
     this.#samples++;
     for (const { probe, seen } of this.#probes) {
@@ -28,7 +33,7 @@ export class CopyLimits {
       if (limit !== undefined) seen.push(limit);
     }
     if (!this.#task.takeIfDue()) return;
-    this.slowCopies = this.#probes.flatMap(({ kind, seen }) =>
+    this.#lastPeriod = this.#probes.flatMap(({ kind, seen }) =>
       seen.length > this.#samples / 2 ? [{ kind, limit: mostFrequent(seen) }] : [],
     );
     this.#samples = 0;
