@@ -83,7 +83,8 @@ function withInstallLock(work) {
 function install() {
   const pnpm = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).packageManager;
   process.stderr.write(`Installing dependencies with ${pnpm}\n`);
-  if (!existsSync(pinnedNode)) process.stderr.write('The last step downloads Node.js, about 50 MB, and can take a few minutes.\n');
+  if (!existsSync(pinnedNode))
+    process.stderr.write('The last step downloads Node.js, about 50 MB, and can take a few minutes.\n');
   const args = ['--yes', pnpm, 'install', '--frozen-lockfile', '--config.confirmModulesPurge=false'];
   const result = spawnSync('npx', args, { cwd: root, stdio: ['ignore', 2, 2], shell: windows });
   if (result.error) fail(`Cannot run npx, which comes with npm: ${result.error.message}`);

@@ -93,5 +93,7 @@ test('common mistakes in arguments get advice that fits', () =>
   withClient(async (db) => {
     await expect(db.increment('k', 1.5)).rejects.toThrow('smaller unit');
     await expect(db.increment('k', 2 ** 60)).rejects.toThrow('bigint');
-    await expect(db.put('k', '', { ttl: '10s' as never })).rejects.toThrow('not "10s": give it in milliseconds');
+    await expect(db.put('k', '', { ttl: '10s' as never })).rejects.toThrow(
+      'not "10s": give it in milliseconds',
+    );
   }));

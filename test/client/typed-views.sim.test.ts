@@ -248,7 +248,9 @@ test('update loses no change and keeps the expiry, and count and keys ignore the
   withClient(async (db) => {
     const view = db.json('n/', { schema: z.number() });
     expect(await view.update('a', (value = 0) => value, { ttl: 60_000 })).toBe(0);
-    const values = await Promise.all(Array.from({ length: 100 }, () => view.update('a', async (n = 0) => n + 1)));
+    const values = await Promise.all(
+      Array.from({ length: 100 }, () => view.update('a', async (n = 0) => n + 1)),
+    );
     expect(new Set(values).size).toBe(100);
     await expect(view.update('a', () => 'x' as never)).rejects.toThrow('is invalid');
     await expect(view.update('a', () => undefined as never)).rejects.toThrow('returned undefined');
@@ -264,7 +266,10 @@ test('update loses no change and keeps the expiry, and count and keys ignore the
 test('JSON.stringify shows the bytes of a record as text or hexadecimal', () =>
   withClient(async (db) => {
     const binary = Uint8Array.of(0xff, 0);
-    await db.putMany([['n/é', '[1]'], [binary, binary]]);
+    await db.putMany([
+      ['n/é', '[1]'],
+      [binary, binary],
+    ]);
     const versions = { version: expect.any(Number), createVersion: expect.any(Number) };
     const records = [await db.get('n/é'), await db.json('n/').get('é'), await db.get(binary)];
     expect(JSON.parse(JSON.stringify(records))).toEqual([

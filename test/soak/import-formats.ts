@@ -32,8 +32,12 @@ const files: readonly { name: string; flags: readonly string[]; textOf: (rows: r
       flags: ['--key-field', 'id'],
       textOf: (rows) => ['id,name', ...rows.map(({ id, name }) => `${id},${name}`)].join('\r\n'),
     },
-{
- name: 'rows.md', flags: ['--key-field', 'id'], textOf: (rows) => ['| id | name |', '|---|---|', ...rows.map(({ id, name }) => `| ${id} | ${name} |`)].join('\n') },
+    {
+      name: 'rows.md',
+      flags: ['--key-field', 'id'],
+      textOf: (rows) =>
+        ['| id | name |', '|---|---|', ...rows.map(({ id, name }) => `| ${id} | ${name} |`)].join('\n'),
+    },
     {
       name: 'values.tsv',
       flags: [],

@@ -20,6 +20,7 @@ import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
+import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
 import { shellActivities } from './shell-activities.ts';
 import { Levels } from './steady/levels.ts';
@@ -28,7 +29,6 @@ import { MEASUREMENTS_MIN } from './steady/rise.ts';
 import { STEADY_POLICY, STEADY_RECORDS, steadySettings } from './steady/settings.ts';
 import { storageActivities } from './storage-activities.ts';
 import { startTiering, tierActivities } from './tier-activities.ts';
-import { requestIds } from './request-ids.ts';
 import { typedActivities } from './typed-activities.ts';
 import { watchActivities } from './watch-activities.ts';
 
@@ -94,7 +94,7 @@ function allActivities(): [string, Activity][] {
     ...watchActivities,
     ...shellActivities,
     ...typedActivities,
- 'request IDs': requestIds,
+    'request IDs': requestIds,
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,

@@ -25,7 +25,10 @@ export async function requestIds({ db, random }: Context, signal: AbortSignal): 
   });
   const applied = answers.filter((answer) => answer === 'applied').length;
   const { increments } = await space.atomic(add(0), { ...limits, results: true });
-  assert.deepEqual(increments.map(({ value }) => value), KEYS.map(() => applied));
+  assert.deepEqual(
+    increments.map(({ value }) => value),
+    KEYS.map(() => applied),
+  );
   await assert.rejects(space.increment('a', 1, { ...limits, max: 0 }), { current: applied });
   await space.deleteMany(KEYS, limits);
 }

@@ -19,10 +19,15 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
   await db.put(`soak/carts/${broken}`, '{"items":[1,1]}');
   await assert.rejects(carts.put(shared, { items: [0.5] }), { code: 'FLOTILLA_INVALID_VALUE', key: shared });
   await together(CALLERS, async (caller) =>
- caller % 2 === 0 ? carts.update(shared, (cart) => ({ items: [...(cart?.items ?? []), caller] }), { timeout: 60_000, signal }) :    carts.transaction(
-      async (tx) => tx.put(shared, { items: [...((await tx.get(shared))?.value.items ?? []), caller] }),
-      { timeout: 60_000, signal },
-    ),
+    caller % 2 === 0
+      ? carts.update(shared, (cart) => ({ items: [...(cart?.items ?? []), caller] }), {
+          timeout: 60_000,
+          signal,
+        })
+      : carts.transaction(
+          async (tx) => tx.put(shared, { items: [...((await tx.get(shared))?.value.items ?? []), caller] }),
+          { timeout: 60_000, signal },
+        ),
   );
   assert.equal(await carts.count(), 2);
   assert.deepEqual(await Array.fromAsync(carts.keys(), ({ key }) => key), [broken, shared]);

@@ -7,25 +7,38 @@ const TOKEN = /[{}[\],:"]|[^{}[\],:" \t\r\n]+|$/g;
 const LITERAL = /^(true|false|null|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/;
 
 /**
- * Like `JSON.parse`, but refuses an object that has a field twice, where `JSON.parse` would drop the first. Objects deeper
- * than `depthMax` are not examined; the outermost value has depth 1. Throws a `UsageError` of one line, with the position.
- * Its `details` have the `line`, the `column` and the rest of the message, `why`.
+ * Like `JSON.parse`, but throws a `UsageError` of one line, with the position. Its `details` have the `line`, the `column`
+ * and the rest of the message, `why`.
  */
-export function parseStrictJson(text: string, depthMax: number = Number.POSITIVE_INFINITY): unknown {
-  let value: unknown;
+export function parseJson(text: string): unknown {
   try {
-    value = JSON.parse(text);
+    return JSON.parse(text);
   } catch {
     const { at, why } = syntaxFault(text);
     throw errorAt(text, at, `not JSON: ${why}`);
   }
+}
+
+/**
+ * Like `parseJson`, but refuses an object that has a field twice, where `JSON.parse` would drop the first. Objects deeper
+ * than `depthMax` are not examined; the outermost value has depth 1.
+ */
+export function parseStrictJson(text: string, depthMax: number = Number.POSITIVE_INFINITY): unknown {
+  const value = parseJson(text);
   const repeated = repeatedField(text, depthMax);
   if (repeated === undefined) return value;
-  throw errorAt(text, repeated.at, `the field ${shown(repeated.name)} appears twice: merge the two, or remove one`);
+  throw errorAt(
+    text,
+    repeated.at,
+    `the field ${shown(repeated.name)} appears twice: merge the two, or remove one`,
+  );
 }
 
 /** Returns the first field that its object already has, and its offset. The JSON must be valid. */
-function repeatedField(json: string, depthMax: number): { readonly name: string; readonly at: number } | undefined {
+export function repeatedField(
+  json: string,
+  depthMax: number,
+): { readonly name: string; readonly at: number } | undefined {
   const open: (Set<string> | undefined)[] = [];
   let start = 0;
   let end = 0;
@@ -88,7 +101,10 @@ function syntaxFault(text: string): { readonly at: number; readonly why: string 
     if (previous.token === ',' && token === closers.at(-1))
       return { at: previous.at, why: `remove the comma before "${token}"` };
     if (head === '"' && !isString(token))
-      return { at, why: 'this string is not closed, or has a line break, tab or backslash that is not escaped' };
+      return {
+        at,
+        why: 'this string is not closed, or has a line break, tab or backslash that is not escaped',
+      };
     const next = advance(closers, expected, head, previous.token);
     if (next === undefined) return { at, why: unexpected(token, expected) };
     expected = next;
@@ -97,7 +113,12 @@ function syntaxFault(text: string): { readonly at: number; readonly why: string 
 }
 
 /** Returns what must follow a token, or undefined if the token is misplaced. A quote stands for its string. */
-function advance(closers: string[], expected: Expected, token: string, previous: string): Expected | undefined {
+function advance(
+  closers: string[],
+  expected: Expected,
+  token: string,
+  previous: string,
+): Expected | undefined {
   if (token === closers.at(-1) && (expected === 'comma' || previous === '{' || previous === '[')) {
     closers.pop();
     return closers.length === 0 ? 'end' : 'comma';
@@ -115,7 +136,8 @@ function advance(closers: string[], expected: Expected, token: string, previous:
 function unexpected(token: string, expected: Expected): string {
   if (/^(\/[/*]|#)/.test(token)) return 'remove the comment';
   if (/^['‘“„]/.test(token)) return `write strings in straight double quotes, not in ${token[0]}`;
-  if (/^\s/.test(token)) return 'remove the invisible character, such as a no-break space or a byte order mark';
+  if (/^\s/.test(token))
+    return 'remove the invisible character, such as a no-break space or a byte order mark';
   return `expected ${expectations[expected]}, found ${token.startsWith('"') ? 'a string' : shown(token)}`;
 }
 

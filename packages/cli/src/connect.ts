@@ -1,5 +1,5 @@
-import { readTextFile } from '@flotilla/server/texts';
 import type { ConnectOptions, Db } from '@flotilla/client';
+import { readTextFile } from '@flotilla/server/texts';
 import { readTokens } from './auth/token-files.ts';
 import { CommandFailure } from './failure.ts';
 import type { Access } from './globals.ts';
@@ -29,11 +29,14 @@ async function open(
 ): Promise<Db> {
   const { connect } = await import('@flotilla/client');
   const credentials = access === undefined ? {} : readCredentials(access);
-  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials }).catch((error: Error) => {
-    if (error.message.includes('no TLS at the other end'))
-      error.message += '. TLS is on because of --tls-ca or FLOTILLA_TLS_CA: for a cluster without TLS, omit the --tls flags and unset the FLOTILLA_TLS_* variables';
-    throw error;
-  });
+  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials }).catch(
+    (error: Error) => {
+      if (error.message.includes('no TLS at the other end'))
+        error.message +=
+          '. TLS is on because of --tls-ca or FLOTILLA_TLS_CA: for a cluster without TLS, omit the --tls flags and unset the FLOTILLA_TLS_* variables';
+      throw error;
+    },
+  );
 }
 
 /** Whether a store of this cluster accepts a connection at the address. */

@@ -138,7 +138,9 @@ describe('a load that ends early', () => {
     const stdin = idleAfter(record('a'), '', record('b'));
     const { code, out, err } = await runInProcess(['load', '-', '--json'], { stdin });
     expect([code, JSON.parse(out)]).toMatchObject([1, { stored: 2, complete: false, resumeLine: 4 }]);
-    expect(JSON.parse(err).error.message).toMatch(/^the load was stopped by a signal\. Line 4 is the first/);
+    expect(JSON.parse(err).error.message).toMatch(
+      /^the load was stopped by a signal\. The lines before line 4 have/,
+    );
   });
 
   test('on Ctrl-C does not count an unsent line', async () => {
@@ -160,7 +162,7 @@ describe('a load that ends early', () => {
       return soon();
     });
     const { code, out, err } = await runInProcess(['load', '-'], { stdin });
-    expect(err).toMatch(/^error: cannot use standard input: .* \(EIO\)\. Line 2 is the first/);
+    expect(err).toMatch(/^error: cannot use standard input: .* \(EIO\)\. The lines before line 2 have/);
     expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
   });
 

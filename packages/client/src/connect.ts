@@ -66,8 +66,8 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
       parseAddress(endpoint);
     } catch (cause) {
       if (!(cause instanceof UsageError)) throw cause;
-const scheme = /^\w+:\/\//.exec(endpoint)?.[0];
-const advice = `write the host:port of a store${scheme === undefined ? '' : ` without ${scheme}`}, for example 127.0.0.1:7401`;
+      const scheme = /^\w+:\/\//.exec(endpoint)?.[0];
+      const advice = `write the host:port of a store${scheme === undefined ? '' : ` without ${scheme}`}, for example 127.0.0.1:7401`;
       throw new InvalidArgumentError(`"${endpoint}" is not an endpoint: ${advice}`, { cause });
     }
   }

@@ -26,9 +26,18 @@ import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { traced, tracedScan } from './telemetry.ts';
-import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
 import { settle } from './transactions/receipt.ts';
-import type { AtomicRequest, CommitOptions, CommitResult, ReportingTx, SettleOptions, TransactionResult, ListingTx, OpenTx } from './transactions/types.ts';
+import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
+import type {
+  AtomicRequest,
+  CommitOptions,
+  CommitResult,
+  ListingTx,
+  OpenTx,
+  ReportingTx,
+  SettleOptions,
+  TransactionResult,
+} from './transactions/types.ts';
 import { type Bytes, bytesOf, type ColdRecord, type KeyInfo, type KeyRecord, wholeNumber } from './values.ts';
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
 import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
@@ -235,15 +244,15 @@ export class Db implements AsyncDisposable {
    * side effects. `timeout` covers all runs.
    */
   transaction<T>(body: (tx: ListingTx) => Promise<T>, options?: CallOptions): Promise<T>;
- transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<unknown> {
+  transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<unknown> {
     return traced(this.#scope, 'transaction', runTransaction(this.#scope, body, options));
   }
 
   /** Starts a transaction that commits at most once for its `requestId`, or returns the results of its increments. */
- begin(options: CommitOptions): ReportingTx;
+  begin(options: CommitOptions): ReportingTx;
   /** Starts a transaction that the caller commits. It takes no locks before then. */
   begin(options?: CallOptions): OpenTx & ListingTx;
-begin(options: CallOptions = {}): ListingTx {
+  begin(options: CallOptions = {}): ListingTx {
     return new OpenTransaction(this.#scope, options);
   }
 
@@ -251,10 +260,10 @@ begin(options: CallOptions = {}): ListingTx {
    * Applies a request at most once for its `requestId`, or returns the results of its increments. Throws
    * `RequestIdReusedError` if a different request was applied with the ID.
    */
- atomic(request: AtomicRequest, options: CommitOptions): Promise<CommitResult>;
+  atomic(request: AtomicRequest, options: CommitOptions): Promise<CommitResult>;
   /** Applies all writes if all checks hold, and otherwise throws `ConflictError`. */
   atomic(request: AtomicRequest, options?: CallOptions): Promise<void>;
-atomic(request: AtomicRequest, options: CallOptions = {}): Promise<unknown> {
+  atomic(request: AtomicRequest, options: CallOptions = {}): Promise<unknown> {
     return traced(this.#scope, 'atomic', runAtomic(this.#scope, request, options));
   }
 

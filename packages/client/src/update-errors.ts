@@ -3,7 +3,12 @@ import { NotANumberError, OutOfRangeError, OverflowError, ValueTooLargeError } f
 import { textOf } from './values.ts';
 
 /** Returns the error of an increment or an append, in a transaction or by itself. */
-export function updateError(reason: TransactionFailure, key: string, operand: Uint8Array, current?: Uint8Array): Error {
+export function updateError(
+  reason: TransactionFailure,
+  key: string,
+  operand: Uint8Array,
+  current?: Uint8Array,
+): Error {
   switch (reason) {
     case TransactionFailure.notANumber:
       return new NotANumberError(
@@ -14,10 +19,11 @@ export function updateError(reason: TransactionFailure, key: string, operand: Ui
     case TransactionFailure.outOfRange: {
       const [by, min, max] = textOf(operand).split(',');
       const bounds = [min && `min ${min}`, max && `max ${max}`].filter(Boolean).join(', ');
-const text = current && textOf(current);
+      const text = current && textOf(current);
       return new OutOfRangeError(
         key,
-        `adding ${by} to "${key}"${text === undefined ? '' : `, which is ${text},`} would give a value outside its bounds (${bounds}): nothing was changed`, text,
+        `adding ${by} to "${key}"${text === undefined ? '' : `, which is ${text},`} would give a value outside its bounds (${bounds}): nothing was changed`,
+        text,
       );
     }
     default:

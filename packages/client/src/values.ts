@@ -85,9 +85,11 @@ const DURATION_OPTION = /ttl$|^timeout$|^maxAge$/i;
 
 export function wholeNumber(given: number, what: string, least: number): number {
   if (Number.isSafeInteger(given) && given >= least) return given;
-const shown = typeof given === 'string' ? JSON.stringify(given) : given;
-const advice = DURATION_OPTION.test(what) ? ': give it in milliseconds' : '';
-  throw new InvalidArgumentError(`${what} must be a whole number of at least ${least}, not ${shown}${advice}`);
+  const shown = typeof given === 'string' ? JSON.stringify(given) : given;
+  const advice = DURATION_OPTION.test(what) ? ': give it in milliseconds' : '';
+  throw new InvalidArgumentError(
+    `${what} must be a whole number of at least ${least}, not ${shown}${advice}`,
+  );
 }
 
 const INT64_MAX = 9_223_372_036_854_775_807n;
@@ -99,7 +101,9 @@ export function incrementOf(by: number | bigint): Uint8Array {
   }
   if (typeof by === 'number' && !Number.isSafeInteger(by)) {
     throw new InvalidArgumentError(
-      Number.isInteger(by) ? `an increment of ${by} is not exact as a number: pass a bigint beyond 2^53` : `an increment must be a whole number, not ${by}: count in a smaller unit, such as cents`,
+      Number.isInteger(by)
+        ? `an increment of ${by} is not exact as a number: pass a bigint beyond 2^53`
+        : `an increment must be a whole number, not ${by}: count in a smaller unit, such as cents`,
     );
   }
   if (typeof by === 'bigint' && (by > INT64_MAX || by < -INT64_MAX - 1n)) {

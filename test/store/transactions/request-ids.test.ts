@@ -22,7 +22,10 @@ test('a repeat succeeds although the first call has invalidated its check or its
       for (const [name, request] of Object.entries(requests)) {
         const options = { requestId: `${name}${at}` };
         expect(await db.atomic(request, options)).toEqual({ repeated: false, increments: [] });
-        expect(await other.atomic(request, { ...options, results: true })).toEqual({ repeated: true, increments: [] });
+        expect(await other.atomic(request, { ...options, results: true })).toEqual({
+          repeated: true,
+          increments: [],
+        });
         await expect(other.atomic(add(key, 2), options)).rejects.toMatchObject(REUSED);
       }
       expect((await db.get(key))?.text()).toBe('0');
@@ -41,7 +44,9 @@ test('a failure leaves the ID unused, and settle is final', () =>
     expect(await db.ttl('flotilla/request/a')).toBeCloseTo(86_400_000, -4);
     expect(await db.ttl('flotilla/request/b')).toBeCloseTo(3_600_000, -4);
     // Clients of other versions must compute the same value.
-    expect((await db.get('flotilla/request/a'))?.text()).toBe('applied 8e2b02e4243cdb9c82fa5fc99ebc5bab8d00058f4d4e98286b77cfceec903b30');
+    expect((await db.get('flotilla/request/a'))?.text()).toBe(
+      'applied 8e2b02e4243cdb9c82fa5fc99ebc5bab8d00058f4d4e98286b77cfceec903b30',
+    );
   }));
 
 test('a hundred callers apply one ID once, and a hundred IDs on one key all apply', () =>
@@ -54,7 +59,9 @@ test('a hundred callers apply one ID once, and a hundred IDs on one key all appl
     }
     await hundred((client, at) => client.atomic(add('n'), { requestId: `add${at}` }));
     await hundred((client, at) =>
-      client.transaction(async (tx) => tx.put('n', `${Number((await tx.get('n'))?.text()) + 1}`), { requestId: `put${at}` }),
+      client.transaction(async (tx) => tx.put('n', `${Number((await tx.get('n'))?.text()) + 1}`), {
+        requestId: `put${at}`,
+      }),
     );
     expect((await db.get('n'))?.text()).toBe('204');
   }));
@@ -66,7 +73,9 @@ test('namespaces have their own IDs and contain no receipts', () =>
       expect(await space.atomic(add('n'), { requestId: '1' })).toMatchObject({ repeated: false });
       expect(await space.deleteRange({ prefix: '' })).toEqual({ deleted: 1 });
       expect(await space.settle('1')).toBe('applied');
-      expect(await db.atomic(add(`${prefix}n`), { requestId: `${prefix}1` })).toMatchObject({ repeated: true });
+      expect(await db.atomic(add(`${prefix}n`), { requestId: `${prefix}1` })).toMatchObject({
+        repeated: true,
+      });
     }
   }));
 
@@ -74,12 +83,15 @@ test('transactions and views apply once, even if the body of the repeat throws',
   withClients(async (db) => {
     const view = db.json<number>('v/');
     const raise = (requestId: string) =>
-      view.transaction(async (tx) => {
-        const value = (await tx.get('n'))?.value ?? 0;
-        if (value === 2) throw new Error('full');
-        tx.put('n', value + 1);
-        return value;
-      }, { requestId });
+      view.transaction(
+        async (tx) => {
+          const value = (await tx.get('n'))?.value ?? 0;
+          if (value === 2) throw new Error('full');
+          tx.put('n', value + 1);
+          return value;
+        },
+        { requestId },
+      );
     for (const value of [0, 1]) {
       expect(await raise(`r${value}`)).toEqual({ repeated: false, increments: [], value });
       expect(await raise(`r${value}`)).toEqual({ repeated: true, increments: [] });
@@ -102,7 +114,9 @@ test('an invalid or misplaced ID is refused', () =>
       { requestId: 'a', requestTtl: 3_599_999 },
     ];
     for (const options of invalid)
-      await expect(db.atomic(add('n'), options as never)).rejects.toMatchObject({ code: 'FLOTILLA_INVALID_ARGUMENT' });
+      await expect(db.atomic(add('n'), options as never)).rejects.toMatchObject({
+        code: 'FLOTILLA_INVALID_ARGUMENT',
+      });
     expect(await db.count()).toBe(0);
     expect(await db.settle('x'.repeat(1007))).toBe('not-applied');
   }));
@@ -121,43 +135,58 @@ test('a role covers the IDs that start with its prefix', () =>
     expect(await bob.get('b/n')).toBeUndefined();
   }));
 
-test.each([1, 2, 3])('under faults, exactly the IDs that settle as applied are applied, once: seed %i', (seed) =>
-  withClients(async (db, other, cluster) => {
-    const ledgers = [1, 2].map((gid) => [...'abcdefghijklmnop'].find((key) => cluster.groupOf(key) === gid) as string);
-    const answers = new Map<string, string>();
-    const seen = new Set<string>();
-    const endsAt = cluster.now() + 8_000;
-    const send = async (client: Db, requestId: string): Promise<string> => {
-      await cluster.advance(cluster.random() * 20);
-      const writes = ledgers.map((key) => ({ type: 'append' as const, key, value: `${requestId} ` }));
-      try {
-        const timeout = Math.ceil(1_000 ** cluster.random());
-        return (await client.atomic({ writes }, { requestId, timeout })).repeated ? 'repeated' : 'first';
-      } catch (error) {
-        if (!(error instanceof FlotillaError) || error.code === REUSED.code) throw error;
-        return error.code === CANCELLED.code ? 'cancelled' : error.outcome;
-      }
-    };
-    const work = async (name: string): Promise<void> => {
-      for (let at = 0; cluster.now() < endsAt || at < 30; at++) {
-        const id = `${name}${at}`;
-        const settling = cluster.advance(cluster.random() * 60).then(() => other.settle(id, { timeout: 60_000 }));
-        const [answer, ...ends] = await Promise.all([settling, send(db, id), send(other, id)]);
-        answers.set(id, answer);
-        for (const end of ends) seen.add(end);
-        expect(ends).not.toEqual(['first', 'first']);
-        for (const end of answer === 'applied' ? ['cancelled'] : ['first', 'repeated']) expect(ends).not.toContain(end);
-        await cluster.advance(100);
-      }
-    };
-    const reshape = async (): Promise<void> => {
-      await cluster.advance(1_000);
-      await db.admin.doubleShards({ from: 8, force: true, timeout: 60_000 });
-    };
-    await Promise.all([cluster.advance(1_050).then(() => cluster.storm(7_000)), reshape(), ...['x', 'y', 'z'].map(work)]);
-    await cluster.advance(10_000);
-    const applied = [...answers.keys()].filter((id) => answers.get(id) === 'applied').sort();
-    for (const record of await db.getMany(ledgers)) expect(record?.text().trim().split(' ').sort()).toEqual(applied);
-    expect(await Promise.all([...answers.keys()].map((id) => db.settle(id)))).toEqual([...answers.values()]);
-    expect([...seen]).toEqual(expect.arrayContaining(['first', 'repeated', 'cancelled', 'unknown']));
-  }, seed));
+test.each([1, 2, 3])(
+  'under faults, exactly the IDs that settle as applied are applied, once: seed %i',
+  (seed) =>
+    withClients(async (db, other, cluster) => {
+      const ledgers = [1, 2].map(
+        (gid) => [...'abcdefghijklmnop'].find((key) => cluster.groupOf(key) === gid) as string,
+      );
+      const answers = new Map<string, string>();
+      const seen = new Set<string>();
+      const endsAt = cluster.now() + 8_000;
+      const send = async (client: Db, requestId: string): Promise<string> => {
+        await cluster.advance(cluster.random() * 20);
+        const writes = ledgers.map((key) => ({ type: 'append' as const, key, value: `${requestId} ` }));
+        try {
+          const timeout = Math.ceil(1_000 ** cluster.random());
+          return (await client.atomic({ writes }, { requestId, timeout })).repeated ? 'repeated' : 'first';
+        } catch (error) {
+          if (!(error instanceof FlotillaError) || error.code === REUSED.code) throw error;
+          return error.code === CANCELLED.code ? 'cancelled' : error.outcome;
+        }
+      };
+      const work = async (name: string): Promise<void> => {
+        for (let at = 0; cluster.now() < endsAt || at < 30; at++) {
+          const id = `${name}${at}`;
+          const settling = cluster
+            .advance(cluster.random() * 60)
+            .then(() => other.settle(id, { timeout: 60_000 }));
+          const [answer, ...ends] = await Promise.all([settling, send(db, id), send(other, id)]);
+          answers.set(id, answer);
+          for (const end of ends) seen.add(end);
+          expect(ends).not.toEqual(['first', 'first']);
+          for (const end of answer === 'applied' ? ['cancelled'] : ['first', 'repeated'])
+            expect(ends).not.toContain(end);
+          await cluster.advance(100);
+        }
+      };
+      const reshape = async (): Promise<void> => {
+        await cluster.advance(1_000);
+        await db.admin.doubleShards({ from: 8, force: true, timeout: 60_000 });
+      };
+      await Promise.all([
+        cluster.advance(1_050).then(() => cluster.storm(7_000)),
+        reshape(),
+        ...['x', 'y', 'z'].map(work),
+      ]);
+      await cluster.advance(10_000);
+      const applied = [...answers.keys()].filter((id) => answers.get(id) === 'applied').sort();
+      for (const record of await db.getMany(ledgers))
+        expect(record?.text().trim().split(' ').sort()).toEqual(applied);
+      expect(await Promise.all([...answers.keys()].map((id) => db.settle(id)))).toEqual([
+        ...answers.values(),
+      ]);
+      expect([...seen]).toEqual(expect.arrayContaining(['first', 'repeated', 'cancelled', 'unknown']));
+    }, seed),
+);

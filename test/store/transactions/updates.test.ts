@@ -180,10 +180,13 @@ test('a commit returns the result of each increment, in order', () =>
       { key: b, value: 21, text: '21' },
     ]);
     const many = (count: number) =>
-      db.namespace('n/').transaction(async (tx) => {
-        for (let at = 0; at < count; at++) tx.increment('k');
-        return 'done';
-      }, { results: true });
+      db.namespace('n/').transaction(
+        async (tx) => {
+          for (let at = 0; at < count; at++) tx.increment('k');
+          return 'done';
+        },
+        { results: true },
+      );
     await expect(many(101)).rejects.toThrow('limit 100');
     const { value, increments } = await many(100);
     expect([value, increments.at(-1)]).toEqual(['done', { key: 'k', value: 100, text: '100' }]);
@@ -196,7 +199,10 @@ test('results follow one serial order, among shared increments and under faults'
       await cluster.advance(500 * (at % 5));
       return (await db.atomic({ writes }, { results: at % 2 === 0, timeout: 120_000 })).increments;
     };
-    const [results] = await Promise.all([Promise.all(Array.from({ length: 200 }, call)), cluster.storm(3_000)]);
+    const [results] = await Promise.all([
+      Promise.all(Array.from({ length: 200 }, call)),
+      cluster.storm(3_000),
+    ]);
     const [left, right] = [0, 1].map((at) => results.flatMap((each) => each[at]?.value ?? []));
     expect(left).toEqual(right);
     expect(new Set(left).size).toBe(100);
@@ -208,7 +214,9 @@ test('a violated bound reports the current value', () =>
     await db.putMany({ [a]: '3', [b]: '3' });
     const error = { current: 3, details: { current: '3' }, message: expect.stringContaining('which is 3') };
     for (const short of [a, b]) {
-      const writes = [a, b].map((key): Write => ({ type: 'increment', key, by: key === short ? -4 : 1, min: 0 }));
+      const writes = [a, b].map(
+        (key): Write => ({ type: 'increment', key, by: key === short ? -4 : 1, min: 0 }),
+      );
       await expect(db.atomic({ writes })).rejects.toMatchObject({ ...error, key: short });
     }
     await expect(db.increment(a, -4, { min: 0 })).rejects.toMatchObject(error);

@@ -1,7 +1,6 @@
-import { readTextFile } from '@flotilla/server/texts';
 import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
-import { parseTokens } from '@flotilla/server/texts';
+import { parseTokens, readTextFile } from '@flotilla/server/texts';
 import { CommandFailure, failureOf } from '../failure.ts';
 
 /** Tokens are passed in files, because arguments and output end up in shell histories and logs. */

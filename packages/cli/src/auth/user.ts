@@ -83,7 +83,11 @@ export const userCommand: CommandSpec = {
   choices: userActions,
   options: (command) => {
     command
-      .option('--role <name>', 'admin, monitor or a role of your own; repeatable or comma-separated', repeatedList)
+      .option(
+        '--role <name>',
+        'admin, monitor or a role of your own; repeatable or comma-separated',
+        repeatedList,
+      )
       .option(
         '--cert <name>',
         'the NAME of a certificate for flotilla://CLUSTER/client/NAME; repeatable',
@@ -91,7 +95,11 @@ export const userCommand: CommandSpec = {
       )
       .option('--new-token <file>', 'generate a token and save it in this new file')
       .option('--tokens-from <file>', 'the existing tokens in this file')
-      .option('--token-id <id>', 'the token to revoke, as shown by user list; repeatable or comma-separated', repeatedList)
+      .option(
+        '--token-id <id>',
+        'the token to revoke, as shown by user list; repeatable or comma-separated',
+        repeatedList,
+      )
       .option('--operations <n>', 'with limit: operations per second on each store; 0 for no limit')
       .option('--bytes <size>', 'with limit: bytes per second on each store, such as 10MiB; 0 for no limit');
   },

@@ -1,7 +1,7 @@
-import { readTextFile } from '@flotilla/server/texts';
 import { createPrivateKey, createPublicKey, type KeyObject, randomUUID, X509Certificate } from 'node:crypto';
 import { linkSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readTextFile } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 
 type Suffix = 'key' | 'crt' | 'pub' | 'token';

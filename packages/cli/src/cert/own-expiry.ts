@@ -1,6 +1,6 @@
-import { readTextFile } from '@flotilla/server/texts';
 import { statSync } from 'node:fs';
 import { certificatePeriods, expiryProblems } from '@flotilla/server/endpoint';
+import { readTextFile } from '@flotilla/server/texts';
 import type { Access } from '../globals.ts';
 import type { ProblemInput } from '../text/status.ts';
 

@@ -102,8 +102,8 @@ const get: CommandSpec = {
       if (!isRaw) await output.write('\n');
     }
     if (record !== undefined) return;
- if (context.inShell && !output.json) output.note('(no such key)');
- throw new QuietExit(ExitCode.refused);
+    if (context.inShell && !output.json) output.note('(no such key)');
+    throw new QuietExit(ExitCode.refused);
   },
 };
 

@@ -118,8 +118,6 @@ test.each<[string | Buffer, RegExp]>([
   ['{"key":"a","name":"b"}', /:1: "value" is missing.*--whole-record.*--format map/],
   [JSON.stringify({ records }), /:1: "key" is missing.*found "records".*jq \.records /],
   [JSON.stringify({ 'my list': records }, undefined, 2), /jq '\."my list"' /],
-  ['{"key":"a","value":1,"ttl":5,"ttl":null}', /:1: the field "ttl" appears twice/],
-  ['[{"key":"a","value":1,"key":"b"}]', /record 1: the field "key" appears twice/],
   ['{"key":"a","value":1,}', /:1: not JSON: remove the comma/],
   ['export HOSTS=a,b\n', /looks like a \.env/],
   ['hosts: a, b\n', /looks like YAML/],
@@ -196,7 +194,14 @@ test.each<[string, string, string, Record<string, string>, RegExp]>([
     { a: 'YQ==', b: 'b c' },
     /^[^\n]*"flags" is ignored\n$/,
   ],
-  ['a repeated key', 'key,value\na,1\nb,2\na,3\nb,4', '', { a: '3', b: '4' }, /^.*"a" is repeated in line 4.*\n$/],
+  [
+    'a repeated key',
+    'key,value\na,1\nb,2\na,3\nb,4',
+    '',
+    { a: '3', b: '4' },
+    /^.*"a" is repeated in line 4.*\n$/,
+  ],
+  ['a repeated field', '{"key":"a","value":1,"key":"b"}', '', { b: '1' }, /"key" appears twice/],
   ['a repeated member', '{"a":1,"a":2}', '--format map', { a: '2' }, /"a" is repeated/],
   ['a repeat inside a value', '{"key":"a","value":{"b":1,"b":2}}', '', { a: '{"b":1,"b":2}' }, /^$/],
   ['Markdown', '| key | value |\n|:--|--:|\n| a | 1 \\| 2 |\n| - | - |', '', { a: '1 | 2', '-': '-' }, /^$/],
@@ -207,7 +212,13 @@ test.each<[string, string, string, Record<string, string>, RegExp]>([
   ['a possible comment', 'key,value\n#fff,white', '', { '#fff': 'white' }, /loaded as records/],
   ['TTL in JSON', '{"key":"a","value":1,"TTL":5}', '', { a: '1' }, /rename it to "ttl"/],
   ['expires_at in JSON', '{"key":"a","value":1,"expires_at":5}', '', { a: '1' }, /rename it to "expiresAt"/],
-  ['an ambiguous zone', 'key,value,expiresAt\na,1,2020-01-01 00:00:00 CST', '', { a: '1' }, /will not expire/],
+  [
+    'an ambiguous zone',
+    'key,value,expiresAt\na,1,2020-01-01 00:00:00 CST',
+    '',
+    { a: '1' },
+    /will not expire/,
+  ],
   ['no zone', 'key,value,expiresAt\na,1,2020-01-01 00:00:00', '', { a: '1' }, /will not expire/],
   ['a null value', '{"key":"a","value":null}', '', { a: 'null' }, /null value is stored as the text/],
   ['a wrapped list', '{"users":[{"id":1}]}', '', { users: '[{"id":1}]' }, /as one value.*--format map/],
@@ -331,9 +342,16 @@ describe('conditions and expiry', () => {
   });
 
   test.each([
-    '2030-01-01 00:00:05+00', '2029-12-31 16:00:05.000123-08', '2030-01-01 05:30:05.0000000 +05:30', '2030-01-01 00:00:05 UTC',
-    '2030-01-01 01:00:05 +0100 CET', '2030-01-01T01:00:05+01:00[Europe/Paris]', '2030-01-01t00:00:05,000z', '20300101T000005Z',
-    'Tue, 01 Jan 2030 00:00:05 GMT', 'Tue Jan 01 2030 01:00:05 GMT+0100 (Central European Standard Time)',
+    '2030-01-01 00:00:05+00',
+    '2029-12-31 16:00:05.000123-08',
+    '2030-01-01 05:30:05.0000000 +05:30',
+    '2030-01-01 00:00:05 UTC',
+    '2030-01-01 01:00:05 +0100 CET',
+    '2030-01-01T01:00:05+01:00[Europe/Paris]',
+    '2030-01-01t00:00:05,000z',
+    '20300101T000005Z',
+    'Tue, 01 Jan 2030 00:00:05 GMT',
+    'Tue Jan 01 2030 01:00:05 GMT+0100 (Central European Standard Time)',
   ])('expiresAt may be %s', async (time) => {
     const { err } = await load(`key;value;expires_at\na;1;${time}`);
     expect([err, ttls.get('a')]).toEqual(['', 5_000]);

@@ -43,19 +43,22 @@ export const scan: CommandSpec = {
       ...(typeof options.after === 'string' ? { after: bytesOf(options.after, '--after', options) } : {}),
       ...(options.reverse === true ? { reverse: true } : {}),
     };
-let isEmpty = true;
+    let isEmpty = true;
     if (options.keys === true) {
-      for await (const { keyBytes: key } of database.keys(wanted)) { isEmpty = false;
+      for await (const { keyBytes: key } of database.keys(wanted)) {
+        isEmpty = false;
         if (output.closed) break;
         await (output.json ? output.value(jsonField('key', key, hex)) : output.line(printable(key, hex)));
       }
-} else {
- for await (const record of database.scan(wanted)) { isEmpty = false;
-      if (output.closed) break;
-      if (output.json) await output.value(jsonRecord(record, hex));
-      else await output.line(`${printable(record.keyBytes, hex)}\t${printable(record.value, hex)}`);
-    }}
-if (isEmpty) noteNoKeys(context, args[0]);
+    } else {
+      for await (const record of database.scan(wanted)) {
+        isEmpty = false;
+        if (output.closed) break;
+        if (output.json) await output.value(jsonRecord(record, hex));
+        else await output.line(`${printable(record.keyBytes, hex)}\t${printable(record.value, hex)}`);
+      }
+    }
+    if (isEmpty) noteNoKeys(context, args[0]);
   },
 };
 
@@ -69,7 +72,7 @@ export const count: CommandSpec = {
     const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
     const keys = await (await context.database()).count({ prefix, ...globals.read });
     await (output.json ? output.value({ count: keys }) : output.line(String(keys)));
-if (keys === 0) noteNoKeys(context, args[0]);
+    if (keys === 0) noteNoKeys(context, args[0]);
   },
 };
 
@@ -111,5 +114,5 @@ export async function deletePrefix(
   const keys = plan ? await database.count({ prefix }) : (await database.deleteRange({ prefix })).deleted;
   if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
   else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);
-if (keys === 0) noteNoKeys(context, args[0]);
+  if (keys === 0) noteNoKeys(context, args[0]);
 }

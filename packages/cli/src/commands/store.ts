@@ -3,7 +3,7 @@ import { flushCompileCache } from 'node:module';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { StoreConfig } from '@flotilla/server/config';
-import { resolvePath } from '@flotilla/server/texts';
+import { resolvePath, VARIABLE } from '@flotilla/server/texts';
 import { Option } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
@@ -60,6 +60,12 @@ export const storeCommand: CommandSpec = {
   },
   async run({ io, output }, _args, options) {
     const config = await readConfig(options, io.environment);
+    // Not an error: an existing store must still start.
+    for (const name of ['zone', 'node'] as const) {
+      if (!VARIABLE.test(config[name] ?? '')) continue;
+      const message = `the ${name} "${config[name]}" is used as written, because variables are not expanded: set FLOTILLA_${name.toUpperCase()} instead`;
+      output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    }
     const { runStoreProcess } = await import('@flotilla/server');
     const { consolePages } = await import('@flotilla/console');
     // Flush now, because a store rarely exits in a way that flushes the cache.

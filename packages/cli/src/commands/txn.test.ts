@@ -32,7 +32,8 @@ test('a value that is not a string is its JSON text, with every digit and in the
 test('numbers may be written as text', async () => {
   const atomic = vi.fn();
   vi.spyOn(connector, 'open').mockResolvedValue({ atomic, close: async () => {} } as unknown as Db);
-  const input = '{"checks":[{"key":"a","version":"7"}],"writes":[{"type":"put","key":"a","value":"","ttl":"5000"}]}';
+  const input =
+    '{"checks":[{"key":"a","version":"7"}],"writes":[{"type":"put","key":"a","value":"","ttl":"5000"}]}';
   await runInProcess(['txn'], { stdin: inputOf([input]) });
   expect(atomic.mock.calls[0]?.[0]).toMatchObject({ checks: [{ version: 7 }], writes: [{ ttl: 5000 }] });
 });

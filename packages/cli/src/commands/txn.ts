@@ -57,7 +57,9 @@ function checkOf(given: unknown, source: string): Check {
   const fields = fieldsOf(given, ['key', 'keyHex', 'version', 'createVersion', 'value', 'valueHex']);
   const { key: _key, keyHex: _keyHex, valueHex, ...condition } = fields;
   const value = 'value' in fields || valueHex !== undefined ? { value: valueIn(fields, source) } : {};
-const versions = numbersIn(fields, ['version', 'createVersion'], (text) => wholeNumberOf(text, 'the version'));
+  const versions = numbersIn(fields, ['version', 'createVersion'], (text) =>
+    wholeNumberOf(text, 'the version'),
+  );
   return { ...condition, ...versions, ...value, key: bytesIn(fields, 'key') } as Check;
 }
 
@@ -87,7 +89,9 @@ function writeOf(given: unknown, source: string): Write {
     type,
     key: bytesIn(fields, 'key'),
     ...(type === 'put' || type === 'append' ? { value: valueIn(fields, source) } : {}),
-    ...numbersIn(fields, ['ttl', 'initialTtl'], (text) => (/^\d+$/.test(text) ? Number(text) : parseDuration(text))),
+    ...numbersIn(fields, ['ttl', 'initialTtl'], (text) =>
+      /^\d+$/.test(text) ? Number(text) : parseDuration(text),
+    ),
     ...numbersIn(fields, ['by', 'min', 'max'], int64),
   } as Write;
 }
@@ -106,10 +110,7 @@ function listOf<T>(
 
 function parseTransaction(text: string): Required<AtomicRequest> {
   if (text.trim() === '') throw new CommandFailure(`the input is empty: expected ${SHAPE}`);
-  const fields = fieldsOf(
-    parseStrictJson(text, FIELD_DEPTH),
-    ['checks', 'writes'],
-  );
+  const fields = fieldsOf(parseStrictJson(text, FIELD_DEPTH), ['checks', 'writes']);
   return { checks: listOf(fields, text, 'checks', checkOf), writes: listOf(fields, text, 'writes', writeOf) };
 }
 

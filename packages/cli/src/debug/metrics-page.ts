@@ -1,8 +1,8 @@
-import { readTextFile } from '@flotilla/server/texts';
 import { get, type IncomingMessage, type RequestOptions } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';
 import type { PostQuantum } from '@flotilla/server/texts';
+import { readTextFile } from '@flotilla/server/texts';
 
 /** Fetches a store's metrics, which need no authentication. Uses TLS if a CA is given. */
 export async function metricsPage(

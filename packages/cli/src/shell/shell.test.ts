@@ -103,7 +103,9 @@ describe('a script', () => {
   beforeEach(() => {
     put.mockReset().mockResolvedValue({ version: 1 });
     close.mockReset().mockResolvedValue();
-    vi.spyOn(connector, 'open').mockImplementation(async () => ({ put, close, get: async () => undefined, scan: () => [] }) as unknown as Db);
+    vi.spyOn(connector, 'open').mockImplementation(
+      async () => ({ put, close, get: async () => undefined, scan: () => [] }) as unknown as Db,
+    );
   });
 
   afterEach(() => void vi.restoreAllMocks());

@@ -5,7 +5,8 @@ import type { Child } from './json-text.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import {
   type FieldOptions,
-fold,   knownFields,
+  fold,
+  knownFields,
   type LoadRecord,
   quoted,
   recordOf,
@@ -191,7 +192,7 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Table
   const isGuess =
     options.quotes === undefined && header.syntax.delimiter === '\t' && !/(^|\t)"/.test(sample[0] as string);
   const quotesAreData = isGuess && hasQuotesAsData(sample.join(''));
-const layout = new TableLayout(header.syntax.delimiter, options.warn);
+  const layout = new TableLayout(header.syntax.delimiter, options.warn);
   const rows: Row[] = [];
   const parser = new Parser({
     ...header.syntax,
@@ -224,7 +225,7 @@ const layout = new TableLayout(header.syntax.delimiter, options.warn);
         throw malformedInput(BROKEN_QUOTE, line);
       if (line === headerLine || record.every((cell) => cell.trim() === '')) continue;
       const cells = layout.cellsOf(isGuess ? guessCells(row, quotesAreData, options.warn) : record, raw);
-if (cells === undefined) continue;
+      if (cells === undefined) continue;
       if (isHeader(record, header)) options.warn('rows that repeat the header are ignored');
       else yield { line, nextLine, parse: () => rowRecord(cells, header, options) };
     }

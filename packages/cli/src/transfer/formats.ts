@@ -99,7 +99,7 @@ async function dialectOf(input: Chunks, start: string, options: InputOptions): P
 }
 
 export function readEntries(chunks: Chunks, options: InputOptions): Entries {
- return warnOfRepeatedKeys(readAnyFormat(chunks, options), options.warn);
+  return warnOfRepeatedKeys(readAnyFormat(chunks, options), options.warn);
 }
 
 async function* readAnyFormat(chunks: Chunks, options: InputOptions): Entries {

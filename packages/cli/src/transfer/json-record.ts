@@ -1,10 +1,18 @@
-import { parseStrictJson, type UsageError } from '@flotilla/base';
+import { parseJson, repeatedField, type UsageError } from '@flotilla/base';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { consulRecordOf } from './consul.ts';
 import { etcdRecordOf, looksLikeEtcd } from './etcd.ts';
 import { childrenOf, memberText } from './json-text.ts';
-import { type FieldOptions, type Fields, type LoadRecord, recordOf, wholeRecordOf } from './record.ts';
+import {
+  type FieldOptions,
+  type Fields,
+  IGNORED_FIELD,
+  type LoadRecord,
+  quoted,
+  recordOf,
+  wholeRecordOf,
+} from './record.ts';
 
 /**
  * A record in JSON: {"key": text, "value": anything}. A non-string value is stored as its original JSON tokens
@@ -15,9 +23,18 @@ import { type FieldOptions, type Fields, type LoadRecord, recordOf, wholeRecordO
 export type Dialect = 'plain' | 'etcd' | 'consul' | 'map' | 'unknown';
 
 const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
-  [/^#/, 'this is a comment, as in a .env or YAML file, which load does not read. Convert the file to JSON or CSV, without comments'],
-  [/^((export )?[\w.-]+ ?=|\[[a-z][\w. -]*\]$)/i, 'this looks like a .env, INI or TOML file, which load does not read. Convert it to a JSON map, {"NAME": "value"}'],
-  [/^(---|- |[\w./-]+:( |$))/, 'this looks like YAML, which load does not read. Convert it to JSON, for example with yq'],
+  [
+    /^#/,
+    'this is a comment, as in a .env or YAML file, which load does not read. Convert the file to JSON or CSV, without comments',
+  ],
+  [
+    /^((export )?[\w.-]+ ?=|\[[a-z][\w. -]*\]$)/i,
+    'this looks like a .env, INI or TOML file, which load does not read. Convert it to a JSON map, {"NAME": "value"}',
+  ],
+  [
+    /^(---|- |[\w./-]+:( |$))/,
+    'this looks like YAML, which load does not read. Convert it to JSON, for example with yq',
+  ],
   [/^</, 'this looks like XML or HTML, which load does not read. Convert it to JSON or CSV'],
   [/^[^{[].*[,;\t|]/, 'for a table, use --format csv'],
 ];
@@ -27,16 +44,21 @@ export function parseJsonRecord(text: string, dialect: Dialect, options: FieldOp
   if (dialect === 'map') return parseMember(text, options);
   let fields: Fields;
   try {
-    // Values are stored as written, so only the record's own fields must be unique.
-    fields = parseStrictJson(text, 1) as Fields;
+    fields = parseJson(text) as Fields;
   } catch (error) {
     const start = text.trim().slice(0, 1024);
     const advice = OTHER_FORMATS.find(([pattern]) => pattern.test(start))?.[1];
-    throw new CommandFailure(advice === undefined ? String((error as UsageError).details.why) : `not JSON: ${advice}`);
+    throw new CommandFailure(
+      advice === undefined ? String((error as UsageError).details.why) : `not JSON: ${advice}`,
+    );
   }
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
     throw new CommandFailure('not a JSON object: expected {"key": "…", "value": …}');
   }
+  // Values are stored as written, so only a repeat among the record's own fields loses anything.
+  const repeated = repeatedField(text, 1);
+  if (repeated !== undefined)
+    options.warn(`${IGNORED_FIELD} ${quoted(repeated.name)} appears twice in a record: the last one is used`);
   if (dialect === 'etcd') return etcdRecordOf(fields, options);
   if (dialect === 'consul') return consulRecordOf(fields, options);
   const sourceOf = (name: string): string => jsonTextOf(name, fields, text);

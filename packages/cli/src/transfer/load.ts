@@ -189,7 +189,10 @@ export async function loadEntries(
 export function loadFailure(name: string, summary: LoadSummary): CommandFailure {
   const { failed, resumeLine, writeFailure, interruption } = summary;
   const lines = `${plural(failed, 'line')} of ${name}`;
-  const howFar = resumeLine === undefined || resumeLine === 1 ? '' : `The lines before line ${resumeLine} have been processed. `;
+  const howFar =
+    resumeLine === undefined || resumeLine === 1
+      ? ''
+      : `The lines before line ${resumeLine} have been processed. `;
   if (writeFailure === undefined && interruption !== undefined) {
     const { exitCode, report } = interruption;
     if (report.code === MALFORMED_INPUT) {
@@ -197,7 +200,7 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
       return new CommandFailure(`${name}: ${report.message}${advice}`, exitCode, report.code);
     }
     if (resumeLine === 1 && summary.stored === 0)
- return new CommandFailure(`${report.message}. Nothing was stored`, exitCode, report.code, report);
+      return new CommandFailure(`${report.message}. Nothing was stored`, exitCode, report.code, report);
     const advice = `Load ${name} again, from the start or from line ${resumeLine}: ${RETRY_IS_SAFE}`;
     return new CommandFailure(`${report.message}. ${howFar}${advice}`, exitCode, report.code, report);
   }

@@ -3,8 +3,8 @@ import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
-import { parseTimestamp } from './timestamp.ts';
 import type { Child } from './json-text.ts';
+import { parseTimestamp } from './timestamp.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
 
@@ -66,7 +66,8 @@ export function warnOfUnknownFields(fields: Fields, known: readonly string[], op
     if (known.includes(name) || options.ignoredFields.includes(name)) continue;
     // Only a suggestion: an existing file may use the name for its own purposes, and its keys must not start to expire.
     const meant = SETTING_ALIASES.get(fold(name));
-    const advice = meant !== undefined && known.includes(meant) ? `: to apply it, rename it to "${meant}"` : '';
+    const advice =
+      meant !== undefined && known.includes(meant) ? `: to apply it, rename it to "${meant}"` : '';
     options.warn(`${IGNORED_FIELD} ${quoted(name)} is ignored${advice}`);
   }
 }
@@ -174,8 +175,9 @@ function missingField(what: string, name: string, fields: Fields): CommandFailur
     `"${name}" is missing: expected {"key": "…", "value": …}, found ${names || 'no fields'}. ` +
       (Array.isArray(fields.kvs)
         ? 'For etcdctl output, use --format etcd'
- : list !== undefined ? `To load the list inside, use: jq ${shellWord(list)} FILE | flotilla load -`
-        : `--${what}-field selects another field${whole}, and --format map stores each field under its name`),
+        : list !== undefined
+          ? `To load the list inside, use: jq ${shellWord(list)} FILE | flotilla load -`
+          : `--${what}-field selects another field${whole}, and --format map stores each field under its name`),
   );
 }
 
@@ -209,11 +211,13 @@ function ttlOf(given: unknown, { warn }: FieldOptions): number | undefined {
 function expiryOf(given: unknown, { warn }: FieldOptions): number | undefined {
   if (given === undefined) return undefined;
   // PostgreSQL writes these for no limit and for null.
- if (given === 'infinity' || given === '\\N') return undefined;
- const ms = typeof given === 'string' ? parseTimestamp(given) : Number.NaN;
+  if (given === 'infinity' || given === '\\N') return undefined;
+  const ms = typeof given === 'string' ? parseTimestamp(given) : Number.NaN;
   if (!Number.isNaN(ms)) return ms;
   // Not an error, because existing files may use this name for their own purposes.
-  warn('"expiresAt" is ignored where it is not a time with a zone, like 2030-01-31T12:00:00Z, so those keys will not expire at that time');
+  warn(
+    '"expiresAt" is ignored where it is not a time with a zone, like 2030-01-31T12:00:00Z, so those keys will not expire at that time',
+  );
   return undefined;
 }
 

@@ -22,7 +22,8 @@ class SeenKeys {
     high |= 1;
     const table = this.#table;
     let at = 2 * ((low >>> 11) % SLOTS);
-    for (; table[at] !== 0; at = (at + 2) % table.length) if (table[at] === high && table[at + 1] === low) return true;
+    for (; table[at] !== 0; at = (at + 2) % table.length)
+      if (table[at] === high && table[at + 1] === low) return true;
     if (this.#count++ < KEYS_MAX) {
       table[at] = high;
       table[at + 1] = low;
@@ -40,7 +41,9 @@ export async function* warnOfRepeatedKeys(entries: Entries, warn: (message: stri
         const record = parse();
         if (seen?.add(record.key) && !record.ifAbsent) {
           seen = undefined;
-          warn(`the key ${quoted(Buffer.from(record.key).toString())} is repeated in line ${line}, and others may be: the last record of a key wins`);
+          warn(
+            `the key ${quoted(Buffer.from(record.key).toString())} is repeated in line ${line}, and others may be: the last record of a key wins`,
+          );
         }
         return record;
       };

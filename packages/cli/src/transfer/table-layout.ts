@@ -32,13 +32,19 @@ export class TableLayout {
         this.#warn('comment lines are ignored');
         return undefined;
       }
-      this.#warn('rows that start with #, // or -- are loaded as records: remove comments, or quote the first cell');
+      this.#warn(
+        'rows that start with #, // or -- are loaded as records: remove comments, or quote the first cell',
+      );
     }
     if (!this.#isMarkdown || !raw.includes('\\|')) return cells;
     return raw.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|'));
   }
 
   #isRule(cells: readonly string[], raw: string): boolean {
-    return !raw.includes('"') && (this.#hasBars || /---|===/.test(raw)) && cells.every((cell) => RULE_CELL.test(cell));
+    return (
+      !raw.includes('"') &&
+      (this.#hasBars || /---|===/.test(raw)) &&
+      cells.every((cell) => RULE_CELL.test(cell))
+    );
   }
 }

@@ -11,7 +11,8 @@ const TIME_WITH_MONTH_NAME =
 /** Returns ms since the Unix epoch, or NaN. The result never depends on the zone of this machine. */
 export function parseTimestamp(text: string): number {
   if (TIME_WITH_MONTH_NAME.test(text)) return Date.parse(text);
-  const [, year, month, day, hour, minute, second = '00', fraction = '0', rest = ''] = ISO_TIME.exec(text) ?? [];
+  const [, year, month, day, hour, minute, second = '00', fraction = '0', rest = ''] =
+    ISO_TIME.exec(text) ?? [];
   const zone = ZONE.exec(rest);
   if (zone === null) return Number.NaN;
   const [, hours = '+00', minutes = '00'] = zone;

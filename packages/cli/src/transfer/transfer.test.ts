@@ -217,7 +217,7 @@ describe('load', () => {
     expect(exitCode).toBe(ExitCode.unavailable);
     expect(report).toMatchObject({ code: 'FLOTILLA_DEADLINE', retry: 'backoff', outcome: 'unknown' });
     expect(report.message).toMatch(
-      /^3 lines of a file may not have been stored\. Line 1 .* load the file again/,
+      /^3 lines of a file may not have been stored\. Resolve the cause and load the file again/,
     );
   });
 });

@@ -121,7 +121,10 @@ function submit<R>(
         : valueBytes(value as Bytes);
     const timeoutMs = options === undefined ? undefined : applyWriteOptions(operation, options);
     // Only an entry of this format reports the value at which a bound was violated.
-    if ((operation.flags & Flag.bounds) !== 0 && supports(core.routes.config?.format ?? 0, 'incrementResults'))
+    if (
+      (operation.flags & Flag.bounds) !== 0 &&
+      supports(core.routes.config?.format ?? 0, 'incrementResults')
+    )
       operation.format = features.incrementResults;
     if (options?.signal !== undefined) operation.unwatch = watchSignal(options.signal, operation);
     operation.deadlineMs = core.deadlineMs(timeoutMs);

@@ -12,7 +12,14 @@ import type { Watch, WatchOptions } from '../watch/watch.ts';
 import { JsonCodec, orThrow } from './codec.ts';
 import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
 import { JsonTx } from './transaction.ts';
-import type { JsonOptions, JsonUpdateOptions, JsonRecord, JsonScanRange, JsonWriteOptions, JsonWriteResult } from './types.ts';
+import type {
+  JsonOptions,
+  JsonRecord,
+  JsonScanRange,
+  JsonUpdateOptions,
+  JsonWriteOptions,
+  JsonWriteResult,
+} from './types.ts';
 import { type JsonWatch, type JsonWatchOptions, typedWatch } from './watch.ts';
 
 /** The methods of `Db` that a view builds on. */
@@ -25,8 +32,8 @@ interface UntypedCalls {
   scan(options: ScanRange): AsyncIterable<KeyRecord>;
   transaction<R>(body: (tx: Tx) => Promise<R>, options?: CallOptions): Promise<R>;
   watch(options: WatchOptions): Watch;
- keys(options?: ScanRange): AsyncGenerator<KeyInfo, void, undefined>;
- count(options?: ScanRange): Promise<number>;
+  keys(options?: ScanRange): AsyncGenerator<KeyInfo, void, undefined>;
+  count(options?: ScanRange): Promise<number>;
 }
 
 type OnInvalid = ((error: InvalidValueError) => void) | undefined;
@@ -138,15 +145,23 @@ export class JsonView<T, Input = T> {
    * Atomically replaces a value by the result of `change`, and returns the new value as `get` would. `change` receives
    * undefined for an absent key. It runs again after a conflict, so it must have no side effects.
    */
-  async update(key: Bytes, change: (value: T | undefined) => Input | Promise<Input>, options: JsonUpdateOptions = {}): Promise<T> {
+  async update(
+    key: Bytes,
+    change: (value: T | undefined) => Input | Promise<Input>,
+    options: JsonUpdateOptions = {},
+  ): Promise<T> {
     if (typeof change !== 'function')
-      throw new InvalidArgumentError(`update needs a function, not ${typeName(change)}: use update(key, (value) => ({ ...value, ...changes }))`);
+      throw new InvalidArgumentError(
+        `update needs a function, not ${typeName(change)}: use update(key, (value) => ({ ...value, ...changes }))`,
+      );
     checkOptions('update', options, updateRules);
     const { ttl, timeout, signal } = options;
     const body = async (tx: JsonTx<T, Input>): Promise<T> => {
       const value = await change((await tx.get(key))?.value);
       if (value === undefined)
-        throw new InvalidArgumentError('the function of update returned undefined: return the new value, or delete the key in a transaction');
+        throw new InvalidArgumentError(
+          'the function of update returned undefined: return the new value, or delete the key in a transaction',
+        );
       tx.put(key, value, ttl === undefined ? { keepTtl: true } : { ttl });
       return ((await tx.get(key)) as JsonRecord<T>).value;
     };
@@ -154,10 +169,13 @@ export class JsonView<T, Input = T> {
   }
 
   /** Like `db.transaction` with these options. The `requestId` does not get the view's prefix, so `db.settle` accepts it. */
-  transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options: CommitOptions): Promise<TransactionResult<R>>;
+  transaction<R>(
+    body: (tx: JsonTx<T, Input>) => Promise<R>,
+    options: CommitOptions,
+  ): Promise<TransactionResult<R>>;
   /** Short for `db.transaction((tx) => body(view.in(tx)))`. The key of a `ConflictError` includes the view's prefix. */
   transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options?: CallOptions): Promise<R>;
-transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options?: CallOptions): Promise<unknown> {
+  transaction<R>(body: (tx: JsonTx<T, Input>) => Promise<R>, options?: CallOptions): Promise<unknown> {
     return this.#parent.transaction(typeof body === 'function' ? (tx) => body(this.in(tx)) : body, options);
   }
 

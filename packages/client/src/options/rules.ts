@@ -279,7 +279,10 @@ export const connectRules: OptionRules = {
 export const tlsRules: OptionRules = {
   names: ['ca', 'cert', 'key', 'postQuantum'],
   essential: ['postQuantum'],
-  suggest: (given) => given === false ? 'omit tls to connect without it' : "the client trusts only the cluster's CA, so use { ca: readFileSync('ca.crt') } with a token, or use { ca, cert, key }",
+  suggest: (given) =>
+    given === false
+      ? 'omit tls to connect without it'
+      : "the client trusts only the cluster's CA, so use { ca: readFileSync('ca.crt') } with a token, or use { ca, cert, key }",
 };
 
 export const openBackupRules: OptionRules = {

@@ -2,7 +2,8 @@ import { binaryText, compareBytes, keyAfter } from '@flotilla/base';
 import {
   CheckKind,
   foldWrites,
-  hasUpdates, type IncrementResults,
+  hasUpdates,
+  type IncrementResults,
   ReadLevel,
   supports,
   type TransactionWrite,
@@ -236,7 +237,7 @@ export class TransactionBuffer implements ListingTx {
       );
     }
     this.#checkOpen();
-const key = leaseKeyOf(check.key) ?? this.#stored(check.key);
+    const key = leaseKeyOf(check.key) ?? this.#stored(check.key);
     if ('value' in check)
       this.explicit.push({
         kind: CheckKind.value,
@@ -360,7 +361,8 @@ const key = leaseKeyOf(check.key) ?? this.#stored(check.key);
     const replacedAt = writes.findLastIndex(({ update }) => update === undefined);
     const result = foldWrites(key, record?.value, writes.slice(Math.max(0, replacedAt)));
     const name = this.#scope.keys.visible(key).slice();
-    if ('reason' in result) throw updateError(result.reason, textOf(name), result.write.value as Uint8Array, result.current);
+    if ('reason' in result)
+      throw updateError(result.reason, textOf(name), result.write.value as Uint8Array, result.current);
     return result.value && new KeyRecord(textOf(name), name, result.value, 0, 0);
   }
 

@@ -1,5 +1,13 @@
 import { formatBytes } from '@flotilla/base';
-import { CheckKind, type IncrementResults, resultCount, partBytes, ReadLevel, Status, transactionLimits } from '@flotilla/wire';
+import {
+  CheckKind,
+  type IncrementResults,
+  partBytes,
+  ReadLevel,
+  resultCount,
+  Status,
+  transactionLimits,
+} from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import {
   type Conflict,
@@ -24,7 +32,7 @@ function checkLimits({ checks, writes }: TransactionRequest): void {
   else if (bytes > transactionLimits.bytes)
     problem = `${formatBytes(bytes)} (limit ${formatBytes(transactionLimits.bytes)})`;
   else if (resultCount(writes) > transactionLimits.results)
- problem = `${resultCount(writes)} increments with results (limit ${transactionLimits.results})`;
+    problem = `${resultCount(writes)} increments with results (limit ${transactionLimits.results})`;
   else return;
   throw new InvalidArgumentError(
     `the transaction has ${problem}: nothing was applied; split it into smaller ones`,
@@ -36,15 +44,16 @@ export async function commit(
   scope: Scope,
   request: TransactionRequest,
   options: CallOptions,
- results?: IncrementResults,
+  results?: IncrementResults,
 ): Promise<Conflict | undefined> {
   const { core } = scope;
   checkLimits(request);
   const deadlineMs = core.deadlineMs(options.timeout);
-  const { conflict, failedUpdate, results: returned } = await runToEnd(
-    options.signal,
-    (done) => new TransactionCommit(core, request, deadlineMs, done),
-  );
+  const {
+    conflict,
+    failedUpdate,
+    results: returned,
+  } = await runToEnd(options.signal, (done) => new TransactionCommit(core, request, deadlineMs, done));
   for (const [write, value] of returned) results?.set(write, value);
   if (failedUpdate === undefined) return conflict;
   // A check in another group may have failed too. It takes precedence: the update may stem from a stale read.

@@ -5,7 +5,13 @@ import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
 import type { Footprint } from '../core/index.ts';
-import { ConflictError, InvalidArgumentError, PermissionDeniedError, RequestCancelledError, RequestIdReusedError } from '../errors.ts';
+import {
+  ConflictError,
+  InvalidArgumentError,
+  PermissionDeniedError,
+  RequestCancelledError,
+  RequestIdReusedError,
+} from '../errors.ts';
 import { KeySpace } from '../key-space.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { settleRules } from '../options/rules.ts';
@@ -68,12 +74,17 @@ export class Receipt {
     const bytesMax = limits.keyBytes - SPACE.length;
     const name = utf8Encode(id).length > bytesMax ? undefined : keys.stored(id);
     if (name === undefined || name.length > bytesMax)
-      throw new InvalidArgumentError(`a request ID has at most ${bytesMax} bytes, including its namespace: use a shorter one`);
+      throw new InvalidArgumentError(
+        `a request ID has at most ${bytesMax} bytes, including its namespace: use a shorter one`,
+      );
     this.#root = { core, keys: KeySpace.root };
     this.#id = id;
     this.#key = concatBytes(SPACE, name);
     this.#ttl = wholeNumber(options.requestTtl ?? TTL_MS_MIN, 'requestTtl', TTL_MS_MIN);
-    this.options = { ...options, timeout: Math.min(timeoutOf(options) ?? core.settings.timeoutMs, TIMEOUT_MS_MAX) };
+    this.options = {
+      ...options,
+      timeout: Math.min(timeoutOf(options) ?? core.settings.timeoutMs, TIMEOUT_MS_MAX),
+    };
   }
 
   /** Makes a commit create the receipt, and fail if it exists. */
@@ -101,7 +112,10 @@ export class Receipt {
       if (found === this.#text) return undefined;
       const details = { requestId: this.#id };
       if (found === CANCELLED)
-        throw new RequestCancelledError(`the request ID "${this.#id}" was settled as not applied: send the request with a new ID`, { details });
+        throw new RequestCancelledError(
+          `the request ID "${this.#id}" was settled as not applied: send the request with a new ID`,
+          { details },
+        );
       throw new RequestIdReusedError(
         `a different request was applied with the ID "${this.#id}": nothing was changed; use a new ID, or repeat exactly the same checks and writes`,
         { details },
@@ -115,7 +129,11 @@ export class Receipt {
       const found = await this.#read(limit);
       if (found !== undefined) return found === CANCELLED ? 'not-applied' : 'applied';
       try {
-        await write(this.#root, Op.put, this.#key, CANCELLED, { ...limit.next(), ifAbsent: true, ttl: this.#ttl });
+        await write(this.#root, Op.put, this.#key, CANCELLED, {
+          ...limit.next(),
+          ifAbsent: true,
+          ttl: this.#ttl,
+        });
         return 'not-applied';
       } catch (error) {
         if (!(error instanceof ConflictError)) throw this.#explain(error);
@@ -128,7 +146,11 @@ export class Receipt {
   }
 
   #limit(): TimeLimit {
-    return new TimeLimit(this.#root.core, this.options, () => `the deadline passed before the request ID "${this.#id}" was looked up: repeat the call`);
+    return new TimeLimit(
+      this.#root.core,
+      this.options,
+      () => `the deadline passed before the request ID "${this.#id}" was looked up: repeat the call`,
+    );
   }
 
   async #read(limit: TimeLimit): Promise<string | undefined> {
@@ -150,7 +172,11 @@ export class Receipt {
   }
 }
 
-export async function settle(scope: Scope, id: string, options: SettleOptions): Promise<'applied' | 'not-applied'> {
+export async function settle(
+  scope: Scope,
+  id: string,
+  options: SettleOptions,
+): Promise<'applied' | 'not-applied'> {
   checkOptions('settle', options, settleRules);
   return await new Receipt(scope, id, options).settle();
 }

@@ -11,7 +11,15 @@ import { TransactionBuffer } from './buffer.ts';
 import { commit, conflictError, validate } from './commit.ts';
 import { waitOf, withContendedKey } from './contention.ts';
 import { digestOf, Receipt } from './receipt.ts';
-import type { AtomicRequest, CommitOptions, CommitResult, TransactionResult, ListingTx, Tx, Write } from './types.ts';
+import type {
+  AtomicRequest,
+  CommitOptions,
+  CommitResult,
+  ListingTx,
+  TransactionResult,
+  Tx,
+  Write,
+} from './types.ts';
 
 /** The three ways to run a transaction. */
 
@@ -22,7 +30,8 @@ const REPEATED = Object.freeze({ repeated: true, increments: Object.freeze([]) }
 /** An ID that is undefined by mistake must not make a retry unsafe, so it is an error. */
 function receiptOf(scope: Scope, options: Options): Receipt | undefined {
   if ('requestId' in Object(options)) return new Receipt(scope, options.requestId, options);
-  if (options.requestTtl !== undefined) throw new InvalidArgumentError('requestTtl needs a requestId: add one');
+  if (options.requestTtl !== undefined)
+    throw new InvalidArgumentError('requestTtl needs a requestId: add one');
   return undefined;
 }
 
@@ -30,8 +39,15 @@ function returnsResult({ requestId, results }: Options): boolean {
   return requestId !== undefined || results !== undefined;
 }
 
-function resultOf({ keys }: Scope, { results }: TransactionBuffer): CommitResult & { readonly repeated: false } {
-  const increments = Array.from(results ?? [], ([{ key }, sum]) => ({ key: keys.nameOf(key), value: Number(sum), text: String(sum) }));
+function resultOf(
+  { keys }: Scope,
+  { results }: TransactionBuffer,
+): CommitResult & { readonly repeated: false } {
+  const increments = Array.from(results ?? [], ([{ key }, sum]) => ({
+    key: keys.nameOf(key),
+    value: Number(sum),
+    text: String(sum),
+  }));
   return { repeated: false, increments };
 }
 
@@ -49,11 +65,11 @@ function finish(
   run: Footprint,
   contender: Contender,
   options: CallOptions,
- receipt: Receipt | undefined,
+  receipt: Receipt | undefined,
 ): Promise<Conflict | undefined> {
   const { priority, tickets } = contender;
   contender.lastRun = run;
- const { checks, writes } = receipt?.addTo(run) ?? run;
+  const { checks, writes } = receipt?.addTo(run) ?? run;
   const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
   return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, tickets }, options, tx.results);
 }
@@ -97,7 +113,8 @@ export async function runTransaction<T>(
     );
   checkOptions('transaction', options, transactionRules);
   const receipt = receiptOf(scope, options);
-  if (receipt !== undefined) return (await receipt.once(() => contend(scope, body, receipt.options, receipt))) ?? REPEATED;
+  if (receipt !== undefined)
+    return (await receipt.once(() => contend(scope, body, receipt.options, receipt))) ?? REPEATED;
   const result = await contend(scope, body, options, undefined);
   return returnsResult(options) ? result : result.value;
 }
@@ -126,7 +143,7 @@ async function runUntilValid<T>(
   body: (tx: ListingTx) => Promise<T>,
   options: Options,
   contender: Contender,
- receipt: Receipt | undefined,
+  receipt: Receipt | undefined,
 ): Promise<{ readonly tx: TransactionBuffer; readonly value: T; readonly run: Footprint }> {
   const limit = new TimeLimit(
     scope.core,
@@ -136,7 +153,7 @@ async function runUntilValid<T>(
   for (;;) {
     checkSignal(options.signal);
     const tx = new TransactionBuffer(scope, () => limit.next(), contender);
-if (options.results === true) tx.results = new Map();
+    if (options.results === true) tx.results = new Map();
     let end: { readonly value: T } | { readonly thrown: unknown };
     try {
       end = { value: await body(tx) };
@@ -151,7 +168,8 @@ if (options.results === true) tx.results = new Map();
     if ('value' in end) {
       conflict = await finish(scope, tx, run, contender, limit.next(), receipt);
       if (conflict === undefined) return { value: end.value, run, tx };
-      if (tx.explicit.includes(conflict.check) || receipt?.owns(conflict.check)) throw conflictError(scope, conflict);
+      if (tx.explicit.includes(conflict.check) || receipt?.owns(conflict.check))
+        throw conflictError(scope, conflict);
     } else {
       conflict = await staleRead(scope, tx, contender.priority, limit, end.thrown);
       if (conflict === undefined) throw end.thrown;
@@ -166,21 +184,21 @@ export class OpenTransaction extends TransactionBuffer {
   readonly #scope: Scope;
   readonly #options: CallOptions & { readonly timeout: number };
   readonly #priority: number;
- readonly #receipt: Receipt | undefined;
- readonly #returnsResult: boolean;
+  readonly #receipt: Receipt | undefined;
+  readonly #returnsResult: boolean;
 
   constructor(scope: Scope, options: Options) {
     checkOptions('a transaction', options, transactionRules);
     const receipt = receiptOf(scope, options);
-const timeout = timeoutOf(receipt?.options ?? options) ?? scope.core.settings.timeoutMs;
+    const timeout = timeoutOf(receipt?.options ?? options) ?? scope.core.settings.timeoutMs;
     const known = options.signal === undefined ? { timeout } : { timeout, signal: options.signal };
     super(scope, () => known);
     this.#scope = scope;
     this.#options = known;
     this.#priority = newPriority(scope.core);
-this.#receipt = receipt;
-this.#returnsResult = returnsResult(options);
-if (options.results === true) this.results = new Map();
+    this.#receipt = receipt;
+    this.#returnsResult = returnsResult(options);
+    if (options.results === true) this.results = new Map();
   }
 
   commit(): Promise<CommitResult | undefined> {
@@ -206,7 +224,7 @@ if (options.results === true) this.results = new Map();
       const conflict = await finish(scope, this, run, contender, this.#options, this.#receipt);
       if (conflict !== undefined) throw conflictError(scope, conflict);
       contender.end(run);
- return this.#returnsResult ? resultOf(scope, this) : undefined;
+      return this.#returnsResult ? resultOf(scope, this) : undefined;
     } catch (error) {
       contender.end(undefined);
       throw withContendedKey(scope, contender, error);
@@ -245,7 +263,11 @@ function addWrite(tx: Tx, write: Write): void {
   }
 }
 
-export async function runAtomic(scope: Scope, request: AtomicRequest, options: Options): Promise<CommitResult | undefined> {
+export async function runAtomic(
+  scope: Scope,
+  request: AtomicRequest,
+  options: Options,
+): Promise<CommitResult | undefined> {
   const {
     checks = [],
     writes,

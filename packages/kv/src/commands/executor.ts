@@ -7,7 +7,8 @@ import {
   Flag,
   limits,
   Op,
-  Status, supports,
+  Status,
+  supports,
   type TransactionCommand,
   WAITER_BYTES,
 } from '@flotilla/wire';
@@ -195,10 +196,10 @@ export class Executor {
     const records = this.#records;
     const add = (command.flags & Flag.bounds) === 0 ? addDecimals : addWithin;
     const current = records.version === 0 ? ZERO_TEXT : records.value();
-const sum = add(current, command.value);
+    const sum = add(current, command.value);
     if (typeof sum === 'number') {
       const isReported = sum === Status.outOfRange && supports(format, 'incrementResults');
-this.#setOutcome(sum, 0, isReported ? new Uint8Array(current) : EMPTY_BYTES);
+      this.#setOutcome(sum, 0, isReported ? new Uint8Array(current) : EMPTY_BYTES);
       return;
     }
     this.#write(shard, command, now, records.expiresAt, EMPTY_BYTES, sum, sum);

@@ -43,9 +43,15 @@ export const COLD_OUTCOME: Readonly<Outcome> = { status: Status.notReady, versio
 
 const FAILURE_BYTES = 7;
 
-export function failedTransaction(reason: TransactionFailure, shard = 0, index = 0, number = 0, current: Uint8Array = EMPTY_BYTES): Outcome {
+export function failedTransaction(
+  reason: TransactionFailure,
+  shard = 0,
+  index = 0,
+  number = 0,
+  current: Uint8Array = EMPTY_BYTES,
+): Outcome {
   const extra = new Uint8Array(FAILURE_BYTES + current.length);
- extra.set(current, FAILURE_BYTES);
+  extra.set(current, FAILURE_BYTES);
   extra[0] = reason;
   setU16(extra, 1, shard);
   setU32(extra, 3, index);

@@ -3,8 +3,10 @@ import type { StateStore } from '@flotilla/ports';
 import {
   type Attempt,
   type Commit,
+  encodeIncrementResults,
   encodeTransactionCommand,
-  Op, encodeIncrementResults, type IncrementResults,
+  type IncrementResults,
+  Op,
   type Part,
   type Prepare,
   partBytes,
@@ -259,7 +261,7 @@ export class TransactionApplier {
 
   #evaluate(part: Part): Part | Outcome {
     const shard = this.#shards.get(part.shard) as Shard;
-const results = supports(this.#entryFormat, 'incrementResults') ? this.#results : undefined;
+    const results = supports(this.#entryFormat, 'incrementResults') ? this.#results : undefined;
     return evaluateUpdates(this.#records, shard, part, this.#now(shard), transactionLimits.bytes, results);
   }
 

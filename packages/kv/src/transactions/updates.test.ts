@@ -22,9 +22,7 @@ function commit(rig: Rig, seq: number, writes: TransactionWrite[], format = rig.
   const attempt = { session: sessionOf(rig.now, 50), floor: 0, seq };
   const parts = [{ shard: 0, checks: [], writes }];
   const fields = transactionFields(0, { op: Op.commit, attempt, priority: 1, participants: [], parts });
-  return readResult(
-    rig.apply(batchOf([command({ ...fields, epoch: EPOCH })], NO_SESSION, 0, format)),
-  );
+  return readResult(rig.apply(batchOf([command({ ...fields, epoch: EPOCH })], NO_SESSION, 0, format)));
 }
 
 const add = (operand: string): TransactionWrite => ({
@@ -78,7 +76,12 @@ test('only entries of format 4 report values, and a retry gets the same ones', (
   const rig = groupAt(4);
   const reported: TransactionWrite = { ...add('5'), returnsResult: true };
   const plain = (format: number) => {
-    const increment = command({ op: Op.increment, key: bytes('n'), value: bytes('1,,0'), flags: Flag.bounds });
+    const increment = command({
+      op: Op.increment,
+      key: bytes('n'),
+      value: bytes('1,,0'),
+      flags: Flag.bounds,
+    });
     return readResult(rig.apply(batchOf([increment], sessionOf(rig.now, format), 0, format)));
   };
   expect(commit(rig, 1, [reported], 3).status).toBe(Status.refused);
@@ -87,7 +90,10 @@ test('only entries of format 4 report values, and a retry gets the same ones', (
     expect(commit(rig, 2, [reported])).toMatchObject({ value: Uint8Array.of(5, 0, 0, 0, 0, 0, 0, 0) });
     expect(commit(rig, 3, [add('1,,0')])).toMatchObject({ current: bytes('5') });
     expect(commit(rig, 4, [add('1,,0')], 3)).not.toHaveProperty('current');
-    expect([plain(3), plain(4)]).toEqual([{ status: Status.outOfRange }, { status: Status.outOfRange, current: bytes('5') }]);
+    expect([plain(3), plain(4)]).toEqual([
+      { status: Status.outOfRange },
+      { status: Status.outOfRange, current: bytes('5') },
+    ]);
     commit(rig, 5, [add('1')]);
   }
 });

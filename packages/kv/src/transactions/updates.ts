@@ -1,7 +1,8 @@
 import { binaryText, groupBy } from '@flotilla/base';
 import {
   foldWrites,
-  hasUpdates, type IncrementResults,
+  hasUpdates,
+  type IncrementResults,
   type Part,
   partBytes,
   TransactionFailure,
@@ -23,7 +24,7 @@ export function evaluateUpdates(
   part: Part,
   now: number,
   bytesMax: number = transactionLimits.bytes,
- results?: IncrementResults,
+  results?: IncrementResults,
 ): Part | Outcome {
   if (!hasUpdates(part.writes)) return part;
   const writes: TransactionWrite[] = [];
@@ -35,10 +36,16 @@ export function evaluateUpdates(
       key,
       records.version === 0 ? undefined : valueOrPlaceholder(records.stored),
       ofKey,
- results,
+      results,
     );
     if ('reason' in result)
-      return failedTransaction(result.reason, shard.number, part.writes.indexOf(result.write), 0, results && result.current);
+      return failedTransaction(
+        result.reason,
+        shard.number,
+        part.writes.indexOf(result.write),
+        0,
+        results && result.current,
+      );
     writes.push(result);
   }
   const evaluated = { ...part, writes };

@@ -1,6 +1,6 @@
-import { readTextFile } from '../config/text-file.ts';
 import { UsageError } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
+import { readTextFile } from '../config/text-file.ts';
 import { TokenList } from './tokens.ts';
 
 /** Reads the tokens that have admin rights on this store whatever the users and roles say. They are not reloaded. */

@@ -1,6 +1,6 @@
-import { readTextFile } from '../config/text-file.ts';
 import { statSync } from 'node:fs';
 import { UsageError } from '@flotilla/base';
+import { readTextFile } from '../config/text-file.ts';
 import { type CertificatePeriod, certificatePeriods } from './certificate-expiry.ts';
 import { describeRejections, type Rejections } from './handshake-check.ts';
 

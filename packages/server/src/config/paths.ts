@@ -16,7 +16,7 @@ export function resolvePath(text: string): string {
 }
 
 /** A variable of a shell, Kubernetes, Windows or a template. */
-const VARIABLE = /\$\{[^}]*\}|\$\(\w+\)|(?<![^/\\-])\$[A-Z_]\w*|%[A-Z_]\w{2,}%|\{\{.*\}\}/i;
+export const VARIABLE: RegExp = /\$\{[^}]*\}|\$\(\w+\)|(?<![^/\\-])\$[A-Z_]\w*|%[A-Z_]\w{2,}%|\{\{.*\}\}/i;
 
 /**
  * Like {@link resolvePath}, for a directory that contains the file `marker` once it holds data. Version 0.1
@@ -26,7 +26,12 @@ export function resolveDataPath(text: string, marker = 'identity.json'): string 
   const path = resolvePath(text);
   if (existsSync(join(text, marker)) && !existsSync(join(path, marker))) return text;
   const variable = VARIABLE.exec(text);
-  if (variable === null || existsSync(resolvePath(text.slice(0, variable.index) + variable[0])) || existsSync(path)) return path;
+  if (
+    variable === null ||
+    existsSync(resolvePath(text.slice(0, variable.index) + variable[0])) ||
+    existsSync(path)
+  )
+    return path;
   throw new UsageError(
     `the variable ${variable[0]} is not expanded: write its value, or ~ for the home directory. To use "${text}" as written, create that directory first`,
   );

@@ -9,15 +9,22 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 test.each(['token\r\n', '\ufefftoken\r\n'])('%j is read from UTF-8 and UTF-16', (text) => {
   const path = join(directory, 'token');
-  for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]) {
+  for (const bytes of [
+    Buffer.from(text),
+    Buffer.from(text, 'utf16le'),
+    Buffer.from(text, 'utf16le').swap16(),
+  ]) {
     writeFileSync(path, bytes);
     expect(readTextFile(path)).toBe('token\r\n');
   }
 });
 
-test.each([`\${HOME}`, '$HOME', '$(POD)', '%APPDATA%', '{{ dir }}'])('a data path with %s must exist', (variable) => {
-  const path = join(directory, variable, 'data');
-  expect(() => resolveDataPath(path)).toThrow(`${variable} is not expanded`);
-  mkdirSync(path, { recursive: true });
-  expect(resolveDataPath(path)).toBe(path);
-});
+test.each([`\${HOME}`, '$HOME', '$(POD)', '%APPDATA%', '{{ dir }}'])(
+  'a data path with %s must exist',
+  (variable) => {
+    const path = join(directory, variable, 'data');
+    expect(() => resolveDataPath(path)).toThrow(`${variable} is not expanded`);
+    mkdirSync(path, { recursive: true });
+    expect(resolveDataPath(path)).toBe(path);
+  },
+);

@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import { UsageError } from '@flotilla/base';
 import { resolvePath } from './paths.ts';
 
-export { resolveDataPath, resolvePath } from './paths.ts';
+export { resolveDataPath, resolvePath, VARIABLE } from './paths.ts';
 export { readTextFile } from './text-file.ts';
 
 /**

@@ -362,7 +362,7 @@ export function readResult(from: Reader): Result {
         shard: from.u16(),
         index: from.u32(),
         number: from.u53(),
- ...(status === Status.transactionFailed ? {} : { current: from.bytes16(limits.keyBytes) }),
+        ...(status === Status.transactionFailed ? {} : { current: from.bytes16(limits.keyBytes) }),
       };
     case Status.split:
       return { status, depth: from.u8(), epoch: from.u32(), revision: from.u53() };

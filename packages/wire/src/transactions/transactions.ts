@@ -193,7 +193,7 @@ function writePart(out: Writer, part: Part): void {
   for (const { key, value, ttl, update, isTtlInitial, alignTo, returnsResult } of writes) {
     out.bytes16(key);
     if (returnsResult) out.u8(WriteKind.incrementWithResult);
- else     out.u8(value === undefined ? WriteKind.delete : WriteKind[update ?? 'put']);
+    else out.u8(value === undefined ? WriteKind.delete : WriteKind[update ?? 'put']);
     if (value === undefined) continue;
     if (alignTo !== undefined) out.u8(ExpiryKind.aligned);
     else
@@ -254,7 +254,7 @@ function readWrite(from: Reader, format: number): TransactionWrite {
   if (!isUpdate) return { key, value, ttl };
   const update = kind === WriteKind.append ? 'append' : 'increment';
   const write: TransactionWrite = { key, value, ttl, update, isTtlInitial: expiry === ExpiryKind.initial };
- return kind === WriteKind.incrementWithResult ? { ...write, returnsResult: true } : write;
+  return kind === WriteKind.incrementWithResult ? { ...write, returnsResult: true } : write;
 }
 
 function readPart(from: Reader, format: number): Part {
@@ -367,7 +367,7 @@ export function readTransactionCommand(
   for (const part of parts) {
     checks += part.checks.length;
     writes += part.writes.length;
- results += resultCount(part.writes);
+    results += resultCount(part.writes);
     const count = shardCount << (part.depth ?? 0);
     if (part.shard >= count) return `shard ${part.shard} of a cluster that has ${count}`;
   }

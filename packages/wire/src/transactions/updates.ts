@@ -30,7 +30,11 @@ export function encodeIncrementResults(parts: readonly Part[], results: Incremen
 }
 
 /** Adds the results in an answer to `results`. Returns false if the answer does not fit the parts. */
-export function readIncrementResults(parts: readonly Part[], value: Uint8Array, results: IncrementResults): boolean {
+export function readIncrementResults(
+  parts: readonly Part[],
+  value: Uint8Array,
+  results: IncrementResults,
+): boolean {
   const writes = writesWithResults(parts);
   if (writes.length === 0) return true;
   if (value.length !== RESULT_BYTES * writes.length) return false;
@@ -77,7 +81,7 @@ export function foldWrites(
       const sum = addWithin(current, value);
       if (sum === Status.outOfRange) return { reason: TransactionFailure.outOfRange, write, current };
       if (typeof sum === 'number') return { reason: failureOf[sum], write };
-if (write.returnsResult) results?.set(write, counterValue(sum) as bigint);
+      if (write.returnsResult) results?.set(write, counterValue(sum) as bigint);
       value = sum;
     }
     pieces = value && [value];

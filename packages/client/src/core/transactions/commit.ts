@@ -6,9 +6,14 @@ import {
   type FailedUpdate,
   features,
   formatOfWrites,
-  Op, type IncrementResults, hasUpdates, partsOf, readIncrementResults, supports,
+  hasUpdates,
+  type IncrementResults,
+  Op,
   type Part,
+  partsOf,
+  readIncrementResults,
   Status,
+  supports,
   type TransactionCheck,
   type TransactionCommand,
   TransactionFailure,
@@ -193,7 +198,10 @@ export class TransactionCommit {
   #send(shard: number, command: TransactionCommand, isDoubtful = false): void {
     const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step, partsOf(command)));
     // Only an entry of this format reports the value at which a bound was violated.
-    if (hasUpdates(this.#request.writes) && supports(this.#core.routes.config?.format ?? 0, 'incrementResults'))
+    if (
+      hasUpdates(this.#request.writes) &&
+      supports(this.#core.routes.config?.format ?? 0, 'incrementResults')
+    )
       step.format = Math.max(step.format, features.incrementResults);
     step.doubtful = isDoubtful;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
@@ -253,7 +261,11 @@ export class TransactionCommit {
     tickets.contendedKey ??= part && (busiestKey(part) ?? part.checks[0]?.key);
   }
 
-  #refused(attempt: OpenAttempt, step: Step, { reason, shard, index, number, current }: FailedTransaction): void {
+  #refused(
+    attempt: OpenAttempt,
+    step: Step,
+    { reason, shard, index, number, current }: FailedTransaction,
+  ): void {
     if (reason === TransactionFailure.sessionAhead) attempt.session.isRefused = true;
     if (reason === TransactionFailure.sessionExpired) attempt.session.expired = true;
     if (attempt.mayCommit && reason === TransactionFailure.sessionAhead) {

@@ -23,7 +23,9 @@ export class CopyLimits {
 
   /** Omits the copies that have ended since the last period. */
   get slowCopies(): readonly SlowCopy[] {
-    return this.#lastPeriod.filter((copy) => this.#probes.some(({ kind, probe }) => kind === copy.kind && probe() !== undefined));
+    return this.#lastPeriod.filter((copy) =>
+      this.#probes.some(({ kind, probe }) => kind === copy.kind && probe() !== undefined),
+    );
   }
 
   tick(): void {
