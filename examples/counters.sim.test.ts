@@ -1,6 +1,6 @@
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
-import { isAllowed, placeOrder } from './counters.ts';
+import { isAllowed, pay, placeOrder, sell } from './counters.ts';
 
 test('concurrent orders sell exactly the stock, and a repeated order takes nothing', async () => {
   using cluster = testCluster({ shards: 8 });
@@ -38,4 +38,15 @@ test('the rate limiter starts a new window a minute after the first request', as
     },
     { withinMs: 120_000 },
   );
+});
+
+test('a sale returns its counters, and a repeated payment moves nothing', async () => {
+  using cluster = testCluster({ stores: 1, groups: 1 });
+  const db = cluster.client();
+  await cluster.run(async () => {
+    await db.putMany({ 'stock/ink': '5', 'account/ada': '70' });
+    expect(await sell(db, 'ink')).toEqual([4, 1]);
+    for (const isFirst of [true, false]) expect(await pay(db, 'p1', 'ada', 'alan', 70)).toBe(isFirst);
+    expect((await db.get('account/alan'))?.text()).toBe('70');
+  });
 });

@@ -1,6 +1,6 @@
-import { ConflictError, type Db, OutOfRangeError } from '@flotilla/client';
+import { ConflictError, type Db, OutOfRangeError, type Write } from '@flotilla/client';
 
-/** An inventory and a rate limiter, quoted in docs/guide/transactions.md. */
+/** An inventory, a rate limiter and a payment, quoted in docs/guide/transactions.md and docs/guide/request-ids.md. */
 
 /** Takes the items from the stock and records the order. It is safe to repeat after an unknown outcome. */
 export async function placeOrder(db: Db, id: string, items: Record<string, number>): Promise<boolean> {
@@ -22,4 +22,26 @@ export async function placeOrder(db: Db, id: string, items: Record<string, numbe
 export async function isAllowed(db: Db, user: string, limit: number): Promise<boolean> {
   const { value } = await db.increment(`rate/${user}`, 1, { initialTtl: 60_000 });
   return value <= limit;
+}
+
+/** Sells one item, and returns the remaining stock and the number of the sale. */
+export async function sell(db: Db, item: string): Promise<number[]> {
+  const { increments } = await db.transaction(
+    async (tx) => {
+      tx.increment(`stock/${item}`, -1, { min: 0 });
+      tx.increment('sales');
+    },
+    { results: true },
+  );
+  return increments.map(({ value }) => value);
+}
+
+/** Returns false if an earlier call has made this transfer. */
+export async function pay(db: Db, id: string, from: string, to: string, cents: number): Promise<boolean> {
+  const writes: Write[] = [
+    { type: 'increment', key: `account/${from}`, by: -cents, min: 0 },
+    { type: 'increment', key: `account/${to}`, by: cents },
+  ];
+  const { repeated } = await db.atomic({ writes }, { requestId: `account/${id}` });
+  return !repeated;
 }

@@ -1,4 +1,4 @@
-import { binaryText, groupBy } from '@flotilla/base';
+import { binaryText, groupBy, viewOf } from '@flotilla/base';
 import { addWithin, counterValue } from '../data/decimal.ts';
 import { Status, TransactionFailure } from '../data/results.ts';
 import { limits } from '../limits.ts';
@@ -23,10 +23,11 @@ function writesWithResults(parts: readonly Part[]): TransactionWrite[] {
 
 /** Returns the value of the answer to a prepare or a commit: an i64 for each result, in the order of the writes. */
 export function encodeIncrementResults(parts: readonly Part[], results: IncrementResults): Uint8Array {
-  const view = new DataView(new ArrayBuffer(RESULT_BYTES * results.size));
+  const value = new Uint8Array(RESULT_BYTES * results.size);
+  const view = viewOf(value);
   for (const [at, write] of writesWithResults(parts).entries())
     view.setBigInt64(RESULT_BYTES * at, results.get(write) as bigint, true);
-  return new Uint8Array(view.buffer);
+  return value;
 }
 
 /** Adds the results in an answer to `results`. Returns false if the answer does not fit the parts. */
@@ -38,7 +39,7 @@ export function readIncrementResults(
   const writes = writesWithResults(parts);
   if (writes.length === 0) return true;
   if (value.length !== RESULT_BYTES * writes.length) return false;
-  const view = new DataView(value.buffer, value.byteOffset, value.length);
+  const view = viewOf(value);
   for (const [at, write] of writes.entries()) results.set(write, view.getBigInt64(RESULT_BYTES * at, true));
   return true;
 }
