@@ -13,6 +13,13 @@ import { recordedReleases } from './releases.ts';
 
 const OPERATOR_TOKEN = 'operator-token-of-the-new-cluster';
 
+/** The restore of a prefix keeps neither versions nor locks. */
+function valuesOf(records: Readonly<Record<string, string>>): string[] {
+  return Object.entries(records)
+    .filter(([key]) => !key.includes('flotilla/'))
+    .map(([key, text]) => `${key} ${text.slice(text.indexOf('sha256'))}`);
+}
+
 afterEach(() => {
   vi.restoreAllMocks();
   removeDirectories();
@@ -63,4 +70,41 @@ describe.each(recordedReleases(UNFINISHED_SINCE))('the signed backups of %s', (r
       await expect(shop.get('other')).rejects.toMatchObject({ code: 'FLOTILLA_PERMISSION_DENIED' });
     },
   );
+
+  test('restore their keys into a live cluster with another shard count', async () => {
+    setClock(killedAtMs + 60_000);
+    const directory = temporaryDirectory();
+    unpackFiles(release, 'backup', directory);
+    await using stores = new Stores();
+    const { address } = await stores.start({
+      id: 's1',
+      data: temporaryDirectory(),
+      bootstrap: 's1',
+      shards: '3',
+    });
+    await using db = await connect(address);
+    await db.admin.join({ 1: ['s1'] });
+    await settled(db);
+    for (const [id, records] of Object.entries(backups)) {
+      const source = [
+        join(directory, 'backups'),
+        '--id',
+        id,
+        '--verify-key',
+        join(directory, 'backup-signing.pub'),
+      ];
+      for (const prefix of new Set(Object.keys(records).map((key) => key.slice(0, 1))))
+        await workingTree.output([
+          'restore',
+          ...source,
+          '--prefix',
+          prefix,
+          '--overwrite',
+          '--delete-extra',
+          '--endpoints',
+          address,
+        ]);
+      expect(valuesOf(await describeRecords(db))).toEqual(valuesOf(records));
+    }
+  });
 });

@@ -9,6 +9,7 @@ import { type Activity, type Context, RECORDS } from './context.ts';
 import { importFormats } from './import-formats.ts';
 import { exportCorruptCopy } from './offline-export.ts';
 import { readErrors } from './read-errors.ts';
+import { restoredPrefix } from './restored-prefix.ts';
 import { throttledBackup } from './throttled-backup.ts';
 
 /** What operators do, through the installed command. */
@@ -152,6 +153,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'backup to a throttling S3 server': throttledBackup,
   'export of a corrupt copy': exportCorruptCopy,
   'pruning with a missing file': pruneWithMissingFile,
+  'restore of a prefix from an encrypted backup': restoredPrefix,
   'join and leave': joinAndLeave,
   scale: scaleOutAndIn,
   'moves under load': busyMove,

@@ -1,10 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect } from '@flotilla/client';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { loadConfig } from '../../../packages/server/src/config/index.ts';
 import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
 import { outputOf } from '../../support/process/application.ts';
+import { call } from '../../support/process/in-process.ts';
 import { freePorts, removeDirectories } from '../../support/process/resources.ts';
 import { endAll, Running, root } from '../../support/process/running.ts';
 import { makeShellContext, runProgram, type ShellContext } from '../../support/process/shell.ts';
@@ -111,8 +113,60 @@ test("the settings and the unit's command start a secured cluster", async () => 
   await expectSecuredCluster(block('With systemd'));
 });
 
-test('the commands for one machine start a secured cluster', async () => {
+/** Deletes keys of the secured cluster, and pastes the commands of the runbook. */
+async function expectRunbookRestoresKeys(): Promise<void> {
+  const certs = join(shell.cwd, 'certs');
+  const [ca, cert, key] = [join(certs, 'ca.crt'), join(certs, 'admin.crt'), join(certs, 'admin.key')];
+  const tls = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  await using db = await connect({ endpoints: address(1), tls });
+  const orders = db.namespace('orders/');
+  const contents = () => Array.fromAsync(orders.scan(), (record) => `${record.key}=${record.text()}`);
+  const source = [join(shell.cwd, 'backups'), '--encryption-key', join(certs, 'backup-encryption.key')];
+  const flags = [...source, '--endpoints', address(1), '--tls-ca', ca];
+  const backUp = async (): Promise<string> =>
+    JSON.parse(
+      (await call(['backup', 'create', ...flags, '--tls-cert', cert, '--tls-key', key, '--json'])).out,
+    ).id;
+  await call(['cert', 'encryption-key', '--dir', certs]);
+  await orders.deleteRange({ prefix: '' });
+  await orders.putMany(Object.entries({ a: 'tea', b: 'rice' }));
+  const id = await backUp();
+  await orders.deleteRange({ prefix: '' });
+  await orders.putMany(Object.entries({ b: 'newer', c: 'newer' }));
+  await backUp();
+
+  const runbook = read('docs/runbooks/keys-deleted.md').replace(/^ID=.*/m, `ID=${id}`);
+  const blocks = snippetsOf(runbook, 'sh').map(({ code }) => code);
+  expect(blocks).toHaveLength(7);
+  const [setup = '', list = '', choice = '', plan = '', restore = '', reset = '', select = ''] = blocks;
+  expect(await outputOf(paste(setup, list, choice, plan, restore))).toContain('would create orders/a');
+  expect(await contents()).toEqual(['a=tea', 'b=newer', 'c=newer']);
+  await outputOf(paste(setup, choice, reset));
+  expect(await contents()).toEqual(['a=tea', 'b=rice']);
+  await orders.deleteRange({ prefix: '' });
+  await outputOf(paste(setup, choice, select));
+  expect(await contents()).toEqual(['a=tea']);
+
+  const asShop = [
+    'restore',
+    ...flags,
+    '--token-file',
+    join(shell.cwd, 'shop.token'),
+    '--id',
+    id,
+    '--prefix',
+    'orders/',
+  ];
+  expect((await call([...asShop, '--to-prefix', 'other/', '--json'])).err).toContain(
+    'FLOTILLA_PERMISSION_DENIED',
+  );
+  expect(await call(asShop)).toMatchObject({ code: 0 });
+  expect(await contents()).toEqual(['a=tea', 'b=rice']);
+}
+
+test('the commands for one machine start a secured cluster, where the runbook restores deleted keys', async () => {
   await expectSecuredCluster(`${block('2. Create certificates')}${block('On one machine')}`);
+  await expectRunbookRestoresKeys();
 });
 
 test.skipIf(!has('systemd-analyze'))('systemd accepts the unit without a warning', () => {

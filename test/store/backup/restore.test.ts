@@ -1,5 +1,5 @@
-import { compareBytes, must, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
-import type { Db, RestoreProgress } from '@flotilla/client';
+import { compareBytes, must, utf8Decode, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
+import { type Db, type RestoreProgress, readBackupPrefix } from '@flotilla/client';
 import { type TestCluster, type TestClusterOptions, testCluster } from '@flotilla/testkit';
 import {
   type BackupRecord,
@@ -504,3 +504,36 @@ it('refuses pending increments before it closes a shard of format 3', async () =
     expect(await db.get('n')).toBeUndefined();
   });
 });
+
+it('reads a prefix as a restore of the whole cluster would leave it', () =>
+  inCluster({}, async (db) => {
+    await db.put('clock', '', { ttl: 1_000 });
+    const time = must((await db.expiry('clock'))?.at, 'an expiry') - 1_000;
+    await db.delete('clock');
+    const from = backupOf({
+      time,
+      values: Object.fromEntries(
+        ['a', 'k1', 'k2', 'k3', 'k4', 'k5', 'k6', 'k7', 'k8'].map((key) => [key, '10']),
+      ),
+      expiresAt: { k1: time + 500_000, k5: time + 600_000, k6: time - 1, k7: time - 1, k8: time - 1 },
+      transfers: [
+        ...transfers,
+        { writes: { k5: '1', k6: '1', k9: '1' }, update: 'increment', ttl: 'keep', isDecided: true },
+        { writes: { k5: '2', k9: '2' }, update: 'increment', ttl: 'keep', isDecided: true },
+        { writes: { k5: '4' }, update: 'increment', ttl: 'keep', isDecided: false },
+        { writes: { k0: '', k7: 'timed' }, ttl: 700_000, isDecided: true },
+      ],
+    });
+    const read: unknown[] = [];
+    await readBackupPrefix(from, utf8Encode('k'), async (records) => {
+      read.push(
+        ...records.map(({ key, value, expiresAt }) => [utf8Decode(key), utf8Decode(value), expiresAt]),
+      );
+    });
+    await db.admin.restore({ from });
+    const expected = [];
+    for await (const record of db.scan({ prefix: 'k' }))
+      expected.push([record.key, record.text(), (await db.expiry(record.key))?.at ?? 0]);
+    expect(expected).toContainEqual(['k5', '13', time + 600_000]);
+    expect(read.sort()).toEqual(expected);
+  }));

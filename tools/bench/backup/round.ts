@@ -36,7 +36,7 @@ export interface Round {
 const SAMPLE_MS = 50;
 
 /** `words` is a shell command line after `flotilla`. */
-async function measure(
+export async function measure(
   cluster: Cluster,
   words: string,
 ): Promise<{ readonly run: Run; readonly out: string }> {
@@ -56,7 +56,7 @@ async function measure(
   return { run: { seconds: (performance.now() - startedAt) / 1000, commandMiB, storeMiB }, out };
 }
 
-async function withCluster<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
+export async function withCluster<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
   const cluster = await Cluster.start();
   const result = await work(cluster);
   await cluster.stop();

@@ -63,7 +63,8 @@ async function describe(store: Destination, id: string): Promise<Listed> {
       modifiedAt: files.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt), 0),
     };
   } catch (error) {
-    if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
+    if (!(error instanceof BackupError) || error.reason === 'storage' || error.reason === 'wrong-key')
+      throw error;
     return { state: 'unreadable', id, problem: error.message };
   }
 }

@@ -14,12 +14,15 @@ export async function openBackupStore(location: string, options: StoreOptions = 
 }
 
 /** Opens a location as `destinationFlags` say. Commands use only this function, so that none of them ignores a flag. */
-export function openDestination(
+export async function openDestination(
   output: Output,
   location: string,
   options: Options,
   signal?: AbortSignal,
 ): Promise<Destination> {
   const addressing = options.s3Addressing as string | undefined;
-  return openBackupStore(location, { output, signal, addressing });
+  const plain = await openBackupStore(location, { output, signal, addressing });
+  // Loaded lazily, because it imports the client.
+  const { withKeyFile } = await import('./keyed-destination.ts');
+  return withKeyFile(plain, options.encryptionKey as string | undefined);
 }

@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { CommandFailure } from '../failure.ts';
 import type { KeyDirectory } from './key-directory.ts';
 import {
@@ -97,6 +97,13 @@ export function createBackupKey(directory: KeyDirectory): Issued {
   directory.createKey(name, key);
   directory.createPublicKey(name, key);
   return { subject: 'signed backups', files: [directory.pathOf(name, 'pub'), directory.pathOf(name, 'key')] };
+}
+
+export function createEncryptionKey(directory: KeyDirectory): Issued {
+  const name = 'backup-encryption';
+  directory.checkUnused(name, 'create a new key in another --dir');
+  directory.create(name, 'key', `${randomBytes(32).toString('hex')}\n`);
+  return { subject: 'encrypted backups', files: [directory.pathOf(name, 'key')] };
 }
 
 function readAuthority(directory: KeyDirectory): Authority {

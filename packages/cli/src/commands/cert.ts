@@ -19,6 +19,7 @@ const optionsByAction = {
   client: ['cluster', 'days', 'hosts'],
   renew: ['days'],
   'backup-key': [],
+  'encryption-key': [],
 } as const;
 type Action = keyof typeof optionsByAction;
 
@@ -43,7 +44,7 @@ function nameOf(text: string): string {
 }
 
 function namesOf(action: Action, words: readonly string[]): string[] {
-  const takesNames = action !== 'ca' && action !== 'backup-key';
+  const takesNames = action === 'store' || action === 'client' || action === 'renew';
   if (takesNames && words.length === 0) throw new CommandFailure(`cert ${action} needs one or more names`);
   if (!takesNames && words.length > 0)
     throw new CommandFailure(`cert ${action} takes no names: see cert --help`);
@@ -73,12 +74,15 @@ async function perform(action: Action, names: readonly string[], options: Option
   );
   const cluster = given.cluster === undefined ? undefined : nameOf(given.cluster);
   // The X.509 library is slow to load.
-  const { createAuthority, createBackupKey, createLeaves, renewLeaves } = await import('../cert/issue.ts');
+  const { createAuthority, createBackupKey, createEncryptionKey, createLeaves, renewLeaves } = await import(
+    '../cert/issue.ts'
+  );
   if (action === 'ca')
     return [
       await createAuthority(directory, cluster ?? DEFAULT_CLUSTER, algorithmOption(given.algorithm), days),
     ];
   if (action === 'backup-key') return [createBackupKey(directory)];
+  if (action === 'encryption-key') return [createEncryptionKey(directory)];
   if (action === 'renew') return renewLeaves(directory, names, days);
   return createLeaves(directory, names, { role: action, days, cluster, hosts: hostsOf(given.hosts) });
 }
@@ -90,7 +94,8 @@ function issuedText({ files, subject, expires }: Issued): string {
 
 export const certCommand: CommandSpec = {
   usage: 'cert <action> [names...]',
-  summary: 'create certificates and keys; the actions are ca, store, client, renew and backup-key',
+  summary:
+    'create certificates and keys; the actions are ca, store, client, renew, backup-key and encryption-key',
   examples: ['cert ca --cluster shop', 'cert store s1 s2 s3 --hosts localhost'],
   choices: Object.keys(optionsByAction),
   options: (command) => {

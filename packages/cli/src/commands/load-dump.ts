@@ -3,13 +3,16 @@ import type { Db, KeyRecord } from '@flotilla/client';
 import { Option } from 'commander';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, failureOf } from '../failure.ts';
+import { addFlags, rejectFlags } from '../flags.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
+import { sourceFlags } from '../restore/source-flags.ts';
 import { inputBytes, inputName, openInput } from '../stdin.ts';
 import { bytesOfArgument } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
 import type { InputOptions } from '../transfer/formats.ts';
 import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts';
+import { LoadPlan, planFailure } from '../transfer/load-plan.ts';
 import { dumpFields, IGNORED_FIELD } from '../transfer/record.ts';
 
 /** Bulk import and export. */
@@ -109,10 +112,12 @@ function inputOptions(fileName: string, options: Options, warn: InputOptions['wa
   };
 }
 
-function summaryText({ stored, bytes, existing, expired, failed }: LoadSummary, elapsedMs: number): string {
+function summaryText(summary: LoadSummary, elapsedMs: number, plan: LoadPlan | undefined): string {
+  const { stored, bytes, existing, expired, failed } = summary;
   const rate = `${formatCount(stored / Math.max(elapsedMs / 1000, 0.001))}/s`;
   return [
-    `stored ${plural(stored, 'record')} (${formatBytes(bytes)}) in ${formatDuration(elapsedMs)}, ${rate}`,
+    plan?.text(summary) ??
+      `stored ${plural(stored, 'record')} (${formatBytes(bytes)}) in ${formatDuration(elapsedMs)}, ${rate}`,
     ...(existing > 0 ? [`skipped ${plural(existing, 'existing key')}`] : []),
     ...(expired > 0 ? [`skipped ${plural(expired, 'expired record')}`] : []),
     ...(failed > 0 ? [`${plural(failed, 'line')} failed`] : []),
@@ -125,6 +130,8 @@ const load: CommandSpec = {
   examples: ['load records.jsonl', 'load users.csv.gz --key-field id'],
   options: (command) => {
     command
+      .option('--if-absent', 'skip the records whose keys exist')
+      .option('--plan', 'dry run; check the file, and count the keys that it would overwrite')
       .option(
         '--continue-on-error',
         'skip bad lines; the load still stops if the cluster is unavailable or full',
@@ -160,6 +167,7 @@ const load: CommandSpec = {
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     const progress = new Progress(output, 'records');
     const continueOnError = options.continueOnError === true;
+    const plan = options.plan === true ? new LoadPlan(database) : undefined;
     const failures = new Failures(output, name, () => progress.clear());
     let bytesRead = 0;
     async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -169,8 +177,9 @@ const load: CommandSpec = {
       }
     }
     const summary = await untilSignal((signal) =>
-      loadEntries(readEntries(chunks(), input), database, {
+      loadEntries(readEntries(chunks(), input), plan ?? database, {
         continueOnError,
+        ifAbsent: options.ifAbsent === true,
         signal,
         onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
         onProgress: (stored) => progress.update(bytesRead, total, stored),
@@ -197,11 +206,13 @@ const load: CommandSpec = {
         seconds,
         complete,
         resumeLine,
+        ...(plan && { plan: true, overwritten: plan.overwritten }),
       });
     } else {
-      await output.line(summaryText(summary, progress.elapsedMs));
+      await output.line(summaryText(summary, progress.elapsedMs, plan));
     }
-    if (failed > 0 || resumeLine !== undefined) throw loadFailure(name, summary);
+    if (failed > 0 || resumeLine !== undefined)
+      throw plan === undefined ? loadFailure(name, summary) : planFailure(name, summary);
   },
 };
 
@@ -236,16 +247,25 @@ const dump: CommandSpec = {
       .option(
         '--include-stale',
         'with --from-disk: add the values that unreadable data may have replaced or deleted',
-      );
+      )
+      .option('--from-backup <dest>', 'read a backup instead of the cluster; the prefix is then optional');
+    addFlags(command, sourceFlags, '--from-backup');
   },
   async run(context, args, options) {
     const { output, globals } = context;
     const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex === true);
+    if (options.fromBackup === undefined) rejectFlags(options, sourceFlags, 'needs --from-backup DEST');
+    else if (options.fromDisk !== undefined)
+      throw new CommandFailure('--from-backup and --from-disk both select the source: use one of them');
     if (typeof options.fromDisk === 'string') {
       const { dumpFromDisk } = await import('../transfer/dump-from-disk.ts');
       return dumpFromDisk(options.fromDisk, prefix, options.includeStale === true, output);
     }
     if (options.includeStale === true) throw new CommandFailure('--include-stale needs --from-disk');
+    if (typeof options.fromBackup === 'string') {
+      const { dumpFromBackup } = await import('../transfer/dump-from-backup.ts');
+      return dumpFromBackup(options.fromBackup, prefix, options, output);
+    }
     if (args.length === 0)
       throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);

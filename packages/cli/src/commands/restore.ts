@@ -1,10 +1,27 @@
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
-import { addFlags } from '../flags.ts';
+import { addFlags, type Flags, rejectFlags } from '../flags.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { openSource } from '../restore/open-source.ts';
 import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
 import { sourceFlags } from '../restore/source-flags.ts';
+
+const clusterFlags: Flags = {
+  skipAuth: ['--skip-auth', "omit the backup's users and roles, and do not enable access control"],
+  revisionFloor: [
+    '--revision-floor <n>',
+    'new versions exceed this number (default: the time in microseconds)',
+  ],
+};
+
+const prefixFlags: Flags = {
+  toPrefix: ['--to-prefix <prefix>', 'write the keys under this prefix instead'],
+  overwrite: ['--overwrite', 'also reset the keys whose value or expiry differs from the backup'],
+  deleteExtra: ['--delete-extra', 'also delete the keys that are not in the backup'],
+  plan: ['--plan', 'dry run; show what would change'],
+  all: ['--all', 'allow an empty prefix, which matches every key'],
+  hex: ['--hex', 'the prefixes are hexadecimal'],
+};
 
 function floorOf(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
@@ -14,21 +31,34 @@ function floorOf(text: string | undefined): number | undefined {
 
 export const restoreCommand: CommandSpec = {
   usage: 'restore <dest>',
-  summary: 'load a backup into a new, empty cluster; run it again to resume',
-  examples: ['restore /mnt/backups', 'restore s3://backups/flotilla --id 20260115T020000.123Z-9f86d081'],
+  summary: 'load a backup into a new cluster, or one prefix into a live one; run it again to resume',
+  examples: [
+    'restore /mnt/backups --prefix orders/ --plan',
+    'restore s3://backups/flotilla --id 20260115T020000.123Z-9f86d081',
+  ],
   options: (command) => {
     addFlags(command, sourceFlags);
-    command
-      .option('--skip-auth', "omit the backup's users and roles, and do not enable access control")
-      .option('--revision-floor <n>', 'new versions exceed this number (default: the time in microseconds)');
+    addFlags(command, clusterFlags);
+    command.option(
+      '--prefix <prefix>',
+      'create the missing keys with this prefix in a cluster that is in use',
+    );
+    addFlags(command, prefixFlags, '--prefix');
   },
   async run(context, args, options) {
     const { output, globals } = context;
+    const timeout = globals.timeoutGiven ? globals.timeoutMs : RESTORE_TIMEOUT_MS;
+    if (options.prefix !== undefined) {
+      rejectFlags(options, clusterFlags, 'applies to the restore of a whole cluster: omit it with --prefix');
+      // Loaded lazily, because it imports the client.
+      const { restorePrefix } = await import('../restore/restore-prefix.ts');
+      return restorePrefix(context, args[0] as string, options, timeout);
+    }
+    rejectFlags(options, prefixFlags, 'needs --prefix');
     const { revisionFloor: floorText } = options as Record<string, string | undefined>;
     const revisionFloor = floorOf(floorText);
     // Connect first, because verifying the backup can take long.
     const database = await context.database();
-    const timeout = globals.timeoutGiven ? globals.timeoutMs : RESTORE_TIMEOUT_MS;
     await untilSignal(async (signal) => {
       const from = await openSource(output, args[0] as string, options, signal);
       await runRestore(database, output, {

@@ -1,4 +1,4 @@
-import type { RestoreSource } from '@flotilla/client';
+import type { OpenBackupOptions, RestoreSource } from '@flotilla/client';
 import { readKeyFile } from '../backup/key-file.ts';
 import { openDestination } from '../backup/open-store.ts';
 import type { Options } from '../command-spec.ts';
@@ -11,6 +11,7 @@ export async function openSource(
   dest: string,
   options: Options,
   signal?: AbortSignal,
+  { deferChecks }: Pick<OpenBackupOptions, 'deferChecks'> = {},
 ): Promise<RestoreSource> {
   // Loaded lazily, to keep the client out of other commands.
   const { isBackupId, openBackup } = await import('@flotilla/client');
@@ -23,6 +24,7 @@ export async function openSource(
   const source = await openBackup(store, id, {
     signal,
     verifyKey,
+    deferChecks,
     onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
   }).finally(() => progress.clear());
   if (source.signature === 'unchecked' && !output.json)

@@ -20,6 +20,8 @@ export interface LoadTarget {
 export interface LoadOptions {
   /** Skip invalid or rejected lines. An unavailable cluster still stops the load. */
   readonly continueOnError: boolean;
+  /** Treat every record as if it had `ifAbsent`. */
+  readonly ifAbsent?: boolean;
   readonly writesMax?: number;
   readonly bytesMax?: number;
   /** Reports a failed line. Awaited, so that a slow consumer applies backpressure. */
@@ -56,7 +58,7 @@ function ttlOf({ ttl = Number.POSITIVE_INFINITY, expiresAt }: LoadRecord): numbe
   return expiresAt === undefined ? ttl : Math.min(ttl, expiresAt - Date.now());
 }
 
-function writeOptions(ttl: number, ifAbsent: true | undefined): WriteOptions | undefined {
+function writeOptions(ttl: number, ifAbsent: boolean | undefined): WriteOptions | undefined {
   if (Number.isFinite(ttl)) return ifAbsent ? { ttl, ifAbsent } : { ttl };
   return ifAbsent ? { ifAbsent } : undefined;
 }
@@ -114,7 +116,7 @@ export async function loadEntries(
 
   /** Writes one record. It never rejects. */
   const write = async (name: string, line: number, record: LoadRecord): Promise<void> => {
-    const { key, value, ifAbsent } = record;
+    const { key, value, ifAbsent = options.ifAbsent } = record;
     const size = key.length + value.length;
     const ttl = ttlOf(record);
     keysInFlight.add(name);

@@ -8,7 +8,7 @@ import { parseTimestamp } from './timestamp.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
 
-const KEY_BYTES_MAX = 1024;
+export const KEY_BYTES_MAX = 1024;
 const VALUE_BYTES_MAX = 1_048_576;
 const NAMES_SHOWN_MAX = 10;
 const WRAPPERS_MAX = 3;

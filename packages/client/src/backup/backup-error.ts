@@ -6,6 +6,7 @@ import { FlotillaError } from '@flotilla/base';
  * - `not-found`: there is no such backup, or it was never completed.
  * - `damaged`: a file is absent or fails a check.
  * - `bad-signature`: a verification key was given, and the backup has no valid signature by it.
+ * - `wrong-key`: the backup is encrypted and its key was not given, or a key was given and it is not encrypted.
  * - `newer-format`: a later version of Flotilla wrote the backup.
  * - `unusable-base`: an incremental backup cannot be based on this backup.
  * - `storage`: the backup store failed to read or write.
@@ -14,6 +15,7 @@ export type BackupErrorReason =
   | 'not-found'
   | 'damaged'
   | 'bad-signature'
+  | 'wrong-key'
   | 'newer-format'
   | 'unusable-base'
   | 'storage';

@@ -1,6 +1,6 @@
 import { createHash, generateKeyPairSync } from 'node:crypto';
 import { brotliCompressSync, constants } from 'node:zlib';
-import { compareBytes, must, Prng, utf8Decode, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
+import { compareBytes, must, Prng, Reader, utf8Decode, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
 import {
   type BackupRecord,
   type BackupSystemItem,
@@ -380,5 +380,50 @@ describe('signatures', () => {
     for (const key of ['', verifyKey, classical])
       await expect(createBackup(cluster, { to, signKey: key })).rejects.toThrow('not an ML-DSA private key');
     expect(to.files.size).toBe(0);
+  });
+});
+
+describe('the records of a prefix', () => {
+  const read = async (store: BackupStore, id: string, prefix: string): Promise<string[]> => {
+    const source = await openBackup(store, id, { deferChecks: true });
+    return (await Array.fromAsync(source.records(0, utf8Encode(prefix)))).flat().map(textOf);
+  };
+
+  /** Gives shard 0 six blocks of one page each. */
+  function withBlocks(): ReturnType<typeof setUp> {
+    const { cluster, to } = setUp(0);
+    for (let id = 0; id < 6 * PAGE_RECORDS; id++) cluster.put(id * SHARDS, noise(2_700));
+    return { cluster, to };
+  }
+
+  test('are complete at the edges of blocks, also through a chain', async () => {
+    const { cluster, to } = withBlocks();
+    let base: string | undefined;
+    for (let round = 0; round < 2; round++) {
+      base = (await createBackup(cluster, { to, base })).id;
+      const all = must(expected(cluster)[0], 'shard 0');
+      const edges = [0, 49, 50, 149, 150, 250, -1].map((at) => all.at(at) ?? '');
+      const prefixes = edges.flatMap((line) => [line.slice(0, 6), line.slice(0, line.indexOf(' '))]);
+      for (const prefix of ['a', 'user:', 'z', ...prefixes])
+        expect(await read(to, base, prefix)).toEqual(all.filter((line) => line.startsWith(prefix)));
+      for (let id = 0; id < 120; id++) cluster.put(random.below(400) * SHARDS, noise(2_700));
+      for (let id = 0; id < 20; id++) cluster.delete(random.below(400) * SHARDS);
+    }
+  });
+
+  test('need only their own blocks decoded, but the checksum of the whole file', async () => {
+    const { cluster, to } = withBlocks();
+    const { id } = await createBackup(cluster, { to });
+    const name = `${id}/shard-0000.records`;
+    const file = must(to.files.get(name), name);
+    const { length } = new Reader(file).bytes32(file.length);
+    const cut = new Writer();
+    // Cuts the first block short, and pads the file with a block that cannot be decoded either.
+    cut.bytes32(file.subarray(4, 4 + length - 100));
+    cut.raw(file.subarray(4 + length));
+    cut.bytes32(new Uint8Array(96));
+    to.files.set(name, cut.finish());
+    await expect(read(to, id, 'user:0')).rejects.toMatchObject(failure('damaged', 'cannot be decompressed'));
+    await expect(read(to, id, 'user:8')).rejects.toMatchObject(failure('damaged', 'checksum does not match'));
   });
 });

@@ -53,21 +53,22 @@ class BaseCursor {
   }
 }
 
-/** Yields the shard's records as of the first backup of the chain, in key order and with their values. */
+/** Yields the shard's records, or those with a prefix, as of the first backup of the chain: in key order, with their values. */
 export async function* mergeRecords(
   store: BackupStore,
   [manifest, ...bases]: readonly ManifestContents[],
   shard: number,
+  prefix?: Uint8Array,
 ): AsyncGenerator<Batch> {
   if (manifest === undefined) return;
   const name = shardFileName(manifest.id, shard, 'records');
   const file = must(manifest.shards[shard], 'the backup has no such shard').records;
-  const base = new BaseCursor(mergeRecords(store, bases, shard));
+  const base = new BaseCursor(mergeRecords(store, bases, shard, prefix));
   let batch: BackupRecord[] = [];
   let bytes = 0;
   let previous: Uint8Array | undefined;
   try {
-    for await (const page of readPageFile(store, name, file)) {
+    for await (const page of readPageFile(store, name, file, prefix)) {
       for (const stored of page.records) {
         const { key } = stored;
         if (previous !== undefined && compareBytes(previous, key) >= 0)

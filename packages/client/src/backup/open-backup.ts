@@ -16,6 +16,11 @@ import type { BackupStore, RestoreSource } from './ports.ts';
 export interface OpenBackupOptions extends BackupWorkOptions {
   /** An ML-DSA public key in PEM form. A backup without a valid signature by it is rejected. */
   readonly verifyKey?: string | Uint8Array | undefined;
+  /**
+   * Checks only the manifests. Each other file is checked against its SHA-256 when it has been read to its end.
+   * @internal
+   */
+  readonly deferChecks?: boolean | undefined;
 }
 
 async function* readSystemItems(
@@ -51,7 +56,7 @@ export async function openBackup(
 export async function verifyChain(
   store: BackupStore,
   chain: readonly [ManifestContents, ...ManifestContents[]],
-  options: BackupWorkOptions,
+  options: OpenBackupOptions,
 ): Promise<RestoreSource> {
   const [manifest] = chain;
   const { id } = manifest;
@@ -62,8 +67,9 @@ export async function verifyChain(
     shardCount: manifest.shards.length,
     shards: manifest.shards.map(({ mark }) => mark),
     systemItems: (shard) => readSystemItems(store, manifest, shard),
-    records: (shard) => mergeRecords(store, chain, shard),
+    records: (shard, prefix) => mergeRecords(store, chain, shard, prefix),
   };
+  if (options.deferChecks === true) return source;
   const hasher = await sharedHasher();
   await eachShard({ id, phase: 'verifying' }, source.shards, options, async (mark, advance) => {
     const digest = new RecordDigest(hasher);

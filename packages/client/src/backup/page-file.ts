@@ -1,8 +1,17 @@
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
-import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
-import { DecodeError, plainBytes, Reader, u32At, Writer } from '@flotilla/base';
-import { type BackupPage, limits, readBackupPage, writeBackupPage } from '@flotilla/wire';
+import { brotliCompress, brotliDecompress, brotliDecompressSync, constants } from 'node:zlib';
+import {
+  compareBytes,
+  DecodeError,
+  EMPTY_BYTES,
+  plainBytes,
+  Reader,
+  startsWithBytes,
+  u32At,
+  Writer,
+} from '@flotilla/base';
+import { type BackupPage, limits, readBackupPage, readFirstBackupKey, writeBackupPage } from '@flotilla/wire';
 import { corruptFile, isNotFound } from './backup-error.ts';
 import type { FileSummary } from './manifest.ts';
 import type { BackupStore } from './ports.ts';
@@ -21,6 +30,8 @@ const BLOCK_BYTES = 128 * 1024;
 const BLOCK_BYTES_MAX = limits.clientFrameBytes + 2 * BLOCK_BYTES;
 const LENGTH_BYTES = 4;
 const QUALITY = 1;
+/** The start of a compressed block that holds its code tables and a key of any length. */
+const BLOCK_HEAD_BYTES = 2 * limits.keyBytes;
 
 const compress = promisify(brotliCompress);
 const decompress = promisify(brotliDecompress);
@@ -120,16 +131,58 @@ async function decodeBlock(block: Uint8Array): Promise<Uint8Array> {
   }
 }
 
-/** Yields the pages of a backup file. The file's checksum is checked after its last page. */
+/** Returns the first key of a block, if its first bytes reveal it. Decoding the whole block reports any corruption. */
+function firstKeyOf(block: Uint8Array): Uint8Array | undefined {
+  const options = { finishFlush: constants.BROTLI_OPERATION_FLUSH, maxOutputLength: BLOCK_BYTES_MAX };
+  try {
+    const head = brotliDecompressSync(block.subarray(0, BLOCK_HEAD_BYTES), options);
+    return readFirstBackupKey(new Reader(plainBytes(head)));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Yields the blocks of a sorted file that may hold keys with a prefix. It consumes all blocks, for the checksum. */
+async function* blocksWith(
+  prefix: Uint8Array,
+  blocks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  // Only the next block shows where the keys of a block end.
+  const held = new Writer();
+  let isPast = false;
+  for await (const block of blocks) {
+    if (isPast) continue;
+    const key = firstKeyOf(block);
+    const isHeldBefore = key !== undefined && compareBytes(key, prefix) <= 0;
+    if (held.length > 0 && !isHeldBefore) yield held.bytes.subarray(0, held.length);
+    held.reset();
+    isPast = key !== undefined && !isHeldBefore && !startsWithBytes(key, prefix);
+    if (!isPast) held.raw(block);
+  }
+  if (held.length > 0) yield held.bytes.subarray(0, held.length);
+}
+
+/**
+ * Yields the pages of a backup file. The file's checksum is checked after its last page. `prefix` selects from a file of
+ * sorted records.
+ */
 export async function* readPageFile(
   store: BackupStore,
   name: string,
   file: FileSummary,
+  prefix: Uint8Array = EMPTY_BYTES,
 ): AsyncGenerator<BackupPage> {
+  const isWhole = prefix.length === 0;
+  const blocks = splitBlocks(checkedChunks(store, name, file));
   try {
-    for await (const block of splitBlocks(checkedChunks(store, name, file))) {
+    for await (const block of isWhole ? blocks : blocksWith(prefix, blocks)) {
       const pages = new Reader(await decodeBlock(block));
-      while (pages.remaining > 0) yield readBackupPage(pages);
+      while (pages.remaining > 0) {
+        const page = readBackupPage(pages);
+        yield isWhole
+          ? page
+          : { ...page, records: page.records.filter(({ key }) => startsWithBytes(key, prefix)) };
+      }
     }
   } catch (error) {
     throw error instanceof DecodeError ? corruptFile(name, error.message) : error;

@@ -1,11 +1,9 @@
-import { binaryText, FlotillaError } from '@flotilla/base';
+import { FlotillaError } from '@flotilla/base';
 import {
   type ClusterConfig,
   clusterFormat,
-  decodeTransactionCommand,
   hasUpdates,
   isRestorableId,
-  Op,
   RestorePhase,
   RestoreStep,
   readConfig,
@@ -25,14 +23,13 @@ import {
 } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
+import { addDecisions, committedWrites } from './intents.ts';
 import type { RestoreSource } from './ports.ts';
 import { restoreShard } from './restore-shard.ts';
 import { RestoreSteps, type ShardState } from './restore-steps.ts';
 import { checkCluster, type Floors, isFinished, RestoreTarget, SMALL_STEPS_MAX } from './restore-target.ts';
 
 const SHARDS_AT_ONCE = 8;
-/** The command of an intent follows its time. */
-const INTENT_COMMAND_AT = 8;
 /** Room for the changes that a shard of the lost cluster made after the backup, if the clock cannot provide it. */
 const REVISION_MARGIN = 2 ** 40;
 
@@ -108,7 +105,8 @@ export async function restoreCluster(
       bytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
     };
     if (!changed) return result;
-    const committed = await committedTransactions(steps, source);
+    const committed = new Set<string>();
+    await steps.each(shards, SHARDS_AT_ONCE, ({ shard }) => addDecisions(source, shard, committed));
     if (!supports(clusterFormat(config), 'sharedCounters')) await refusePendingIncrements(source, committed);
     // Before the data, so that it is never unprotected. A resumed restore has already passed this step.
     if (source.auth !== undefined && options.skipAuth !== true && !result.resumed)
@@ -174,28 +172,11 @@ async function restoreAuth(core: ClientCore, policy: string, options: CallOption
   }
 }
 
-/**
- * Returns the transactions that the backup records as committed. An intent takes effect exactly if its decision is
- * in the backup.
- */
-async function committedTransactions(steps: RestoreSteps, source: RestoreSource): Promise<Set<string>> {
-  const committed = new Set<string>();
-  await steps.each(source.shards, SHARDS_AT_ONCE, async ({ shard }) => {
-    for await (const { type, id } of source.systemItems(shard)) {
-      if (type === 'decision') committed.add(binaryText(id));
-    }
-  });
-  return committed;
-}
-
 /** A cluster of an older format would reject such an intent only after the restore has closed its shards. */
 async function refusePendingIncrements(source: RestoreSource, committed: ReadonlySet<string>): Promise<void> {
-  if (committed.size === 0) return;
   for (const { shard } of source.shards) {
-    for await (const { type, id, payload } of source.systemItems(shard)) {
-      if (type !== 'intent' || !committed.has(binaryText(id))) continue;
-      const command = decodeTransactionCommand(Op.prepare, payload.subarray(INTENT_COMMAND_AT));
-      if (command.op !== Op.prepare || !hasUpdates(command.part.writes)) continue;
+    for await (const writes of committedWrites(source, shard, committed)) {
+      if (!hasUpdates(writes)) continue;
       throw new UnsupportedError(
         'the backup has pending increments, which need format 4: upgrade all stores, then run `flotilla upgrade finalize`',
       );

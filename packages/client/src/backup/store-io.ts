@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/base';
 import { BackupError, corruptFile } from './backup-error.ts';
+import { ENCRYPTED_MAGIC } from './encryption.ts';
 import type { BackupStore } from './ports.ts';
 
 /** Calls of a backup store, with its failures converted to `BackupError`. */
@@ -44,6 +45,10 @@ export async function readJson(store: BackupStore, name: string): Promise<unknow
     bytes += chunk.length;
     if (bytes > JSON_BYTES_MAX) throw corruptFile(name, `it is larger than ${JSON_BYTES_MAX} bytes`);
     text += decoder.decode(chunk, { stream: true });
+  }
+  if (text.startsWith(ENCRYPTED_MAGIC)) {
+    const advice = 'pass its key with --encryption-key, or with encryptedBackupStore in a program';
+    throw new BackupError('wrong-key', `the backup file ${name} is encrypted: ${advice}`);
   }
   try {
     return JSON.parse(text);

@@ -1,6 +1,7 @@
-import { binaryText, FlotillaError } from '@flotilla/base';
+import { FlotillaError } from '@flotilla/base';
 import { DeleteRange } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
+import { isLockKey } from '../leases/lock-key.ts';
 import { checkOptions } from '../options/check.ts';
 import { deleteRangeRules } from '../options/rules.ts';
 import { type CallOptions, runToEnd, timeoutOf } from '../promise-operations.ts';
@@ -15,8 +16,6 @@ export interface DeleteRangeOptions extends RangeOptions, CallOptions {
   readonly keepLocks?: boolean;
 }
 
-/** Any text can be a namespace. Every version of the client has used these keys. */
-const LOCK_KEY = /flotilla\/(?:lock|election|request)\//;
 const KEYS_PER_STEP = 4096;
 
 /** Returns the number of deleted records. */
@@ -42,7 +41,7 @@ async function deleteExceptLocks(scope: Scope, options: RangeOptions & CallOptio
   let deleted = 0;
   try {
     for await (const { keyBytes } of scanKeys(scope, options)) {
-      if (LOCK_KEY.test(binaryText(scope.keys.stored(keyBytes)))) continue;
+      if (isLockKey(scope.keys.stored(keyBytes))) continue;
       if (names.push(keyBytes) === KEYS_PER_STEP) deleted += await deleteMany(scope, names.splice(0), limits);
     }
     return deleted + (await deleteMany(scope, names, limits));

@@ -212,6 +212,7 @@ export const backupRules: OptionRules = {
   essential: ['to', 'base', 'signKey'],
   harmful: adviceByName({
     'a backup has no dry run, and would be executed': PREVIEWS,
+    'use to: encryptedBackupStore(store, [key])': 'encryptionKey encrypt encryption password passphrase',
     'a backup contains the whole cluster': 'prefix keys',
     'use "base" with the ID of an earlier backup': 'incremental since',
     'use signal: AbortSignal.timeout(ms)': 'timeout',
@@ -286,7 +287,7 @@ export const tlsRules: OptionRules = {
 };
 
 export const openBackupRules: OptionRules = {
-  names: ['verifyKey', 'onProgress', 'signal'],
+  names: ['verifyKey', 'deferChecks', 'onProgress', 'signal'],
   essential: ['verifyKey'],
 };
 

@@ -75,7 +75,8 @@ describe('the alert rules', () => {
       expect(text(page)).toMatch(/^# .+\n\n```console\nflotilla \w+\n```\n/);
       expect(index).toContain(`(${page.replace('docs/runbooks/', '')})`);
     }
-    const there = readdirSync(join(root, 'docs/runbooks')).filter((name) => name !== 'README.md');
+    const withoutAlert = ['README.md', 'keys-deleted.md'];
+    const there = readdirSync(join(root, 'docs/runbooks')).filter((name) => !withoutAlert.includes(name));
     expect(pages.map((page) => page.replace('docs/runbooks/', '')).sort()).toEqual(there.sort());
   });
 

@@ -106,6 +106,13 @@ export function readBackupPage(from: Reader): BackupPage {
   return { records, systemItems };
 }
 
+/** Returns the key of a page's first record, if it has one. The rest of the page may be missing. */
+export function readFirstBackupKey(from: Reader): Uint8Array | undefined {
+  if (from.u32() === 0) return undefined;
+  from.u8();
+  return from.bytes16(limits.keyBytes);
+}
+
 function readRecord(from: Reader): BackupRecord {
   const flags = from.u8();
   if (flags > (HAS_EXPIRY | HAS_VALUE)) throw new DecodeError(`unknown record flags ${flags}`, { flags });

@@ -1,0 +1,36 @@
+import { createReadStream } from 'node:fs';
+import { parseSecretPath } from '@flotilla/server/texts';
+import { CommandFailure } from '../failure.ts';
+import { parseOption } from '../globals.ts';
+import { decodeInput } from '../transfer/decode.ts';
+
+const FLAG = '--encryption-key';
+const FILE_BYTES_MAX = 64 * 1024;
+const ADVICE = 'A key is a line of 64 hexadecimal digits, as written by flotilla cert encryption-key';
+
+async function readText(path: string): Promise<string> {
+  let text = '';
+  try {
+    for await (const chunk of decodeInput(createReadStream(path))) {
+      text += Buffer.from(chunk).toString('latin1');
+      if (text.length > FILE_BYTES_MAX)
+        throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes. ${ADVICE}`);
+    }
+  } catch (error) {
+    throw new CommandFailure(`${FLAG}: cannot read ${path}: ${(error as Error).message}`);
+  }
+  return text;
+}
+
+/** Reads a file with one key per line. `#` starts a comment. No error quotes the contents. */
+export async function readEncryptionKeys(argument: string): Promise<Uint8Array[]> {
+  const path = parseOption(FLAG, () => parseSecretPath(argument));
+  const keys = (await readText(path)).split(/\r\n?|\n/).flatMap((line, at) => {
+    const digits = line.replace(/#.*/, '').trim();
+    if (digits === '') return [];
+    if (/^[0-9a-f]{64}$/i.test(digits)) return [Buffer.from(digits, 'hex')];
+    throw new CommandFailure(`${FLAG}: line ${at + 1} of ${path} is not a key. ${ADVICE}`);
+  });
+  if (keys.length === 0) throw new CommandFailure(`${FLAG}: ${path} has no key. ${ADVICE}`);
+  return keys;
+}

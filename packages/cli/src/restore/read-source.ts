@@ -1,0 +1,27 @@
+import { type RestoreSource, readBackupPrefix, type SavedRecord } from '@flotilla/client';
+import type { Options } from '../command-spec.ts';
+import type { Output } from '../output.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
+import { openSource } from './open-source.ts';
+
+interface Selection {
+  readonly prefix: Uint8Array;
+  readonly take: (records: readonly SavedRecord[]) => Promise<void>;
+  readonly signal?: AbortSignal;
+}
+
+/** Reads a prefix of the backup that `sourceFlags` select, in one pass. The records are verified once the promise resolves. */
+export async function readSource(
+  output: Output,
+  dest: string,
+  options: Options,
+  { prefix, take, signal }: Selection,
+): Promise<RestoreSource> {
+  const source = await openSource(output, dest, options, signal, { deferChecks: true });
+  const progress = new LoggedProgress(output, 'reading');
+  await readBackupPrefix(source, prefix, take, {
+    signal,
+    onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
+  }).finally(() => progress.clear());
+  return source;
+}

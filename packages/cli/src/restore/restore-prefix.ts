@@ -1,0 +1,103 @@
+import { concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
+import type { SavedRecord } from '@flotilla/client';
+import type { Context, Options } from '../command-spec.ts';
+import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
+import { untilSignal } from '../moves/until-signal.ts';
+import { bytesOfArgument, printable } from '../text/bytes.ts';
+import { KEY_BYTES_MAX } from '../transfer/record.ts';
+import { PrefixReport } from './prefix-report.ts';
+import { readSource } from './read-source.ts';
+import { reconcile } from './reconcile.ts';
+import { RecordSorter } from './record-sorter.ts';
+
+/** `restore --prefix`. */
+
+interface Request {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+  readonly overwrite: boolean;
+  readonly deleteExtra: boolean;
+  readonly plan: boolean;
+  readonly hex: boolean;
+}
+
+function requestOf(options: Options): Request {
+  const hex = options.hex === true;
+  const overwrite = options.overwrite === true;
+  const deleteExtra = options.deleteExtra === true;
+  const plan = options.plan === true;
+  const from = bytesOfArgument(String(options.prefix), '--prefix', hex);
+  const to = bytesOfArgument(String(options.toPrefix ?? options.prefix), '--to-prefix', hex);
+  // An unset shell variable yields an empty argument.
+  if ((from.length === 0 || to.length === 0) && options.all !== true && !plan)
+    throw new CommandFailure('a prefix is empty, and matches every key: add --all if that is intended');
+  if (deleteExtra && from.length > to.length && startsWithBytes(from, to)) {
+    throw new CommandFailure(
+      '--delete-extra would delete the keys of --prefix, because they also start with --to-prefix: omit it, or choose another --to-prefix',
+    );
+  }
+  return { from, to, overwrite, deleteExtra, plan, hex };
+}
+
+function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
+  const key = concatBytes(to, record.key.subarray(from.length));
+  if (key.length > 0 && key.length <= KEY_BYTES_MAX) return { ...record, key };
+  throw new CommandFailure(
+    `nothing was written, because the key "${printable(record.key, hex)}" would have ${key.length} bytes, and a key has 1 to ${KEY_BYTES_MAX}: choose another --to-prefix`,
+  );
+}
+
+/** The error of one call would describe only its own key. */
+function unfinished(error: unknown, { counts }: PrefixReport): CommandFailure {
+  const { exitCode, report } = failureOf(error);
+  const outcome = counts.created + counts.overwritten + counts.deleted > 0 ? 'unknown' : report.outcome;
+  const message = `the restore is unfinished: ${report.message}. Run it again with the same backup to continue`;
+  return new CommandFailure(message, exitCode, report.code, { retry: report.retry, outcome });
+}
+
+export async function restorePrefix(
+  context: Context,
+  dest: string,
+  options: Options,
+  timeoutMs: number,
+): Promise<void> {
+  const { output } = context;
+  const request = requestOf(options);
+  const { from, to, plan, hex } = request;
+  const startedAt = performance.now();
+  const database = await context.database(timeoutMs);
+  await using sorter = new RecordSorter();
+  const take = (records: readonly SavedRecord[]): Promise<void> =>
+    sorter.add(equalBytes(from, to) ? records : records.map((record) => renamed(record, request)));
+  await untilSignal(async (signal) => {
+    // Finds a missing permission before the backup is read, which can take long.
+    await database.count({ prefix: to, limit: 1, signal });
+    const { backupId } = await readSource(output, dest, options, { prefix: from, take, signal });
+    if (sorter.count === 0) {
+      throw new CommandFailure(
+        `backup ${backupId} has no key with the prefix "${printable(from, hex)}", so nothing was changed: check the prefix, or choose an earlier backup from flotilla backup list`,
+      );
+    }
+    const report = new PrefixReport(output, request, sorter.count);
+    let isComplete = false;
+    try {
+      await reconcile(database, sorter.sorted(), {
+        ...request,
+        prefix: to,
+        signal,
+        report: (outcome, key) => report.add(outcome, key),
+      });
+      isComplete = report.counts.conflicts === 0;
+    } catch (error) {
+      throw plan ? error : unfinished(error, report);
+    } finally {
+      await report.finish(backupId, isComplete, performance.now() - startedAt);
+    }
+    if (isComplete) return;
+    throw new CommandFailure(
+      `skipped ${plural(report.counts.conflicts, 'key')} that other clients changed during the restore. All other keys are done. Check the listed keys, or stop their writers and run the command again`,
+      ExitCode.refused,
+      'FLOTILLA_CONFLICT',
+    );
+  });
+}

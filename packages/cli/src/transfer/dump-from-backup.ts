@@ -1,0 +1,22 @@
+import type { Options } from '../command-spec.ts';
+import type { Output } from '../output.ts';
+import { readSource } from '../restore/read-source.ts';
+import { RecordSorter } from '../restore/record-sorter.ts';
+import { dumpFields } from './record.ts';
+
+/** Prints the records of a backup as `dump` would have at its instant. A corrupt backup prints nothing. */
+export async function dumpFromBackup(
+  dest: string,
+  prefix: Uint8Array,
+  options: Options,
+  output: Output,
+): Promise<void> {
+  await using sorter = new RecordSorter();
+  await readSource(output, dest, options, { prefix, take: (records) => sorter.add(records) });
+  for await (const batch of sorter.sorted()) {
+    for (const { key, value, expiresAt } of batch) {
+      if (output.closed) return;
+      await output.value(dumpFields({ key, value, ttl: expiresAt === 0 ? undefined : 0 }, expiresAt));
+    }
+  }
+}

@@ -1,0 +1,281 @@
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect, Db, UnavailableError } from '@flotilla/client';
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { S3Mock } from '../../../packages/cli/src/testing/s3-mock.ts';
+import { Cluster } from '../../support/process/cluster.ts';
+import { call } from '../../support/process/in-process.ts';
+import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { endAll } from '../../support/process/running.ts';
+import { settled } from '../../support/process/shards.ts';
+import { until } from '../../support/process/waits.ts';
+
+// Brings keys back into a live cluster. The commands run in this process.
+
+const HOUR_MS = 3_600_000;
+let address: string;
+let db: Db;
+
+beforeAll(async () => {
+  address = (await Cluster.bootstrap({ stores: 1, shards: 4 })).store('s1').address;
+  db = await connect(address);
+  await db.admin.join({ 1: ['s1'] });
+  await settled(db);
+});
+afterEach(async () => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  await db.deleteRange({ prefix: '' });
+});
+afterAll(async () => {
+  await db.close();
+  await endAll();
+  removeDirectories();
+});
+
+/** Words are separated by spaces, and `""` is an empty one. */
+function run(line: string, input = ''): ReturnType<typeof call> {
+  return call([...line.split(' ').map((word) => word.replace('""', '')), '--endpoints', address], { input });
+}
+
+async function events(line: string, input = ''): Promise<Record<string, unknown>[]> {
+  const result = await run(`${line} --json`, input);
+  expect([result.code, result.err]).toEqual([0, '']);
+  return result.out.split('\n').map((text) => JSON.parse(text));
+}
+
+async function backUp(
+  records: Record<string, string>,
+  flags = '',
+  dest = temporaryDirectory(),
+): Promise<string> {
+  await db.putMany(Object.entries(records));
+  await events(`backup create ${dest} ${flags}`.trim());
+  return dest;
+}
+
+async function contents(prefix = ''): Promise<Record<string, string>> {
+  return Object.fromEntries(await Array.fromAsync(db.scan({ prefix }), (each) => [each.key, each.text()]));
+}
+
+function refusal(text: string): object {
+  return { code: 1, out: '', err: expect.stringContaining(text) };
+}
+
+describe('restore --prefix', () => {
+  test.each([
+    ['', { 'p/changed': 'new', 'p/0': 'new', 'p/z': 'new' }, { existing: 2, extra: 2 }],
+    [' --overwrite', { 'p/0': 'new', 'p/z': 'new' }, { overwritten: 1, unchanged: 1, extra: 2 }],
+    [' --delete-extra', { 'p/changed': 'new' }, { existing: 2, deleted: 2 }],
+    [' --overwrite --delete-extra', {}, { overwritten: 1, unchanged: 1, deleted: 2 }],
+  ])('with "%s" does what its plan says, once', async (flags, kept, counts) => {
+    const saved = { 'p/': '', 'p/changed': 'old', 'p/lost': 'old', 'p/same': 'old' };
+    const line = `restore ${await backUp({ ...saved, p: 'old', p0: 'old' })} --prefix p/${flags}`;
+    await db.deleteMany(['p', 'p/', 'p/lost']);
+    await db.putMany(['p/0', 'p/changed', 'p/z', 'p0', 'q'].map((key) => [key, 'new'] as const));
+    const before = await Array.fromAsync(db.scan());
+    const plan = await events(`${line} --plan`);
+    expect(plan).toContainEqual({ event: 'planned', action: 'create', key: 'p/lost' });
+    expect(plan.at(-1)).toMatchObject({ plan: true, created: 2, ...counts });
+    expect(await Array.fromAsync(db.scan())).toEqual(before);
+
+    expect(await events(line)).toMatchObject([{ complete: true, created: 2, ...counts }]);
+    expect(await contents()).toEqual({ ...saved, ...kept, p0: 'new', q: 'new' });
+    expect(await events(line)).toMatchObject([{ created: 0, overwritten: 0, deleted: 0 }]);
+  });
+
+  test('restores expiry times, and leaves locks and renewed keys alone', async () => {
+    const timed = ['p/lost', 'p/persisted', 'p/same', 'p/shortened'];
+    for (const key of timed) await db.put(key, 'v', { ttl: HOUR_MS });
+    const times = () => Promise.all([...timed, 'p/lasting'].map(async (key) => (await db.expiry(key))?.at));
+    const expected = await times();
+    const old = await db.namespace('p/').lock('old', { ttl: HOUR_MS });
+    for (const key of ['p/renewed', 'p/short']) await db.put(key, 'v', { ttl: 3_000 });
+    const dest = await backUp({ 'p/lasting': 'v' });
+    await old.release();
+    await using held = await db.namespace('p/').lock('new', { ttl: HOUR_MS });
+    await db.delete('p/lost');
+    await db.persist('p/persisted');
+    for (const key of ['p/shortened', 'p/lasting']) await db.expire(key, HOUR_MS / 2);
+    await db.put('p/renewed', 'new');
+    await until('the expiry', async () => !(await db.exists('p/short')) || undefined);
+
+    expect(await events(`restore ${dest} --prefix p/ --overwrite --delete-extra`)).toMatchObject([
+      { created: 1, overwritten: 3, unchanged: 1, deleted: 0, expired: 2, locks: 2 },
+    ]);
+    expect(await times()).toEqual(expected);
+    expect(await contents('p/re')).toEqual({ 'p/renewed': 'new' });
+    expect(await Array.fromAsync(db.keys({ prefix: 'p/flotilla/' }))).toMatchObject([
+      { createVersion: held.token },
+    ]);
+  });
+
+  test('lists and keeps the keys that change after the scan has read them', async () => {
+    await db.put('p/timed', 'old', { ttl: HOUR_MS });
+    const dest = await backUp({ 'p/changed': 'old', 'p/lost': 'old', 'p/quiet': 'old' });
+    await db.deleteRange({ prefix: 'p/' });
+    await db.putMany(['p/changed', 'p/extra', 'p/gone'].map((key) => [key, 'new'] as const));
+    const seen = await Array.fromAsync(db.scan({ withTtl: true }));
+    const raced = ['p/changed', 'p/extra', 'p/lost', 'p/timed'].map((key) => [key, 'raced'] as const);
+    vi.spyOn(Db.prototype, 'scan').mockImplementationOnce(async function* () {
+      await Promise.all([db.putMany(raced), db.delete('p/gone')]);
+      yield* seen;
+    });
+    const { code, out, err } = await run(`restore ${dest} --prefix p/ --overwrite --delete-extra`);
+    expect([code, err]).toEqual([1, expect.stringContaining('skipped 4 keys that other clients changed')]);
+    expect(out.match(/(?<=^conflict: ).*/gm)?.sort()).toEqual(raced.map(([key]) => key));
+    expect(await contents()).toEqual({ ...Object.fromEntries(raced), 'p/quiet': 'old' });
+  });
+
+  test('stops at an outage, and continues when it is run again', async () => {
+    const saved = Object.fromEntries(Array.from({ length: 2_500 }, (_, at) => [`p/${at}`, `${at}`]));
+    const line = `restore ${await backUp(saved)} --prefix p/`;
+    await db.deleteRange({ prefix: 'p/' });
+    vi.spyOn(Db.prototype, 'put').mockRejectedValueOnce(new UnavailableError('no leader'));
+    const { code, out, err } = await run(`${line} --json`);
+    vi.restoreAllMocks();
+    const created = await db.count();
+    expect([code, err]).toEqual([3, expect.stringContaining('the restore is unfinished: no leader')]);
+    expect(JSON.parse(out)).toMatchObject({ complete: false, created });
+    expect(await events(line)).toMatchObject([{ created: 2_500 - created, existing: created }]);
+    expect(await contents()).toEqual(saved);
+  });
+
+  test('copies to another prefix, which may be binary or lie within the first', async () => {
+    const dest = await backUp({ 'p/a': '1' });
+    await events(`restore ${dest} --prefix p/ --to-prefix p/old/ --delete-extra`);
+    expect(await contents()).toEqual({ 'p/a': '1', 'p/old/a': '1' });
+    await events(`restore ${dest} --hex --prefix 702f --to-prefix ${'ff'.repeat(1_023)}`);
+    expect(await db.exists(Buffer.from(`${'ff'.repeat(1_023)}61`, 'hex'))).toBe(true);
+  });
+
+  test('writes nothing after a mistake in its flags, or from a corrupt backup', async () => {
+    const dest = await backUp({ 'p/': '0', 'p/a': '1', 'p/b': '2' });
+    await db.deleteRange({ prefix: 'p/' });
+    await db.put('q/new', '1');
+    for (const [flags, text] of Object.entries({
+      '--plan': '--plan needs --prefix',
+      '--prefix p/ --skip-auth': 'omit it with --prefix',
+      '--prefix "" --delete-extra': 'add --all',
+      '--prefix p/ --to-prefix ""': 'add --all',
+      '--prefix p/ --to-prefix "" --all': 'would have 0 bytes',
+      [`--prefix p/ --to-prefix ${'x'.repeat(1_024)}`]: 'would have 1025 bytes',
+      '--prefix p/ --to-prefix p --delete-extra': 'would delete the keys of --prefix',
+      '--prefix q/ --delete-extra': 'has no key with the prefix "q/"',
+    }))
+      expect(await run(`restore ${dest} ${flags}`)).toMatchObject(refusal(text));
+    appendFileSync(join(dest, ...readdirSync(dest), 'shard-0003.records'), 'x');
+    expect(await run(`restore ${dest} --prefix p/`)).toMatchObject(refusal('is corrupt'));
+    expect(await run(`dump --from-backup ${dest}`)).toMatchObject(refusal('is corrupt'));
+    expect(await contents()).toEqual({ 'q/new': '1' });
+  });
+});
+
+test('dump --from-backup is sorted, and load plans it and adds its absent keys', async () => {
+  await db.put('p/d', '4', { ttl: HOUR_MS });
+  const expiresAt = new Date((await db.expiry('p/d'))?.at ?? 0).toISOString();
+  const dest = await backUp({ 'p/c': '3', 'p/a': '1', 'p/b': '2', q: '5' });
+  const { out } = await call(['dump', 'p/', '--from-backup', dest]);
+  expect(out.split('\n').map((line) => JSON.parse(line))).toEqual([
+    { key: 'p/a', value: '1' },
+    { key: 'p/b', value: '2' },
+    { key: 'p/c', value: '3' },
+    { key: 'p/d', value: '4', expiresAt },
+  ]);
+  expect(await run('dump p/ --id x')).toMatchObject(refusal('--id needs --from-backup'));
+  await db.deleteRange({ prefix: '' });
+  await db.put('p/a', 'newer');
+  expect((await run('load - --plan', out)).out).toMatch(/^would store 4 records .*, overwriting 1 key$/);
+  expect(await events('load - --plan --if-absent', out)).toMatchObject([
+    { plan: true, stored: 3, existing: 1, overwritten: 0 },
+  ]);
+  expect(await run('load - --plan', `${out}\nbad`)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('would fail'),
+  });
+  expect(await contents()).toEqual({ 'p/a': 'newer' });
+  expect(await events('load - --if-absent', out)).toMatchObject([{ stored: 3, existing: 1 }]);
+  expect(await contents()).toEqual({ 'p/a': 'newer', 'p/b': '2', 'p/c': '3', 'p/d': '4' });
+});
+
+describe('--encryption-key', () => {
+  const [first, second] = ['1a'.repeat(32), '2b'.repeat(32)];
+
+  function keyFlag(text: string | Buffer): string {
+    const path = join(temporaryDirectory(), 'backup.key');
+    writeFileSync(path, text);
+    return `--encryption-key ${path}`;
+  }
+
+  test.each(['a directory', 'S3'])(
+    'works for every command in %s, and the key can be rotated',
+    async (kind) => {
+      const mock = new S3Mock();
+      using _ = { [Symbol.dispose]: () => mock.close() };
+      for (const [name, value] of Object.entries(await mock.start())) vi.stubEnv(name, value);
+      const dest = await backUp(
+        { a: '1' },
+        keyFlag(first),
+        kind === 'S3' ? 's3://bucket/backups' : undefined,
+      );
+      const both = keyFlag(
+        Buffer.from(`\ufeff# New\r\n ${second.toUpperCase()}\r\n\r\n${first} # old\r\n`, 'utf16le'),
+      );
+      await backUp({ b: '2' }, `${both} --incremental`, dest);
+      await db.deleteRange({ prefix: '' });
+      await events(`restore ${dest} --prefix "" --all ${both}`);
+      expect(await contents()).toEqual({ a: '1', b: '2' });
+      await backUp({}, both, dest);
+      await events(`backup prune ${dest} --keep 1 ${both}`);
+      expect(await events(`backup list ${dest} ${keyFlag(second)}`)).toMatchObject([{ state: 'complete' }]);
+      expect(await events(`backup verify ${dest} ${keyFlag(second)}`)).toMatchObject([{ records: 2 }]);
+    },
+  );
+
+  test('that is wrong, missing or unexpected fails before anything is written', async () => {
+    const [plain, dest] = [await backUp({ a: '1' }), await backUp({}, keyFlag(first))];
+    await db.delete('a');
+    const files = () => [plain, dest].map((path) => readdirSync(path, { recursive: true }));
+    const before = files();
+    const commands = [
+      'backup create',
+      'backup list',
+      'backup verify',
+      'backup prune --keep 1',
+      'restore',
+      'restore --prefix a',
+      'dump --from-backup',
+    ];
+    for (const command of commands) {
+      expect(await run(`${command} ${dest}`)).toMatchObject(refusal('pass its key with --encryption-key'));
+      expect(await run(`${command} ${dest} ${keyFlag(second)}`)).toMatchObject(refusal('with another key'));
+      expect(await run(`${command} ${plain} ${keyFlag(first)}`)).toMatchObject(refusal('is not encrypted'));
+    }
+    expect([files(), await contents()]).toEqual([before, {}]);
+  });
+
+  test('covers every file, so that none can be replaced by its plain form', async () => {
+    const [plain, dest] = [await backUp({ a: '1' }), await backUp({}, keyFlag(first))];
+    const directory = join(dest, ...readdirSync(dest));
+    const starts = readdirSync(directory).map((name) =>
+      readFileSync(join(directory, name), 'latin1').slice(0, 7),
+    );
+    expect(starts).toEqual(Array(6).fill('FLOTENC'));
+    cpSync(join(plain, ...readdirSync(plain), 'shard-0000.records'), join(directory, 'shard-0000.records'));
+    expect(await run(`backup verify ${dest} ${keyFlag(first)}`)).toMatchObject(refusal('is corrupt'));
+  });
+
+  test('refuses a malformed file, and prints no key', async () => {
+    for (const [flag, text] of [
+      [keyFlag(''), 'has no key'],
+      [keyFlag(`${second}\n${first}0`), 'line 2 of'],
+      [keyFlag(first.padEnd(65_537)), 'larger than'],
+      [`--encryption-key ${first}`, 'write it to a file'],
+      [`--encryption-key ${temporaryDirectory()}`, 'cannot read'],
+    ] as const) {
+      const result = await run(`backup create ${temporaryDirectory()} ${flag}`);
+      expect(result).toMatchObject(refusal(text));
+      expect(result.err).not.toContain(first);
+    }
+  });
+});
