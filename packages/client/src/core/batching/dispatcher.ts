@@ -1,6 +1,5 @@
-import { utf8Decode } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
-import { FrameKind, hasSession, isKeyRead, isTransactionOp, overtakes, urgencyOf } from '@flotilla/wire';
+import { FrameKind, overtakes, urgencyOf } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
@@ -22,27 +21,12 @@ import { chooseTarget } from '../routing/targets.ts';
 import { Batch, encodeReads, encodeWrites, formatOfBatch, largeReadCount } from './batch.ts';
 import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
+import { failExpired } from './expiry.ts';
 import { FinalCommands } from './final-commands.ts';
+import { goesFirst, readLaneOf, writeLaneOf } from './lane-choice.ts';
 import { OperationQueue } from './operation-queue.ts';
-import {
-  BACKLOG_OPERATIONS,
-  beginNextScan,
-  longestRangeBacklogMs,
-  shedLoad,
-  shortestBacklogMs,
-} from './overload.ts';
+import { beginNextScan, longestRangeBacklogMs, shedLoad, shortestBacklogMs } from './overload.ts';
 import { ReplyHandler } from './reply-handler.ts';
-
-/**
- * Whether an operation goes to the front of its queue. Whatever holds a sequence number, as a transaction does, must
- * not wait behind writes that wait for the window. The lane of transactions has none, and its new steps can be shed.
- */
-function goesFirst(operation: Operation, lane: Lane, isRetry: boolean): boolean {
-  if (!(operation instanceof WriteOperation))
-    return isRetry || (operation.isContinuation && !isKeyRead((operation as ReadOperation).kind));
-  if (!hasSession(operation.op)) return isRetry || !lane.group.isTransactionLane(lane);
-  return isRetry && (operation.session !== undefined || operation.retryReason !== retryReasons.cold);
-}
 
 function endFallback(operation: Operation): void {
   operation.fallback = undefined;
@@ -223,8 +207,8 @@ export class Dispatcher implements DispatchContext {
     }
     const isWrite = operation instanceof WriteOperation;
     const lane = isWrite
-      ? this.#writeLane(group, operation)
-      : this.#readLane(group, operation as ReadOperation);
+      ? writeLaneOf(group, operation, this.settings.batchBytesMax)
+      : readLaneOf(group, operation as ReadOperation);
     const isRetry = operation.phase !== Phase.idle;
     operation.phase = Phase.queued;
     if (operation.fallback !== undefined) lane.hasFallbacks = true;
@@ -380,27 +364,6 @@ export class Dispatcher implements DispatchContext {
     group = new Group(record, this.ports.random.below(Math.max(1, record.replicas.length)));
     this.#groups.set(gid, group);
     return group;
-  }
-
-  /**
-   * All writes share a lane until it is delayed. Then each urgency needs its own batches, and the steps of transactions,
-   * which go first, would starve the other writes.
-   */
-  #writeLane(group: Group, operation: WriteOperation): Lane {
-    const lane = group.writeLane();
-    const isDelayed =
-      lane.retryReason?.kind === 'overload' ||
-      lane.isSlow ||
-      lane.retries.length > BACKLOG_OPERATIONS ||
-      lane.bytes > this.settings.batchBytesMax;
-    if (!isDelayed) return lane;
-    const urgency = urgencyOf(operation);
-    if (urgency !== 'normal') return group.separateLane(urgency);
-    return isTransactionOp(operation.op) ? group.separateLane('transactions') : lane;
-  }
-
-  #readLane(group: Group, operation: ReadOperation): Lane {
-    return group.readLane(operation.level, operation.maxAgeMs, !isKeyRead(operation.kind));
   }
 
   #park(operation: Operation, retryReason: RetryReason): void {
@@ -585,38 +548,9 @@ export class Dispatcher implements DispatchContext {
       if (deadlineMs > now && deadlineMs < nextMs) nextMs = deadlineMs;
       return deadlineMs <= now;
     };
-    this.#endEach(isDue, (operation, lane) => this.#expire(operation, lane));
+    this.#endEach(isDue, (operation, lane) => failExpired(this, operation, lane));
     // An operation submitted from one of those callbacks may already have armed the timer.
     if (nextMs < this.#sweepAtMs) this.#armSweep(Math.max(nextMs, now + tuning.sweepMin));
-  }
-
-  #expire(operation: Operation, lane: Lane | undefined): void {
-    const retryReason = lane?.retryReason ?? operation.retryReason;
-    const where =
-      lane === undefined ? `shard ${operation.shard}` : `shard ${operation.shard}, group ${lane.group.gid}`;
-    const outcome = outcomeOf(operation);
-    const isUnavailable =
-      retryReason?.kind === 'unreachable' ||
-      retryReason?.kind === 'leaderless' ||
-      retryReason?.kind === 'route';
-    if (isUnavailable && outcome === 'not-applied') {
-      const advice = 'see `flotilla status`, or increase the timeout';
-      const stores = retryReason.kind === 'unreachable' ? ` (${this.links.describe()})` : '';
-      this.fail(
-        operation,
-        'unavailable',
-        `timed out waiting for ${where}: ${retryReason.text}${stores}; ${advice}`,
-      );
-      return;
-    }
-    const key =
-      retryReason === retryReasons.locked && operation.isKeyed ? ` "${utf8Decode(operation.key)}"` : '';
-    const why = `${retryReason?.text ?? 'the store did not respond in time'}${key}`;
-    const outcomeText =
-      outcome === 'unknown'
-        ? 'it may or may not have been applied: read before you retry'
-        : 'nothing was applied';
-    this.fail(operation, 'deadline', `the deadline passed for ${where}: ${why}; ${outcomeText}`);
   }
 
   /** Ends the selected operations. Selects them all first, because a callback may end other operations. */

@@ -1,0 +1,39 @@
+import { hasSession, isKeyRead, isTransactionOp, urgencyOf } from '@flotilla/wire';
+import { retryReasons } from '../failure.ts';
+import { type Operation, type ReadOperation, WriteOperation } from '../operations/operation.ts';
+import type { Group, Lane } from '../routing/group.ts';
+import { BACKLOG_OPERATIONS } from './overload.ts';
+
+/** Chooses the queue of an operation within its group. */
+
+/**
+ * All writes share a lane until it is delayed. Then each urgency needs its own batches, and the steps of transactions,
+ * which go first, would starve the other writes.
+ */
+export function writeLaneOf(group: Group, operation: WriteOperation, batchBytesMax: number): Lane {
+  const lane = group.writeLane();
+  const isDelayed =
+    lane.retryReason?.kind === 'overload' ||
+    lane.isSlow ||
+    lane.retries.length > BACKLOG_OPERATIONS ||
+    lane.bytes > batchBytesMax;
+  if (!isDelayed) return lane;
+  const urgency = urgencyOf(operation);
+  if (urgency !== 'normal') return group.separateLane(urgency);
+  return isTransactionOp(operation.op) ? group.separateLane('transactions') : lane;
+}
+
+export function readLaneOf(group: Group, operation: ReadOperation): Lane {
+  return group.readLane(operation.level, operation.maxAgeMs, !isKeyRead(operation.kind));
+}
+
+/**
+ * Whether an operation goes to the front of its queue. Whatever holds a sequence number, as a transaction does, must
+ * not wait behind writes that wait for the window. The lane of transactions has none, and its new steps can be shed.
+ */
+export function goesFirst(operation: Operation, lane: Lane, isRetry: boolean): boolean {
+  if (!(operation instanceof WriteOperation))
+    return isRetry || (operation.isContinuation && !isKeyRead((operation as ReadOperation).kind));
+  if (!hasSession(operation.op)) return isRetry || !lane.group.isTransactionLane(lane);
+  return isRetry && (operation.session !== undefined || operation.retryReason !== retryReasons.cold);
+}
