@@ -257,3 +257,20 @@ test('a count that one group has no time for costs the other groups nothing', ()
     await expect(db.count({ prefix: 'k', timeout })).rejects.toMatchObject({ code: 'FLOTILLA_OVERLOADED' });
     expect(new Set(submit.mock.calls.map(([{ shard }]) => shard)).size).toBeLessThanOrEqual(1);
   }));
+
+test('a burst of counts reads nothing for those that it refuses, and a close ends those that wait', () =>
+  run(async (cluster) => {
+    const { db, core } = cluster.client('counter');
+    const submit = vi.spyOn(core, 'submit');
+    const count = () => db.count({ prefix: 'k', timeout }).catch(({ code }) => code);
+    await count();
+    const readsPerCount = submit.mock.calls.length;
+    submit.mockClear();
+    modelCosts(cluster, slowerCosts(20));
+    const results = await Promise.all(Array.from({ length: 1_000 }, count));
+    expect(new Set(results)).toEqual(new Set([1_000, 'FLOTILLA_OVERLOADED']));
+    expect(submit.mock.calls.length).toBe(readsPerCount * results.filter((each) => each === 1_000).length);
+    const waiting = Array.from({ length: 5_000 }, count);
+    await db.close();
+    expect(new Set(await Promise.all(waiting))).toEqual(new Set(['FLOTILLA_CLOSED']));
+  }));

@@ -8,6 +8,7 @@ import type { Link, LinkOwner } from './connection/link.ts';
 import { Links } from './connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, retryReasons } from './failure.ts';
 import { AdminCall } from './operations/admin-call.ts';
+import { CountQueue } from './operations/count-queue.ts';
 import type { Operation, ReadOperation, WriteOperation } from './operations/operation.ts';
 import { type ClientOptions, type ClientPorts, type Settings, settingsOf, tuning } from './options.ts';
 import { fullJitterMs } from './retry/backoff.ts';
@@ -38,6 +39,7 @@ export class ClientCore implements LinkOwner {
   /** A transaction awaits its ticket before it uses one of these keys. */
   readonly hotKeys: HotKeys;
   readonly homeKeys: HomeKeys;
+  readonly counts: CountQueue;
   /** The priority of the newest transaction. */
   lastPriority: number | undefined;
   /** The running watches, which end with the client. */
@@ -67,6 +69,7 @@ export class ClientCore implements LinkOwner {
     this.links = new Links(this, this.settings.endpoints);
     this.hotKeys = new HotKeys(ports.clock);
     this.homeKeys = new HomeKeys(ports.clock);
+    this.counts = new CountQueue(ports.clock, this.settings.operationsMax);
     this.#silentLeaders = new SilentLeaders(ports, this.links);
     this.#dispatcher = new Dispatcher({
       ports,

@@ -16,7 +16,7 @@ const SHARE = 1 / 4;
 const RECORDS_MIN = 16;
 /** The size of a page of keys from a store that cannot count. */
 const PAGE_BYTES = 262_144;
-/** A count may plan to wait for this fraction of its time. It is below the limit of a queue, so most admitted counts finish. */
+/** A count may plan to wait for this fraction of its time. Each of its reads then has the whole timeout. */
 const WAIT_SHARE = 1 / 2;
 
 type CountOptions = Pick<ScanOptions, 'level' | 'maxAgeMs' | 'limit' | 'timeoutMs'>;
@@ -50,7 +50,9 @@ export class RangeCount {
   readonly #done: () => void;
   readonly #waiting: Position[] = [];
   readonly #open = new Set<CountRead>();
-  #hasResults = false;
+  #shards: readonly ShardId[] = [];
+  #cancelWait: (() => void) | undefined;
+  #results = 0;
   #isDone = false;
 
   constructor(core: ClientCore, range: KeyRange, options: CountOptions, done: () => void) {
@@ -74,19 +76,46 @@ export class RangeCount {
 
   /** Decides for all shards at once. Otherwise the groups with short queues would work for counts that another one refuses. */
   #admit(shards: readonly ShardId[]): void {
+    if (this.#isDone) return;
     const core = this.#core;
-    const { clock, timers } = core.ports;
-    const neededMs = shards.length > 1 ? Math.ceil(core.rangeBacklogMs) : 0;
-    const allowedMs = WAIT_SHARE * (core.deadlineMs(this.#options.timeoutMs) - clock.monoMs());
-    if (neededMs === 0 || neededMs <= allowedMs) {
-      this.#continue(0, shards, this.#range.from);
+    const { counts } = core;
+    this.#shards = shards;
+    if (shards.length === 1) {
+      this.#begin();
       return;
     }
+    const { timeoutMs = core.settings.timeoutMs } = this.#options;
+    const neededMs = core.rangeBacklogMs + counts.waitMs;
+    const allowedMs = WAIT_SHARE * timeoutMs;
+    if (neededMs > allowedMs || counts.length >= core.settings.operationsMax) {
+      this.#wait(Math.min(TRIM_EVERY_MS, allowedMs), () => this.#refuse(neededMs));
+      return;
+    }
+    // The earlier counts may only be waiting for an election, so this one waits for as long as they do.
+    this.#wait(timeoutMs, () => this.#refuse(Math.max(timeoutMs, counts.waitMs)));
+    counts.enter(this.#begin);
+  }
+
+  readonly #begin = (): void => {
+    this.#cancelWait?.();
+    this.#continue(0, this.#shards, this.#range.from);
+  };
+
+  #refuse(neededMs: number): void {
     const retryAfterMs = Math.ceil(neededMs / 2);
-    const message = `this client's earlier calls need about ${neededMs} ms, which is too long for the timeout: reduce the load, or retry in ${retryAfterMs} ms`;
-    timers.set(Math.min(TRIM_EVERY_MS, allowedMs), () =>
-      this.#finish(failure('overloaded', message, 'not-applied', { retryAfterMs })),
-    );
+    const message = `this client's earlier calls need about ${Math.ceil(neededMs)} ms, which is too long for the timeout: reduce the load, or retry in ${retryAfterMs} ms`;
+    this.#finish(failure('overloaded', message, 'not-applied', { retryAfterMs }));
+  }
+
+  #wait(delayMs: number, then: () => void): void {
+    const { timers } = this.#core.ports;
+    const timer = timers.set(delayMs, then);
+    const unsubscribe = this.#core.onClosed(() => this.giveUp('closed', 'the client was closed'));
+    this.#cancelWait = (): void => {
+      this.#cancelWait = undefined;
+      timers.clear(timer);
+      unsubscribe();
+    };
   }
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
@@ -96,8 +125,8 @@ export class RangeCount {
   readSettled(read: CountRead): void {
     const { result } = read;
     this.#open.delete(read);
-    this.#hasResults = true;
     if (this.#isDone) return;
+    if (++this.#results === this.#shards.length) this.#core.counts.leave(this.#begin);
     if (read.failure !== undefined) {
       this.#finish(read.failure);
     } else if (result?.status === Status.counted) {
@@ -133,7 +162,7 @@ export class RangeCount {
     const canCount = supports(core.routes.config?.format ?? 0, 'countReads');
     const read = new CountRead(this);
     read.kind = canCount ? ReadKind.count : ReadKind.scanKeys;
-    read.isContinuation = this.#hasResults;
+    read.isContinuation = this.#results > 0;
     read.shard = shard;
     read.depth = depth;
     read.key = from;
@@ -153,6 +182,8 @@ export class RangeCount {
     this.#isDone = true;
     this.failure = reason;
     for (const read of [...this.#open]) this.#core.giveUp(read, 'aborted', 'the count has ended');
+    this.#cancelWait?.();
+    this.#core.counts.leave(this.#begin);
     this.#done();
   }
 }
