@@ -97,6 +97,7 @@ export class Surveys {
     const others = peers.filter(isAsked);
     const direct = others.filter((id) => links.isUp(id)).map((id) => ({ about: id, through: id }));
     const take = ({ about }: Route, payload: Uint8Array): void => {
+      if (reports.has(about)) return;
       const report = this.#read(payload, decode);
       if (report !== undefined) reports.set(about, report);
     };

@@ -94,7 +94,7 @@ export class Authorizer implements AccessSource {
       // A config adds and removes replicas, which must not happen while the host answers reads.
       timers.soon(() => {
         if (isStopped()) return;
-        this.#options.holder.offer(config);
+        this.#options.holder.offer(config, true);
         this.#confirmedAt = sentAt;
       });
     });
