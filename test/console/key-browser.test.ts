@@ -56,13 +56,15 @@ test.each([
     const time = new VirtualTime();
     let read = 0;
     async function* keys({
-      from,
+      prefix,
+      after,
       limit = Number.POSITIVE_INFINITY,
     }: ScanRange = {}): AsyncGenerator<KeyInfo, void, undefined> {
+      expect(prefix, 'the prefix, which may have a hash tag').toBeDefined();
       time.advance(scanMs);
       const keyAt = (at: number): string => `${100 + Math.floor(at / 20_000)}/${1e7 + at}`;
       let first = 0;
-      while (from instanceof Uint8Array && keyAt(first) < utf8Decode(from)) first += 20_000;
+      while (after instanceof Uint8Array && keyAt(first) < utf8Decode(after)) first += 20_000;
       for (let at = first; at < Math.min(first + limit, count * 20_000); at++, read++)
         yield { key: keyAt(at), keyBytes: utf8Encode(keyAt(at)), version: 1, createVersion: 1 };
     }

@@ -65,7 +65,8 @@ function findingsByStore({ status }) {
   const problems = status.problems.filter(({ severity }) => severity !== 'advice').reverse();
   return new Map(
     problems.flatMap(({ what }) => {
-      const matches = [...what.matchAll(/\b(?:stores?|on) ([^\s,:]+)(?: and ([^\s,:]+))?|^(\S+) has /g)];
+      const subject = what.replace(/^store \S+ (?:suspects|has a proof that) /, '');
+      const matches = [...subject.matchAll(/\b(?:stores?|on) ([^\s,:]+)(?: and ([^\s,:]+))?|^(\S+) has /g)];
       return matches.flatMap(([, ...names]) => names.map((name) => /** @type {const} */ ([name, what])));
     }),
   );

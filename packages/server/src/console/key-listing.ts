@@ -1,6 +1,7 @@
-import { EMPTY_BYTES, equalBytes, prefixEnd, startsWithBytes } from '@flotilla/base';
+import { EMPTY_BYTES, equalBytes, startsWithBytes } from '@flotilla/base';
 import type { Db, KeyInfo, ScanRange } from '@flotilla/client';
 import type { Clock } from '@flotilla/ports';
+import { limits } from '@flotilla/wire';
 
 const PAGE_ENTRIES = 50;
 /** After this long, a page ends instead of starting another scan. */
@@ -34,7 +35,7 @@ export async function listKeys(
   const folders: Uint8Array[] = [];
   const endMs = clock.monoMs() + PAGE_MS;
   const limit = PAGE_ENTRIES + 1;
-  for (let range = rangeAfter(query.after, query); range !== undefined; ) {
+  for (let range = rangeAfter(query.after, query); ; ) {
     const found: KeyInfo[] = [];
     for await (const info of db.keys({ ...range, limit, withTtl: true, signal })) found.push(info);
     for (const info of found) {
@@ -60,13 +61,14 @@ function folderOf(
   return at < 0 ? undefined : key.subarray(0, at + delimiter.length);
 }
 
-/** Returns the range that follows a key and its folder, or undefined if no key can follow. */
-function rangeAfter(after: Uint8Array | undefined, query: KeyQuery): ScanRange | undefined {
+/** Returns the range that follows a key and its folder. */
+function rangeAfter(after: Uint8Array | undefined, query: KeyQuery): ScanRange {
   const { prefix = EMPTY_BYTES } = query;
   if (after === undefined) return { prefix };
   const folder = folderOf(after, query);
   if (folder === undefined) return { prefix, after };
-  const from = prefixEnd(folder);
-  const to = prefixEnd(prefix);
-  return from && { from, ...(to && { to }) };
+  // Unlike a range from the end of the folder, the prefix keeps the scan in the shard of its hash tag.
+  const lastKey = new Uint8Array(Math.max(folder.length, limits.keyBytes)).fill(0xff);
+  lastKey.set(folder);
+  return { prefix, after: lastKey };
 }
