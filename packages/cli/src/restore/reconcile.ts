@@ -44,6 +44,8 @@ type LiveRecord = KeyInfo & { readonly value?: Uint8Array };
 
 /** Before format 4, an expiry can be neither read nor written exactly. */
 const EXPIRY_TOLERANCE_MS = 1_000;
+/** A record with an expiry counts as this much larger. Few are then in flight, because a write that waits a second expires late. */
+const EXPIRY_BYTES = 32 * 1024;
 
 async function isSame(
   database: Db,
@@ -130,7 +132,8 @@ export async function reconcile(database: Db, records: Batches, options: Reconci
         for (; live !== undefined && compareBytes(live.keyBytes, saved.key) < 0; live = await nextLive())
           await remove(live);
         const match = live !== undefined && equalBytes(live.keyBytes, saved.key) ? live : undefined;
-        const bytes = saved.value.length + (match?.value?.length ?? 0);
+        const bytes =
+          saved.value.length + (match?.value?.length ?? 0) + (saved.expiresAt === 0 ? 0 : EXPIRY_BYTES);
         await start(saved.key, bytes, () => restoreKey(database, saved, match, options));
         if (match !== undefined) live = await nextLive();
       }
