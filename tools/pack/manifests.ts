@@ -60,7 +60,8 @@ export function clientManifest(): Manifest {
     typesVersions: { '*': { otel: ['dist/bundle/cjs/otel.d.cts'] } },
     exports: { '.': exports['./client'] ?? {}, './otel': exports['./otel'] ?? {} },
     files: ['dist/bundle'],
-    dependencies: Object.fromEntries(thirdPartyDependencies('client')),
+    // Bun replaces an imported `ws` by its own, which ignores our TLS connection, so that one is bundled.
+    dependencies: Object.fromEntries(thirdPartyDependencies('client').filter(([name]) => name !== 'ws')),
     peerDependencies,
     peerDependenciesMeta,
   };

@@ -1,5 +1,8 @@
+import { once } from 'node:events';
 import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { createServer } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { readManifest } from '../../../tools/pack/manifests.ts';
 import { writeTarballs } from '../../../tools/pack/packages.ts';
@@ -16,6 +19,7 @@ import { freePorts, removeDirectories, temporaryDirectory } from '../../support/
 import { endAll, type Running, root } from '../../support/process/running.ts';
 import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
 import { RespClient } from '../gateway/resp-client.ts';
+import { CALLS, isInstalled, runtimes, TLS } from './other-runtimes.ts';
 
 // Installs both tarballs and the git repository into empty directories, with npm on Node 20.
 
@@ -218,6 +222,18 @@ describe('with a cluster from the tarball', () => {
     expect(await clientOnly.run(nodeBinary(24), copy, ...args)).toMatch(output);
   });
 
+  test.for(Object.entries(runtimes))(
+    'both packages work on the runtime %s',
+    async ([name, command], { skip }) => {
+      skip(!isInstalled(name));
+      for (const application of [full, clientOnly]) {
+        const client = application === full ? 'flotilla/client' : '@flotilla/client';
+        application.write('calls.mjs', CALLS);
+        expect(await application.run('sh', '-c', `${command} calls.mjs ${client}`)).toBe('ok');
+      }
+    },
+  );
+
   test('transactions, watches and locks work on Node 20', async () => {
     const script = `const db = await (await import('@flotilla/client')).connect(process.env.FLOTILLA_ENDPOINTS);
       const watch = db.watch({ key: 'fenced' });
@@ -357,6 +373,30 @@ describe('dev --secure from the tarball', () => {
     const strict = await startSecure('--dir=require', '--stores=1', '--tls-post-quantum=require');
     await expect(strict(client(20, 'prefer'))).rejects.toThrow('may require post-quantum TLS');
   });
+
+  test.skipIf(!Object.keys(runtimes).every(isInstalled))(
+    'serves each other runtime, which sends its token only to a store',
+    async () => {
+      const run = await startSecure('--dir=runtimes', '--stores=1', '--shards=2');
+      await full.run(FLOTILLA, 'cert', 'ca', '--dir=other-ca');
+      const [cert, key] = await Promise.all(
+        ['CERT', 'KEY'].map((name) => run(`cat "$FLOTILLA_TLS_${name}"`)),
+      );
+      const received: unknown[] = [];
+      const server = createServer({ cert, key }, (socket) =>
+        socket.on('error', () => {}).on('data', (data) => received.push(data)),
+      );
+      onTestFinished(() => void server.close());
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      clientOnly.write('tls.mjs', TLS);
+      const args = `@flotilla/client other-ca/ca.crt 127.0.0.1:${(server.address() as AddressInfo).port}`;
+      for (const command of Object.values(runtimes))
+        expect(await run(`${command} '${join(clientOnly.directory, 'tls.mjs')}' ${args}`), command).toBe(
+          'ok',
+        );
+      expect(received).toEqual([]);
+    },
+  );
 
   test('runs on ML-DSA certificates, and restores only a backup with the right signature', async () => {
     await full.run(FLOTILLA, 'cert', 'ca', '--algorithm=ml-dsa', '--dir=ml-dsa/certs');

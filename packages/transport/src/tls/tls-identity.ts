@@ -79,6 +79,11 @@ export class TlsIdentity {
 function keyExchange(postQuantum: string): { readonly ecdhCurve?: string } {
   if (postQuantum === 'prefer') return {};
   if (postQuantum !== 'require') throw new UsageError("postQuantum must be 'prefer' or 'require'");
+  // Both accept `ecdhCurve` and ignore it.
+  if ('bun' in process.versions || 'deno' in process.versions)
+    throw new UsageError(
+      'Bun and Deno cannot require a post-quantum key exchange: require it on the stores, or use Node.js',
+    );
   const options = { ecdhCurve: POST_QUANTUM_GROUP };
   try {
     createSecureContext(options);

@@ -5,6 +5,8 @@ import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flot
 import { type ClientOptions, WebSocket } from 'ws';
 import { type HostPort, parseAddress } from '../address.ts';
 import { checkStoreIdentity } from '../tls/peer-verification.ts';
+import type { TlsIdentity } from '../tls/tls-identity.ts';
+import { upgradeDirectly } from './direct-upgrade.ts';
 import { DnsLookups } from './dns-lookups.ts';
 import { http } from './node-http.ts';
 import type { WsNetworkOptions } from './options.ts';
@@ -36,6 +38,7 @@ export class WsNetwork implements Network {
     const tuning = this.#tuning;
     let url: URL;
     let stream: NetSocket;
+    let identity: TlsIdentity | undefined;
     let headers: Record<string, string>;
     try {
       const target = parseAddress(address);
@@ -43,7 +46,8 @@ export class WsNetwork implements Network {
       const token = this.#options.token?.();
       headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
       if (token !== undefined) http.validateHeaderValue('authorization', token);
-      stream = this.#connect(target, path);
+      identity = this.#options.identity?.();
+      stream = this.#connect(target, path, identity);
     } catch (error) {
       return failLater(address, (error as Error).message, handler);
     }
@@ -67,7 +71,12 @@ export class WsNetwork implements Network {
         else request.end();
       },
     };
-    const ws = new WebSocket(url, SUBPROTOCOL, options);
+    const ws =
+      'bun' in process.versions
+        ? upgradeDirectly(stream, url, options, (certificate) =>
+            checkStoreIdentity(certificate, identity?.name, path),
+          )
+        : new WebSocket(url, SUBPROTOCOL, options);
     const socket = new WsSocket(ws, address, tuning.bufferedBytesMax);
     socket.attach(handler);
     ws.once('unexpected-response', (_request, response) => {
@@ -92,8 +101,7 @@ export class WsNetwork implements Network {
     listenWs({ ...this.#options, address, accept, done, tuning: this.#tuning });
   }
 
-  #connect({ host, port }: HostPort, path: SocketPath): NetSocket {
-    const identity = this.#options.identity?.();
+  #connect({ host, port }: HostPort, path: SocketPath, identity: TlsIdentity | undefined): NetSocket {
     const target = { host, port, lookup: this.#lookups.of(() => !stream.destroyed) };
     const stream: NetSocket =
       identity === undefined
