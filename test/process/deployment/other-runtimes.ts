@@ -15,6 +15,7 @@ export function isInstalled(runtime: string): boolean {
 const PRELUDE = `import assert from 'node:assert/strict';
   import { readFileSync } from 'node:fs';
   const { connect, ConflictError } = await import(process.argv[2]);
+  setTimeout(() => assert.fail('the program has not ended'), 30000).unref();
   const endpoints = process.env.FLOTILLA_ENDPOINTS;`;
 
 /** Every kind of call, also after a connection has been cut. */
@@ -28,14 +29,12 @@ export const CALLS: string = `${PRELUDE}
   });
   await new Promise((done) => proxy.listen(0, '127.0.0.1', done));
   const address = '127.0.0.1:' + proxy.address().port;
-  await using root = await connect(address);
+  const root = await connect(address);
   const db = root.namespace(crypto.randomUUID());
   const watch = db.watch({ key: 'n' });
   await watch.ready;
-  await using lock = await db.lock('job', { ttl: 60000 });
-  proxy.close();
+  const lock = await db.lock('job', { ttl: 60000 });
   for (const socket of sockets) socket.destroy();
-  await assert.rejects(connect({ endpoints: address, timeout: 100 }), { code: 'FLOTILLA_UNAVAILABLE' });
   const request = { checks: [lock.check], writes: [{ type: 'increment', key: 'n' }] };
   for (const repeated of [false, true]) assert.equal((await db.atomic(request, { requestId: 'r' })).repeated, repeated);
   for await (const event of watch) { assert.equal(event.text(), '1'); break; }
@@ -45,6 +44,15 @@ export const CALLS: string = `${PRELUDE}
   await view.put('b', 'é'.repeat(500000));
   assert.deepEqual(await Array.fromAsync(view.scan(), ({ value }) => value.length ?? value), [10, 500000]);
   assert.equal(JSON.parse(JSON.stringify(await db.get('n'))).value, '1');
+  for (const size of [0, 65, 512, 70000]) {
+    await db.put('size', new Uint8Array(size));
+    assert.equal((await db.get('size')).value.length, size);
+  }
+  await lock.release();
+  await root.close();
+  proxy.close();
+  for (const socket of sockets) socket.destroy();
+  await assert.rejects(connect({ endpoints: address, timeout: 100 }), { code: 'FLOTILLA_UNAVAILABLE' });
   console.log('ok');`;
 
 /** Its further arguments are another CA, and the address of a server that has the certificate of a client. */

@@ -6,9 +6,9 @@ import { markAsUntransferable } from 'node:worker_threads';
 const HEAP_BYTES_MAX = 64;
 /**
  * Larger copies up to this size share a slab. Slabs are small because one retained value retains the whole
- * slab.
+ * slab. Only Node.js can be relied on to protect a slab: in Bun, `markAsUntransferable` throws.
  */
-const SHARED_BYTES_MAX = 512;
+const SHARED_BYTES_MAX = 'bun' in process.versions || 'deno' in process.versions ? 0 : 512;
 const SLAB_BYTES = 2_048;
 
 let slab = new ArrayBuffer(0);
