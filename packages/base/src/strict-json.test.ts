@@ -13,6 +13,7 @@ test.each([
   ['{a:1}', 'a field name in double quotes'],
   ['{\u00a0}', 'no-break space'],
   ['["C:\\data"]', 'backslash'],
+  ['```json\n{}\n```', 'code fence'],
   ['[True]', 'found "True"'],
   ['{}{}', 'expected the end'],
   ['[[]', 'the text ends'],

@@ -135,6 +135,7 @@ function advance(
 
 function unexpected(token: string, expected: Expected): string {
   if (/^(\/[/*]|#)/.test(token)) return 'remove the comment';
+  if (token.startsWith('```')) return 'remove the Markdown code fence';
   if (/^['‘“„]/.test(token)) return `write strings in straight double quotes, not in ${token[0]}`;
   if (/^\s/.test(token))
     return 'remove the invisible character, such as a no-break space or a byte order mark';

@@ -35,6 +35,8 @@ const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
     /^(---|- |[\w./-]+:( |$))/,
     'this looks like YAML, which load does not read. Convert it to JSON, for example with yq',
   ],
+  [/^\/\//, 'remove the comment'],
+  [/\}\r\{/, 'the lines end with CR alone: save the file with LF or CRLF'],
   [/^</, 'this looks like XML or HTML, which load does not read. Convert it to JSON or CSV'],
   [/^[^{[].*[,;\t|]/, 'for a table, use --format csv'],
 ];

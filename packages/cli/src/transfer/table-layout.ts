@@ -1,7 +1,7 @@
 /** Lines of a table that are not records: the rules and footers of Markdown and SQL shells, and comments. */
 
 const RULE_CELL = /^\s*(:?[-=+]+:?)?\s*$/;
-const FOOTER = /^(\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*)$/;
+const FOOTER = /^(\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*|```)$/;
 const COMMENT = /^\s*(#|\/\/|--\s)/;
 
 export class TableLayout {
