@@ -71,7 +71,7 @@ const rows: readonly Row[] = [
     'the check of a lease names its token',
     ['a partitioned holder'],
     cluster,
-    lease('{ key: terms.key, createVersion: token }', '{ key: terms.key, value: terms.value }'),
+    lease('leaseCheck(scope.keys, terms.key, token)', '{ key: terms.key, value: terms.value }'),
   ],
   [
     'lock-queue-ignored',
