@@ -30,6 +30,8 @@ const suites = {
   ],
   // The gateway's replies against those of Redis.
   gateway: [vitest('test/process/gateway/differential'), { FLOTILLA_SEED: seed }],
+  // Transfers and a watch over HTTP, through a faulty proxy and kill -9 of gateways and leaders.
+  http: [vitest('test/process/http/faults.long'), { FLOTILLA_SEED: seed }],
   // Sharding scenarios on twelve processes. The integration suite runs them in the simulator.
   scenarios: [vitest('test/process/sharding/scenarios.long')],
   // Twenty replica replacements, with a store killed during each.

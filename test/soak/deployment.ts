@@ -39,6 +39,8 @@ const DISK_FAULTS = {
 export const STORES = ['s1', 's2', 's3', 's4'] as const;
 export type ServerName = (typeof STORES)[number] | 'gateway';
 export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
+/** After the ports of the servers and of a separate cluster. */
+const HTTP_PORT_OFFSET = SERVERS.length + 1;
 export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
 
 export interface DeploymentSettings {
@@ -75,7 +77,7 @@ export class Deployment {
   /** `onFailure` is called when a server exits without being asked to. */
   static async install(settings: DeploymentSettings, onFailure: (error: Error) => void): Promise<Deployment> {
     const tarballs = await writeTarballs(temporaryDirectory());
-    const port = await freePorts(SERVERS.length + 1, PORTS);
+    const port = await freePorts(HTTP_PORT_OFFSET + 1, PORTS);
     const application = new Application({
       XDG_CACHE_HOME: temporaryDirectory(),
       FLOTILLA_ENDPOINTS: STORES.map((_, at) => `${HOST}:${port + at}`).join(','),
@@ -97,9 +99,19 @@ export class Deployment {
       envOf: (id) => ({ ...settings.environment, ...(id === 's1' && DISK_FAULTS) }),
       onFailure,
     });
-    const args = ['gateway', '--listen', `${HOST}:${port + SERVERS.indexOf('gateway')}`];
+    const args = [
+      'gateway',
+      '--listen',
+      `${HOST}:${port + SERVERS.indexOf('gateway')}`,
+      '--http',
+      `${HOST}:${port + HTTP_PORT_OFFSET}`,
+    ];
     const gateway = new Server({ id: 'gateway', binary, args, env: settings.environment, onFailure });
     return new Deployment(application, library, cluster, gateway, settings);
+  }
+
+  get httpUrl(): string {
+    return `http://${HOST}:${this.#cluster.port + HTTP_PORT_OFFSET}`;
   }
 
   portOf(name: ServerName): number {

@@ -16,6 +16,7 @@ import type { Activity, Context } from './context.ts';
 import { Deployment, SERVERS, STORES } from './deployment.ts';
 import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
+import { httpActivities } from './http-activities.ts';
 import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
@@ -92,6 +93,7 @@ function allActivities(): [string, Activity][] {
     ...applicationActivities,
     ...lockActivities,
     ...watchActivities,
+    ...httpActivities,
     ...shellActivities,
     ...typedActivities,
     'request IDs': requestIds,

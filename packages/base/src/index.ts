@@ -20,6 +20,7 @@ export {
 } from './bytes.ts';
 export { Reader, Writer } from './codec.ts';
 export { type ConfigCause, decodeCause, encodeCause } from './config-causes.ts';
+export { durationText, parseDuration } from './duration.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';
@@ -48,6 +49,7 @@ export {
   sameGroup,
 } from './ids.ts';
 export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u53At, u64BigAt } from './integers.ts';
+export { type Child, childrenOf, memberText } from './json-text.ts';
 export type { PlacementPolicies, PlacementPolicy, PlacementScope } from './placement-policy.ts';
 export {
   bestReplacements,

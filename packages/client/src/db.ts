@@ -18,6 +18,7 @@ import type { ClientCore } from './core/index.ts';
 import type { JsonOptions } from './json/types.ts';
 import { JsonView } from './json/view.ts';
 import { KeySpace } from './key-space.ts';
+import { DetachedLock } from './leases/detached-lock.ts';
 import { Election } from './leases/election.ts';
 import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
 import { NamedLock } from './leases/lock.ts';
@@ -40,7 +41,7 @@ import type {
 } from './transactions/types.ts';
 import { type Bytes, bytesOf, type ColdRecord, type KeyInfo, type KeyRecord, wholeNumber } from './values.ts';
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
-import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
+import { type PolledWatch, type Watch, type WatchOptions, watch } from './watch/watch.ts';
 
 /** The result of `deleteMany` and `deleteRange`. */
 export interface DeletedRange {
@@ -283,6 +284,14 @@ export class Db implements AsyncDisposable {
     return watch(this.#scope, options);
   }
 
+  /**
+   * Like `watch`, for a consumer that takes events in batches.
+   * @internal
+   */
+  polledWatch(options: WatchOptions): PolledWatch {
+    return watch(this.#scope, options);
+  }
+
   /** Loads the keys with a prefix into memory and keeps them current, until the mirror is closed. */
   mirror(options: MirrorOptions): Promise<Mirror> {
     return traced(this.#scope, 'mirror', Mirror.open(this.#scope, options), options?.prefix);
@@ -320,6 +329,14 @@ export class Db implements AsyncDisposable {
   /** Returns the election with this name, whose key is `flotilla/election/NAME`. It sends no request. */
   election(name: Bytes): Election {
     return new Election(this.#scope, name);
+  }
+
+  /**
+   * Returns a lock or an election whose holder is another process. It sends no request.
+   * @internal
+   */
+  detachedLock(kind: 'lock' | 'election', name: Bytes): DetachedLock {
+    return new DetachedLock(this.#scope, kind, name);
   }
 
   /**

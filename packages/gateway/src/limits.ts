@@ -43,3 +43,32 @@ export const limits = {
 
 /** Counted for each argument or reply element in addition to its contents. */
 export const ELEMENT_BYTES = 32;
+
+export const httpLimits = {
+  /** Enough for the largest transaction in hexadecimal. */
+  bodyBytes: 8_388_608,
+  /** The bodies of all running requests. Each takes several times its size until the request ends. */
+  runningBytes: 67_108_864,
+  /** The time in which a request must arrive, and in which a client must accept a reply or a line of a stream. */
+  transferMs: 60_000,
+  /** Longer than the 60 s after which common load balancers close an idle connection themselves. */
+  idleMs: 75_000,
+  /** Requests that wait for the reply to an earlier one on their connection. */
+  pipelined: 32,
+  manyKeys: 128,
+  manyBytes: 8_388_608,
+  pageRecords: 1000,
+  pageBytes: 1_048_576,
+  /** Scans and reads of several keys that run at the same time. Each can buffer many values. */
+  bulkReads: 32,
+  bulkReadsPerToken: 8,
+  /** Watches and waiting lock requests. */
+  streamsPerToken: 1000,
+  /** A line of a watch ends with the event that reaches this size. */
+  lineBytes: 65_536,
+  heartbeatMs: 10_000,
+  /** Watches that keep their fetched events while their readers accept nothing. */
+  stalledWatches: 16,
+  /** Keeps the drift between the clocks of caller and gateway small against the margin of a lease. */
+  lockWaitMs: 300_000,
+} as const;

@@ -348,7 +348,8 @@ describe('dev --secure from the tarball', () => {
     onTestFinished(async () => void (await dev.stop()));
     await dev.line(/console's password/);
     const exports = dev.out.filter((line) => line.startsWith('  export '));
-    return (line) => full.run('sh', '-ec', [...exports, line].join('\n'));
+    const api = (await dev.line(/^HTTP API at /)).replace('HTTP API at ', 'api=');
+    return (line) => full.run('sh', '-ec', [...exports, api, line].join('\n'));
   }
 
   function client(major: 20 | 24, postQuantum: string): string {
@@ -369,6 +370,9 @@ describe('dev --secure from the tarball', () => {
     const run = await startSecure('--dir=prefer', '--stores=1', '--shards=2');
     await run(`${FLOTILLA} put greeting hello --tls-post-quantum=require`);
     expect(await run(client(20, 'prefer'))).toBe('hello');
+    const curl = `curl -sS $api/v1/get --cacert prefer/certs/ca.crt --json '{"key": "greeting"}'`;
+    expect(await run(curl)).toContain('FLOTILLA_UNAUTHENTICATED');
+    expect(await run(`${curl} --oauth2-bearer $(cat prefer/certs/console.token)`)).toContain('"hello"');
     await expect(run(client(20, 'require'))).rejects.toThrow('lacks X25519MLKEM768');
     const strict = await startSecure('--dir=require', '--stores=1', '--tls-post-quantum=require');
     await expect(strict(client(20, 'prefer'))).rejects.toThrow('may require post-quantum TLS');

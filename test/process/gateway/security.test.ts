@@ -4,7 +4,9 @@ import { connect as connectTls } from 'node:tls';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commands } from '../../../packages/gateway/src/commands/table.ts';
+import { routes } from '../../../packages/gateway/src/http/routes/table.ts';
 import { Authority } from '../../security/certificates.ts';
+import { HttpClient } from '../../support/process/http.ts';
 import { call } from '../../support/process/in-process.ts';
 import { HOST, hasRedis, outputOf, redisTool, startGateway } from '../../support/process/redis.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
@@ -22,6 +24,7 @@ const own = ['--tls-cert', file('s1.crt'), '--tls-key', file('s1.key'), '--token
 let address: string;
 let root: Db;
 let port: number;
+let httpAddress: string;
 
 function open(to = port, ecdhCurve = 'X25519'): RespClient {
   return new RespClient(connectTls({ host: HOST, port: to, ca: readFileSync(file('ca.crt')), ecdhCurve }));
@@ -52,7 +55,16 @@ beforeAll(async () => {
     await auth.addUser(user, { roles: [role], tokens: [tokenOf(user)] });
   await auth.enable();
   for (const key of ['secret', 'catalog/1', 'orders/1']) await root.put(key, '7');
-  ({ port } = await startGateway([address], ...trust, ...listener, ...own, '--timeout=30s'));
+  httpAddress = `${HOST}:${await freePorts(1)}`;
+  ({ port } = await startGateway(
+    [address],
+    ...trust,
+    ...listener,
+    ...own,
+    '--timeout=30s',
+    '--http',
+    httpAddress,
+  ));
 });
 afterAll(async () => {
   await root.close();
@@ -67,6 +79,49 @@ test('without AUTH no command runs, although the gateway was given credentials',
     const words = [...name.split('|'), 'secret', '1', '1'].slice(0, Math.abs(arity));
     expect(await client.call(words), name).toBe('-NOAUTH Authentication required.');
   }
+});
+
+function https(user?: string): HttpClient {
+  const headers = user === undefined ? {} : { authorization: `Bearer ${tokenOf(user)}` };
+  return new HttpClient(`https://${httpAddress}`, { ca: readFileSync(file('ca.crt')), headers });
+}
+
+test.each([...routes.values()])(
+  'HTTP: $name needs a token with a role for its keys',
+  async ({ name, example }) => {
+    const statusOf = async (user: string | undefined, prefix: string): Promise<number> =>
+      (await https(user).send(name, JSON.stringify(example).replaceAll('app/', `${prefix}http/`))).status;
+    expect([await statusOf(undefined, 'orders/'), await statusOf('nobody', 'orders/')]).toEqual([401, 401]);
+    const isRead = ['get', 'get-many', 'scan', 'watch', 'leader'].includes(name);
+    const isBlindWrite = ['put', 'delete'].includes(name);
+    for (const [prefix, isAllowed] of Object.entries({
+      'orders/': true,
+      'catalog/': isRead,
+      'inbox/': isBlindWrite,
+      'other/': false,
+    })) {
+      const lock = `${prefix}http/${name}`;
+      const held = 'token' in example && {
+        ...example,
+        lock,
+        token: (await https('root').call('lock', { lock, ttl: '1m' })).token,
+      };
+      const status = held ? (await https('shop').send(name, held)).status : await statusOf('shop', prefix);
+      expect(status, prefix).toBe(isAllowed ? 200 : 403);
+    }
+    await root.deleteRange({ prefix: 'orders/http/' });
+  },
+);
+
+test('HTTP: a revocation ends open streams and lock waits', async () => {
+  await root.admin.auth.addUser('leaving', { roles: ['orders'], tokens: [tokenOf('leaving')] });
+  const api = https('leaving');
+  await using _held = await root.lock('orders/held', { ttl: 60_000 });
+  const waiting = api.send('lock', { lock: 'orders/held', ttl: '2s', wait: '1m' });
+  using stream = await api.watch({ prefix: 'orders/' });
+  await root.admin.auth.removeUser('leaving');
+  await expect(stream.events(1)).rejects.toThrow('revoked');
+  expect([(await waiting).status, (await api.send('get', { key: 'orders/1' })).status]).toEqual([401, 401]);
 });
 
 test('AUTH needs a known token and the name of its user, and RESET ends it', async () => {

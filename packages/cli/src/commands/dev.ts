@@ -6,6 +6,7 @@ import { resolveDataPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { connector } from '../connect.ts';
+import { defaultHttpPort, serveHttpApi } from '../dev/http-api.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { withRecoveryToken } from '../dev/recovery-token.ts';
@@ -68,6 +69,10 @@ export const devCommand: CommandSpec = {
       .option('--dir <directory>', `data directory (default: "${DEFAULT_DIRECTORY}")`)
       .option('--stores <n>', 'number of stores: s1, s2, …', '3')
       .option('--port <port>', 'port of the first store; the others use consecutive ports', '7401')
+      .option(
+        '--http-port <port>',
+        'port of the HTTP API (default: 7400, or a free port if that is busy or --port is changed)',
+      )
       .option('--groups <n>', `number of data groups in a new cluster (default: ${newCluster.groups})`)
       .option('--shards <n>', `number of shards in a new cluster (default: ${newCluster.shards})`)
       .option('--ephemeral', 'use a temporary data directory and delete it on exit')
@@ -86,6 +91,10 @@ export const devCommand: CommandSpec = {
     const backup = dest === undefined ? undefined : await openSource(output, dest, options);
     const shape = backup === undefined ? newCluster : shapeFor(backup, newCluster, options);
     const settings = devOptions({ ...shape, ...options }, directory);
+    const httpPort =
+      options.httpPort === undefined
+        ? defaultHttpPort(settings.port)
+        : { port: integerOption(options, 'httpPort', 0, 65_535), isRequired: true };
     const ephemeral = options.ephemeral === true;
     await checkPortsFree(planDev(settings).endpoints);
     const place = ephemeral ? mkdtempSync(join(tmpdir(), 'flotilla-dev-')) : directory;
@@ -116,6 +125,7 @@ export const devCommand: CommandSpec = {
       output,
       banner: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
       open: () => connector.open(plan.endpoints, globals.timeoutMs, access),
+      serveHttp: () => serveHttpApi(plan, httpPort, globals, (line) => output.note(line)),
       restore: backup && ((database, signal) => restoreIntoDev(database, output, backup, signal)),
     });
     await supervisor.run();

@@ -15,17 +15,78 @@ import { type Access, parseOption } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { flagOf, integerOption } from './arguments.ts';
 
-function listenAddress(options: Options): HostPort {
-  const text = String(options.listen);
+const REDIS_ADDRESS = '127.0.0.1:6379';
+
+function listenAddress(flag: string, text: string, options: Options): HostPort {
   // Without a port, the parser would choose that of a store.
-  if (!/(^|:)\d+$/.test(text)) throw new CommandFailure(`--listen: "${text}" has no port: use HOST:PORT`);
-  const address = parseOption('--listen', () => parseAddress(text));
+  if (!/(^|:)\d+$/.test(text)) throw new CommandFailure(`${flag}: "${text}" has no port: use HOST:PORT`);
+  const address = parseOption(flag, () => parseAddress(text));
   if (isLoopback(address.host) || options.listenCert !== undefined || options.insecure === true)
     return address;
   throw new CommandFailure(
-    `--listen ${text} is not a loopback address, so data and tokens would cross the network in clear text: ` +
+    `${flag} ${text} is not a loopback address, so data and tokens would cross the network in clear text: ` +
       'set --listen-cert and --listen-key, or --insecure on a trusted network',
   );
+}
+
+/** With `--http`, Redis clients are served only if `--listen` is given too. */
+function addressesOf(options: Options): Record<'redis' | 'http', HostPort | undefined> {
+  const { http, listen = http === undefined ? REDIS_ADDRESS : undefined } = options as Record<
+    string,
+    string | undefined
+  >;
+  const redisOption = ['prefix', 'disableCommands', 'scriptTimeout'].find(
+    (name) => options[name] !== undefined,
+  );
+  if (listen === undefined && redisOption !== undefined)
+    throw new CommandFailure(
+      `${flagOf(redisOption)} applies only to Redis clients: omit it, or add --listen`,
+    );
+  if (http === undefined && options.allowOrigin !== undefined)
+    throw new CommandFailure('--allow-origin needs --http');
+  return {
+    redis: listen === undefined ? undefined : listenAddress('--listen', listen, options),
+    http: http === undefined ? undefined : listenAddress('--http', http, options),
+  };
+}
+
+/** Starts a server, and returns it with the address that it has bound. */
+async function bind<Server>(
+  flag: string,
+  address: HostPort,
+  start: (address: HostPort) => Promise<Server>,
+): Promise<[Server, string]> {
+  const { withIpv4Fallback } = await import('@flotilla/server/endpoint');
+  let bound = addressText(address);
+  const server = await withIpv4Fallback(bound, (text) => {
+    bound = text;
+    return start(parseAddress(text));
+  }).catch((error: NodeJS.ErrnoException) => {
+    if (error.syscall === undefined) throw error;
+    throw new CommandFailure(`cannot listen on ${bound} (${error.code}): choose another ${flag} address`);
+  });
+  return [server, bound];
+}
+
+interface Readiness {
+  /** For Redis clients. */
+  url?: string;
+  http?: string;
+  needsAuth: boolean;
+}
+
+async function reportReady({ output }: Context, { url, http, needsAuth }: Readiness): Promise<void> {
+  const urls = [url, http].filter((each) => each !== undefined).join(' and ');
+  const credential = http === undefined ? 'AUTH with a token' : 'a token';
+  const who = needsAuth ? `clients must send ${credential}` : 'anyone who can connect has access';
+  await (output.json
+    ? output.value({ event: 'ready', url, http, needsAuth })
+    : output.line(`gateway is ready at ${urls}; ${who}`));
+  await output.flush();
+}
+
+function commaSeparated(text: string, earlier: string[] | undefined): string[] {
+  return [...(earlier ?? []), ...text.split(',')];
 }
 
 /** Parses `--script-timeout`. A script runs inside a transaction, which `--timeout` limits. */
@@ -78,25 +139,34 @@ function connector(
 
 export const gatewayCommand: CommandSpec = {
   usage: 'gateway',
-  summary: 'serve the cluster to Redis clients until SIGTERM',
+  summary: 'serve the cluster to Redis or HTTP clients until SIGTERM',
   examples: [
     'gateway --listen 127.0.0.1:6379 --prefix redis/ --disable-commands flushall,flushdb',
-    'gateway --listen 0.0.0.0:6379 --listen-cert gateway.crt --listen-key gateway.key --tls-ca ca.crt',
+    'gateway --http 0.0.0.0:7400 --listen-cert gateway.crt --listen-key gateway.key --tls-ca ca.crt',
   ],
   options: (command) => {
     command
-      .option('--listen <address>', 'host and port for Redis clients', '127.0.0.1:6379')
+      .option(
+        '--listen <address>',
+        `host and port for Redis clients (default without --http: ${REDIS_ADDRESS})`,
+      )
+      .option('--http <address>', 'host and port for the HTTP API')
+      .option(
+        '--allow-origin <origins>',
+        'let web pages of these comma-separated origins call the HTTP API',
+        commaSeparated,
+      )
       .option('--listen-cert <file>', 'serve TLS with this certificate')
       .option('--listen-key <file>', 'private key for --listen-cert')
       .option('--insecure', 'allow an address other than loopback without TLS')
-      .option('--share-credentials', 'give connections without AUTH the rights of --token-file or --tls-cert')
+      .option('--share-credentials', 'give clients without a token the rights of --token-file or --tls-cert')
       .option('--prefix <prefix>', 'store Redis keys under this prefix, apart from those of native clients')
       .option(
         '--disable-commands <names>',
         'refuse these comma-separated commands, also in scripts',
-        (names: string, earlier: string[] | undefined) => [...(earlier ?? []), ...names.split(',')],
+        commaSeparated,
       )
-      .option('--max-connections <n>', 'refuse connections beyond this number', '10000')
+      .option('--max-connections <n>', 'refuse connections beyond this number, for each protocol', '10000')
       .option(
         '--script-timeout <duration>',
         'stop a Lua script after this time (default 2s; at most half of --timeout)',
@@ -104,11 +174,9 @@ export const gatewayCommand: CommandSpec = {
   },
   async run(context, _args, options) {
     const { globals, output } = context;
-    let address = listenAddress(options);
+    const { redis, http } = addressesOf(options);
     const scriptTimeoutMs = scriptTimeout(options, globals.timeoutMs);
     const { GatewaySecrets } = await import('../gateway/secrets.ts');
-    const { withIpv4Fallback } = await import('@flotilla/server/endpoint');
-    const { Gateway } = await import('@flotilla/gateway');
     using secrets = new GatewaySecrets((line) => output.note(line));
     const tls = listenerTls(options, globals.access, secrets);
     const shares = options.shareCredentials === true;
@@ -119,6 +187,7 @@ export const gatewayCommand: CommandSpec = {
       scriptTimeoutMs,
       prefix: options.prefix as string | undefined,
       disabledCommands: options.disableCommands as string[] | undefined,
+      allowedOrigins: options.allowOrigin as string[] | undefined,
       audit: (record: object) =>
         output.note(
           JSON.stringify({ level: 'info', time: new Date().toISOString(), event: 'audit', ...record }),
@@ -128,32 +197,40 @@ export const gatewayCommand: CommandSpec = {
       warn: (message: string) => output.note(message),
     };
     await secrets.start();
-    const gateway = await withIpv4Fallback(addressText(address), (text) => {
-      address = parseAddress(text);
-      return Gateway.start({ ...address, ...settings });
-    }).catch((error: NodeJS.ErrnoException) => {
-      if (error.syscall === undefined) throw error;
-      throw new CommandFailure(
-        `cannot listen on ${addressText(address)} (${error.code}): choose another --listen address`,
-      );
-    });
-    const needsAuth = !gateway.allowsAnonymous;
-    if (shares && needsAuth) {
-      await gateway.close();
-      throw new CommandFailure(
-        'the cluster refused the shared credentials: check --token-file and --tls-cert',
-      );
+    const servers: { close(): Promise<void> }[] = [];
+    const closeAll = () => Promise.all(servers.splice(0).map((server) => server.close()));
+    const readiness: Readiness = { needsAuth: false };
+    try {
+      if (redis !== undefined) {
+        const { Gateway } = await import('@flotilla/gateway');
+        const [server, address] = await bind('--listen', redis, (at) =>
+          Gateway.start({ ...at, ...settings }),
+        );
+        servers.push(server);
+        readiness.url = `${tls === undefined ? 'redis' : 'rediss'}://${address}`;
+        readiness.needsAuth = !server.allowsAnonymous;
+      }
+      if (http !== undefined) {
+        const { HttpGateway } = await import('@flotilla/gateway/http');
+        const [server, address] = await bind('--http', http, (at) =>
+          HttpGateway.start({ ...at, ...settings }),
+        );
+        servers.push(server);
+        readiness.http = `${tls === undefined ? 'http' : 'https'}://${address}`;
+        readiness.needsAuth = !(await server.allowsAnonymous());
+      }
+      if (shares && readiness.needsAuth)
+        throw new CommandFailure(
+          'the cluster refused the shared credentials: check --token-file and --tls-cert',
+        );
+      await untilSignal(async (signal) => {
+        const stopped = once(signal, 'abort');
+        await reportReady(context, readiness);
+        await stopped;
+        await closeAll();
+      });
+    } finally {
+      await closeAll();
     }
-    await untilSignal(async (signal) => {
-      const stopped = once(signal, 'abort');
-      const url = `${tls === undefined ? 'redis' : 'rediss'}://${addressText(address)}`;
-      const who = needsAuth ? 'clients must send AUTH with a token' : 'anyone who can connect has access';
-      await (output.json
-        ? output.value({ event: 'ready', url, needsAuth })
-        : output.line(`gateway is ready at ${url}; ${who}`));
-      await output.flush();
-      await stopped;
-      await gateway.close();
-    });
   },
 };

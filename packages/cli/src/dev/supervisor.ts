@@ -5,6 +5,7 @@ import { onShutdownSignal } from '@flotilla/server/signals';
 import { ownInvocation, shellLine } from '../child-command.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
+import type { DevHttpApi } from './http-api.ts';
 import type { DevPlan, StorePlan } from './plan.ts';
 import { makeReady } from './readiness.ts';
 import { connectionHelp } from './secure.ts';
@@ -29,6 +30,7 @@ export interface SupervisorOptions {
   /** Printed once the signal handlers are installed. */
   readonly banner: readonly string[];
   readonly open: () => Promise<Db>;
+  readonly serveHttp?: (() => Promise<DevHttpApi>) | undefined;
   /** Loads data before the cluster is reported ready. */
   readonly restore?: ((database: Db, signal: AbortSignal) => Promise<void>) | undefined;
 }
@@ -48,6 +50,7 @@ export class Supervisor {
   #stopping = false;
   #ready = false;
   #failure: unknown;
+  #http: Promise<DevHttpApi | undefined> | undefined;
   #onAllExited: () => void = () => {};
 
   constructor(options: SupervisorOptions) {
@@ -72,6 +75,7 @@ export class Supervisor {
       await Promise.race([this.#untilReady(), gone]);
       await gone;
     } finally {
+      await (await this.#http)?.[Symbol.asyncDispose]();
       clearInterval(keepalive);
       unlisten();
       const { temporaryDirectory } = this.#options;
@@ -95,6 +99,14 @@ export class Supervisor {
       return undefined;
     });
     if (readiness === undefined || this.#stopping) return;
+    // The stores have their ports by now, so a free one is none of theirs.
+    this.#http = this.#options.serveHttp?.().catch((error) => {
+      this.#failure ??= error;
+      this.#stop();
+      return undefined;
+    });
+    const http = (await this.#http)?.url;
+    if (this.#stopping) return;
     this.#ready = true;
     const seconds = ((performance.now() - begin) / 1000).toFixed(1);
     const { endpoints, credentials } = plan;
@@ -105,8 +117,9 @@ export class Supervisor {
       address,
     }));
     const lines = [`ready  endpoints ${endpoints.join(',')}  console ${console}  (${seconds} s)`];
+    if (http !== undefined) lines.push(`HTTP API at ${http}`);
     if (credentials !== undefined) lines.push(...connectionHelp(endpoints, credentials));
-    await this.#report('ready', { endpoints, console, stores, credentials }, lines.join('\n'));
+    await this.#report('ready', { endpoints, console, http, stores, credentials }, lines.join('\n'));
     if (readiness.notFinalized !== undefined) {
       output.note(`warning: ${readiness.notFinalized}. Then run flotilla upgrade finalize`);
     }

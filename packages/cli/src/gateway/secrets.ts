@@ -25,7 +25,7 @@ export class GatewaySecrets implements Disposable {
     return Math.min(...this.#watcher.certificates.map(({ expiresAtMs }) => expiresAtMs));
   }
 
-  /** Returns the current certificate and key for Redis clients. */
+  /** Returns the current certificate and key for Redis and HTTP clients. */
   listener(certPath: string, keyPath: string): () => { readonly cert: string; readonly key: string } {
     const files = this.#watcher.watch<{ cert: string; key: string }>({
       paths: [certPath, keyPath],

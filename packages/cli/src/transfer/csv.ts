@@ -1,7 +1,7 @@
+import type { Child } from '@flotilla/base';
 import { type Options, Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { CommandFailure } from '../failure.ts';
-import type { Child } from './json-text.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import {
   type FieldOptions,

@@ -1,9 +1,8 @@
-import { parseJson, repeatedField, type UsageError } from '@flotilla/base';
+import { childrenOf, memberText, parseJson, repeatedField, type UsageError } from '@flotilla/base';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { consulRecordOf } from './consul.ts';
 import { etcdRecordOf, looksLikeEtcd } from './etcd.ts';
-import { childrenOf, memberText } from './json-text.ts';
 import {
   type FieldOptions,
   type Fields,

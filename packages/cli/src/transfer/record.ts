@@ -1,9 +1,9 @@
+import type { Child } from '@flotilla/base';
 import { shellWord } from '@flotilla/base';
 import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
-import type { Child } from './json-text.ts';
 import { parseTimestamp } from './timestamp.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */

@@ -1,9 +1,9 @@
+import { memberText } from '@flotilla/base';
 import { DeadlineError, OverloadedError } from '@flotilla/client';
 import { describe, expect, test } from 'vitest';
 import { ExitCode, failureOf } from '../failure.ts';
 import { readEntries } from './formats.ts';
 import { parseJsonRecord } from './json-record.ts';
-import { memberText } from './json-text.ts';
 import { type Line, readLines } from './line-reader.ts';
 import { type LoadOptions, loadEntries, loadFailure } from './load.ts';
 

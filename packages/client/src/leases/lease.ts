@@ -46,7 +46,7 @@ const TTL_MIN_MS = 2_000;
 export const TIMER_MS_MAX: number = 2 ** 31 - 1;
 /** Shares of the TTL, counted from when the last successful write was sent. The rest allows for clock differences. */
 const RENEW_AT = 1 / 3;
-const LOST_AT = 0.8;
+export const LOST_AT = 0.8;
 const RETRY_MS = 100;
 
 export function checkLeaseOptions(call: string, options: LeaseOptions): void {
@@ -61,7 +61,7 @@ export interface Terms {
   readonly ttl: number;
 }
 
-class HeldLease implements Lease {
+export class HeldLease implements Lease {
   readonly token: number;
   readonly check: Check;
   readonly #scope: Scope;
@@ -101,6 +101,12 @@ class HeldLease implements Lease {
   /** A failure is ignored: the record expires anyway. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release().catch(() => {});
+  }
+
+  /** Stops the renewals but keeps the record. Returns the monotonic time until which the lease is valid. */
+  detach(): number {
+    this.#end('another process renews it');
+    return this.#validUntilMs;
   }
 
   #now(): number {

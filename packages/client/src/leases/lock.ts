@@ -33,12 +33,12 @@ export class NamedLock {
   }
 
   /** Returns undefined if the lock is held or has waiters. */
-  async attempt(options: LeaseOptions): Promise<Lease | undefined> {
+  async attempt(options: LeaseOptions, value: Bytes = EMPTY_BYTES): Promise<Lease | undefined> {
     checkLeaseOptions('a lock', options);
     const { ttl: _, ...limits } = options;
     try {
       const op = (await hasQueues(this.#scope, this.key, limits)) ? Op.acquire : Op.put;
-      return await acquire(this.#scope, this.key, EMPTY_BYTES, options, op);
+      return await acquire(this.#scope, this.key, value, options, op);
     } catch (error) {
       if (error instanceof ConflictError) return undefined;
       throw this.#explain(error, 'read and write');

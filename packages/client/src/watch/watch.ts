@@ -46,6 +46,14 @@ export interface Watch extends AsyncIterable<WatchEvent> {
   readonly ready: Promise<string>;
 }
 
+/** A watch whose events can be taken without waiting. Its signal ends it. */
+export interface PolledWatch extends Watch {
+  /** Returns the next event that has arrived. Throws if there is none and the watch has failed. */
+  take(): WatchEvent | undefined;
+  /** After `take` has returned undefined, resolves when another call may have a result. */
+  changed(): Promise<void>;
+}
+
 export function prefixFilter(keys: KeySpace, prefix: Bytes): WatchFilter {
   // Copied, because the watch outlives the call.
   return { kind: FilterKind.prefix, key: Uint8Array.from(keys.range({ prefix }).prefix ?? []) };
@@ -115,7 +123,7 @@ function eventOf(
  * The iterator of a watch. It is not a generator, whose `return` could neither interrupt a pending `next` nor clean
  * up before the first one.
  */
-class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
+class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
   readonly ready: Promise<string>;
   readonly #keys: KeySpace;
   readonly #wantsPrevious: boolean;
@@ -150,16 +158,24 @@ class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
     return this;
   }
 
+  take(): WatchEvent | undefined {
+    const event = takeVisible(this.#stream, this.#keys);
+    if (event !== undefined) return eventOf(event, this.#wantsPrevious);
+    const { failure } = this.#stream;
+    if (failure === undefined) return undefined;
+    this.#isDone = true;
+    throw errorOf(failure);
+  }
+
+  changed(): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push(resolve));
+  }
+
   async next(): Promise<IteratorResult<WatchEvent, undefined>> {
     while (!this.#isDone) {
-      const event = takeVisible(this.#stream, this.#keys);
-      if (event !== undefined) return { done: false, value: eventOf(event, this.#wantsPrevious) };
-      const { failure } = this.#stream;
-      if (failure !== undefined) {
-        this.#isDone = true;
-        throw errorOf(failure);
-      }
-      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+      const value = this.take();
+      if (value !== undefined) return { done: false, value };
+      await this.changed();
     }
     return { done: true, value: undefined };
   }
@@ -171,7 +187,7 @@ class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
   }
 }
 
-export function watch(scope: Scope, options: WatchOptions): Watch {
+export function watch(scope: Scope, options: WatchOptions): PolledWatch {
   checkOptions('a watch', options, watchRules);
   checkSignal(options.signal);
   if (options.cursor !== undefined && typeof options.cursor !== 'string') {

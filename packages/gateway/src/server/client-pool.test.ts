@@ -1,21 +1,23 @@
 import { setImmediate } from 'node:timers/promises';
 import { type Db, RefusedError } from '@flotilla/client';
 import { expect, test } from 'vitest';
+import { failureReply } from '../execution/failures.ts';
 import { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
-import { ClientPool } from './client-pool.ts';
+import { redisPool } from './redis-pool.ts';
 
 test('a full pool shares its clients and replaces only an unused one', async () => {
   const closed: unknown[] = [];
   const connect = async (user: string | undefined): Promise<Db> =>
     ({ whoami: async () => ({ user }), close: async () => void closed.push(user) }) as Db;
-  const pool = new ClientPool(connect, 1000, new ValueBudget(limits.runningBytes));
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   const logins = await Promise.all(
     Array.from({ length: limits.credentials }, (_, at) => pool.logIn(`t${at}`)),
   );
   expect((await pool.logIn('t0'))?.executor).toBe(logins[0]?.executor);
   logins[0]?.release();
-  await expect(pool.logIn('new')).rejects.toThrow('TRYAGAIN');
+  const refusal = await pool.logIn('new').catch((error) => failureReply(error, false).message);
+  expect(refusal).toMatch(/^TRYAGAIN/);
   logins[1]?.release();
   expect(await pool.logIn('new')).toMatchObject({ user: 'new' });
   expect(closed).toEqual(['new', 't1']);
@@ -32,7 +34,7 @@ test('invalid tokens neither displace clients nor lock out a valid token', async
     if (user?.startsWith('wrong')) throw new RefusedError('no', { details: { reason: 'unauthenticated' } });
     return { whoami: async () => ({ user }), close: async () => void closed.push(user) } as Db;
   };
-  const pool = new ClientPool(connect, 1000, new ValueBudget(limits.runningBytes));
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   (await pool.logIn('idle'))?.release();
   const wrong = Promise.all(Array.from({ length: limits.credentials }, (_, at) => pool.logIn(`wrong${at}`)));
   const [first, second] = await Promise.all([pool.logIn('valid'), pool.logIn('valid')]);

@@ -1,35 +1,30 @@
 import { hash } from 'node:crypto';
-import type { Db } from '@flotilla/client';
-import { Executor } from '../execution/executor.ts';
+import { type Db, OverloadedError, UnavailableError } from '@flotilla/client';
 import { isDenial } from '../execution/failures.ts';
-import type { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
-import { ReplyError } from '../resp/reply.ts';
-import { ScriptCache } from '../scripts/script-cache.ts';
 
 export type Connect = (token: string | undefined) => Promise<Db>;
 
-/** One connection's use of a client. */
-export interface Login {
+/** One connection's or request's use of a client, with the state that all its users share. */
+export type Login<State> = State & {
   /** Identifies the credential. */
   readonly id: string;
   readonly user: string;
-  readonly executor: Executor;
-  readonly scripts: ScriptCache;
   release(): void;
-}
+};
 
-interface Client {
-  /** The executor may have only a namespace, which cannot close it. */
+interface Client<State> {
   readonly db: Promise<Db>;
-  readonly executor: Promise<Executor>;
-  readonly scripts: ScriptCache;
   logins: number;
-  /** The cluster has accepted its token. Only then does it count towards the limit. */
-  isAdmitted: boolean;
+  /** Set once the cluster has accepted its token. Only then does it count towards the limit. */
+  admitted: { readonly state: State; readonly login: Login<State> } | undefined;
 }
 
-function close(client: Client): Promise<void> {
+function idOf(token: string | undefined): string {
+  return token === undefined ? '' : hash('sha256', token);
+}
+
+function close(client: Client<unknown>): Promise<void> {
   return client.db.then(
     (db) => db.close(),
     () => {},
@@ -40,26 +35,30 @@ function close(client: Client): Promise<void> {
  * Keeps one client per token, so that the stores decide what each connection may do. Unused clients stay open
  * until their place is needed, because each new one costs a session in every shard that it writes.
  */
-export class ClientPool {
+export class ClientPool<State extends object> {
   readonly #connect: Connect;
-  readonly #timeoutMs: number;
-  readonly #budget: ValueBudget;
-  readonly #prefix: string | undefined;
-  readonly #clients = new Map<string, Client>();
+  readonly #stateOf: (db: Db) => State;
+  readonly #clients = new Map<string, Client<State>>();
   /** Each lane connects one client at a time. A connection has at most one login waiting. */
   readonly #lanes: Promise<unknown>[] = Array.from({ length: limits.connecting }, () => Promise.resolve());
   #isClosed = false;
 
-  constructor(connect: Connect, timeoutMs: number, budget: ValueBudget, prefix?: string) {
-    this.#prefix = prefix;
+  constructor(connect: Connect, stateOf: (db: Db) => State) {
     this.#connect = connect;
-    this.#timeoutMs = timeoutMs;
-    this.#budget = budget;
+    this.#stateOf = stateOf;
+  }
+
+  /** Repeats an earlier login without asking the cluster. If the token has been revoked since, the stores deny its calls. */
+  resume(token: string | undefined): Login<State> | undefined {
+    const client = this.#clients.get(idOf(token));
+    if (client?.admitted === undefined) return undefined;
+    client.logins++;
+    return client.admitted.login;
   }
 
   /** Asks the cluster each time, because a token can be revoked. Returns undefined if the cluster refuses it. */
-  async logIn(token: string | undefined): Promise<Login | undefined> {
-    const id = token === undefined ? '' : hash('sha256', token);
+  async logIn(token: string | undefined): Promise<Login<State> | undefined> {
+    const id = idOf(token);
     const client = this.#clients.get(id) ?? this.#open(id, token);
     const isPooled = (): boolean => this.#clients.get(id) === client;
     const release = (): void => {
@@ -67,13 +66,14 @@ export class ClientPool {
     };
     client.logins++;
     try {
-      const executor = await client.executor;
-      const { user = 'default' } = await executor.db.whoami();
-      if (!client.isAdmitted) this.#makeRoom();
-      client.isAdmitted = true;
-      return { id, user, executor, scripts: client.scripts, release };
+      const db = await client.db;
+      const { user = 'default' } = await db.whoami();
+      if (client.admitted === undefined) this.#makeRoom();
+      const state = client.admitted?.state ?? this.#stateOf(db);
+      client.admitted = { state, login: { ...state, id, user, release } };
+      return client.admitted.login;
     } catch (error) {
-      if (isPooled() && (!client.isAdmitted || isDenial(error))) this.#clients.delete(id);
+      if (isPooled() && (client.admitted === undefined || isDenial(error))) this.#clients.delete(id);
       release();
       if (isDenial(error)) return undefined;
       throw error;
@@ -85,27 +85,23 @@ export class ClientPool {
     await Promise.all(Array.from(this.#clients.values(), close));
   }
 
-  #open(id: string, token: string | undefined): Client {
+  #open(id: string, token: string | undefined): Client<State> {
     const db = (this.#lanes.shift() as Promise<unknown>).then(() => {
-      if (this.#isClosed) throw new ReplyError('TRYAGAIN this gateway is shutting down');
+      if (this.#isClosed) throw new UnavailableError('this gateway is shutting down');
       return this.#connect(token);
     });
-    const executor = db.then((whole) => {
-      const view = this.#prefix === undefined ? whole : whole.namespace(this.#prefix);
-      return new Executor(view, this.#timeoutMs, this.#budget);
-    });
-    this.#lanes.push(executor.catch(() => {}));
-    const client = { db, executor, scripts: new ScriptCache(), logins: 0, isAdmitted: false };
+    this.#lanes.push(db.catch(() => {}));
+    const client = { db, logins: 0, admitted: undefined };
     this.#clients.set(id, client);
     return client;
   }
 
   #makeRoom(): void {
-    const admitted = [...this.#clients].filter(([, { isAdmitted }]) => isAdmitted);
+    const admitted = [...this.#clients].filter(([, client]) => client.admitted !== undefined);
     if (admitted.length < limits.credentials) return;
     const unused = admitted.find(([, { logins }]) => logins === 0);
     if (unused === undefined)
-      throw new ReplyError(`TRYAGAIN this gateway already serves ${limits.credentials} different tokens`);
+      throw new OverloadedError(`this gateway already serves ${limits.credentials} different tokens`);
     this.#clients.delete(unused[0]);
     void close(unused[1]);
   }

@@ -6,6 +6,7 @@ import type { BufferBudget } from './buffer-budget.ts';
 import type { ClientPool, Login } from './client-pool.ts';
 import type { Cursors } from './cursors.ts';
 import { PendingTransaction } from './pending-transaction.ts';
+import type { RedisState } from './redis-pool.ts';
 
 /** A flush, with the fields of a store's audit records. */
 export interface AuditRecord {
@@ -18,7 +19,7 @@ export interface AuditRecord {
 
 /** What the connections of one gateway have in common. */
 export interface Shared {
-  readonly pool: ClientPool;
+  readonly pool: ClientPool<RedisState>;
   readonly cursors: Cursors;
   readonly budget: BufferBudget;
   readonly values: ValueBudget;
@@ -45,7 +46,7 @@ export class Session {
   transaction: PendingTransaction = new PendingTransaction();
   /** No further command starts. */
   isEnding = false;
-  #login: Login | undefined;
+  #login: Login<RedisState> | undefined;
   #needsToken = false;
 
   constructor(shared: Shared, signal: AbortSignal, address: string) {
@@ -59,7 +60,7 @@ export class Session {
     return this.#login !== undefined;
   }
 
-  get login(): Login {
+  get login(): Login<RedisState> {
     if (this.#login === undefined) throw new ReplyError(NO_AUTH);
     return this.#login;
   }

@@ -1,0 +1,3 @@
+module flotilla-examples
+
+go 1.19

@@ -1,0 +1,59 @@
+import { OverloadedError } from '@flotilla/client';
+import PQueue from 'p-queue';
+import { httpLimits } from '../limits.ts';
+
+/** Limits on the requests whose memory does not depend on the size of their bodies. */
+
+/** What all credentials share. */
+export class Capacity {
+  readonly bulkReads: PQueue = new PQueue({ concurrency: httpLimits.bulkReads });
+  readonly #stalled = new Set<AbortController>();
+
+  /** Counts a watch whose reader accepts nothing. Beyond the limit, the one that has waited longest is aborted. */
+  stall(watch: AbortController): Disposable {
+    this.#stalled.add(watch);
+    for (const oldest of this.#stalled) {
+      if (this.#stalled.size <= httpLimits.stalledWatches) break;
+      this.#stalled.delete(oldest);
+      oldest.abort();
+    }
+    return { [Symbol.dispose]: () => void this.#stalled.delete(watch) };
+  }
+}
+
+/** The share of one credential. */
+export class Quota {
+  readonly capacity: Capacity;
+  /** The bodies of its running requests. */
+  runningBytes = 0;
+  readonly #timeoutMs: number;
+  readonly #bulkReads = new PQueue({ concurrency: httpLimits.bulkReadsPerToken });
+  #streams = 0;
+
+  constructor(capacity: Capacity, timeoutMs: number) {
+    this.capacity = capacity;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Counts a watch or a waiting lock request. */
+  openStream(): Disposable {
+    if (this.#streams >= httpLimits.streamsPerToken) {
+      throw new OverloadedError(
+        `this token already has ${httpLimits.streamsPerToken} watches and lock requests at this gateway: close some, or use another gateway`,
+      );
+    }
+    this.#streams++;
+    return { [Symbol.dispose]: () => void this.#streams-- };
+  }
+
+  /** Runs a read of many values in its turn, with what the wait has left of the timeout. */
+  bulkRead<T>(read: (timeout: number) => Promise<T>): Promise<T> {
+    const deadlineMs = performance.now() + this.#timeoutMs;
+    const start = (): Promise<T> => {
+      const timeout = Math.ceil(deadlineMs - performance.now());
+      if (timeout > 0) return read(timeout);
+      throw new OverloadedError('the read waited too long behind others: send fewer scans at once');
+    };
+    return this.#bulkReads.add(() => this.capacity.bulkReads.add(start));
+  }
+}

@@ -1,0 +1,149 @@
+import { addAbortListener, once } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
+import type { Db, WatchEvent, WatchOptions } from '@flotilla/client';
+import * as z from 'zod';
+import { httpLimits } from '../../limits.ts';
+import { bytesFields, flag, keyFields, object, optional, text } from '../../requests/fields.ts';
+import { shuttingDown } from '../errors.ts';
+import { bytesReply, bytesShape, version } from '../replies.ts';
+import { type Call, type Route, route } from './route.ts';
+
+/** The JSON of an event without its key and values. */
+const EVENT_BYTES = 64;
+
+const eventSchema = z.object({
+  type: z.enum(['put', 'delete']),
+  ...bytesShape('key'),
+  ...bytesShape('value'),
+  ...bytesShape('previous'),
+  previousLost: z.literal(true).optional().describe('The previous value was cold and has been lost.'),
+  version,
+});
+
+function eventReply(event: WatchEvent): z.output<typeof eventSchema> {
+  return {
+    type: event.type,
+    ...bytesReply('key', event.keyBytes),
+    ...bytesReply('value', event.value),
+    ...bytesReply('previous', event.previous),
+    previousLost: event.previousLost,
+    version: event.version,
+  };
+}
+
+/**
+ * Sends the events of a watch as lines. A watch of the client holds several megabytes while its reader accepts nothing. If
+ * many do, some are ended, and are started again from their cursors when their readers continue.
+ */
+class EventStream {
+  readonly #options: WatchOptions;
+  readonly #isOnce: boolean;
+  readonly #call: Call;
+  /** Covers the events that have been written. */
+  #cursor: string | undefined;
+  /** Ends the current watch of the client. */
+  #current = new AbortController();
+  #heartbeat: NodeJS.Timeout | undefined;
+  #isComplete = false;
+
+  constructor(options: WatchOptions, isOnce: boolean, call: Call) {
+    this.#options = options;
+    this.#isOnce = isOnce;
+    this.#call = call;
+    this.#cursor = options.cursor;
+  }
+
+  async run(): Promise<void> {
+    const { signal } = this.#call.exchange;
+    using _stream = this.#call.quota.openStream();
+    using _listener = addAbortListener(signal, () => this.#current.abort());
+    try {
+      while (!this.#isComplete) {
+        if (signal.aborted) throw shuttingDown();
+        this.#current = new AbortController();
+        await this.#follow(this.#current.signal);
+      }
+    } finally {
+      clearInterval(this.#heartbeat);
+      this.#current.abort();
+    }
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { db, exchange } = this.#call;
+    const watch = db.polledWatch({ ...this.#options, cursor: this.#cursor, signal });
+    this.#cursor = await watch.ready;
+    if (this.#heartbeat === undefined) this.#begin();
+    while (!signal.aborted) {
+      if (exchange.response.writableNeedDrain) await this.#untilDrained();
+      else if (!this.#sendBatch(watch)) await watch.changed();
+      // Other streams and requests run between two lines.
+      await setImmediate();
+    }
+  }
+
+  #begin(): void {
+    this.#heartbeat = setInterval(() => {
+      if (!this.#isComplete && this.#call.exchange.response.writableLength === 0) this.#send([]);
+    }, httpLimits.heartbeatMs);
+    if (!this.#isOnce || this.#options.cursor === undefined) this.#send([]);
+  }
+
+  async #untilDrained(): Promise<void> {
+    const { response, signal } = this.#call.exchange;
+    using _stall = this.#call.quota.capacity.stall(this.#current);
+    // `run` reports the abort.
+    await once(response, 'drain', { signal }).catch(() => {});
+  }
+
+  /** Returns false if no event has arrived. */
+  #sendBatch(watch: ReturnType<Db['polledWatch']>): boolean {
+    const events: WatchEvent[] = [];
+    for (let bytes = 0; bytes < httpLimits.lineBytes; ) {
+      const event = watch.take();
+      if (event === undefined) break;
+      events.push(event);
+      bytes +=
+        EVENT_BYTES + event.keyBytes.length + (event.value?.length ?? 0) + (event.previous?.length ?? 0);
+    }
+    if (events.length > 0) this.#send(events);
+    return events.length > 0;
+  }
+
+  #send(events: readonly WatchEvent[]): void {
+    this.#cursor = events.at(-1)?.cursor ?? this.#cursor;
+    this.#call.exchange.writeLine({ events: events.map(eventReply), cursor: this.#cursor });
+    this.#heartbeat?.refresh();
+    this.#isComplete = this.#isOnce;
+    if (this.#isComplete) this.#current.abort();
+  }
+}
+
+export const watchRoute: Route = route({
+  name: 'watch',
+  summary: 'Stream the changes of a key or prefix',
+  request: object(
+    {
+      ...keyFields,
+      ...bytesFields('prefix', 'All keys with this prefix. The empty prefix matches every key.'),
+      cursor: optional(
+        text,
+        'Resumes after this cursor, from a watch with the same key or prefix and `previous`.',
+      ),
+      previous: optional(flag, 'Adds to each event the value that it replaced or deleted.'),
+      once: optional(
+        flag,
+        'Sends one line: the next batch after `cursor`, or without one the starting cursor.',
+      ),
+    },
+    ['key', 'prefix'],
+  ),
+  example: { prefix: 'app/', once: true },
+  isStream: true,
+  reply: z.object({
+    events: z.array(eventSchema).describe('Empty in the first line, and after 10 s without a change.'),
+    cursor: z.string().describe('Resumes the watch after this line, at any gateway.'),
+  }) as z.ZodType,
+  run: ({ once: isOnce = false, ...options }, call) =>
+    new EventStream(options as WatchOptions, isOnce, call).run(),
+});

@@ -1,0 +1,112 @@
+import * as z from 'zod';
+import { atomicFields } from '../../requests/atomic-request.ts';
+import {
+  duration,
+  expectedVersion,
+  expiryFields,
+  flag,
+  incrementFields,
+  keyFields,
+  object,
+  optional,
+  text,
+  ttl,
+  valueFields,
+} from '../../requests/fields.ts';
+import { counter, version } from '../replies.ts';
+import { type Route, route } from './route.ts';
+
+const conditionFields = {
+  ifVersion: optional(expectedVersion, 'Writes only if the key has this version. 0 means that it is absent.'),
+  ifAbsent: optional(flag, 'Writes only if the key is absent.'),
+  ifPresent: optional(flag, 'Writes only if the key exists.'),
+  ...valueFields('ifValue', 'Writes only if the key has this value.'),
+};
+
+const put = route({
+  name: 'put',
+  summary: 'Set the value of a key',
+  request: object(
+    {
+      ...keyFields,
+      ...valueFields('value', 'The value: at most 1 MiB.'),
+      ttl,
+      keepTtl: optional(flag, 'Keeps the expiry of the record that is replaced.'),
+      ...conditionFields,
+    },
+    'key',
+    'value',
+  ),
+  example: { key: 'app/mode', value: 'fast' },
+  reply: z.object({ version }),
+  run: ({ key, value, ...options }, { db }) => db.put(key, value, options),
+});
+
+const remove = route({
+  name: 'delete',
+  summary: 'Delete a key',
+  request: object({ ...keyFields, ...conditionFields }, 'key'),
+  example: { key: 'app/mode' },
+  reply: z.object({ version: version.describe('0 if the key was absent.') }),
+  run: ({ key, ...options }, { db }) => db.delete(key, options),
+});
+
+const increment = route({
+  name: 'increment',
+  summary: 'Add to a counter; an absent key counts as 0',
+  request: object({ ...keyFields, ...incrementFields, ...expiryFields, ...conditionFields }, 'key'),
+  example: { key: 'app/visits', by: 1 },
+  reply: z.object({ value: counter, version }),
+  async run({ key, by, ...options }, { db }) {
+    const result = await db.increment(key, by, options);
+    return { value: result.text, version: result.version };
+  },
+});
+
+const requestTtl = optional(
+  duration(1),
+  'How long the cluster remembers the ID. Default and minimum: one hour.',
+);
+
+const atomic = route({
+  name: 'atomic',
+  summary: 'Apply all writes if all checks hold',
+  request: object({
+    ...atomicFields,
+    requestId: optional(
+      text,
+      'Requests with the same ID are applied once. With access control, it starts with a granted prefix.',
+    ),
+    requestTtl,
+    results: optional(flag, 'Returns the results of the increments, of which there can then be at most 100.'),
+  }),
+  example: {
+    requestId: 'app/7f3a9c',
+    checks: [{ key: 'app/closed', version: 0 }],
+    writes: [{ type: 'increment', key: 'app/visits' }],
+  },
+  reply: z.object({
+    committed: z.literal(true),
+    repeated: z
+      .boolean()
+      .describe('An earlier request with the same ID was applied, and this one changed nothing.'),
+    increments: z
+      .array(counter)
+      .describe('With `results`, the value after each increment, in order. Empty for a repeat.'),
+  }),
+  async run({ checks = [], writes = [], results = false, ...options }, { db }) {
+    const { repeated, increments } = await db.atomic({ checks, writes }, { ...options, results });
+    return { committed: true as const, repeated, increments: increments.map((each) => each.text) };
+  },
+});
+
+const settle = route({
+  name: 'settle',
+  summary: 'Learn whether an atomic request was applied, and cancel it if not',
+  request: object({ requestId: text.describe('The ID of the atomic request.'), requestTtl }),
+  example: { requestId: 'app/7f3a9c' },
+  reply: z.object({ outcome: z.enum(['applied', 'not-applied']) }),
+  run: async ({ requestId, ...options }, { db }) => ({ outcome: await db.settle(requestId, options) }),
+});
+
+export const writeRoutes: readonly Route[] = [put, remove, increment, atomic, settle];
