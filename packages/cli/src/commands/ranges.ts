@@ -72,7 +72,7 @@ export const count: CommandSpec = {
     const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
     const keys = await (await context.database()).count({ prefix, ...globals.read });
     await (output.json ? output.value({ count: keys }) : output.line(String(keys)));
-    if (keys === 0) noteNoKeys(context, args[0]);
+    if (keys === 0 && args[0]?.includes('*')) noteNoKeys(context, args[0]);
   },
 };
 
@@ -114,5 +114,5 @@ export async function deletePrefix(
   const keys = plan ? await database.count({ prefix }) : (await database.deleteRange({ prefix })).deleted;
   if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
   else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);
-  if (keys === 0) noteNoKeys(context, args[0]);
+  if (keys === 0 && args[0]?.includes('*')) noteNoKeys(context, args[0]);
 }
