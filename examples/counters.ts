@@ -42,6 +42,6 @@ export async function pay(db: Db, id: string, from: string, to: string, cents: n
     { type: 'increment', key: `account/${from}`, by: -cents, min: 0 },
     { type: 'increment', key: `account/${to}`, by: cents },
   ];
-  const { repeated } = await db.atomic({ writes }, { requestId: `account/${id}` });
+  const { repeated } = await db.atomic({ writes }, { applyOnce: true, requestId: `account/${id}` });
   return !repeated;
 }

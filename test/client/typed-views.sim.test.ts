@@ -255,7 +255,9 @@ test('update loses no change and keeps the expiry, and count and keys ignore the
     await expect(view.update('a', () => 'x' as never)).rejects.toThrow('is invalid');
     await expect(view.update('a', () => undefined as never)).rejects.toThrow('returned undefined');
     await expect(view.update('a', 1 as never)).rejects.toThrow('needs a function');
-    await expect(view.update('a', () => 1, { requestId: 'r' } as never)).rejects.toThrow('use transaction()');
+    await expect(view.update('a', () => 1, { applyOnce: true, requestId: 'r' } as never)).rejects.toThrow(
+      'use transaction()',
+    );
     expect((await view.get('a'))?.value).toBe(100);
     expect(await db.ttl('n/a')).toBeLessThan(60_000);
     await db.putMany({ 'n/b': 'not JSON', other: '1' });

@@ -12,7 +12,7 @@ export async function requestIds({ db, random }: Context, signal: AbortSignal): 
   const limits = { timeout: 60_000, signal };
   const add = (by: number) => ({ writes: KEYS.map((key): Write => ({ type: 'increment', key, by })) });
   const answers = await together(CALLERS, async (caller) => {
-    const options = { ...limits, requestId: String(caller) };
+    const options = { ...limits, applyOnce: true, requestId: String(caller) } as const;
     await sleep(random.below(200));
     await space
       .atomic(add(1), { ...options, signal: AbortSignal.timeout(random.below(20)) })

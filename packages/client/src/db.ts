@@ -237,7 +237,7 @@ export class Db implements AsyncDisposable {
     );
   }
 
-  /** Runs a transaction at most once for its `requestId`, or returns the results of its increments. */
+  /** With `applyOnce`, commits at most once for its `requestId`. With `results`, returns the results of its increments. */
   transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CommitOptions): Promise<TransactionResult<T>>;
   /**
    * Runs `body` as a strictly serializable transaction and returns its result. If something that it read has changed
@@ -249,7 +249,7 @@ export class Db implements AsyncDisposable {
     return traced(this.#scope, 'transaction', runTransaction(this.#scope, body, options));
   }
 
-  /** Starts a transaction that commits at most once for its `requestId`, or returns the results of its increments. */
+  /** Starts a transaction that commits at most once (`applyOnce`), or returns the results of its increments. */
   begin(options: CommitOptions): ReportingTx;
   /** Starts a transaction that the caller commits. It takes no locks before then. */
   begin(options?: CallOptions): OpenTx & ListingTx;
@@ -258,7 +258,7 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Applies a request at most once for its `requestId`, or returns the results of its increments. Throws
+   * With `applyOnce`, applies a request at most once for its `requestId`. With `results`, returns the results of its increments. Throws
    * `RequestIdReusedError` if a different request was applied with the ID.
    */
   atomic(request: AtomicRequest, options: CommitOptions): Promise<CommitResult>;
@@ -269,7 +269,7 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Returns whether a commit with this `requestId` was applied. If none was, it cancels the ID, so the answer is final.
+   * Returns whether a commit with `applyOnce` and this `requestId` was applied. If none was, it cancels the ID, so the answer is final.
    * Call it within the commit's `requestTtl`: after that, an applied request is reported as `not-applied` too.
    */
   settle(requestId: string, options: SettleOptions = {}): Promise<'applied' | 'not-applied'> {

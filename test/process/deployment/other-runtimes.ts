@@ -36,7 +36,7 @@ export const CALLS: string = `${PRELUDE}
   const lock = await db.lock('job', { ttl: 60000 });
   for (const socket of sockets) socket.destroy();
   const request = { checks: [lock.check], writes: [{ type: 'increment', key: 'n' }] };
-  for (const repeated of [false, true]) assert.equal((await db.atomic(request, { requestId: 'r' })).repeated, repeated);
+  for (const repeated of [false, true]) assert.equal((await db.atomic(request, { applyOnce: true, requestId: 'r' })).repeated, repeated);
   for await (const event of watch) { assert.equal(event.text(), '1'); break; }
   await assert.rejects(db.put('n', '', { ifAbsent: true }), ConflictError);
   const view = db.json('v/');

@@ -1,6 +1,6 @@
 import { type AtomicRequest, type Db, FlotillaError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { credentialOf, DENIED, secure } from '../../support/store/auth.ts';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
 
@@ -10,7 +10,7 @@ const add = (key: string, by = 1): AtomicRequest => ({ writes: [{ type: 'increme
 
 async function withClients(program: (db: Db, other: Db, cluster: TestCluster) => Promise<void>, seed = 1) {
   using cluster = testCluster({ seed, shards: 8 });
-  await cluster.run(() => program(cluster.client(), cluster.client(), cluster), { withinMs: 600_000 });
+  await cluster.run(() => program(cluster.client(), cluster.client(), cluster), { withinMs: 610_000 });
   cluster.check();
 }
 
@@ -20,7 +20,7 @@ test('a repeat succeeds although the first call has invalidated its check or its
       const key = `k${at}`;
       const requests = { create: { checks: [{ key, version: 0 }], ...add(key) }, take: add(key, -1) };
       for (const [name, request] of Object.entries(requests)) {
-        const options = { requestId: `${name}${at}` };
+        const options = { applyOnce: true, requestId: `${name}${at}` } as const;
         expect(await db.atomic(request, options)).toEqual({ repeated: false, increments: [] });
         expect(await other.atomic(request, { ...options, results: true })).toEqual({
           repeated: true,
@@ -34,11 +34,11 @@ test('a repeat succeeds although the first call has invalidated its check or its
 
 test('a failure leaves the ID unused, and settle is final', () =>
   withClients(async (db, other) => {
-    await expect(db.atomic(add('n', -1), { requestId: 'a' })).rejects.toThrow('bounds');
-    await db.atomic(add('n'), { requestId: 'a', requestTtl: 86_400_000 });
+    await expect(db.atomic(add('n', -1), { applyOnce: true, requestId: 'a' })).rejects.toThrow('bounds');
+    await db.atomic(add('n'), { applyOnce: true, requestId: 'a', requestTtl: 86_400_000 });
     for (const client of [other, db]) {
       expect([await client.settle('a'), await client.settle('b')]).toEqual(['applied', 'not-applied']);
-      await expect(db.atomic(add('n'), { requestId: 'b' })).rejects.toMatchObject(CANCELLED);
+      await expect(db.atomic(add('n'), { applyOnce: true, requestId: 'b' })).rejects.toMatchObject(CANCELLED);
       await db.deleteRange({ prefix: '', keepLocks: true });
     }
     expect(await db.ttl('flotilla/request/a')).toBeCloseTo(86_400_000, -4);
@@ -54,12 +54,13 @@ test('a hundred callers apply one ID once, and a hundred IDs on one key all appl
     const hundred = <T>(call: (client: Db, at: number) => Promise<T>) =>
       Promise.all(Array.from({ length: 100 }, (_, at) => call(at % 2 ? db : other, at)));
     for (const requestId of ['a', 'b', 'c', 'd']) {
-      const results = await hundred((client) => client.atomic(add('n'), { requestId }));
+      const results = await hundred((client) => client.atomic(add('n'), { applyOnce: true, requestId }));
       expect(results.filter(({ repeated }) => !repeated)).toHaveLength(1);
     }
-    await hundred((client, at) => client.atomic(add('n'), { requestId: `add${at}` }));
+    await hundred((client, at) => client.atomic(add('n'), { applyOnce: true, requestId: `add${at}` }));
     await hundred((client, at) =>
       client.transaction(async (tx) => tx.put('n', `${Number((await tx.get('n'))?.text()) + 1}`), {
+        applyOnce: true,
         requestId: `put${at}`,
       }),
     );
@@ -70,10 +71,12 @@ test('namespaces have their own IDs and contain no receipts', () =>
   withClients(async (db) => {
     for (const prefix of ['a/', 'b/']) {
       const space = db.namespace(prefix);
-      expect(await space.atomic(add('n'), { requestId: '1' })).toMatchObject({ repeated: false });
+      expect(await space.atomic(add('n'), { applyOnce: true, requestId: '1' })).toMatchObject({
+        repeated: false,
+      });
       expect(await space.deleteRange({ prefix: '' })).toEqual({ deleted: 1 });
       expect(await space.settle('1')).toBe('applied');
-      expect(await db.atomic(add(`${prefix}n`), { requestId: `${prefix}1` })).toMatchObject({
+      expect(await db.atomic(add(`${prefix}n`), { applyOnce: true, requestId: `${prefix}1` })).toMatchObject({
         repeated: true,
       });
     }
@@ -90,7 +93,7 @@ test('transactions and views apply once, even if the body of the repeat throws',
           tx.put('n', value + 1);
           return value;
         },
-        { requestId },
+        { applyOnce: true, requestId },
       );
     for (const value of [0, 1]) {
       expect(await raise(`r${value}`)).toEqual({ repeated: false, increments: [], value });
@@ -99,7 +102,7 @@ test('transactions and views apply once, even if the body of the repeat throws',
     await expect(raise('r2')).rejects.toThrow('full');
     expect(await db.settle('r1')).toBe('applied');
     for (const repeated of [false, true]) {
-      const tx = db.begin({ requestId: 'open' });
+      const tx = db.begin({ applyOnce: true, requestId: 'open' });
       tx.increment('v/n');
       expect(await tx.commit()).toMatchObject({ repeated });
     }
@@ -109,9 +112,16 @@ test('transactions and views apply once, even if the body of the repeat throws',
 test('an invalid or misplaced ID is refused', () =>
   withClients(async (db) => {
     const invalid = [
-      ...[undefined, null, '', 7, 'x'.repeat(1008), '\ud800'].map((requestId) => ({ requestId })),
-      ...[{ requestID: 'a' }, { request_id: 'a' }, { idempotencyKey: 'a' }, { requestTtl: 3_600_000 }],
-      { requestId: 'a', requestTtl: 3_599_999 },
+      ...[undefined, null, '', 7, 'x'.repeat(1008), '\ud800'].map((requestId) => ({
+        applyOnce: true,
+        requestId,
+      })),
+      ...[{ requestID: 'a' }, { request_id: 'a' }, { idempotencyKey: 'a' }, { requestTtl: 3_600_000 }].map(
+        (options) => ({ applyOnce: true, ...options }),
+      ),
+      { applyOnce: 'a' },
+      { applyonce: true, requestId: 'a' },
+      { applyOnce: true, requestId: 'a', requestTtl: 3_599_999 },
     ];
     for (const options of invalid)
       await expect(db.atomic(add('n'), options as never)).rejects.toMatchObject({
@@ -121,15 +131,42 @@ test('an invalid or misplaced ID is refused', () =>
     expect(await db.settle('x'.repeat(1007))).toBe('not-applied');
   }));
 
+test('a request context that is passed as the options does not change a commit', () =>
+  withClients(async (db) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const contexts: object[] = [
+      ...[undefined, 7, 'trace', 'trace'].map((requestId) => ({ requestId })),
+      { requestID: 'a', request_id: 'a', idempotencyKey: 'a', requestTtl: 5, results: [] },
+    ];
+    for (const context of contexts) {
+      expect(await db.atomic(add('n'), context)).toBeUndefined();
+      expect(await db.transaction(async (tx) => tx.increment('n'), context)).toBeUndefined();
+      const tx = db.begin(context);
+      tx.increment('n');
+      expect(await tx.commit()).toBeUndefined();
+    }
+    expect([(await db.get('n'))?.text(), await db.count()]).toEqual(['15', 1]);
+    expect(warn.mock.calls[0]?.[0]).toContain('use { applyOnce: true, requestId }');
+  }));
+
+test('an open transaction cannot outlast the cancellation of its ID', () =>
+  withClients(async (db, _, cluster) => {
+    const tx = db.begin({ applyOnce: true, requestId: 'late' });
+    tx.increment('n');
+    await cluster.advance(601_000);
+    await expect(tx.commit()).rejects.toThrow('more than 10 minutes');
+    expect(await db.count()).toBe(0);
+  }));
+
 test('a role covers the IDs that start with its prefix', () =>
   ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS }).drive(async (cluster) => {
     await (await secure(cluster)).admin.auth.grantRole('bob', { read: ['f'], write: ['f'] });
     const alice = await cluster.connect(credentialOf('alice'));
     const bob = await cluster.connect(credentialOf('bob'));
-    await alice.atomic(add('a/n'), { requestId: 'a/1' });
+    await alice.atomic(add('a/n'), { applyOnce: true, requestId: 'a/1' });
     expect(await alice.namespace('a/').settle('1')).toBe('applied');
     const denied = { ...DENIED, message: expect.stringContaining('must start with a prefix') };
-    await expect(bob.atomic(add('b/n'), { requestId: 'a/2' })).rejects.toMatchObject(denied);
+    await expect(bob.atomic(add('b/n'), { applyOnce: true, requestId: 'a/2' })).rejects.toMatchObject(denied);
     await expect(bob.settle('a/2')).rejects.toMatchObject(denied);
     await expect(bob.delete('flotilla/request/a/1')).rejects.toMatchObject(DENIED);
     expect(await bob.get('b/n')).toBeUndefined();
@@ -150,7 +187,9 @@ test.each([1, 2, 3])(
         const writes = ledgers.map((key) => ({ type: 'append' as const, key, value: `${requestId} ` }));
         try {
           const timeout = Math.ceil(1_000 ** cluster.random());
-          return (await client.atomic({ writes }, { requestId, timeout })).repeated ? 'repeated' : 'first';
+          return (await client.atomic({ writes }, { applyOnce: true, requestId, timeout })).repeated
+            ? 'repeated'
+            : 'first';
         } catch (error) {
           if (!(error instanceof FlotillaError) || error.code === REUSED.code) throw error;
           return error.code === CANCELLED.code ? 'cancelled' : error.outcome;

@@ -12,6 +12,8 @@ export interface OptionRules {
   readonly booleans?: readonly string[];
   /** Advice by lower-case name, for unknown options that must not be ignored. */
   readonly harmful?: ReadonlyMap<string, string>;
+  /** Advice by lower-case name, for unknown options that released programs may pass for another purpose. */
+  readonly hints?: ReadonlyMap<string, string>;
   /** Options whose misspelling must not be ignored. */
   readonly essential?: readonly string[];
   /** Builds a correct call from a value that was passed instead of the options. If absent, the value is harmless. */
@@ -28,7 +30,7 @@ function warnOnce(message: string): void {
   process.emitWarning(message, { type: 'FlotillaWarning', code: 'FLOTILLA_UNKNOWN_OPTION' });
 }
 
-/** Builds the `harmful` table from advice and the space-separated names that it applies to. */
+/** Builds a `harmful` or `hints` table from advice and the space-separated names that it applies to. */
 export function adviceByName(groups: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
   return new Map(
     Object.entries(groups).flatMap(([advice, names]) =>
@@ -71,7 +73,9 @@ function rejectOrWarn(call: string, name: string, value: unknown, rules: OptionR
   const meant = nearest(name, rules.names);
   const harm = rules.harmful?.get(name.toLowerCase());
   const advice =
-    harm ?? (meant === undefined ? `use ${formatChoices(rules.names)}` : `did you mean "${meant}"?`);
+    harm ??
+    rules.hints?.get(name.toLowerCase()) ??
+    (meant === undefined ? `use ${formatChoices(rules.names)}` : `did you mean "${meant}"?`);
   const isHarmful = harm !== undefined || (meant !== undefined && rules.essential?.includes(meant) === true);
   if (isHarmful && value !== false && value !== null) throw new InvalidArgumentError(`${problem}: ${advice}`);
   warnOnce(`${problem} and is ignored: ${advice}`);

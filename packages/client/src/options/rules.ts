@@ -78,15 +78,25 @@ export const settleRules: OptionRules = {
   harmful: adviceByName({ 'use "requestTtl", in ms': 'ttl', 'settle has no dry run': PREVIEWS }),
 };
 
+/** Programs pass their request context as options. Its `requestId` identifies a trace, which can have many commits. */
 export const transactionRules: OptionRules = {
-  names: ['requestId', 'requestTtl', 'results', ...call],
-  booleans: ['results'],
-  essential: ['requestId', 'requestTtl'],
+  names: ['applyOnce', 'results', ...call],
+  booleans: ['applyOnce'],
+  essential: ['applyOnce'],
   harmful: adviceByName({
-    'use "requestId"': 'idempotencyKey idempotency_key clientRequestToken',
     'pass it in the request or inside the transaction': 'checks writes ttl',
     'a transaction has no dry run': PREVIEWS,
   }),
+  hints: adviceByName({
+    'to apply a commit at most once, use { applyOnce: true, requestId }':
+      'requestId request_id requestTtl idempotencyKey idempotency_key clientRequestToken',
+  }),
+};
+
+export const applyOnceRules: OptionRules = {
+  ...transactionRules,
+  names: ['requestId', 'requestTtl', ...transactionRules.names],
+  essential: ['requestId', 'requestTtl'],
 };
 
 export const txScanRules: OptionRules = {
@@ -170,7 +180,7 @@ export const updateRules: OptionRules = {
   names: ['ttl', ...call],
   essential: ['ttl'],
   harmful: adviceByName({
-    'use transaction()': `${CONDITIONS} previous initialTtl requestId ${PREVIEWS}`,
+    'use transaction()': `${CONDITIONS} previous initialTtl applyOnce ${PREVIEWS}`,
     'use "ttl", in ms': 'ex px expire expires expiresIn expiresAt lease',
   }),
   suggest: () => 'use, for example, { ttl: 5000 }',

@@ -24,7 +24,7 @@ const SPACE = utf8Encode('flotilla/request/');
 const APPLIED = 'applied';
 const CANCELLED = 'cancelled';
 
-/** A receipt outlasts the longest call, and then the session in which a delayed copy of its commit could execute. */
+/** A receipt outlasts an open transaction, the longest call, and then the session in which a delayed copy of its commit could execute. */
 const TTL_MS_MIN = 3_600_000;
 const TIMEOUT_MS_MAX = 600_000;
 
@@ -64,6 +64,7 @@ export class Receipt {
   readonly #id: string;
   readonly #key: Uint8Array;
   readonly #ttl: number;
+  readonly #lifetime: TimeLimit;
 
   constructor({ core, keys }: Scope, id: unknown, options: SettleOptions) {
     if (typeof id !== 'string' || id === '') {
@@ -81,6 +82,11 @@ export class Receipt {
     this.#id = id;
     this.#key = concatBytes(SPACE, name);
     this.#ttl = wholeNumber(options.requestTtl ?? TTL_MS_MIN, 'requestTtl', TTL_MS_MIN);
+    this.#lifetime = new TimeLimit(
+      core,
+      { timeout: TIMEOUT_MS_MAX },
+      () => `the transaction with the request ID "${id}" was open for more than 10 minutes: begin it again`,
+    );
     this.options = {
       ...options,
       timeout: Math.min(timeoutOf(options) ?? core.settings.timeoutMs, TIMEOUT_MS_MAX),
@@ -103,6 +109,7 @@ export class Receipt {
 
   /** Runs a commit that includes the receipt. Returns undefined if an earlier call was applied instead. */
   async once<T>(commit: () => Promise<T>): Promise<T | undefined> {
+    this.#lifetime.next();
     const limit = this.#limit();
     try {
       return await commit();

@@ -4,7 +4,7 @@ import { TimeLimit } from '../calls/time-limit.ts';
 import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
 import { InvalidArgumentError, OverloadedError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
-import { transactionRules } from '../options/rules.ts';
+import { applyOnceRules, transactionRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
 import { traced } from '../telemetry.ts';
 import { TransactionBuffer } from './buffer.ts';
@@ -27,16 +27,15 @@ type Options = Partial<CommitOptions>;
 
 const REPEATED = Object.freeze({ repeated: true, increments: Object.freeze([]) });
 
-/** An ID that is undefined by mistake must not make a retry unsafe, so it is an error. */
-function receiptOf(scope: Scope, options: Options): Receipt | undefined {
-  if ('requestId' in Object(options)) return new Receipt(scope, options.requestId, options);
-  if (options.requestTtl !== undefined)
-    throw new InvalidArgumentError('requestTtl needs a requestId: add one');
-  return undefined;
+/** Checks the options, and returns the receipt that they ask for. */
+function receiptOf(scope: Scope, call: string, options: Options): Receipt | undefined {
+  const isOnce = options?.applyOnce === true;
+  checkOptions(call, options, isOnce ? applyOnceRules : transactionRules);
+  return isOnce ? new Receipt(scope, options.requestId, options) : undefined;
 }
 
-function returnsResult({ requestId, results }: Options): boolean {
-  return requestId !== undefined || results !== undefined;
+function returnsResult({ applyOnce, results }: Options): boolean {
+  return applyOnce === true || typeof results === 'boolean';
 }
 
 function resultOf(
@@ -111,8 +110,7 @@ export async function runTransaction<T>(
     throw new InvalidArgumentError(
       `a transaction needs a function, not ${typeName(body)}: use transaction(async (tx) => ...), or atomic()`,
     );
-  checkOptions('transaction', options, transactionRules);
-  const receipt = receiptOf(scope, options);
+  const receipt = receiptOf(scope, 'transaction', options);
   if (receipt !== undefined)
     return (await receipt.once(() => contend(scope, body, receipt.options, receipt))) ?? REPEATED;
   const result = await contend(scope, body, options, undefined);
@@ -188,8 +186,7 @@ export class OpenTransaction extends TransactionBuffer {
   readonly #returnsResult: boolean;
 
   constructor(scope: Scope, options: Options) {
-    checkOptions('a transaction', options, transactionRules);
-    const receipt = receiptOf(scope, options);
+    const receipt = receiptOf(scope, 'a transaction', options);
     const timeout = timeoutOf(receipt?.options ?? options) ?? scope.core.settings.timeoutMs;
     const known = options.signal === undefined ? { timeout } : { timeout, signal: options.signal };
     super(scope, () => known);
@@ -276,7 +273,7 @@ export async function runAtomic(
   // A misspelled list of checks must not make the writes unconditional.
   if (!Array.isArray(checks) || !Array.isArray(writes) || Object.keys(rest).length > 0) {
     throw new InvalidArgumentError(
-      'atomic needs exactly { checks, writes }, both arrays; checks may be omitted, and requestId belongs in the options',
+      'atomic needs exactly { checks, writes }, both arrays; checks may be omitted, and applyOnce and requestId belong in the options',
     );
   }
   const tx = new OpenTransaction(scope, options);

@@ -32,13 +32,18 @@ export interface SettleOptions extends CallOptions {
   readonly requestTtl?: number;
 }
 
-/** The options with which a commit returns a {@link CommitResult}. At least one of `requestId` and `results` is required. */
+/** The options with which a commit returns a {@link CommitResult}. At least one of `applyOnce` and `results` is required. */
 export type CommitOptions = SettleOptions & {
-  /** Of all commits with this ID, from any process, at most one is applied. The timeout is then at most 10 minutes. */
+  /** Of all commits with this option and the same `requestId`, at most one is applied. The timeout is then at most 10 minutes. */
+  readonly applyOnce?: true;
+  /** Identifies the commit among those of all processes. Ignored without `applyOnce`. */
   readonly requestId?: string;
   /** Returns the results of the increments, at most 100. Such increments do not share their locks between groups. */
   readonly results?: boolean;
-} & ({ readonly requestId: string } | { readonly results: boolean });
+} & (
+    | { readonly applyOnce: true; readonly requestId: string }
+    | { readonly applyOnce?: never; readonly requestId?: never; readonly results: boolean }
+  );
 
 /** The result of an increment in a transaction. */
 export interface IncrementedValue {

@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from '@flotilla/client';
 import * as z from 'zod';
 import { atomicFields } from '../../requests/atomic-request.ts';
 import {
@@ -94,8 +95,13 @@ const atomic = route({
       .array(counter)
       .describe('With `results`, the value after each increment, in order. Empty for a repeat.'),
   }),
-  async run({ checks = [], writes = [], results = false, ...options }, { db }) {
-    const { repeated, increments } = await db.atomic({ checks, writes }, { ...options, results });
+  async run({ checks = [], writes = [], results = false, requestId, ...options }, { db }) {
+    if (requestId === undefined && options.requestTtl !== undefined)
+      throw new InvalidArgumentError('"requestTtl" needs a "requestId": add one');
+    const { repeated, increments } = await db.atomic(
+      { checks, writes },
+      requestId === undefined ? { results } : { ...options, applyOnce: true, requestId, results },
+    );
     return { committed: true as const, repeated, increments: increments.map((each) => each.text) };
   },
 });
