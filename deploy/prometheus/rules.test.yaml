@@ -139,6 +139,28 @@ tests:
               summary: The last backup of the cluster is 1d 2h 10m 0s old
               runbook: docs/runbooks/backup-too-old.md
 
+  - name: an old restore point is an alert, and a current one stands in for a backup
+    interval: 1m
+    input_series:
+      - series: 'flotilla_backup_last_point_timestamp_seconds{namespace="a", instance="s1"}'
+        values: 0x20
+      - series: 'flotilla_backup_last_point_timestamp_seconds{namespace="b", instance="s1"}'
+        values: 0x20
+      - series: 'flotilla_backup_last_point_timestamp_seconds{namespace="b", instance="s2"}'
+        values: 0+60x20
+      - series: 'flotilla_backup_last_success_timestamp_seconds{namespace="b", instance="s2"}'
+        values: -99000+0x20
+    alert_rule_test:
+      - { eval_time: 4m, alertname: FlotillaRestorePointTooOld, exp_alerts: [] }
+      - { eval_time: 20m, alertname: FlotillaBackupTooOld, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: FlotillaRestorePointTooOld
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a }
+            exp_annotations:
+              summary: The last restore point of the cluster is 10m 0s old
+              runbook: docs/runbooks/restore-point-too-old.md
+
   - name: an outage of the object store is an alert, and rare failures or a short outage are none
     interval: 1m
     input_series:

@@ -148,12 +148,24 @@ groups:
 
       - alert: FlotillaBackupTooOld
         # 26 hours, for daily backups. The metric is absent in a cluster that has never been backed up.
-        expr: time() - max by (namespace, job) (flotilla_backup_last_success_timestamp_seconds) > 93600
+        # An archiver takes no backups of an idle cluster.
+        expr: >-
+          time() - max by (namespace, job) (flotilla_backup_last_success_timestamp_seconds) > 93600
+          unless time() - max by (namespace, job) (flotilla_backup_last_point_timestamp_seconds) < 93600
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The last backup of the cluster is {{ $value | humanizeDuration }} old"
           runbook: docs/runbooks/backup-too-old.md
+
+      - alert: FlotillaRestorePointTooOld
+        # The metric is absent before the first point, and after `flotilla backup unfollow`.
+        expr: time() - max by (namespace, job) (flotilla_backup_last_point_timestamp_seconds) > 120
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last restore point of the cluster is {{ $value | humanizeDuration }} old"
+          runbook: docs/runbooks/restore-point-too-old.md
 
       - alert: FlotillaObjectStoreFails
         # `for` exceeds the window, so a short outage never fires.

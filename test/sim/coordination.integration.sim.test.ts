@@ -22,6 +22,7 @@ test('transactions, watches and backups keep their guarantees through faults, mo
     'resumedWatches',
     'backups',
     'backupIntents',
+    'points',
     'clientCrashes',
     'clientPauses',
     'moves',

@@ -36,6 +36,9 @@ const DISK_FAULTS = {
   FAILED_READS: 'failed-reads',
 };
 
+/** The destination of the archiver. */
+export const ARCHIVE = 'archive';
+
 export const STORES = ['s1', 's2', 's3', 's4'] as const;
 export type ServerName = (typeof STORES)[number] | 'gateway';
 export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
@@ -55,6 +58,7 @@ export interface DeploymentSettings {
 export class Deployment {
   /** The installed client library. */
   readonly clientModule: typeof Client;
+  readonly archiver: Server;
   readonly #application: Application;
   readonly #cluster: Cluster;
   readonly #gateway: Server;
@@ -65,12 +69,14 @@ export class Deployment {
     library: typeof Client,
     cluster: Cluster,
     gateway: Server,
+    archiver: Server,
     settings: DeploymentSettings,
   ) {
     this.#application = application;
     this.clientModule = library;
     this.#cluster = cluster;
     this.#gateway = gateway;
+    this.archiver = archiver;
     this.#settings = settings;
   }
 
@@ -107,7 +113,13 @@ export class Deployment {
       `${HOST}:${port + HTTP_PORT_OFFSET}`,
     ];
     const gateway = new Server({ id: 'gateway', binary, args, env: settings.environment, onFailure });
-    return new Deployment(application, library, cluster, gateway, settings);
+    const archiver = new Server({
+      id: 'archiver',
+      binary: application.binary(),
+      args: ['backup', 'follow', ARCHIVE, '--every', '5s', '--json'],
+      onFailure,
+    });
+    return new Deployment(application, library, cluster, gateway, archiver, settings);
   }
 
   get httpUrl(): string {

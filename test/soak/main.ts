@@ -1,6 +1,7 @@
 // The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
 //
 //   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--steady [--plant-leak]]
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,11 +10,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '@flotilla/base';
 import { positiveOption, printLine, printTable, readOptions, refuse } from '../../tools/bench/lib/program.ts';
 import { openDataset } from '../compat/upgrade/dataset.ts';
+import { startArchiver } from '../support/process/archiver.ts';
 import { removeDirectories } from '../support/process/resources.ts';
 import { endAll } from '../support/process/running.ts';
 import { applicationActivities } from './application-activities.ts';
 import type { Activity, Context } from './context.ts';
-import { Deployment, SERVERS, STORES } from './deployment.ts';
+import { ARCHIVE, Deployment, SERVERS, STORES } from './deployment.ts';
 import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
 import { httpActivities } from './http-activities.ts';
@@ -86,6 +88,7 @@ async function startCluster(deployment: Deployment): Promise<void> {
   await deployment.flotilla('join', '1', '--stores', 's1,s2,s3', '--wait');
   await deployment.flotilla('policy', ...(options.steady ? STEADY_POLICY : ['--evidence', 'on']));
   await deployment.server('gateway').start();
+  await startArchiver(deployment.archiver);
 }
 
 function allActivities(): [string, Activity][] {
@@ -209,6 +212,8 @@ async function soak(deployment: Deployment): Promise<void> {
   }
   report(deployment, samples);
   await step('stop', async () => {
+    await deployment.archiver.stop();
+    await deployment.flotilla('backup', 'verify', ARCHIVE, '--at', 'latest');
     for (const name of SERVERS.toReversed()) await deployment.server(name).stop('SIGTERM');
   });
   checkLogs(deployment);

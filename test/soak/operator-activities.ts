@@ -3,12 +3,14 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { verifyDataset } from '../compat/upgrade/dataset.ts';
+import { startArchiver } from '../support/process/archiver.ts';
 import { writeRecords } from './application-activities.ts';
 import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
 import { importFormats } from './import-formats.ts';
 import { exportCorruptCopy } from './offline-export.ts';
 import { readErrors } from './read-errors.ts';
+import { restorePoints } from './restore-points.ts';
 import { restoredPrefix } from './restored-prefix.ts';
 import { throttledBackup } from './throttled-backup.ts';
 
@@ -131,6 +133,8 @@ export async function backupAndDoubling(context: Context): Promise<void> {
     ['shards', 'double', '--from', `${length}`],
     ['backup', 'create', 'backups'],
   ];
+  // The full backup that the archiver takes after a doubling would exclude this one.
+  await deployment.archiver.stop();
   await duringWrites(context, async () => {
     const results = await Promise.allSettled(commands.map((args) => deployment.flotilla(...args)));
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [`${result.reason}`] : []));
@@ -140,6 +144,7 @@ export async function backupAndDoubling(context: Context): Promise<void> {
       if (results[at]?.status === 'rejected') await deployment.flotilla(...args);
   });
   assert.equal((await db.admin.config()).shards.length, 2 * length);
+  await startArchiver(deployment.archiver);
 }
 
 export const operatorActivities: Readonly<Record<string, Activity>> = {
@@ -154,6 +159,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'export of a corrupt copy': exportCorruptCopy,
   'pruning with a missing file': pruneWithMissingFile,
   'restore of a prefix from an encrypted backup': restoredPrefix,
+  'restore points': restorePoints,
   'join and leave': joinAndLeave,
   scale: scaleOutAndIn,
   'moves under load': busyMove,

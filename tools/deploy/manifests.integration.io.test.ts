@@ -80,6 +80,24 @@ test.skipIf(!hasKubectl)('the gateway in the guide has TLS and a prefix', () => 
   ]);
 });
 
+test.skipIf(!hasKubectl)('the archiver in the guide has TLS, and its job only prunes', () => {
+  const workspace = temporaryDirectory();
+  writeWorkspace(workspace);
+  const resources = ['stores', 'archiver'].map((name) => render(join(workspace, 'shop', name)));
+  expect(checkManifests(resources.flat())).toEqual([]);
+  const own = resources[1] ?? [];
+  const shared = {
+    image: 'registry.example/flotilla:0.4.0',
+    envFrom: [{ secretRef: { name: 'flotilla-backup' } }],
+  };
+  expect(
+    [...ofKind(own, 'Deployment'), ...jobsOf(own)].map(({ spec }) => spec.template.spec.containers),
+  ).toMatchObject([
+    [{ ...shared, args: ['backup', 'follow', '$(BACKUP_DEST)'], volumeMounts: [{ name: 'tls' }] }],
+    [{ ...shared, args: ['backup', 'prune', '$(BACKUP_DEST)', '--keep-for', '7d'] }],
+  ]);
+});
+
 test.skipIf(!hasKubectl)('the component tiering gives the stores credentials and a route to S3', () => {
   const workspace = temporaryDirectory();
   writeWorkspace(workspace);

@@ -74,6 +74,7 @@ patches:
                   - { name: FLOTILLA_TOKEN_FILE, value: /etc/flotilla/tokens }
   - target:
       kind: CronJob
+      name: flotilla-backup
     patch: |
       apiVersion: batch/v1
       kind: CronJob

@@ -1,4 +1,5 @@
-# Restores the latest backup into a new cluster (docs/operations/restore.md). A restarted pod resumes the restore.
+# Restores the latest backup or restore point into a new cluster (docs/operations/restore.md).
+# A restarted pod resumes the restore.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -10,7 +11,14 @@ patches:
     patch: |
       - op: replace
         path: /spec/template/spec/containers/0/args
-        value: [restore, $(BACKUP_DEST)]
+        value: [restore, $(BACKUP_DEST), --at, latest]
+      # The changes since the backup are sorted in a temporary file.
+      - op: add
+        path: /spec/template/spec/volumes
+        value: [{ name: tmp, emptyDir: {} }]
+      - op: add
+        path: /spec/template/spec/containers/0/volumeMounts
+        value: [{ name: tmp, mountPath: /tmp }]
       - op: add
         path: /spec/template/spec/containers/0/envFrom
         value: [{ secretRef: { name: flotilla-backup } }]

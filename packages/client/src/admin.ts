@@ -25,9 +25,12 @@ import {
 } from '@flotilla/wire';
 import { AuthAdmin } from './auth/auth-admin.ts';
 import type { BackupInfo } from './backup/backup-info.ts';
-import { type BackupOptions, createBackup } from './backup/create-backup.ts';
+import { type BackupCluster, type BackupOptions, createBackup } from './backup/create-backup.ts';
 import { openCut } from './backup/cut.ts';
 import { openBackup } from './backup/open-backup.ts';
+import { Archiver } from './backup/points/archiver.ts';
+import type { FollowOptions } from './backup/points/follow-options.ts';
+import { stopJournals } from './backup/points/journal-calls.ts';
 import type { BackupStore, RestoreSource } from './backup/ports.ts';
 import { type RestoreClusterOptions, type RestoreResult, restoreCluster } from './backup/restore-cluster.ts';
 import { adminCall } from './calls/admin-call.ts';
@@ -37,7 +40,14 @@ import type { ClientCore } from './core/index.ts';
 import { InvalidArgumentError, ProtocolError } from './errors.ts';
 import { type EvidenceReport, evidenceReport } from './evidence.ts';
 import { checkOptions, typeName } from './options/check.ts';
-import { backupRules, compactRules, doubleShardsRules, policyRules, restoreRules } from './options/rules.ts';
+import {
+  backupRules,
+  compactRules,
+  doubleShardsRules,
+  followRules,
+  policyRules,
+  restoreRules,
+} from './options/rules.ts';
 import type { CallOptions } from './promise-operations.ts';
 import { runScale, type ScaleOptions } from './scale/run.ts';
 import type { ScalePlan } from './scale/steps.ts';
@@ -449,7 +459,25 @@ export class Admin {
    */
   async backup(options: BackupOptions): Promise<BackupInfo> {
     checkOptions('admin.backup', options, backupRules);
-    const call = options.signal === undefined ? {} : { signal: options.signal };
+    return createBackup(this.#backupCluster(options.signal), options);
+  }
+
+  /**
+   * Archives the cluster continuously: takes full backups, and restore points between them. It continues the points in the
+   * store if it can, retries after failures, and resolves when the signal fires. It rejects if another call replaces it.
+   */
+  async follow(options: FollowOptions): Promise<void> {
+    checkOptions('admin.follow', options, followRules);
+    return new Archiver(this.#core, (signal) => this.#backupCluster(signal), options).run();
+  }
+
+  /** Ends any `follow`, and makes the cluster discard the changes that it keeps for restore points. No backup is affected. */
+  unfollow(): Promise<void> {
+    return stopJournals(this.#core);
+  }
+
+  #backupCluster(signal: AbortSignal | undefined): BackupCluster {
+    const call = signal === undefined ? {} : { signal };
     const movingShards = async (): Promise<ReadonlySet<number>> => {
       const { shards } = await this.config(undefined, call);
       return new Set(shards.flatMap(({ intent }, shard) => (intent === undefined ? [] : [shard])));
@@ -458,10 +486,13 @@ export class Admin {
     const authPolicy = async (): Promise<string | undefined> =>
       (await this.#call('authPolicy', {}, call)).policy;
     const core = this.#core;
-    return createBackup(
-      { hasher: core.ports.hasher, openCut: () => openCut(core, call), movingShards, shardCount, authPolicy },
-      options,
-    );
+    return {
+      hasher: core.ports.hasher,
+      openCut: () => openCut(core, call),
+      movingShards,
+      shardCount,
+      authPolicy,
+    };
   }
 
   /** Returns the shard, group, leader and replicas of a key, from the latest config and status. */

@@ -10,6 +10,7 @@ import {
   supports,
 } from '@flotilla/wire';
 import { BackupTable } from './backup/backup-table.ts';
+import { JournalTable } from './backup/journal-table.ts';
 import { BatchApplier } from './commands/batch.ts';
 import { Executor } from './commands/executor.ts';
 import { Prefetcher } from './commands/prefetcher.ts';
@@ -87,6 +88,7 @@ export class DataGroup {
   readonly polls: PollReader;
   readonly locks: LockTable;
   readonly backups: BackupTable;
+  readonly journals: JournalTable;
   readonly prefetcher: Prefetcher;
   readonly tier: TierReader;
   readonly wanted: WantedValues;
@@ -127,6 +129,7 @@ export class DataGroup {
     const watches = new WatchTable(items, group, shards);
     const locks = new LockTable(shards, items);
     const transactions = new TransactionTable(items);
+    const journals = new JournalTable({ store, hasher, writer, items, group, shards });
     const backups = new BackupTable(
       store,
       shards,
@@ -155,7 +158,7 @@ export class DataGroup {
         format,
       }),
       watches,
-      new RestoreApplier({ hasher, shardCount, writer, records, items, watches, format }),
+      new RestoreApplier({ hasher, shardCount, writer, records, items, watches, journals, format }),
       hasher,
       wanted,
     );
@@ -170,16 +173,28 @@ export class DataGroup {
       sessions,
       items,
       transactions,
+      journals,
       purge,
       activated,
     });
-    const timeEntries = new TimeEntries({ store, group, shards, records, sessions, watches, locks, backups });
+    const timeEntries = new TimeEntries({
+      store,
+      group,
+      shards,
+      records,
+      sessions,
+      watches,
+      locks,
+      backups,
+      journals,
+    });
 
     this.transactions = transactions;
     this.reservations = new ReservationGate(shards, transactions);
     this.polls = new PollReader(lookup, shards, watches);
     this.locks = locks;
     this.backups = backups;
+    this.journals = journals;
     this.prefetcher = new Prefetcher(store, shards, group);
     this.tier = new TierReader(store, group, shards, items, wanted);
     this.wanted = wanted;
@@ -206,6 +221,7 @@ export class DataGroup {
       evictions: this.evictions,
       moves,
       backups,
+      journals,
       splits,
       tiers: new TierApplier({ store, hasher, writer, group, shards, items }),
     });
@@ -232,6 +248,7 @@ export class DataGroup {
     this.transactions.load(shard);
     this.#watches.load(shard);
     this.locks.load(shard);
+    if (supports(this.#group.format, 'journals')) this.journals.load(shard);
     loadMarker(this.#systemItems, shard);
     loadSplitPoints(this.#store, shard);
   }
@@ -280,15 +297,20 @@ export class DataGroup {
 
   /** Handles a request from a move's target, using this replica's applied state. */
   answer(request: CopyRequestBody): MoveReply {
-    this.#sessions.flush();
+    this.#flushItems();
     return this.#moves.answer(request);
   }
 
   /** Writes the state that `apply` buffered in memory. Called before the storage transaction ends. */
   flush(): void {
-    this.#sessions.flush();
+    this.#flushItems();
     this.#shards.flush(this.#store);
     this.#group.flush();
+  }
+
+  #flushItems(): void {
+    this.#sessions.flush();
+    this.journals.flush();
   }
 
   /** Total size of the expired records looked up. The size of a get response does not reflect this work. */
@@ -339,7 +361,7 @@ export class DataGroup {
 
   /** Writes the log time and all shard records, which include their digests. Equal on all replicas at equal indexes. */
   writeSummary(out: Writer): void {
-    this.#sessions.flush();
+    this.#flushItems();
     out.u53(this.#group.time);
     for (const shard of this.#shards.known) {
       if (!isKnown(shard)) continue;
@@ -352,7 +374,7 @@ export class DataGroup {
   digest(number: number): ShardDigests | undefined {
     const shard = this.#shards.get(number);
     if (shard === undefined || shard.state === ShardState.absent) return undefined;
-    this.#sessions.flush();
+    this.#flushItems();
     return { records: shard.records.value(), rows: shard.rows.value() };
   }
 }

@@ -6,6 +6,8 @@ import {
   type Eviction,
   emptyCommand,
   features,
+  type JournalEntry,
+  journalRequest,
   type MoveEntry,
   MoveStep,
   NO_SESSION,
@@ -74,6 +76,14 @@ export function backupEntry(step: BackupEntry): Uint8Array {
   const out = new Writer(32);
   beginEntry(out, EntryBody.backup, 0, 2);
   writeBackupRequest(out, step);
+  return out.finish();
+}
+
+/** Encodes a log entry that changes the journals of a group. */
+export function journalEntry(step: JournalEntry): Uint8Array {
+  const out = new Writer(64);
+  beginEntry(out, EntryBody.journal, 0, features.journals);
+  journalRequest.write(out, step);
   return out.finish();
 }
 

@@ -7,6 +7,7 @@ export { DataGroup } from './data-group.ts';
 export {
   backupEntry,
   evictionEntry,
+  journalEntry,
   moveEntry,
   recoveryEntry,
   splitEntry,

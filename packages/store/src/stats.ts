@@ -4,6 +4,7 @@ import type { TransactionCounts } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
+import type { JournalStats } from './backup/journal-service.ts';
 import type { CompactionStats } from './compaction/compaction-driver.ts';
 import type { EvidenceStats } from './evidence/evidence.ts';
 import type { Health } from './health.ts';
@@ -41,6 +42,7 @@ export interface StoreStats {
   readonly moves: MoveStats;
   readonly watches?: WatchStats;
   readonly backups?: BackupStats;
+  readonly journals?: JournalStats;
   readonly integrity: Readonly<IntegrityStats>;
   readonly compaction?: CompactionStats;
   readonly tiering?: TierStats;

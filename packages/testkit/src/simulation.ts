@@ -358,8 +358,7 @@ class Simulation {
     const { clients = CLIENTS, workersPerClient = CALLERS, sabotage } = this.#options;
     const { thinkMs, bursts } = this.#schedule.shape;
     const few = sequentialKeySpace(this.#schedule.shape);
-    const backups = this.#coordination?.startBackups();
-    if (backups !== undefined) this.#workers.push(backups);
+    this.#workers.push(...(this.#coordination?.startBackups() ?? []));
     for (let number = 1; number <= clients; number++) {
       if (this.#coordination !== undefined) {
         this.#workers.push(this.#coordination.startClient(`c${number}`, workersPerClient, thinkMs));

@@ -43,6 +43,8 @@ export * from './auth/messages.ts';
 export * from './auth/policy.ts';
 export * from './backup/backup-items.ts';
 export * from './backup/backup-messages.ts';
+export * from './backup/journal.ts';
+export * from './backup/journal-messages.ts';
 export * from './backup/restore.ts';
 export * from './config/cluster-id.ts';
 export * from './config/config.ts';

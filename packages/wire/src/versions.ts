@@ -70,6 +70,8 @@ export const features = {
   countReads: 4,
   /** An intent stores increments instead of their results, and shares their keys with other intents. */
   sharedCounters: 4,
+  /** Journal entries and frames, and the items of a shard's journal. */
+  journals: 4,
   /** The command `limitUser`, and the rate limits in the records of users. */
   userLimits: 4,
   /** `tierInit` can replace a destination to which nothing refers. */

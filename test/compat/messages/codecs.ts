@@ -64,6 +64,8 @@ export const codecs: Readonly<Record<string, Codec>> = {
       wire.readUpgradeStatus({ state: 'ready', format: 1, targetFormat: 2, groups: 3, blockers: [], lists }),
   },
   backupRequest: part(wire.writeBackupRequest, wire.readBackupRequest),
+  journalRequest: wire.journalRequest,
+  pointHeader: wire.pointHeader,
   markedShards: part(wire.writeMarkedShards, wire.readMarkedShards),
   shardPositions: part(wire.writeShardPositions, wire.readShardPositions),
   restoreState: { encode: wire.encodeRestoreState, decode: wire.decodeRestoreState },

@@ -1,6 +1,8 @@
 import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
 
+const journal = changeOf('kv/backup/journal.ts');
+const journals = changeOf('client/core/backup/journals.ts');
 const mark = changeOf('kv/backup/mark.ts');
 const pages = changeOf('kv/backup/page-reader.ts');
 const restore = changeOf('kv/restore/applier.ts');
@@ -83,7 +85,7 @@ const rows: readonly Row[] = [
     'a write hold ends even if its client never confirms',
     ['bounded time'],
     cluster,
-    service('now() + backupLimits.hold', 'now() + 10 * backupLimits.hold'),
+    service('attempt, backupLimits.hold', 'attempt, 10 * backupLimits.hold'),
   ],
   [
     'backup-marks-a-restoring-shard',
@@ -98,6 +100,27 @@ const rows: readonly Row[] = [
     ['excludes a restore'],
     cluster,
     restore('if (shard.mark !== undefined) return MARKED;', ''),
+  ],
+  [
+    'point-not-confirmed',
+    'a restore point counts only if no journal has grown since its pause',
+    ['backup', 'bank'],
+    { ...backup, thinkMs: 5 },
+    journals('position === before.position', 'position >= before.position'),
+  ],
+  [
+    'point-loses-expiry',
+    'the journal records the expiry time of each record',
+    ['backup'],
+    backup,
+    journal('expiresAt: item.expiresAt', 'expiresAt: 0'),
+  ],
+  [
+    'point-misses-transactions',
+    'the journal records intents and decisions',
+    ['bank'],
+    backup,
+    journal('!isInBackups(item)', 'item.kind !== ItemKind.record'),
   ],
 ];
 

@@ -6,9 +6,11 @@ import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { loadConfig } from '../../../packages/server/src/config/index.ts';
 import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
 import { outputOf } from '../../support/process/application.ts';
+import { nextPoint, startArchiver } from '../../support/process/archiver.ts';
 import { call } from '../../support/process/in-process.ts';
 import { freePorts, removeDirectories } from '../../support/process/resources.ts';
-import { endAll, Running, root } from '../../support/process/running.ts';
+import { endAll, Running, root, testedBinary } from '../../support/process/running.ts';
+import { Server } from '../../support/process/server.ts';
 import { makeShellContext, runProgram, type ShellContext } from '../../support/process/shell.ts';
 
 // Follows `docs/operations/production.md` on loopback. Neither systemd nor a container engine runs, so the tests
@@ -137,8 +139,9 @@ async function expectRunbookRestoresKeys(): Promise<void> {
 
   const runbook = read('docs/runbooks/keys-deleted.md').replace(/^ID=.*/m, `ID=${id}`);
   const blocks = snippetsOf(runbook, 'sh').map(({ code }) => code);
-  expect(blocks).toHaveLength(7);
-  const [setup = '', list = '', choice = '', plan = '', restore = '', reset = '', select = ''] = blocks;
+  expect(blocks).toHaveLength(8);
+  const [setup = '', list = '', choice = '', plan = '', restore = '', reset = '', select = '', toTime = ''] =
+    blocks;
   expect(await outputOf(paste(setup, list, choice, plan, restore))).toContain('would create orders/a');
   expect(await contents()).toEqual(['a=tea', 'b=newer', 'c=newer']);
   await outputOf(paste(setup, choice, reset));
@@ -162,6 +165,27 @@ async function expectRunbookRestoresKeys(): Promise<void> {
   );
   expect(await call(asShop)).toMatchObject({ code: 0 });
   expect(await contents()).toEqual(['a=tea', 'b=rice']);
+
+  const args = [
+    'backup',
+    'follow',
+    ...flags,
+    '--tls-cert',
+    cert,
+    '--tls-key',
+    key,
+    '--every',
+    '200ms',
+    '--json',
+  ];
+  const archiver = new Server({ id: 'archiver', binary: testedBinary, args });
+  await startArchiver(archiver);
+  await orders.put('d', 'salt');
+  const time = await nextPoint(archiver, () => orders.put('a', 'tea'));
+  await nextPoint(archiver, () => orders.deleteRange({ prefix: '' }));
+  await outputOf(paste(setup, toTime.replace(/^TIME=.*/m, `TIME=${time}`)));
+  expect(await contents()).toEqual(['a=tea', 'b=rice', 'd=salt']);
+  await archiver.stop();
 }
 
 test('the commands for one machine start a secured cluster, where the runbook restores deleted keys', async () => {

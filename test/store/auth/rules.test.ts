@@ -142,8 +142,10 @@ test('a frame without a rule gets no answer, and polls and backups are denied', 
     writePoll(out, { request: 1, gid: 1, mayWait: true, bytesMax: 1_000, filter, positions }),
   );
   client.frame(FrameKind.backup, (out) => out.u32(2));
+  client.frame(FrameKind.journal, (out) => out.u32(3));
   cluster.run(100);
   expect([...client.batches.values()].map(({ status }) => status)).toEqual([
+    BatchStatus.denied,
     BatchStatus.denied,
     BatchStatus.denied,
   ]);

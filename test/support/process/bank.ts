@@ -1,5 +1,5 @@
 import { type Db, FlotillaError, type KeyRecord } from '@flotilla/client';
-import { until } from './waits.ts';
+import { pause, until } from './waits.ts';
 
 /**
  * Concurrent transfers between accounts in all shards. Each transfer writes a receipt in the same transaction, so the
@@ -9,6 +9,8 @@ import { until } from './waits.ts';
 export interface BankOptions {
   /** At most 1,000. */
   readonly accounts: number;
+  /** The pause of a caller after each transfer. */
+  readonly pauseMs?: number;
 }
 
 const ACCOUNTS = 'bank/account/';
@@ -32,6 +34,7 @@ export class Bank {
   /** Error counts by code and outcome. */
   readonly refusals = new Map<string, number>();
   readonly #db: Db;
+  readonly #pauseMs: number;
   readonly #accounts: readonly string[];
   /** By receipt key. A transfer in progress is `unknown`. */
   readonly #outcomes = new Map<string, Outcome>();
@@ -41,8 +44,9 @@ export class Bank {
   /** An error without an outcome. `more` and `stop` throw it. */
   #defect: unknown;
 
-  private constructor(db: Db, accounts: readonly string[]) {
+  private constructor(db: Db, accounts: readonly string[], pauseMs: number) {
     this.#db = db;
+    this.#pauseMs = pauseMs;
     this.#accounts = accounts;
     this.openingTotal = accounts.length * OPENING_BALANCE;
   }
@@ -50,7 +54,7 @@ export class Bank {
   static async open(db: Db, options: BankOptions): Promise<Bank> {
     const accounts = Array.from({ length: options.accounts }, (_, at) => `${ACCOUNTS}${at}`);
     await db.atomic({ writes: accounts.map((key) => ({ type: 'put', key, value: `${OPENING_BALANCE}` })) });
-    return new Bank(db, accounts);
+    return new Bank(db, accounts, options.pauseMs ?? 0);
   }
 
   /** The receipt keys of the transfers acknowledged so far. */
@@ -124,6 +128,7 @@ export class Bank {
         await this.#transfer(key, this.#receiptOf(number));
         this.#outcomes.set(key, 'acknowledged');
         this.#acknowledged.push(key);
+        if (this.#pauseMs > 0) await pause(this.#pauseMs);
       } catch (error) {
         // A failing test closes its client. Calls then fail immediately, so looping would starve all timers.
         if (!(error instanceof FlotillaError) || error.code === 'FLOTILLA_CLOSED') {

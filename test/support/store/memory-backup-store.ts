@@ -1,13 +1,20 @@
-import type { BackupStore } from '@flotilla/client';
+import type { ArchiveStore } from '@flotilla/client';
 
-export function memoryStore(): BackupStore {
-  const files = new Map<string, Uint8Array>();
+export function memoryStore(files: Map<string, Uint8Array> = new Map()): ArchiveStore {
+  const within = (directory: string): [string, Uint8Array][] =>
+    [...files].filter(([name]) => name.startsWith(`${directory}/`));
   return {
     write: async (name, data) => void files.set(name, Buffer.concat(await Array.fromAsync(data))),
     async *read(name) {
       const file = files.get(name);
       if (file === undefined) throw Object.assign(new Error(name), { code: 'ENOENT' });
       yield file;
+    },
+    directories: async () => [...new Set([...files.keys()].map((name) => name.split('/')[0] as string))],
+    files: async (directory) => within(directory).map(([name, { length }]) => ({ name, bytes: length })),
+    delete: async (name) => void files.delete(name),
+    async deleteDirectory(directory) {
+      for (const [name] of within(directory)) files.delete(name);
     },
   };
 }

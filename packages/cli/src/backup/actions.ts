@@ -8,9 +8,12 @@ import { openSource } from '../restore/open-source.ts';
 import { type Column, tableLines } from '../text/table.ts';
 import { type Listed, listBackups } from './catalog.ts';
 import { createBackup } from './create.ts';
+import { durationOption, follow, unfollow } from './follow.ts';
 import { readKeyFile } from './key-file.ts';
+import { printPeriods } from './list-periods.ts';
 import { openDestination } from './open-store.ts';
-import { planPrune, readRevisions, removeBackup, verifySuccessor } from './prune.ts';
+import { listInstants } from './periods.ts';
+import { planPrune, readRevisions, removeBackup, retainedBackups, verifySuccessor } from './prune.ts';
 
 /** The actions of `flotilla backup`. */
 
@@ -65,12 +68,14 @@ function rowOf(backup: Listed): string[] {
 const list: Action = async ({ output }, location, options) => {
   const store = await openDestination(output, location, options);
   const backups = await listBackups(store);
+  const instants = await listInstants(store, backups);
   if (output.json) {
     for (const backup of backups) await output.value(backup);
-    return;
+    return printPeriods(output, instants);
   }
   if (backups.length === 0) output.note(`there are no backups in ${store.location}`);
   else for (const line of tableLines(columns, backups.map(rowOf))) await output.line(line);
+  await printPeriods(output, instants);
   for (const backup of backups) if (backup.state === 'unreadable') output.note(`warning: ${backup.problem}`);
 };
 
@@ -86,13 +91,24 @@ const verify: Action = async ({ output }, location, options) => {
 };
 
 const prune: Action = async ({ output }, location, options) => {
-  const keep = options.keep === undefined ? 0 : numberOf(String(options.keep), 'a number of backups');
+  const keepForMs = durationOption(options, 'keepFor');
+  const keep =
+    options.keep === undefined
+      ? Number(keepForMs !== undefined)
+      : numberOf(String(options.keep), 'a number of backups');
   if (keep < 1)
-    throw new CommandFailure('backup prune needs --keep with a number of 1 or more, like --keep 7');
+    throw new CommandFailure(
+      'backup prune needs --keep with a number of 1 or more, like --keep 7, or a period, like --keep-for 7d',
+    );
   const plan = options.plan === true;
   const store = await openDestination(output, location, options);
   const backups = await listBackups(store);
-  const planned = planPrune(backups, await readRevisions(store, backups), keep, Date.now());
+  const now = Date.now();
+  const retained = retainedBackups(
+    await listInstants(store, backups),
+    keepForMs === undefined ? undefined : now - keepForMs,
+  );
+  const planned = planPrune(backups, await readRevisions(store, backups), keep, now, retained);
   for (const id of planned.diverged) {
     const message =
       `backup ${id} is kept, because it has writes that later backups lack. ` +
@@ -113,9 +129,13 @@ const prune: Action = async ({ output }, location, options) => {
     : output.line(`${verb} ${removed.length} of ${plural(backups.length, 'backup')}`));
 };
 
-export const backupActions: Readonly<Record<'create' | 'list' | 'verify' | 'prune', Action>> = {
+export const backupActions: Readonly<
+  Record<'create' | 'list' | 'verify' | 'prune' | 'follow' | 'unfollow', Action>
+> = {
   create,
   list,
   verify,
   prune,
+  follow,
+  unfollow,
 };

@@ -24,6 +24,11 @@ export type Listed =
     }
   | { readonly state: 'unreadable'; readonly id: string; readonly problem: string };
 
+/** The time at which a backup started. Its directory exists briefly before its first file. */
+export function startTime(id: string): number {
+  return Date.parse(id.replace(/^(....)(..)(..)T(..)(..)(.{6}Z).*/, '$1-$2-$3T$4:$5:$6'));
+}
+
 /** Returns the IDs of the backups, oldest first. Other directories in the destination are ignored. */
 async function backupIds(store: Destination): Promise<string[]> {
   return (await store.directories()).filter(isBackupId).sort();

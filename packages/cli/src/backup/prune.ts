@@ -2,16 +2,12 @@ import { BackupError, type BackupInfo, openBackup, readBackupRevisions } from '@
 import { CommandFailure, ExitCode } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
-import { chainOf, type Listed } from './catalog.ts';
+import { chainOf, type Listed, startTime } from './catalog.ts';
 import type { Destination } from './destination.ts';
+import { type Instant, isPoint } from './periods.ts';
 
 /** An incomplete backup counts as in progress until nothing has been written to it for this long. */
 export const ABANDONED_AFTER_MS: number = 24 * 3_600_000;
-
-/** The time at which a backup started. Its directory exists briefly before its first file. */
-function startTime(id: string): number {
-  return Date.parse(id.replace(/^(....)(..)(..)T(..)(..)(.{6}Z).*/, '$1-$2-$3T$4:$5:$6'));
-}
 
 /** The revisions of the shards in each backup that has a manifest, by ID. */
 type Revisions = ReadonlyMap<string, readonly number[]>;
@@ -42,14 +38,28 @@ function continues(later: readonly number[] = [], earlier: readonly number[] = [
 }
 
 /**
+ * Returns the backups that are needed to restore each cluster to any time from `since` on. The one with a cluster's newest
+ * point is always among them, because an archiver may still append to it.
+ */
+export function retainedBackups(instants: readonly Instant[], since: number | undefined): Set<string> {
+  const ordered = instants.filter(({ isBroken }) => !isBroken).sort((left, right) => left.time - right.time);
+  const needed = [...Map.groupBy(ordered, ({ clusterId }) => clusterId).values()].flatMap((own) => {
+    const first = since === undefined ? own.length : own.findLastIndex(({ time }) => time <= since);
+    return [own.findLast(isPoint), ...own.slice(Math.max(0, first))];
+  });
+  return new Set(needed.flatMap((instant) => instant?.backupId ?? []));
+}
+
+/**
  * Chooses the backups to remove: those that `keep` complete backups of their cluster continue, and abandoned ones that a
- * complete backup follows. The bases of all others are kept.
+ * complete backup follows. The bases of all others are kept, and so is every backup in `retained`.
  */
 export function planPrune(
   backups: readonly Listed[],
   revisions: Revisions,
   keep: number,
   now: number,
+  retained: ReadonlySet<string> = new Set(),
 ): PrunePlan {
   const kept = new Set<Listed>();
   /** Newest first. */
@@ -73,9 +83,9 @@ export function planPrune(
       // A backup from a clock that was ahead is kept without counting. Otherwise it would displace all later ones.
       const later = counted.filter(({ clusterId }) => clusterId === backup.clusterId);
       const continuing = later.filter(({ id }) => continues(revisions.get(id), revisions.get(backup.id)));
-      if (continuing.length >= keep) successor = continuing[0];
+      if (continuing.length >= keep && !retained.has(backup.id)) successor = continuing[0];
       else {
-        if (later.length >= keep) diverged.push(backup.id);
+        if (later.length >= keep && continuing.length < keep) diverged.push(backup.id);
         if (backup.state === 'complete') counted.push(backup);
       }
     }

@@ -9,6 +9,12 @@ test.each([
   ['prune backups --keep 0', 'needs --keep'],
   ['prune backups --keep 7d', 'not a number of backups'],
   ['verify backups --id ../other', 'is not a backup ID'],
+  ['prune backups --keep-for 7', '--keep-for: "7" is not a duration'],
+  ['follow backups --incremental', '--incremental is an option of backup create'],
+  ['follow backups --every often', '--every: "often" is not a duration'],
+  ['follow', 'needs a destination'],
+  ['unfollow backups', 'takes no destination'],
+  ['verify backups --at 2026-01-15T14:30', 'has no time zone'],
   ['create gs://bucket', 'use a directory or s3://BUCKET/PREFIX'],
 ])('backup %s is refused', async (line, text) => {
   const result = await runInProcess(['backup', ...line.split(' ')]);

@@ -5,7 +5,7 @@ import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 
-/** Verifies the backup that `sourceFlags` select, and returns its contents. */
+/** Verifies the backup or the restore point that `sourceFlags` select, and returns its contents. */
 export async function openSource(
   output: Output,
   dest: string,
@@ -15,18 +15,21 @@ export async function openSource(
 ): Promise<RestoreSource> {
   // Loaded lazily, to keep the client out of other commands.
   const { isBackupId, openBackup } = await import('@flotilla/client');
-  const { latestBackupId } = await import('../backup/catalog.ts');
+  const { chooseSource } = await import('./choose-source.ts');
+  const { openPoint } = await import('./open-point.ts');
   const verifyKey = readKeyFile('--verify-key', options.verifyKey);
   const store = await openDestination(output, dest, options, signal);
-  const id = (options.id as string | undefined) ?? (await latestBackupId(store));
+  const id = await chooseSource(output, store, options);
   if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
   const progress = new LoggedProgress(output, 'verifying');
-  const source = await openBackup(store, id, {
-    signal,
-    verifyKey,
-    deferChecks,
-    onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
-  }).finally(() => progress.clear());
+  const source = id.includes('/point-')
+    ? await openPoint(output, store, id, { signal, verifyKey })
+    : await openBackup(store, id, {
+        signal,
+        verifyKey,
+        deferChecks,
+        onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
+      }).finally(() => progress.clear());
   if (source.signature === 'unchecked' && !output.json)
     output.note('warning: the signature of this backup was not checked: add --verify-key');
   return source;

@@ -4,6 +4,7 @@ import type { Flags } from '../flags.ts';
 /** The flags that `openSource` reads. Every command that takes data from a backup has all of them. */
 export const sourceFlags: Flags = {
   id: ['--id <id>', 'the backup to read (default: the latest)'],
+  at: ['--at <time>', 'read the last restore point at or before 2026-01-15T14:30:00Z, "10m ago" or latest'],
   verifyKey: ['--verify-key <file>', 'require a signature by this public key'],
   ...destinationFlags,
 };

@@ -70,6 +70,19 @@ export async function verifyChain(
     records: (shard, prefix) => mergeRecords(store, chain, shard, prefix),
   };
   if (options.deferChecks === true) return source;
+  await verifySource(source, options, (shard) =>
+    corruptFile(shardFileName(id, shard, 'records'), "its records do not match the shard's digest"),
+  );
+  return source;
+}
+
+/** Reads all of a source, and compares the records of each shard with its digest. */
+export async function verifySource(
+  source: RestoreSource,
+  options: BackupWorkOptions,
+  mismatch: (shard: number) => Error,
+): Promise<void> {
+  const id = source.backupId;
   const hasher = await sharedHasher();
   await eachShard({ id, phase: 'verifying' }, source.shards, options, async (mark, advance) => {
     const digest = new RecordDigest(hasher);
@@ -81,11 +94,7 @@ export async function verifyChain(
     }
     const { hi, lo } = digest.value();
     if (count !== mark.records || hi !== mark.recordDigest.hi || lo !== mark.recordDigest.lo)
-      throw corruptFile(
-        shardFileName(id, mark.shard, 'records'),
-        "its records do not match the shard's digest",
-      );
+      throw mismatch(mark.shard);
     for await (const _ of source.systemItems(mark.shard)) advance(0);
   });
-  return source;
 }

@@ -36,7 +36,7 @@ const BLOCK_HEAD_BYTES = 2 * limits.keyBytes;
 const compress = promisify(brotliCompress);
 const decompress = promisify(brotliDecompress);
 
-async function encodeBlock(pages: Uint8Array): Promise<Uint8Array> {
+export async function encodeBlock(pages: Uint8Array): Promise<Uint8Array> {
   const params = { [constants.BROTLI_PARAM_QUALITY]: QUALITY };
   const compressed = await compress(pages, { params, chunkSize: BLOCK_BYTES });
   const block = new Writer(LENGTH_BYTES + compressed.length);
@@ -100,7 +100,7 @@ async function* checkedChunks(
 }
 
 /** Yields the compressed contents of each block, valid until the next one is requested. */
-async function* splitBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* splitBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const block = new Writer();
   let wanted = LENGTH_BYTES;
   for await (const chunk of chunks) {
@@ -123,7 +123,7 @@ async function* splitBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<U
   if (block.length > 0) throw new DecodeError('it ends within a block');
 }
 
-async function decodeBlock(block: Uint8Array): Promise<Uint8Array> {
+export async function decodeBlock(block: Uint8Array): Promise<Uint8Array> {
   try {
     return plainBytes(await decompress(block, { maxOutputLength: BLOCK_BYTES_MAX, chunkSize: BLOCK_BYTES }));
   } catch (cause) {

@@ -37,6 +37,14 @@ export async function writeFile(
   }
 }
 
+export async function callStore<T>(action: string, call: () => Promise<T>): Promise<T> {
+  try {
+    return await call();
+  } catch (cause) {
+    throw storageError(action, cause);
+  }
+}
+
 export async function readJson(store: BackupStore, name: string): Promise<unknown> {
   const decoder = new TextDecoder();
   let text = '';

@@ -1,5 +1,7 @@
 export { Cut } from './backup/cut.ts';
 export type { Answer } from './backup/group-call.ts';
+export { type JournalPositions, journalReads, journalsContinue } from './backup/journal-positions.ts';
+export { type JournalSurvey, Journals } from './backup/journals.ts';
 export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
 export * from './deprecated.ts';

@@ -301,6 +301,22 @@ export const openBackupRules: OptionRules = {
   essential: ['verifyKey'],
 };
 
+export const openPointRules: OptionRules = {
+  names: ['temporaryFile', 'verifyKey', 'onProgress', 'signal'],
+  essential: ['verifyKey'],
+};
+
+export const followRules: OptionRules = {
+  names: ['to', 'every', 'fullEvery', 'signKey', 'onEvent', 'onProgress', 'signal'],
+  essential: ['to', 'every', 'fullEvery', 'signKey'],
+  harmful: adviceByName({
+    'an archiver has no dry run, and would be started': PREVIEWS,
+    'a restore point contains the whole cluster': 'prefix keys',
+    'use signal: AbortSignal.timeout(ms)': 'timeout',
+  }),
+  suggest: () => 'use { to: store }',
+};
+
 export const scaleRules: OptionRules = {
   names: ['without', 'stores', 'groups', 'plan', 'onStep', 'onProgress', ...call],
   booleans: ['plan'],

@@ -44,7 +44,7 @@ export class Mark {
   }
 }
 
-function isInBackups({ kind, name }: ItemHandle): boolean {
+export function isInBackups({ kind, name }: ItemHandle): boolean {
   if (kind !== ItemKind.system) return kind === ItemKind.record;
   return name[0] === SystemItemType.intent || name[0] === SystemItemType.decision;
 }

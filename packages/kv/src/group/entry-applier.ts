@@ -4,7 +4,9 @@ import {
   type EntryHead,
   entryBodyOf,
   isBackupRead,
+  isJournalEntry,
   isSupportedFormat,
+  journalRequest,
   MoveAnswer,
   readBackupRequest,
   readEntryHead,
@@ -18,6 +20,7 @@ import {
   writeRefused,
 } from '@flotilla/wire';
 import type { BackupTable } from '../backup/backup-table.ts';
+import type { JournalTable } from '../backup/journal-table.ts';
 import type { BatchApplier } from '../commands/batch.ts';
 import { isWellFormedBatch } from '../commands/batch-validation.ts';
 import type { LockTable } from '../locks/lock-table.ts';
@@ -44,6 +47,7 @@ export interface EntryApplierOptions {
   readonly evictions: Evictions;
   readonly moves: MoveApplier;
   readonly backups: BackupTable;
+  readonly journals: JournalTable;
   readonly splits: SplitApplier;
   readonly tiers: TierApplier;
 }
@@ -91,6 +95,9 @@ export class EntryApplier {
         break;
       case EntryBody.backup:
         this.#applyBackup(index, entry, head, out);
+        break;
+      case EntryBody.journal:
+        this.#applyJournal(entry, head);
         break;
       case EntryBody.split:
         this.#applySplit(index, entry, head);
@@ -145,6 +152,13 @@ export class EntryApplier {
     this.#options.backups.apply(index, step, out);
   }
 
+  #applyJournal(entry: Uint8Array, head: EntryHead): void {
+    const step = tryDecode(() => journalRequest.read(new Reader(entry, head.bodyAt)));
+    if (step === undefined || !isJournalEntry(step)) return;
+    this.#options.group.advanceTime(head.stamp);
+    this.#options.journals.apply(step);
+  }
+
   #applySplit(index: number, entry: Uint8Array, head: EntryHead): void {
     const step = tryDecode(() => readSplitEntry(new Reader(entry, head.bodyAt)));
     if (step === undefined) return;
@@ -172,6 +186,7 @@ export class EntryApplier {
     }
     const { group, moves, shards, watches, locks } = this.#options;
     group.advanceTime(head.stamp);
+    shards.get(step.shard)?.journal?.flush();
     const outcome = moves.apply(index, step, group.time, group.format, out !== undefined);
     watches.afterMove(shards.get(step.shard));
     locks.afterMove(shards.get(step.shard));

@@ -1,6 +1,7 @@
 import type { StateStore } from '@flotilla/ports';
 import { limits, type TimeShare } from '@flotilla/wire';
 import type { BackupTable } from '../backup/backup-table.ts';
+import type { JournalTable } from '../backup/journal-table.ts';
 import { timeEntry } from '../entries.ts';
 import type { LockTable } from '../locks/lock-table.ts';
 import { countExpired, findNextDue, removeExpired } from '../records/expiry.ts';
@@ -20,9 +21,10 @@ export interface TimeEntriesOptions {
   readonly watches: WatchTable;
   readonly locks: LockTable;
   readonly backups: BackupTable;
+  readonly journals: JournalTable;
 }
 
-/** Plans and applies time entries, which remove what has expired: records, session rows, feeds, events, waiters and marks. */
+/** Plans and applies time entries, which remove what has expired: records, session rows, feeds, events, waiters, marks and journal chunks. */
 export class TimeEntries {
   readonly #options: TimeEntriesOptions;
   /** First shard of the next time entry. Rotates so that busy shards cannot starve the others. */
@@ -33,11 +35,12 @@ export class TimeEntries {
   }
 
   apply(index: number, shares: readonly TimeShare[]): void {
-    const { store, group, shards, records, sessions, watches, locks, backups } = this.#options;
+    const { store, group, shards, records, sessions, watches, locks, backups, journals } = this.#options;
     sessions.flush();
     let left = limits.removedBytes;
     let watchItemsLeft: number = limits.timeEntryItems;
     let waitersLeft: number = limits.timeEntryItems;
+    let chunksLeft: number = limits.timeEntryItems;
     for (const share of shares) {
       const shard = shards.get(share.shard);
       if (shard === undefined || !mayExpire(shard)) continue;
@@ -46,6 +49,7 @@ export class TimeEntries {
       left -= removeExpired(store, records, sessions, shard, now, group.format, share.items, left);
       watchItemsLeft -= watches.expire(shard, now, watchItemsLeft);
       waitersLeft -= locks.expire(shard, now, waitersLeft);
+      chunksLeft -= journals.trim(shard, chunksLeft);
       if (left <= 0) return;
     }
   }
@@ -83,7 +87,7 @@ export class TimeEntries {
     return timeEntry(shares, stamp);
   }
 
-  /** Feeds, events, waiters and marks do not use the item limit of a time entry, so together they count as one item. */
+  /** Feeds, events, waiters, marks and chunks do not use the item limit of a time entry, so together they count as one item. */
   #countDue(shard: Shard, now: number, itemsMax: number): number {
     const { store, group } = this.#options;
     const upkeep = upkeepDueAt(shard) <= now ? 1 : 0;
@@ -103,8 +107,9 @@ function mayExpire({ state, restoring }: Shard): boolean {
   return state === ShardState.serving && restoring === undefined;
 }
 
-/** When a feed, an event, a waiter or the mark of the shard expires next. */
-function upkeepDueAt({ feeds, queues, mark }: Shard): number {
+/** When a feed, an event, a waiter, a chunk of the journal or the mark of the shard expires next. */
+function upkeepDueAt({ feeds, queues, mark, journal }: Shard): number {
+  if (journal !== undefined && journal.obsoleteChunks > 0) return 0;
   return Math.min(
     feeds?.dueAt ?? Number.POSITIVE_INFINITY,
     queues?.dueAt ?? Number.POSITIVE_INFINITY,

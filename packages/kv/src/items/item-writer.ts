@@ -27,7 +27,7 @@ import { ItemHandle } from './item-handle.ts';
  * therefore write through this class. A caller has two duties: it advances the shard's revision first, and it passes a handle
  * that describes the item as it is stored now.
  *
- * A change takes these steps. Steps 1, 2, 4 and 5 each test one field of the shard, and do nothing while it is undefined.
+ * A change takes these steps. All but step 3 test one field of the shard, and do nothing while it is undefined.
  *
  * 1. Move (`openExport`). The item's entry in the change index moves to the new revision. The former entry is found by the
  *    former revision, so this comes before step 3.
@@ -38,6 +38,8 @@ import { ItemHandle } from './item-handle.ts';
  * 5. Watch (`feeds`). A change of a matching record appends an event. Two events cannot share a revision, so an event may
  *    advance the shard's. A write reports its event's revision as the record's version, so it reserves that revision before it
  *    encodes the record. A removal emits its event before step 1, so that its tombstone has the final revision.
+ * 6. Journal (`journal`). A change of a record, an intent or a decision is appended. It takes no revision, so its order with step 5
+ *    does not matter. The journal's chunks are system items, which enter this class again.
  *
  * Two consequences are easy to miss:
  *
@@ -125,6 +127,7 @@ export class ItemWriter {
     if (mark !== undefined) mark.saveImage(this.#store, item);
     this.#replaceIn(shard, item, stored);
     if (split !== undefined) this.#mirror(split, item, stored);
+    shard.journal?.append(item, stored, shard.revision);
   }
 
   /**

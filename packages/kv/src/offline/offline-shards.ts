@@ -72,7 +72,7 @@ function serve(
   const items = new SystemItems(store, hasher, new ItemWriter(store, hasher, new ChangeIndex(store)));
   const mayLackDepth = shard.state === ShardState.absent || shard.staging?.isComplete === false;
   if (shard.state === ShardState.absent) shard.activateEmpty(fence, epoch, index);
-  if (shard.state === ShardState.importing) dropWatchItems(items, shard);
+  if (shard.state === ShardState.importing) dropHistories(items, shard);
   shard.recover(fence, epoch, revision);
   if (!mayLackDepth) return;
   loadSplitPoints(store, shard);
@@ -80,11 +80,16 @@ function serve(
 }
 
 /**
- * Deletes the feeds and events of a shard. The items of a staged copy are from different revisions, so its history
+ * Deletes the feeds, events and journal of a shard. The items of a staged copy are from different revisions, so its history
  * may have gaps.
  */
-function dropWatchItems(items: SystemItems, shard: Shard): void {
-  for (const type of [SystemItemType.feed, SystemItemType.event]) {
+function dropHistories(items: SystemItems, shard: Shard): void {
+  for (const type of [
+    SystemItemType.feed,
+    SystemItemType.event,
+    SystemItemType.journal,
+    SystemItemType.journalChunk,
+  ]) {
     const ids: Uint8Array[] = [];
     items.scan(shard, type, EMPTY_BYTES, (id) => ids.push(id.slice()) > 0);
     for (const id of ids) items.delete(shard, type, id);

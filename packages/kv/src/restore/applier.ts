@@ -18,6 +18,7 @@ import {
   writeRefused,
   writeWait,
 } from '@flotilla/wire';
+import type { JournalTable } from '../backup/journal-table.ts';
 import { cursorAt } from '../items/cursor.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import { RecordBatch } from '../items/record-batch.ts';
@@ -54,6 +55,7 @@ export interface RestoreApplierOptions {
   readonly records: RecordTable;
   readonly items: SystemItems;
   readonly watches: WatchTable;
+  readonly journals: JournalTable;
   /** The group's current format. */
   readonly format: () => number;
 }
@@ -133,6 +135,7 @@ export class RestoreApplier {
     if (marker === undefined && (!isEmpty(shard) || shard.revision !== ifRevision)) return undefined;
     // Records with old versions would appear in the pages of a running backup.
     if (shard.mark !== undefined) return MARKED;
+    this.#options.journals.close(shard);
     shard.revision = Math.max(shard.revision, revisionFloor);
     shard.timeFloor = Math.max(shard.timeFloor, timeFloor);
     const begun = marker ?? { phase: RestorePhase.loading, backupId, lastKey: EMPTY_BYTES };

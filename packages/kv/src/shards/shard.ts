@@ -1,5 +1,6 @@
 import { assert, compareBytes, must } from '@flotilla/base';
 import type { SplitPoint } from '@flotilla/wire';
+import type { Journal } from '../backup/journal.ts';
 import { Mark, type MarkFields } from '../backup/mark.ts';
 import type { ShardQueues } from '../locks/shard-queues.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace, Kind } from '../records/keys.ts';
@@ -125,6 +126,8 @@ export class Shard extends ShardCopy {
   transactions: ShardTransactions | undefined = undefined;
   /** The feeds and events. Undefined if there are none. */
   feeds: ShardFeeds | undefined = undefined;
+  /** The changes for restore points. Undefined if the shard was never followed. */
+  journal: Journal | undefined = undefined;
   /** The waiters for locks. Undefined if there are none. */
   queues: ShardQueues | undefined = undefined;
   /** The ID of the backup that is being restored. While it is set, clients wait and nothing expires. */
@@ -137,6 +140,8 @@ export class Shard extends ShardCopy {
   /** Reads and commands since the group was loaded, and the bytes that they touched. */
   operations = 0;
   trafficBytes = 0;
+  /** The journal of a frozen copy, so that restore points need not wait for its move. A restart forgets it. */
+  frozenJournal: Journal | undefined = undefined;
   /** Whether the stored shard record is out of date. Every change of a replicated field must set it. */
   dirty = false;
   /** The key of the shard record. */
@@ -257,6 +262,8 @@ export class Shard extends ShardCopy {
     this.transactions = undefined;
     this.restoring = undefined;
     this.splitPoints = [];
+    this.frozenJournal = this.journal;
+    this.journal = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;
     this.dirty = true;
   }
@@ -368,6 +375,7 @@ export class Shard extends ShardCopy {
     this.coldBytes = 0;
     this.rowCount = 0;
     this.backupAttempt = 0;
+    this.frozenJournal = undefined;
     this.openExport = undefined;
     this.staging = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;

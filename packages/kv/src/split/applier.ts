@@ -1,5 +1,6 @@
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { limits, type SplitEntry } from '@flotilla/wire';
+import type { JournalTable } from '../backup/journal-table.ts';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import type { Purge } from '../moves/purge.ts';
@@ -19,6 +20,7 @@ export interface SplitApplierOptions {
   readonly sessions: SessionTable;
   readonly items: SystemItems;
   readonly transactions: TransactionTable;
+  readonly journals: JournalTable;
   readonly purge: Purge;
   /** Called for each half when it starts to serve. */
   readonly activated: (shard: Shard) => void;
@@ -37,6 +39,7 @@ export class SplitApplier {
     const shard = shards.get(entry.shard);
     if (shard === undefined || !this.#matches(shard, entry)) return;
     sessions.flush();
+    this.#options.journals.close(shard);
     const split = shard.split ?? shard.openSplit(shard.number + shards.countAt(shard.depth), index);
     const { lower, upper, others } = split.advance(store, hasher, shard, entry.bytesMax);
     writer.insertUnobserved(split.lower, lower);

@@ -5,7 +5,7 @@ import { HASH_BYTES, itemRevision, sealItem } from '../items/item-codec.ts';
 import { isU53, setU53 } from '../records/fields.ts';
 
 /**
- * System items hold the state of sessions, transactions, watches, locks, restores, splits and tiering. Like records, they belong to a shard: they
+ * System items hold the state of sessions, transactions, watches, locks, journals, restores, splits and tiering. Like records, they belong to a shard: they
  * move with it, and its digest of session rows covers them.
  *
  *   name: type u8 · ID      stored: revision u53 · payload · item hash u64
@@ -21,6 +21,8 @@ export const SystemItemType = {
   waiter: 10,
   ages: 12,
   sessionCutoff: 13,
+  journal: 14,
+  journalChunk: 15,
 } as const;
 export type SystemItemType = (typeof SystemItemType)[keyof typeof SystemItemType];
 

@@ -289,6 +289,16 @@ export const metricAreas: readonly MetricArea[] = [
       'Size of the overwritten data that this store keeps for a running backup.',
       ({ stats }) => stats.backups?.imageBytes ?? 0,
     ],
+    [
+      'backup_last_point_timestamp_seconds',
+      'Latest Unix time that restore points cover; absent unless followed.',
+      ({ stats }) => inSeconds(stats.journals?.lastPointMs) ?? [],
+    ],
+    [
+      'backup_journal_bytes',
+      'Size of the changes that this store keeps for restore points.',
+      ({ stats }) => stats.journals?.bytes ?? 0,
+    ],
   ]),
   area('Tiered storage', [
     [

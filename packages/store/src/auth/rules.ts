@@ -37,6 +37,7 @@ export const frameRules: Readonly<Record<number, 'open' | 'by-method' | 'by-key'
   [FrameKind.keyTurn]: 'by-key',
   [FrameKind.pollCancel]: 'open',
   [FrameKind.backup]: 'admin',
+  [FrameKind.journal]: 'admin',
 };
 
 /** Every other flag is a condition, whose outcome reveals the record. */

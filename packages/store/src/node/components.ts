@@ -25,6 +25,9 @@ import { serveAuth } from '../auth/auth-admin.ts';
 import { Authorizer } from '../auth/authorizer.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import { ImageLimiter } from '../backup/image-limiter.ts';
+import { JournalLimiter } from '../backup/journal-limiter.ts';
+import { JournalService } from '../backup/journal-service.ts';
+import { WriteHolds } from '../backup/write-holds.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
@@ -293,8 +296,11 @@ export class StoreComponents {
     register(new LockWaitService(context));
     register(new KeyQueueService(context));
     register(new WatchPolicyDriver(context));
-    register(new BackupService({ ...context, logTime, coldReads: tiering.reads }));
+    const holds = register(new WriteHolds(context));
+    new BackupService({ ...context, logTime, holds, coldReads: tiering.reads }).serve();
     register(new ImageLimiter(context));
+    register(new JournalService({ ...context, logTime, holds }));
+    register(new JournalLimiter(context));
 
     // Monitoring and administration
     this.loads = register(new LoadMeter(host, now));

@@ -1,18 +1,13 @@
-import { hostTuning, type Replica, type ReplicaWatch } from '@flotilla/host';
+import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { watchPolicyEntry } from '@flotilla/kv';
 import { type WatchPolicy, watchPolicyOf } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import type { StoreContext } from '../node/context.ts';
 import { type DataReplica, isDataReplica, ledGroups } from '../node/data-replicas.ts';
+import { diskShareOf } from '../node/disk-share.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 
 const PERIOD_MS = 1_000;
-/** The part of a disk that the histories of all its groups may take. */
-const DISK_SHARE = 1 / 8;
-/** What the groups of a store keep together while a disk is short of space. */
-const SHORT_DISK_BYTES = 33_554_432;
-/** The share of a group is rounded down to this, so that leaders with similar disks agree. One step holds the largest event. */
-const SHARE_STEP_BYTES = 4_194_304;
 
 /** Keeps the watch policy of each led group in line with the config and with the disks. */
 export class WatchPolicyDriver {
@@ -47,15 +42,8 @@ export class WatchPolicyDriver {
   }
 
   #policyFor(replica: DataReplica, groups: number): WatchPolicy {
-    const { host, config, ports, options } = this.#context;
-    const policy = watchPolicyOf(config());
-    const lowBytes = options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes;
-    const isShort = host.hasFullDisk(replica) || ports.disk.freeBytes() < lowBytes;
-    const storeBytes = Math.min(
-      ports.disk.totalBytes() * DISK_SHARE,
-      isShort ? SHORT_DISK_BYTES : Number.POSITIVE_INFINITY,
-    );
-    const share = Math.max(1, Math.floor(storeBytes / groups / SHARE_STEP_BYTES)) * SHARE_STEP_BYTES;
+    const policy = watchPolicyOf(this.#context.config());
+    const share = diskShareOf(this.#context, replica, groups);
     return { ...policy, retentionBytes: Math.min(policy.retentionBytes, share) };
   }
 

@@ -15,6 +15,8 @@ const states: Readonly<Record<ShardState, ShardFacts['state']>> = {
 export function stateOf(machine: DataGroup): AppliedState {
   return {
     facts: (number) => factsOf(machine, number),
+    journal: (number) =>
+      machine.journals.states(0).find(({ shard, frozenBy }) => shard === number && frozenBy === 0),
     digests: (number) => must(machine.digest(number), `shard ${number} has a copy`),
   };
 }

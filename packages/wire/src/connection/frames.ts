@@ -80,6 +80,8 @@ export const FrameKind = {
   backup: 60,
   /** Waits until a lock's waiter may continue, and is answered by a `reply`. Since format 3. */
   turn: 62,
+  /** A step of an archiver. Sent only in a cluster of format 4. */
+  journal: 63,
   /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
   recovery: 56,
   recoveryReply: 57,

@@ -42,6 +42,8 @@ export const EntryBody = {
   startChain: 9,
   /** Removes session rows of a shard before they expire. Since format 4. */
   eviction: 10,
+  /** Opens, acknowledges or closes the journals for restore points. Since format 4. */
+  journal: 11,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -52,6 +54,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.move]: 1,
   [EntryBody.upgrade]: features.upgrades,
   [EntryBody.backup]: features.backups,
+  [EntryBody.journal]: features.journals,
   [EntryBody.split]: features.doubling,
   [EntryBody.watchPolicy]: features.watchPolicy,
   [EntryBody.tier]: features.tiering,

@@ -6,6 +6,7 @@ import {
   readBackupRequest,
   writeBackupRequest,
 } from '../backup/backup-messages.ts';
+import { JournalStep, journalRequest } from '../backup/journal-messages.ts';
 import {
   decodeRestoreCommand,
   decodeRestoreState,
@@ -477,6 +478,11 @@ export const decoders: readonly Decoder[] = [
       position: 2,
       records: [{ key: utf8Encode('k'), version: 4, createVersion: 3, expiresAt: 5, value: utf8Encode('v') }],
     }),
+  ],
+  [
+    'journal request',
+    journalRequest.decode,
+    journalRequest.encode({ step: JournalStep.read, ranges: [{ shard: 1, from: 2, bytes: 3, checksum: 4 }] }),
   ],
   [
     'backup request',

@@ -12,6 +12,20 @@ export function backupRunning(): ClientFailure {
   );
 }
 
+export function archiverReplaced(): ClientFailure {
+  return refused(
+    'archiver-replaced',
+    'another `flotilla backup follow` has taken over this cluster or stopped its journal: run one at a time',
+  );
+}
+
+export function journalLost(shard: number): ClientFailure {
+  return refused(
+    'journal-lost',
+    `the journal of shard ${shard} no longer has all changes since the last restore point`,
+  );
+}
+
 export function coldValueLost(why: string): ClientFailure {
   return refused('cold-value-lost', `${why}; \`flotilla verify --cold\` lists the keys`);
 }

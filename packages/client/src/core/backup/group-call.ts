@@ -5,6 +5,8 @@ import {
   type BatchReply,
   BatchStatus,
   FrameKind,
+  type JournalRequest,
+  journalRequest,
   readBackupStatus,
   tierLimits,
   writeBackupRequest,
@@ -27,13 +29,13 @@ export type Answer<T> =
 
 export interface GroupCallOptions<T> {
   readonly gid: number;
-  readonly request: BackupRequest;
+  readonly request: BackupRequest | { readonly journal: JournalRequest };
   readonly timeoutMs: number;
   /** Decodes what follows the status. */
   readonly decode: (from: Reader) => T;
 }
 
-/** Sends the steps of a backup to groups, and remembers which store answered for each. */
+/** Sends the steps of a backup or an archiver to groups, and remembers which store answered for each. */
 export class GroupCalls {
   readonly #core: ClientCore;
   readonly #targets = new Map<number, StoreId>();
@@ -118,12 +120,14 @@ class GroupCall<T> extends UnbatchedCall {
   }
 
   #send(link: Link): void {
+    const step = this.#options.request;
     const write = (out: Writer, request: number): void => {
       out.u32(request);
       out.u32(this.#options.gid);
-      writeBackupRequest(out, this.#options.request);
+      if ('journal' in step) journalRequest.write(out, step.journal);
+      else writeBackupRequest(out, step);
     };
-    this.send(link, FrameKind.backup, write, {
+    this.send(link, 'journal' in step ? FrameKind.journal : FrameKind.backup, write, {
       ms: REPLY_MS * (1 + this.#failures),
       onTimeout: () => this.#skip(`store ${this.#storeId} did not reply`),
     });

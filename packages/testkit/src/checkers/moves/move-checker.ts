@@ -2,6 +2,7 @@ import { type GroupName, groupNameText, Reader } from '@flotilla/base';
 import {
   EntryBody,
   type EntryHead,
+  type JournalState,
   type MoveEntry,
   MoveStep,
   readEntryHead,
@@ -22,6 +23,8 @@ import { checkStep } from './step-rules.ts';
 
 /** The state machine of a replica right after it applied an entry. */
 export interface AppliedState {
+  /** Undefined unless the group serves the shard. */
+  journal?(shard: number): Pick<JournalState, 'isOpen' | 'floor'> | undefined;
   facts(shard: number): ShardFacts;
   /** Requires that the replica has a copy of the shard. */
   digests(shard: number): ShardDigests;
@@ -63,6 +66,8 @@ interface Ownership {
  * - a session's command executes at most once, wherever it is retried.
  */
 export class MoveChecker {
+  /** The shards whose journal is open. */
+  readonly #journaled = new Set<number>();
   readonly #groups = new Map<string, Group>();
   readonly #ownership = new Map<number, Ownership>();
   readonly #sessions = new SessionModel();
@@ -92,6 +97,7 @@ export class MoveChecker {
     if (head.kind === EntryBody.eviction) this.#eviction(group, entry, head, state);
     if (head.kind === EntryBody.move) this.#step(group, entry, head, state);
     if (head.kind === EntryBody.split) this.#split(group, entry, head, state);
+    if (head.kind === EntryBody.journal) this.#journal(group, state);
     if (head.kind === EntryBody.tier) this.#tier(group, entry, head, state);
     return true;
   }
@@ -147,7 +153,9 @@ export class MoveChecker {
       const before = group.shards.get(shard) ?? INITIAL_FACTS;
       const after = state.facts(shard);
       const taken = after.revision - before.revision;
-      const took = before.state === 'serving' && (this.#sessions.predicts(shard) ? taken === 1 : taken > 0);
+      // Each deleted chunk of a journal takes a revision.
+      const isExact = this.#sessions.predicts(shard) && (state.journal?.(shard)?.floor ?? 0) === 0;
+      const took = before.state === 'serving' && (isExact ? taken === 1 : taken > 0);
       const expected = took ? { ...before, revision: after.revision } : before;
       this.#expectOnly(group, shard, expected, after, () => `changed with the time entry ${group.index}`);
       group.shards.set(shard, after);
@@ -165,6 +173,19 @@ export class MoveChecker {
     const expected = { ...before, revision: before.revision + Number(evicts) };
     this.#expectOnly(group, shard, expected, after, () => `evicted the wrong rows with entry ${group.index}`);
     group.shards.set(shard, after);
+  }
+
+  /** A journal entry changes at most the header of each serving shard's journal. */
+  #journal(group: Group, state: AppliedState): void {
+    for (const [shard, before] of group.shards) {
+      const after = state.facts(shard);
+      const isSaved = before.state === 'serving' && after.revision === before.revision + 1;
+      const expected = isSaved ? { ...before, revision: after.revision } : before;
+      this.#expectOnly(group, shard, expected, after, () => `changed with the journal entry ${group.index}`);
+      group.shards.set(shard, expected);
+      if (state.journal?.(shard)?.isOpen === true) this.#journaled.add(shard);
+      else if (isSaved) this.#journaled.delete(shard);
+    }
   }
 
   #tier(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
@@ -193,7 +214,12 @@ export class MoveChecker {
 
   #split(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const { id, shard } = readSplitEntry(new Reader(entry, head.bodyAt));
-    const before = group.shards.get(shard) ?? INITIAL_FACTS;
+    let before = group.shards.get(shard) ?? INITIAL_FACTS;
+    // The first step closes the journal.
+    if (state.journal?.(shard)?.isOpen === false && this.#journaled.delete(shard)) {
+      before = { ...before, revision: before.revision + 1 };
+      group.shards.set(shard, before);
+    }
     const after = state.facts(shard);
     if (differences(before, after).length === 0) return;
     const { doubling } = this;

@@ -23,10 +23,10 @@ const OVERLAP_CHANCE = 0.05;
 /** With tiering, some backups keep their marks for longer than a collection takes. */
 const SLOW_CHANCE = 0.2;
 const SLOW_MS_MAX = 2_000;
-const REFUSALS: readonly unknown[] = ['backup-running', 'backup-dropped'];
+export const REFUSALS: readonly unknown[] = ['backup-running', 'backup-dropped'];
 
 /** The contents of a cut. */
-interface Copy {
+export interface Copy {
   readonly shards: readonly ShardMark[];
   readonly records: Map<string, BackupRecord>;
   readonly items: BackupSystemItem[];
@@ -98,12 +98,12 @@ export class Backups implements Activity {
   }
 }
 
-function textOf({ value, version, createVersion }: BackupRecord): CutRecord {
+export function textOf({ value, version, createVersion }: BackupRecord): CutRecord {
   return { value: value && utf8Decode(value), version, createVersion };
 }
 
 /** Adds a shard to the copy, with pauses in which writes, moves and faults happen. */
-function* copyShard(
+export function* copyShard(
   caller: Caller,
   cut: Cut,
   { shard, recordDigest, records }: ShardMark,

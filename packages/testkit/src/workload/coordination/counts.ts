@@ -21,6 +21,7 @@ export interface CoordinationCounts {
   failedBackups: number;
   /** Intents of unfinished transactions in the completed backups. */
   backupIntents: number;
+  points: number;
   clientCrashes: number;
   clientPauses: number;
 }
@@ -46,6 +47,7 @@ export function emptyCounts(): CoordinationCounts {
     backups: 0,
     failedBackups: 0,
     backupIntents: 0,
+    points: 0,
     clientCrashes: 0,
     clientPauses: 0,
   };

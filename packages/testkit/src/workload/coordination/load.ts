@@ -11,6 +11,7 @@ import { type CoordinationCounts, emptyCounts } from './counts.ts';
 import { Fencing } from './fencing.ts';
 import { Lists } from './lists.ts';
 import { Locks } from './locks.ts';
+import { Points } from './points.ts';
 import { Shifts } from './shifts.ts';
 import { Watches } from './watches.ts';
 import type { Workload } from './workloads.ts';
@@ -29,6 +30,7 @@ const activityOf: Record<Exclude<Workload, 'plain' | 'coordination' | 'backup'>,
 
 /** Mean pause between two backups of one caller. */
 const BACKUP_PAUSE_MS = 500;
+const POINT_PAUSE_MS = 100;
 
 function makersOf(workload: Exclude<Workload, 'plain'>): readonly ActivityMaker[] {
   if (workload === 'coordination') return Object.values(activityOf);
@@ -58,6 +60,7 @@ export class CoordinationLoad {
   readonly #activities: readonly Activity[];
   /** Empty if the workload takes no backups. */
   readonly #backups: readonly Activity[];
+  readonly #points: readonly Activity[];
 
   constructor(options: CoordinationLoadOptions) {
     const { workload, cluster, recorder, upgrades, lacksUpdates, hasLargeValues, clockSpreadMs } = options;
@@ -76,6 +79,7 @@ export class CoordinationLoad {
       workload === 'coordination' || workload === 'backup'
         ? [new Backups(cluster.world, options.skipsBackup)]
         : [];
+    this.#points = this.#backups.map(() => new Points(cluster.world, options.skipsBackup));
   }
 
   startClient(name: string, callers: number, thinkMs: number): Application {
@@ -83,11 +87,15 @@ export class CoordinationLoad {
   }
 
   /**
-   * Starts the application that takes backups. Backups have a client of their own, which crashes less often than the
+   * Starts the applications that take backups and restore points. Each has its own client, which crashes less often than the
    * others.
    */
-  startBackups(): Application | undefined {
-    return this.#backups.length === 0 ? undefined : this.#start('backup', this.#backups, 2, BACKUP_PAUSE_MS);
+  startBackups(): readonly Application[] {
+    if (this.#backups.length === 0) return [];
+    return [
+      this.#start('backup', this.#backups, 2, BACKUP_PAUSE_MS),
+      this.#start('archiver', this.#points, 1, POINT_PAUSE_MS),
+    ];
   }
 
   #start(name: string, activities: readonly Activity[], callers: number, thinkMs: number): Application {
@@ -105,7 +113,7 @@ export class CoordinationLoad {
 
   /** Starts the final checks of all activities. Returns a function that counts the unfinished ones. */
   finish(client: SimClient): () => number {
-    return this.#finish(client, [...this.#activities, ...this.#backups]);
+    return this.#finish(client, [...this.#activities, ...this.#backups, ...this.#points]);
   }
 
   /** Like {@link finish}, for backups only. */

@@ -1,0 +1,77 @@
+import { formatBytes, plural } from '@flotilla/base';
+import type { FollowEvent } from '@flotilla/client';
+import { parseDuration } from '@flotilla/server/texts';
+import type { Context, Options } from '../command-spec.ts';
+import { flagOf } from '../commands/arguments.ts';
+import { parseOption } from '../globals.ts';
+import { untilSignal } from '../moves/until-signal.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
+import { readKeyFile } from './key-file.ts';
+import { openDestination } from './open-store.ts';
+import { timeText } from './periods.ts';
+
+/** `backup follow` and `backup unfollow`. */
+
+export function durationOption(options: Options, name: string): number | undefined {
+  const text = options[name];
+  return text === undefined ? undefined : parseOption(flagOf(name), () => parseDuration(String(text)));
+}
+
+function textOf(event: FollowEvent): string {
+  switch (event.event) {
+    case 'resumed':
+      return `continuing the restore points of backup ${event.id}`;
+    case 'full-backup':
+      return event.message;
+    case 'created':
+      return `created full backup ${event.id}: ${plural(event.records, 'record')}, ${formatBytes(event.fileBytes)} written`;
+    case 'point':
+      return `restore point ${timeText(event.time)}: ${formatBytes(event.fileBytes)} written`;
+    case 'retrying':
+      return `warning: will retry: ${event.message}`;
+  }
+}
+
+export async function follow(context: Context, location: string, options: Options): Promise<void> {
+  const { output } = context;
+  const every = durationOption(options, 'every');
+  const fullEvery = durationOption(options, 'fullEvery');
+  const signKey = readKeyFile('--sign-key', options.signKey);
+  const stop = new AbortController();
+  const to = await openDestination(output, location, options, stop.signal);
+  const database = await context.database();
+  let progress: LoggedProgress | undefined;
+  const print = async (event: FollowEvent): Promise<void> => {
+    progress?.clear();
+    if (event.event === 'full-backup') progress = new LoggedProgress(output, 'copying');
+    if (event.event === 'retrying') return output.note(output.json ? JSON.stringify(event) : textOf(event));
+    await (output.json ? output.value(event) : output.line(textOf(event)));
+    await output.flush();
+  };
+  await untilSignal(
+    (signal) =>
+      database.admin.follow({
+        to,
+        every,
+        fullEvery,
+        signKey,
+        signal,
+        // A failure of the log must not end the archiving.
+        onEvent: (event) => void print(event).catch(() => {}),
+        onProgress: ({ records, totalRecords }) => progress?.update(records, totalRecords, records),
+      }),
+    stop,
+  ).finally(() => progress?.clear());
+  if (!output.json)
+    output.note(
+      'stopped. The cluster keeps its changes for the next run; flotilla backup unfollow discards them',
+    );
+}
+
+export async function unfollow(context: Context): Promise<void> {
+  const { output } = context;
+  await (await context.database()).admin.unfollow();
+  await (output.json
+    ? output.value({ event: 'unfollowed' })
+    : output.line('the cluster no longer keeps changes for restore points'));
+}

@@ -1,0 +1,26 @@
+import { type OpenPointOptions, openRestorePoint, type RestoreSource } from '@flotilla/client';
+import type { Destination } from '../backup/destination.ts';
+import type { Output } from '../output.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
+import { temporaryFile } from './temporary-file.ts';
+
+const nouns = { reading: 'points', sorting: 'shards', verifying: 'records' } as const;
+
+/** Verifies a restore point, and shows the progress of each phase. */
+export function openPoint(
+  output: Output,
+  store: Destination,
+  id: string,
+  options: Pick<OpenPointOptions, 'verifyKey' | 'signal'>,
+): Promise<RestoreSource> {
+  let shown: { readonly phase: string; readonly progress: LoggedProgress } | undefined;
+  return openRestorePoint(store, id, {
+    ...options,
+    temporaryFile,
+    onProgress: (phase, done, total) => {
+      if (shown?.phase !== phase)
+        shown = { phase, progress: new LoggedProgress(output, phase, nouns[phase]) };
+      shown.progress.update(done, total, done);
+    },
+  }).finally(() => shown?.progress.clear());
+}

@@ -1,0 +1,282 @@
+import { FlotillaError } from '@flotilla/base';
+import { type ClientCore, type JournalSurvey, Journals, journalsContinue } from '../../core/index.ts';
+import { InvalidArgumentError } from '../../errors.ts';
+import { BackupError, isNotFound } from '../backup-error.ts';
+import type { BackupCluster } from '../create-backup.ts';
+import { startName } from '../names.ts';
+import { signerOf } from '../signature.ts';
+import { readJson } from '../store-io.ts';
+import { BaseBackup } from './base-backup.ts';
+import { checkStart } from './check-start.ts';
+import type { FollowOptions } from './follow-options.ts';
+import { answerOf, finished, readJournals } from './journal-calls.ts';
+import { type ChainOptions, PointChain } from './point-chain.ts';
+
+const EVERY_MS = 10_000;
+const FULL_EVERY_MS = 86_400_000;
+const GAP_MS_MIN = 60_000;
+const GAP_INTERVALS = 3;
+/** Each attempt at a point delays writes, so the pause after a failed one doubles. */
+const RETRY_MS_MIN = 100;
+const RETRY_MS_MAX = 5_000;
+/** So does the pause between full backups that fail, or whose journal is soon lost. */
+const BASE_PAUSE_MS_MIN = 1_000;
+const BASE_PAUSE_MS_MAX = 300_000;
+const STORE_METHODS = ['write', 'read', 'directories', 'files', 'delete', 'deleteDirectory'] as const;
+
+/**
+ * Keeps a store up to date with a cluster (decision 133). While a full backup runs, each point is appended to both its chain
+ * and that of the previous backup. Every backup's directory is therefore complete by itself.
+ */
+export class Archiver {
+  readonly #core: ClientCore;
+  readonly #clusterOf: (signal: AbortSignal | undefined) => BackupCluster;
+  readonly #options: FollowOptions;
+  readonly #chainOptions: ChainOptions;
+  readonly #everyMs: number;
+  readonly #fullEveryMs: number;
+  readonly #journals: Journals;
+  /** The chain of the last complete backup. */
+  #current: PointChain | undefined;
+  #base: BaseBackup | undefined;
+  /** The chain of `#base`. */
+  #next: PointChain | undefined;
+  /** Why there is no current chain. Undefined until the store has been searched for one. */
+  #whyNone: string | undefined;
+  #wasFollowed = true;
+  /** Until the store has worked once, its failure is taken for a wrong setting and ends the archiver. */
+  #hasStoreWorked = false;
+  #baseNotBeforeMs = 0;
+  #basePauseMs = BASE_PAUSE_MS_MIN;
+  #auth = { configNumber: 0, policy: '' };
+  #isEnded = false;
+  #wake = (): void => {};
+
+  constructor(
+    core: ClientCore,
+    clusterOf: (signal: AbortSignal | undefined) => BackupCluster,
+    options: FollowOptions,
+  ) {
+    const { to: store, signKey, every = EVERY_MS, fullEvery = FULL_EVERY_MS } = options;
+    if (STORE_METHODS.some((name) => typeof store?.[name] !== 'function'))
+      throw new InvalidArgumentError(
+        `"to" must be an ArchiveStore, with the methods ${STORE_METHODS.join(', ')}`,
+      );
+    if (!Number.isFinite(every) || every < 100 || every > 3_600_000)
+      throw new InvalidArgumentError(
+        `the interval between restore points must be from 100 ms to 1 hour, not ${every} ms`,
+      );
+    if (!Number.isFinite(fullEvery) || fullEvery < 1_000)
+      throw new InvalidArgumentError(
+        `the interval between full backups must be at least 1 s, not ${fullEvery} ms`,
+      );
+    const sign = signKey === undefined ? undefined : signerOf(signKey);
+    this.#core = core;
+    this.#clusterOf = clusterOf;
+    this.#options = options;
+    this.#chainOptions = { store, sign, gapMs: Math.max(GAP_MS_MIN, GAP_INTERVALS * every) };
+    this.#everyMs = every;
+    this.#fullEveryMs = fullEvery;
+    this.#journals = new Journals(core);
+  }
+
+  /** Resolves when the signal has fired. */
+  async run(): Promise<void> {
+    const { signal } = this.#options;
+    const end = (): void => {
+      this.#isEnded = true;
+      this.#journals.close();
+      this.#base?.abort();
+      this.#wake();
+    };
+    const removeListener = this.#core.onClosed(end);
+    signal?.addEventListener('abort', end);
+    try {
+      if (signal?.aborted !== true) await this.#loop();
+    } catch (error) {
+      if (signal?.aborted === true) return;
+      // Nothing would read the journals that this archiver has started.
+      if (!this.#wasFollowed && !this.#hasStoreWorked) await finished(this.#journals.stop());
+      throw error;
+    } finally {
+      end();
+      removeListener();
+      signal?.removeEventListener('abort', end);
+      await this.#base?.discard();
+    }
+  }
+
+  async #loop(): Promise<never> {
+    for (let retryMs = RETRY_MS_MIN; ; ) {
+      let dueMs = this.#nowMs + this.#everyMs;
+      try {
+        await this.#step();
+        retryMs = RETRY_MS_MIN;
+        if (this.#base?.outcome !== undefined) dueMs = 0;
+      } catch (error) {
+        if (!(error instanceof FlotillaError) || this.#isEnded || !this.#canRetry(error)) throw error;
+        if (error.details.reason === 'journal-lost') await this.#abandon(error.message);
+        // A single failed attempt is normal under load.
+        else if (retryMs > RETRY_MS_MIN)
+          this.#options.onEvent?.({ event: 'retrying', message: error.message });
+        dueMs = this.#nowMs + retryMs;
+        retryMs = Math.min(RETRY_MS_MAX, 2 * this.#everyMs, 2 * retryMs);
+      }
+      await this.#sleep(dueMs - this.#nowMs);
+    }
+  }
+
+  #canRetry(error: FlotillaError): boolean {
+    if (error instanceof BackupError) return this.#hasStoreWorked;
+    return error.retry !== 'never' || error.details.reason === 'journal-lost';
+  }
+
+  async #step(): Promise<void> {
+    if (this.#whyNone === undefined) await this.#resume();
+    await this.#settleBase();
+    const continues = ({ shards }: JournalSurvey): boolean =>
+      this.#chains.every(({ positions }) => journalsContinue(positions, shards));
+    let survey = await answerOf(this.#journals.survey(this.#current?.currentAt));
+    // A deposed leader may have answered, so only a linearizable report ends a chain.
+    if (!continues(survey)) survey = await answerOf(this.#journals.open());
+    if (!continues(survey))
+      await this.#abandon(
+        'the journal has ended: it outgrew its limit or was stopped, the shard count doubled, or writes were lost',
+      );
+    await this.#checkNotRemoved();
+    const auth = await this.#authAt(survey);
+    const chains = this.#chains;
+    if (chains.length > 0 && chains.every((chain) => chain.matches(survey, auth)))
+      return this.#noteUnchanged(survey);
+    await this.#startBaseIfDue();
+    if (this.#chains.length > 0) await this.#takePoint();
+  }
+
+  async #resume(): Promise<void> {
+    const { to, signKey, onEvent } = this.#options;
+    const before = await answerOf(this.#journals.survey());
+    await checkStart(to, this.#core.clusterId, before);
+    this.#wasFollowed &&= before.archivedAt > 0 || before.shards.some(({ isOpen }) => isOpen);
+    // The files are listed afterwards, when an earlier archiver can no longer acknowledge any.
+    const opened = await answerOf(this.#journals.open());
+    const chain = await PointChain.resume(this.#chainOptions, this.#core.clusterId, signKey);
+    this.#whyNone =
+      typeof chain === 'string' ? chain : 'the journal does not continue the last restore point';
+    if (typeof chain === 'string' || !journalsContinue(chain.positions, opened.shards)) return;
+    chain.currentAt = Math.max(chain.currentAt, before.archivedAt);
+    this.#current = chain;
+    this.#hasStoreWorked = true;
+    onEvent?.({ event: 'resumed', id: chain.backupId });
+  }
+
+  /** A store accepts the later files of a backup whose directory was removed. */
+  async #checkNotRemoved(): Promise<void> {
+    const id = this.#current?.backupId;
+    if (id === undefined) return;
+    await readJson(this.#options.to, startName(id)).catch((error: unknown) => {
+      if (!isNotFound(error)) throw error;
+      this.#current = undefined;
+      this.#whyNone = `backup ${id} was removed`;
+    });
+  }
+
+  /** Proposes an entry only if an acknowledgement is missing, so that an idle cluster stays quiesced. */
+  async #noteUnchanged(survey: JournalSurvey): Promise<void> {
+    for (const chain of this.#chains) chain.currentAt = survey.time;
+    const archivedAt = this.#current?.currentAt ?? 0;
+    if (
+      (archivedAt > 0 && survey.archivedAt === 0) ||
+      survey.shards.some(({ floor, position }) => floor < position)
+    )
+      await finished(this.#journals.acknowledge(survey, archivedAt));
+  }
+
+  async #takePoint(): Promise<void> {
+    const journals = this.#journals;
+    const point = await answerOf(journals.point());
+    const auth = await this.#authAt(point);
+    for (const chain of this.#chains) {
+      // The next step starts a new backup.
+      if (!journalsContinue(chain.positions, point.shards)) return;
+      const stored = await chain.append(point, auth, readJournals(journals, chain.positions, point.shards));
+      if (chain === this.#current) this.#options.onEvent?.({ event: 'point', ...stored });
+    }
+    await finished(journals.acknowledge(point, this.#current?.currentAt ?? 0));
+  }
+
+  /** Asks the controller only after its config has changed, because a read would wake it. */
+  async #authAt({ configNumber }: JournalSurvey): Promise<string> {
+    if (configNumber > this.#auth.configNumber)
+      this.#auth = { configNumber, policy: (await this.#clusterOf(this.#options.signal).authPolicy()) ?? '' };
+    return this.#auth.policy;
+  }
+
+  async #startBaseIfDue(): Promise<void> {
+    const { clock } = this.#core.ports;
+    const current = this.#current;
+    if (this.#base !== undefined || this.#nowMs < this.#baseNotBeforeMs) return;
+    if (current !== undefined && clock.wallMs() - current.backupTime < this.#fullEveryMs) return;
+    const positions = current?.positions ?? (await answerOf(this.#journals.open())).shards;
+    const why = current === undefined ? this.#whyNone : 'it is due';
+    this.#options.onEvent?.({ event: 'full-backup', message: `taking a full backup, because ${why}` });
+    const base = new BaseBackup(this.#clusterOf, this.#options);
+    this.#base = base;
+    void base.ended.then(() => this.#wake());
+    await base.started;
+    this.#hasStoreWorked ||= base.id !== '';
+    this.#next = new PointChain(this.#chainOptions, base.id, Math.floor(clock.wallMs()), positions);
+    await this.#settleBase();
+  }
+
+  /** Switches to the chain of a backup that has completed, or gives up one that has failed. */
+  async #settleBase(): Promise<void> {
+    const outcome = this.#base?.outcome;
+    if (outcome === undefined) return;
+    if ('error' in outcome) {
+      const { error } = outcome;
+      if (!(error instanceof FlotillaError) || !this.#hasStoreWorked || this.#isEnded) throw error;
+      this.#options.onEvent?.({ event: 'retrying', message: `the full backup failed: ${error.message}` });
+      await this.#discardBase();
+    } else if (this.#next?.isEmpty === false) {
+      // Both chains now have a point after the new backup, so their periods overlap.
+      [this.#current, this.#next, this.#base] = [this.#next, undefined, undefined];
+      this.#options.onEvent?.({ event: 'created', ...outcome.info });
+    }
+  }
+
+  async #abandon(why: string): Promise<void> {
+    this.#current = undefined;
+    this.#whyNone = why;
+    await this.#discardBase();
+  }
+
+  async #discardBase(): Promise<void> {
+    await this.#base?.discard();
+    [this.#base, this.#next] = [undefined, undefined];
+    if (this.#nowMs > this.#baseNotBeforeMs + BASE_PAUSE_MS_MAX) this.#basePauseMs = BASE_PAUSE_MS_MIN;
+    this.#baseNotBeforeMs = this.#nowMs + this.#basePauseMs;
+    this.#basePauseMs = Math.min(BASE_PAUSE_MS_MAX, 2 * this.#basePauseMs);
+  }
+
+  get #chains(): PointChain[] {
+    return [this.#current, this.#next].filter((chain) => chain !== undefined);
+  }
+
+  get #nowMs(): number {
+    return this.#core.ports.clock.monoMs();
+  }
+
+  /** Ends early when a backup or the archiver ends. */
+  async #sleep(ms: number): Promise<void> {
+    if (this.#isEnded) return;
+    const { timers } = this.#core.ports;
+    await new Promise<void>((resolve) => {
+      const timer = timers.set(Math.max(0, ms), () => this.#wake());
+      this.#wake = () => {
+        this.#wake = () => {};
+        timers.clear(timer);
+        resolve();
+      };
+    });
+  }
+}

@@ -1,0 +1,69 @@
+import type { BackupInfo } from '../backup-info.ts';
+import { type BackupCluster, createBackup } from '../create-backup.ts';
+import { manifestName } from '../names.ts';
+import type { FollowOptions } from './follow-options.ts';
+
+/** A full backup that runs beside the points of an archiver. */
+export class BaseBackup {
+  id = '';
+  /** Undefined while it runs. */
+  outcome: { readonly info: BackupInfo } | { readonly error: unknown } | undefined;
+  /** Resolves once the instant of the backup has passed, or the backup has failed. */
+  readonly started: Promise<void>;
+  readonly ended: Promise<void>;
+  readonly #options: FollowOptions;
+  readonly #stop = new AbortController();
+
+  constructor(clusterOf: (signal: AbortSignal) => BackupCluster, options: FollowOptions) {
+    this.#options = options;
+    const { to, signKey, onProgress } = options;
+    const { signal } = this.#stop;
+    const cluster = clusterOf(signal);
+    let onStarted: () => void;
+    this.started = new Promise((resolve) => {
+      onStarted = resolve;
+    });
+    const openCut: BackupCluster['openCut'] = async () => {
+      const cut = await cluster.openCut();
+      onStarted();
+      return cut;
+    };
+    this.ended = createBackup(
+      { ...cluster, openCut },
+      {
+        to,
+        signKey,
+        signal,
+        onProgress: (progress) => {
+          this.id = progress.id;
+          onProgress?.(progress);
+        },
+      },
+    )
+      .then(
+        (info) => ({ info }),
+        (error: unknown) => ({ error }),
+      )
+      .then((outcome) => {
+        this.outcome = outcome;
+        onStarted();
+      });
+  }
+
+  abort(): void {
+    this.#stop.abort();
+  }
+
+  /** Ends the backup, and removes its files unless it is complete. */
+  async discard(): Promise<void> {
+    this.abort();
+    await this.ended;
+    if (this.id === '' || (this.outcome !== undefined && 'info' in this.outcome)) return;
+    const { to } = this.#options;
+    // If this fails too, a later prune removes the files.
+    await to
+      .delete(manifestName(this.id))
+      .then(() => to.deleteDirectory(this.id))
+      .catch(() => {});
+  }
+}

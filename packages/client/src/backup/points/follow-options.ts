@@ -1,0 +1,27 @@
+import type { BackupInfo } from '../backup-info.ts';
+import type { BackupProgress } from '../each-shard.ts';
+import type { ArchiveStore } from './catalog.ts';
+
+/** What an archiver reports. After `retrying` it continues by itself. */
+export type FollowEvent =
+  | { readonly event: 'resumed'; readonly id: string }
+  | { readonly event: 'full-backup'; readonly message: string }
+  | ({ readonly event: 'created' } & BackupInfo)
+  | { readonly event: 'point'; readonly id: string; readonly time: number; readonly fileBytes: number }
+  | { readonly event: 'retrying'; readonly message: string };
+
+/** The options of `follow`. */
+export interface FollowOptions {
+  readonly to: ArchiveStore;
+  /** The interval between restore points, in ms, from 100 to 3,600,000. Default: 10 s. */
+  readonly every?: number | undefined;
+  /** The interval between full backups, in ms, at least 1,000. Default: 24 hours. */
+  readonly fullEvery?: number | undefined;
+  /** Signs the backups and the points: an ML-DSA private key in PEM form. */
+  readonly signKey?: string | Uint8Array | undefined;
+  /** Ends the call. The cluster keeps its changes for the next one. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onEvent?: ((event: FollowEvent) => void) | undefined;
+  /** Reports the progress of each full backup. */
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
+}

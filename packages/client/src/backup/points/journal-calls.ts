@@ -1,0 +1,40 @@
+import { runTask, type Task } from '@flotilla/base';
+import {
+  type Answer,
+  type ClientCore,
+  type JournalPositions,
+  Journals,
+  journalReads,
+} from '../../core/index.ts';
+import { errorOf } from '../../errors.ts';
+import { readAhead } from './read-ahead.ts';
+
+/** The steps of `Journals`, as promises. */
+
+const READS_AT_ONCE = 3;
+
+export function finished<T>(task: Task<T>): Promise<T> {
+  return new Promise((done) => runTask(task, { done }));
+}
+
+export async function answerOf<T>(task: Task<Answer<T>>): Promise<T> {
+  const answer = await finished(task);
+  if (answer.failure !== undefined) throw errorOf(answer.failure);
+  return answer.value;
+}
+
+/** Yields the journals between two points, in the order of the shards. */
+export function readJournals(
+  journals: Journals,
+  from: JournalPositions,
+  to: JournalPositions,
+): AsyncGenerator<Uint8Array> {
+  return readAhead(journalReads(from, to), READS_AT_ONCE, async (ranges) =>
+    Buffer.concat(await answerOf(journals.read(ranges))),
+  );
+}
+
+export async function stopJournals(core: ClientCore): Promise<void> {
+  const journals = new Journals(core);
+  await answerOf(journals.stop()).finally(() => journals.close());
+}

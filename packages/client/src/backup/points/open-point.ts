@@ -1,0 +1,197 @@
+import { compareBytes, DecodeError, must } from '@flotilla/base';
+import {
+  type BackupRecord,
+  type BackupSystemItem,
+  type JournalChange,
+  JournalItemType,
+} from '@flotilla/wire';
+import { InvalidArgumentError } from '../../errors.ts';
+import { checkOptions } from '../../options/check.ts';
+import { openPointRules } from '../../options/rules.ts';
+import { checkSignal } from '../../promise-operations.ts';
+import { BackupError } from '../backup-error.ts';
+import { openBackup, verifySource } from '../open-backup.ts';
+import type { RestoreSource } from '../ports.ts';
+import { type ArchiveStore, linkPoints, parsePointId } from './catalog.ts';
+import { corruptPoint, isSignedBy, type PointFile, readPointFile } from './point-file.ts';
+import { readAhead } from './read-ahead.ts';
+import { byTypeAndKey, overlay, type SortedChanges, sortChanges } from './sort-changes.ts';
+import { type Extent, Spool, type TemporaryFile } from './spool.ts';
+
+const FILES_AT_ONCE = 8;
+
+/** The options of `openRestorePoint`. */
+export interface OpenPointOptions {
+  /** Creates an empty file. The client package has no storage drivers. */
+  readonly temporaryFile: () => TemporaryFile;
+  /** An ML-DSA public key in PEM form. The point and its backup must be signed by it. */
+  readonly verifyKey?: string | Uint8Array | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** The phases count points, shards and records, in this order. */
+  readonly onProgress?:
+    | ((phase: 'reading' | 'sorting' | 'verifying', done: number, total: number) => void)
+    | undefined;
+}
+
+/**
+ * Verifies a restore point and returns its contents, as `openBackup` does for a backup. The changes since the backup are
+ * sorted in a temporary file. The merged records are compared with the digest that each shard had at the point.
+ */
+export async function openRestorePoint(
+  store: ArchiveStore,
+  id: string,
+  options: OpenPointOptions,
+): Promise<RestoreSource> {
+  checkOptions('openRestorePoint', options, openPointRules);
+  if (typeof options?.temporaryFile !== 'function')
+    throw new InvalidArgumentError('"temporaryFile" must be a function that returns a TemporaryFile');
+  const { verifyKey, signal, onProgress } = options;
+  const backupId = parsePointId(id)?.backupId;
+  if (backupId === undefined)
+    throw new InvalidArgumentError(
+      `${JSON.stringify(id)} is not the ID of a restore point: select one by its time`,
+    );
+  const base = await openBackup(store, backupId, { verifyKey, deferChecks: true });
+  const chain = await chainOf(store, backupId, id);
+  const target = await readPointFile(store, id, () => checkSignal(signal));
+  if (verifyKey !== undefined && !isSignedBy(target, verifyKey))
+    throw new BackupError(
+      'bad-signature',
+      `restore point ${id} is not signed by this key: check the key, or use another time`,
+    );
+  if (target.header.shards.length !== base.shardCount)
+    throw corruptPoint(id, 'its backup has another shard count');
+  const spool = new Spool(options.temporaryFile());
+  try {
+    const { sorted, auth } = await sortJournals(store, chain, target, spool, options);
+    const changesOf = (shard: number): SortedChanges => must(sorted[shard], 'the point has no such shard');
+    const source: RestoreSource = {
+      ...base,
+      backupId: id,
+      auth: auth === '' ? undefined : auth,
+      shards: target.header.shards,
+      records: (shard, prefix) =>
+        mergeRecords(base.records(shard, prefix), spool.read(changesOf(shard).records)),
+      systemItems: (shard) =>
+        mergeSystemItems(base.systemItems(shard), spool.read(changesOf(shard).systemItems)),
+    };
+    await verifySource(
+      source,
+      { signal, onProgress: ({ records, totalRecords }) => onProgress?.('verifying', records, totalRecords) },
+      (shard) => corruptPoint(id, `the records of shard ${shard} do not match its digest`),
+    );
+    return source;
+  } catch (error) {
+    spool.file.close();
+    throw error instanceof DecodeError ? corruptPoint(id, error.message) : error;
+  }
+}
+
+/** Returns the IDs of the points from the first of the backup to `id`. */
+async function chainOf(store: ArchiveStore, backupId: string, id: string): Promise<string[]> {
+  let point = (await linkPoints(store, backupId)).find((each) => each.id === id);
+  if (point === undefined)
+    throw new BackupError('not-found', `restore point ${id} does not exist: see flotilla backup list`);
+  const chain = [id];
+  for (; point.previous !== undefined; point = point.previous) chain.push(point.previous.id);
+  if (!point.isBroken) return chain.reverse();
+  const advice = 'put it back, or use a time that flotilla backup list shows as recoverable';
+  throw new BackupError(
+    'damaged',
+    `restore point ${id} depends on point ${point.number - 1} of its backup, whose file is missing: ${advice}`,
+  );
+}
+
+async function sortJournals(
+  store: ArchiveStore,
+  chain: readonly string[],
+  target: PointFile,
+  spool: Spool,
+  options: OpenPointOptions,
+): Promise<{ readonly sorted: readonly SortedChanges[]; readonly auth: string }> {
+  const unsorted = new Spool(options.temporaryFile());
+  try {
+    const { journals, auth } = await joinJournals(store, chain, target, unsorted, options);
+    const sorted: SortedChanges[] = [];
+    const onStep = (): void => {
+      checkSignal(options.signal);
+      options.onProgress?.('sorting', sorted.length, journals.length);
+    };
+    for (const journal of journals) sorted.push(await sortChanges(unsorted.read(journal), spool, onStep));
+    return { sorted, auth };
+  } finally {
+    unsorted.file.close();
+  }
+}
+
+/** Puts the journal of each shard together from the files. Their checksums link them all to `target` and its signature. */
+async function joinJournals(
+  store: ArchiveStore,
+  chain: readonly string[],
+  target: PointFile,
+  spool: Spool,
+  { signal, onProgress }: OpenPointOptions,
+): Promise<{ readonly journals: readonly Extent[]; readonly auth: string }> {
+  const first = await readPointFile(store, chain[0] as string, () => checkSignal(signal));
+  const journals = target.header.shards.map(({ shard, position }) => {
+    const from = Math.min(position, first.header.shards[shard]?.from ?? position);
+    return { ...spool.reserve(position - from), from };
+  });
+  const read = (id: string): Promise<PointFile> =>
+    readPointFile(store, id, (shard, position, bytes) => {
+      checkSignal(signal);
+      const journal = journals[shard];
+      if (
+        journal === undefined ||
+        position < journal.from ||
+        position + bytes.length > journal.from + journal.bytes
+      )
+        throw new DecodeError('its positions do not fit the other points');
+      spool.file.write(journal.at + position - journal.from, bytes);
+    });
+  let [previousSha256, auth, done] = ['', '', 0];
+  for await (const { header, sha256 } of readAhead(chain, FILES_AT_ONCE, read)) {
+    if (header.previousSha256 !== previousSha256)
+      throw corruptPoint(header.id, 'it follows a different point');
+    previousSha256 = sha256;
+    auth = header.auth ?? auth;
+    onProgress?.('reading', ++done, chain.length);
+  }
+  if (previousSha256 !== target.sha256) throw corruptPoint(target.header.id, 'it changed while it was read');
+  return { journals, auth };
+}
+
+/** A journal may start before its backup. The last change of a key is its state at the point in either case. */
+async function* mergeRecords(
+  base: AsyncIterable<readonly BackupRecord[]>,
+  changes: AsyncGenerator<readonly BackupRecord[]>,
+): AsyncGenerator<readonly BackupRecord[]> {
+  for await (const batch of overlay(base, changes, (left, right) => compareBytes(left.key, right.key))) {
+    const records = batch.filter(({ value }) => value !== undefined);
+    if (records.length > 0) yield records;
+  }
+}
+
+async function* mergeSystemItems(
+  base: AsyncIterable<BackupSystemItem>,
+  changes: AsyncGenerator<readonly JournalChange[]>,
+): AsyncGenerator<BackupSystemItem> {
+  async function* asChanges(): AsyncGenerator<readonly JournalChange[]> {
+    for await (const { type, id, revision, payload } of base)
+      yield [
+        {
+          type: JournalItemType[type],
+          key: id,
+          version: revision,
+          createVersion: 0,
+          expiresAt: 0,
+          value: payload,
+        },
+      ];
+  }
+  for await (const batch of overlay(asChanges(), changes, byTypeAndKey)) {
+    for (const { type, key: id, version: revision, value: payload } of batch)
+      if (payload !== undefined)
+        yield { type: type === JournalItemType.intent ? 'intent' : 'decision', id, revision, payload };
+  }
+}

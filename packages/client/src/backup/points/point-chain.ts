@@ -1,0 +1,125 @@
+import { createHash } from 'node:crypto';
+import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
+import { BackupError, isNotFound } from '../backup-error.ts';
+import { type Manifest, readManifest, signatureError } from '../manifest.ts';
+import { isBackupId } from '../names.ts';
+import { callStore } from '../store-io.ts';
+import { type ArchiveStore, linkPoints, newPointName, type PointName } from './catalog.ts';
+import { isSignedBy, readPointFile, writePointFile } from './point-file.ts';
+
+export interface ChainOptions {
+  readonly store: ArchiveStore;
+  readonly sign: ((text: string) => string) | undefined;
+  /** A longer time without an observation of the cluster is a gap. */
+  readonly gapMs: number;
+}
+
+function sha256Of(text: string): string {
+  return createHash('sha256').update(text).digest('hex');
+}
+
+/** Whether an error means that a file is unusable, as opposed to the store or the key. */
+function isUnusable(error: unknown): boolean {
+  return isNotFound(error) || (error instanceof BackupError && error.reason === 'damaged');
+}
+
+/** Yields the readable manifests of a store, newest first. */
+export async function* manifestsOf(store: ArchiveStore): AsyncGenerator<Manifest> {
+  const names = await callStore('list the backups', () => store.directories());
+  for (const id of names.filter(isBackupId).sort().reverse()) {
+    try {
+      yield await readManifest(store, id);
+    } catch (error) {
+      if (!isUnusable(error)) throw error;
+    }
+  }
+}
+
+/** The end of one backup's chain of points, to which an archiver appends. */
+export class PointChain {
+  readonly backupId: string;
+  readonly backupTime: number;
+  /** Where the next point starts. */
+  positions: JournalPositions;
+  /** The latest time at which the cluster is known to have matched the last point. */
+  currentAt: number;
+  readonly #options: ChainOptions;
+  #last: { readonly name: PointName; readonly sha256: string; readonly authSha256: string } | undefined;
+
+  /** `positions` must not be later than the instant of the backup. */
+  constructor(options: ChainOptions, backupId: string, backupTime: number, positions: JournalPositions) {
+    this.#options = options;
+    this.backupId = backupId;
+    this.backupTime = backupTime;
+    this.positions = positions;
+    this.currentAt = backupTime;
+  }
+
+  /** Returns the cluster's newest chain, or why there is none to continue. */
+  static async resume(
+    options: ChainOptions,
+    clusterId: string,
+    signKey: string | Uint8Array | undefined,
+  ): Promise<PointChain | string> {
+    const { store } = options;
+    for await (const manifest of manifestsOf(store)) {
+      const name =
+        manifest.clusterId === clusterId ? (await linkPoints(store, manifest.id)).at(-1) : undefined;
+      if (name === undefined) continue;
+      const file = await readPointFile(store, name.id).catch((error: unknown) => {
+        if (!isUnusable(error)) throw error;
+      });
+      if (file === undefined || name.isBroken)
+        return `a restore point of backup ${manifest.id} is corrupt or missing`;
+      // The signature of a point also vouches for all before it.
+      const hasSameKey =
+        signKey === undefined
+          ? manifest.signature === undefined
+          : signatureError(manifest, signKey) === undefined && isSignedBy(file, signKey);
+      if (!hasSameKey) return 'the signing key has changed';
+      const chain = new PointChain(options, manifest.id, manifest.time, file.header.shards);
+      chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
+      chain.currentAt = name.time;
+      return chain;
+    }
+    return 'there are no restore points of this cluster';
+  }
+
+  get isEmpty(): boolean {
+    return this.#last === undefined;
+  }
+
+  /** Whether the last point has this state. A new chain needs a point in any case, from which an archiver can resume. */
+  matches({ shards }: JournalSurvey, auth: string): boolean {
+    return (
+      this.#last?.authSha256 === sha256Of(auth) &&
+      shards.every(({ shard, position }) => position === this.positions[shard]?.position)
+    );
+  }
+
+  /** Stores a point. `journals` are the changes since {@link positions}. */
+  async append(
+    point: JournalSurvey,
+    auth: string,
+    journals: AsyncIterable<Uint8Array>,
+  ): Promise<{ readonly id: string; readonly time: number; readonly fileBytes: number }> {
+    const { store, sign, gapMs } = this.#options;
+    const last = this.#last;
+    // The times keep their order even if the clock is set back.
+    const time = Math.max(point.time, (last?.name.time ?? this.backupTime) + 1);
+    const name = newPointName(this.backupId, last?.name, time, time - this.currentAt > gapMs);
+    const authSha256 = sha256Of(auth);
+    const header = {
+      id: name.id,
+      previousSha256: last?.sha256 ?? '',
+      authSha256,
+      auth: authSha256 === last?.authSha256 ? undefined : auth,
+      shards: point.shards.map((state) => ({ ...state, from: this.positions[state.shard]?.position ?? 0 })),
+    };
+    const { sha256, bytes } = await writePointFile(store, header, journals, sign);
+    this.#last = { name, sha256, authSha256 };
+    this.positions = point.shards;
+    this.currentAt = time;
+    return { id: name.id, time, fileBytes: bytes };
+  }
+}

@@ -1,0 +1,125 @@
+import { createHash } from 'node:crypto';
+import { concatBytes, DecodeError, utf8Decode, utf8Encode } from '@flotilla/base';
+import { type PointHeader, pointHeader } from '@flotilla/wire';
+import { BackupError, corruptFile } from '../backup-error.ts';
+import { decodeBlock, encodeBlock, splitBlocks } from '../page-file.ts';
+import type { BackupStore } from '../ports.ts';
+import { isValidSignature } from '../signature.ts';
+import { readFile, writeFile } from '../store-io.ts';
+import { parsePointId } from './catalog.ts';
+
+/**
+ * The file of a restore point consists of blocks like those of a page file:
+ *
+ *   first block:   format u8 · `pointHeader`
+ *   other blocks:  the journals since the previous point, in the order of the shards
+ *   last block:    the SHA-256 of the earlier compressed blocks, in hexadecimal · [its signature, in base64]
+ */
+
+const POINT_FORMAT = 1;
+const LENGTH_BYTES = 4;
+const SHA256_DIGITS = 64;
+
+export interface PointFile {
+  readonly header: PointHeader;
+  readonly sha256: string;
+  /** Empty if the point is not signed. */
+  readonly signature: string;
+}
+
+/** Receives a part of a shard's journal, before the file's checksum is checked. */
+type TakeJournal = (shard: number, position: number, bytes: Uint8Array) => void;
+
+/** The prefix keeps the signature from being valid for a manifest. */
+function signedText(sha256: string): string {
+  return `point ${sha256}`;
+}
+
+export function isSignedBy({ sha256, signature }: PointFile, key: string | Uint8Array): boolean {
+  return isValidSignature(key, signedText(sha256), signature);
+}
+
+/** Returns the checksum and the size of the file. */
+export async function writePointFile(
+  store: BackupStore,
+  header: PointHeader,
+  journals: AsyncIterable<Uint8Array>,
+  sign: ((text: string) => string) | undefined,
+): Promise<{ readonly sha256: string; readonly bytes: number }> {
+  const file = { sha256: '', bytes: 0 };
+  const hash = createHash('sha256');
+  async function* contents(): AsyncGenerator<Uint8Array> {
+    yield concatBytes(Uint8Array.of(POINT_FORMAT), pointHeader.encode(header));
+    yield* journals;
+    const sha256 = hash.copy().digest('hex');
+    yield utf8Encode(sha256 + (sign?.(signedText(sha256)) ?? ''));
+    file.sha256 = sha256;
+  }
+  async function* blocks(): AsyncGenerator<Uint8Array> {
+    for await (const bytes of contents()) {
+      const block = await encodeBlock(bytes);
+      hash.update(block.subarray(LENGTH_BYTES));
+      file.bytes += block.length;
+      yield block;
+    }
+  }
+  await writeFile(store, header.id, blocks());
+  if (file.sha256 === '')
+    throw corruptFile(header.id, 'the backup store reported success before it had read all data');
+  return file;
+}
+
+/** Reads a whole file, and checks it against its checksum. */
+export async function readPointFile(store: BackupStore, id: string, take?: TakeJournal): Promise<PointFile> {
+  const blocks = splitBlocks(readFile(store, id));
+  const hash = createHash('sha256');
+  const next = async (): Promise<Uint8Array> => {
+    const block = await blocks.next();
+    if (block.done === true) throw new DecodeError('it ends early');
+    hash.update(block.value);
+    return decodeBlock(block.value);
+  };
+  try {
+    const header = headerOf(id, await next());
+    let rest: Uint8Array = new Uint8Array();
+    for (const { shard, from, position } of header.shards) {
+      for (let at = from; at < position; ) {
+        if (rest.length === 0) rest = await next();
+        const part = rest.subarray(0, position - at);
+        take?.(shard, at, part);
+        at += part.length;
+        rest = rest.subarray(part.length);
+      }
+    }
+    const sha256 = hash.copy().digest('hex');
+    const trailer = utf8Decode(await next());
+    if (!trailer.startsWith(sha256)) throw new DecodeError('its checksum does not match');
+    if ((await blocks.next()).done !== true) throw new DecodeError('it continues after its checksum');
+    return { header, sha256, signature: trailer.slice(SHA256_DIGITS) };
+  } catch (error) {
+    throw error instanceof DecodeError ? corruptPoint(id, error.message) : error;
+  } finally {
+    await blocks.return(undefined);
+  }
+}
+
+function headerOf(id: string, block: Uint8Array): PointHeader {
+  const [format = 0] = block;
+  if (format > POINT_FORMAT) {
+    throw new BackupError(
+      'newer-format',
+      `restore point ${id} has format ${format}, and this version reads format ${POINT_FORMAT}: upgrade Flotilla`,
+    );
+  }
+  const header = pointHeader.decode(block.subarray(1));
+  if (header.id !== id) throw new DecodeError('it was written under another name');
+  return header;
+}
+
+export function corruptPoint(id: string, problem: string): BackupError {
+  const time = new Date(parsePointId(id)?.time ?? 0).toISOString();
+  return new BackupError(
+    'damaged',
+    `restore point ${id} is corrupt: ${problem}. Use another copy of its backup, or a time before ${time}`,
+  );
+}

@@ -1,0 +1,158 @@
+import { Reader, Writer } from '@flotilla/base';
+import type { Replica } from '@flotilla/host';
+import { journalEntry } from '@flotilla/kv';
+import {
+  BackupStatus,
+  backupLimits,
+  FrameKind,
+  isJournalEntry,
+  type JournalRange,
+  type JournalRequest,
+  JournalStep,
+  journalPieces,
+  journalReport,
+  journalRequest,
+  supports,
+} from '@flotilla/wire';
+import { propose } from '../calls/propose.ts';
+import type { FeatureContext } from '../node/context.ts';
+import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
+import { StepCall } from './step-call.ts';
+import { POINT_ATTEMPT, type WriteHolds } from './write-holds.ts';
+
+export interface JournalServiceOptions extends FeatureContext {
+  readonly logTime: () => number;
+  readonly holds: WriteHolds;
+}
+
+export interface JournalStats {
+  /** The latest time to which the cluster can be restored; undefined if it is not followed. */
+  readonly lastPointMs: number | undefined;
+  /** Summed over all replicas on this store. */
+  readonly bytes: number;
+}
+
+/** Serves the steps of an archiver. */
+export class JournalService {
+  readonly #options: JournalServiceOptions;
+  /** The pauses whose leader has yet to apply its log. */
+  readonly #pausing = new Set<StepCall>();
+  /** The time until which the archiver found its last point to be current. An entry for it would wake the group. */
+  readonly #unchangedUntil = new WeakMap<Replica, number>();
+
+  constructor(options: JournalServiceOptions) {
+    this.#options = options;
+    options.clients.serve(FrameKind.journal, (connection, body) => {
+      const from = new Reader(body);
+      const [request, gid, step] = [from.u32(), from.u32(), journalRequest.read(from)];
+      const call = StepCall.admit(options, connection, request, gid);
+      if (call !== undefined) this.#serve(call, step);
+    });
+  }
+
+  tick(): void {
+    this.#answerPauses();
+  }
+
+  endTurn(): void {
+    if (this.#pausing.size > 0) this.#answerPauses();
+  }
+
+  storeStats(): { readonly journals: JournalStats } {
+    let [lastPointMs, bytes] = [0, 0];
+    for (const replica of this.#options.host.replicas()) {
+      if (!isDataReplica(replica) || replica.broken !== undefined) continue;
+      lastPointMs = Math.max(lastPointMs, this.#archivedAt(replica));
+      bytes += replica.machine.journals.usage().bytes;
+    }
+    return { journals: { lastPointMs: lastPointMs === 0 ? undefined : lastPointMs, bytes } };
+  }
+
+  #serve(call: StepCall, request: JournalRequest): void {
+    const { replica, connection } = call;
+    if (!supports(replica.machine.format, 'journals')) {
+      call.defer('the group has not switched to format 4 yet');
+    } else if (connection.isCrowded()) {
+      call.defer('the client has not read its earlier replies');
+    } else if (isJournalEntry(request)) {
+      propose(this.#options, replica, journalEntry(request), (outcome) =>
+        outcome.kind === 'applied' ? call.respond(Uint8Array.of(BackupStatus.ok)) : call.refuse(outcome),
+      );
+    } else if (request.step === JournalStep.read) {
+      this.#read(call, request.ranges);
+    } else if (!replica.isServing) {
+      call.redirect();
+    } else if (request.step === JournalStep.survey) {
+      if (request.archivedAt > 0 && request.archiver === replica.machine.journals.usage().archiver)
+        this.#unchangedUntil.set(replica, request.archivedAt);
+      call.respond(this.#report(replica));
+    } else if (request.step === JournalStep.pause) {
+      this.#options.holds.begin(replica, POINT_ATTEMPT, Math.min(request.holdMs, backupLimits.hold));
+      this.#pausing.add(call);
+      this.#answerPauses();
+    } else {
+      this.#confirm(call);
+    }
+  }
+
+  #answerPauses(): void {
+    for (const call of this.#pausing) {
+      const { replica } = call;
+      if (replica.broken !== undefined || !replica.isServing) call.refuse({ kind: 'not-leader' });
+      else if (hasAppliedAll(replica) || !this.#options.holds.has(replica))
+        call.respond(this.#report(replica));
+      else continue;
+      this.#pausing.delete(call);
+      call.connection.flush();
+    }
+  }
+
+  #confirm(call: StepCall): void {
+    let report: Uint8Array;
+    call.read(false, {
+      evaluate: () => {
+        report = this.#report(call.replica);
+      },
+      deliver: () => {
+        call.respond(report);
+        this.#options.holds.release(call.replica, POINT_ATTEMPT);
+      },
+    });
+  }
+
+  /** This is not background work: an archiver that gave way to writers would fall behind them. */
+  #read(call: StepCall, ranges: readonly JournalRange[]): void {
+    const out = new Writer(ranges.reduce((sum, { bytes }) => sum + bytes + 8, 8));
+    out.u8(BackupStatus.ok);
+    call.read(true, {
+      evaluate: () =>
+        journalPieces.write(
+          out,
+          ranges.map((range) => call.replica.machine.journals.read(range)),
+        ),
+      deliver: () => call.respond(out.bytes.subarray(0, out.length)),
+    });
+  }
+
+  #report(replica: DataReplica): Uint8Array {
+    const { config, logTime } = this.#options;
+    const out = new Writer(1_024);
+    out.u8(BackupStatus.ok);
+    journalReport.write(out, {
+      configNumber: config().number,
+      archivedAt: this.#archivedAt(replica),
+      imports: replica.machine.journals.imports(),
+      shards: replica.machine.journals.states(logTime()),
+    });
+    return out.take();
+  }
+
+  #archivedAt(replica: DataReplica): number {
+    const { archivedAt } = replica.machine.journals.usage();
+    return archivedAt === 0 ? 0 : Math.max(archivedAt, this.#unchangedUntil.get(replica) ?? 0);
+  }
+}
+
+function hasAppliedAll({ proposals, applied, raft }: Replica): boolean {
+  return proposals.waiting.length === 0 && applied.index === raft.lastIndex;
+}

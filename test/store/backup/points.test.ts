@@ -1,0 +1,393 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { type BrotliCompress, createBrotliCompress } from 'node:zlib';
+import { must, type Task, utf8Decode } from '@flotilla/base';
+import {
+  Db,
+  type FollowEvent,
+  type FollowOptions,
+  listRestorePoints,
+  openRestorePoint,
+} from '@flotilla/client';
+import { Journals, journalReads } from '@flotilla/client/core';
+import { hostTuning } from '@flotilla/host';
+import { SimCluster } from '@flotilla/testkit/internal';
+import { entryFormats, limits } from '@flotilla/wire';
+import { afterEach, expect, test, vi } from 'vitest';
+import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
+import { answerOf, finished } from '../../../packages/client/src/backup/points/journal-calls.ts';
+import { memoryStore } from '../../support/store/memory-backup-store.ts';
+
+// These tests run whole clusters, which is slow on a busy machine.
+vi.setConfig({ testTimeout: 60_000 });
+afterEach(() => vi.restoreAllMocks());
+
+const STEP_MS = 20;
+const EVERY_MS = 1_000;
+
+class Rig {
+  readonly cluster: SimCluster;
+  readonly db: Db;
+  readonly files = new Map<string, Uint8Array>();
+  readonly store = memoryStore(this.files);
+  readonly events: FollowEvent[] = [];
+  #clients = 0;
+
+  constructor({ stores = 3, groups = 2, formatMax = entryFormats.max as number, seed = 1 } = {}) {
+    this.cluster = new SimCluster(seed, { stores, groups, shards: 4, tuning: {}, pieceBytes: 65_536 });
+    for (const store of this.cluster.stores) store.formatMax = formatMax;
+    this.cluster.bootstrap();
+    const { core } = this.cluster.addClient('app', 20_000);
+    this.db = new Db(core);
+    vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(this.cluster.world.time.wallMs()));
+  }
+
+  /** Advances virtual time until the program ends. */
+  async run(program: () => Promise<void>): Promise<void> {
+    // Virtual time would race ahead while the thread pool compresses.
+    const compressions = vi.spyOn(Object.getPrototypeOf(createBrotliCompress()) as BrotliCompress, 'end').mock
+      .contexts as BrotliCompress[];
+    let isOver = false;
+    const running = program().finally(() => {
+      isOver = true;
+    });
+    running.catch(() => {});
+    for (await setImmediate(); !isOver; await setImmediate())
+      if (compressions.every(({ destroyed }) => destroyed)) this.cluster.world.time.advance(STEP_MS);
+    await running;
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.cluster.world.time.set(ms, resolve));
+  }
+
+  follow(options: Partial<FollowOptions> = {}): { ended: Promise<void>; stop(): Promise<void> } {
+    const { admin } = new Db(this.cluster.addClient(`archiver${++this.#clients}`, 20_000).core);
+    const stop = new AbortController();
+    const ended = admin.follow({
+      to: this.store,
+      every: EVERY_MS,
+      signal: stop.signal,
+      onEvent: (event) => this.events.push(event),
+      ...options,
+    });
+    ended.catch(() => {});
+    return {
+      ended,
+      stop: () => {
+        stop.abort();
+        return ended;
+      },
+    };
+  }
+
+  /** Waits for the next event of a kind, and returns its ID. */
+  async next(kind: 'created' | 'resumed' | 'point'): Promise<string> {
+    const [{ length }, since] = [this.events, Date.now()];
+    for (; Date.now() < since + 30_000; await this.sleep(STEP_MS)) {
+      const found = this.events.slice(length).find(({ event }) => event === kind);
+      if (found !== undefined && 'id' in found) return found.id;
+    }
+    throw new Error(`no event "${kind}" after ${JSON.stringify(this.events)}`);
+  }
+
+  /** Writes the values, and returns the ID of a point that has them. */
+  async pointAfter(values: Record<string, string>): Promise<string> {
+    await this.db.putMany(values);
+    await this.sleep(2 * EVERY_MS);
+    return must(
+      this.events.findLast((event) => event.event === 'point'),
+      'a point',
+    ).id;
+  }
+
+  async valuesAt(id: string): Promise<Record<string, string>> {
+    const source = await openRestorePoint(this.store, id, { temporaryFile });
+    const batches = await Promise.all(
+      source.shards.map(({ shard }) => Array.fromAsync(source.records(shard))),
+    );
+    return Object.fromEntries(
+      batches.flat(2).map(({ key, value }) => [utf8Decode(key), utf8Decode(must(value, 'a value'))]),
+    );
+  }
+
+  stats() {
+    return this.cluster.stores.map(({ node }) => must(node, 'a running store').stats());
+  }
+
+  get lastPointMs(): number {
+    return Math.max(...this.stats().map(({ journals }) => journals?.lastPointMs ?? 0));
+  }
+}
+
+test('points keep values of all sizes, deletions, expiry and roles, through the removal of a group', async () => {
+  const rig = new Rig();
+  const { db } = rig;
+  const large = 'x'.repeat(limits.valueBytes);
+  let [first, second] = ['', ''];
+  await rig.run(async () => {
+    await db.putMany({ kept: '0', deleted: '0' });
+    rig.follow();
+    await rig.next('created');
+    await db.put('lease', 'held', { ttl: 3_000 });
+    await db.put('session', 'open', { ttl: 600_000 });
+    first = await rig.pointAfter({ large, empty: '' });
+    await db.admin.leave([2]);
+    await Promise.all(Array.from({ length: 100 }, () => db.increment('counter')));
+    await db.deleteMany(['deleted', 'large']);
+    await db.admin.auth.addUser('ada', { roles: ['admin'] });
+    await rig.sleep(3_000);
+    second = await rig.pointAfter({ last: '1' });
+    expect((await db.admin.config()).groups).toHaveLength(1);
+    for (const { journals } of rig.stats()) expect(journals?.bytes).toBeLessThan(4 * 4_096);
+  });
+  expect(rig.events.filter(({ event }) => event === 'created')).toHaveLength(1);
+  const always = { kept: '0', session: 'open', empty: '' };
+  expect(await rig.valuesAt(first)).toEqual({ ...always, deleted: '0', lease: 'held', large });
+  expect(await rig.valuesAt(second)).toEqual({ ...always, counter: '100', last: '1' });
+  expect((await openRestorePoint(rig.store, first, { temporaryFile })).auth).toBeUndefined();
+  expect((await openRestorePoint(rig.store, second, { temporaryFile })).auth).toBeDefined();
+});
+
+test('an idle cluster stays quiesced and adds no file, and its last point stays current', async () => {
+  const rig = new Rig();
+  await rig.run(async () => {
+    const { ended } = rig.follow({ fullEvery: 20_000 });
+    await rig.next('created');
+    await rig.pointAfter({ a: '1' });
+    await rig.sleep(2 * hostTuning.quiesceMs);
+    const names = [...rig.files.keys()];
+    for (let second = 0; second < 90; second++) {
+      await rig.sleep(1_000);
+      for (const { quiesced, replicas } of rig.stats()) expect(quiesced).toBe(replicas);
+    }
+    expect([...rig.files.keys()]).toEqual(names);
+    expect(Date.now() - rig.lastPointMs).toBeLessThan(3 * EVERY_MS);
+    expect(await rig.pointAfter({ a: '2' })).not.toContain('gap');
+    await rig.db.admin.unfollow();
+    await expect(ended).rejects.toMatchObject({ reason: 'archiver-replaced' });
+    await rig.pointAfter({ a: '3' });
+    for (const { journals } of rig.stats()) expect(journals).toEqual({ bytes: 0, lastPointMs: undefined });
+  });
+});
+
+test('a second archiver continues the chain of the first, and a long absence is a gap', async () => {
+  const rig = new Rig();
+  let id = '';
+  await rig.run(async () => {
+    const first = rig.follow();
+    const backupId = await rig.next('created');
+    await rig.pointAfter({ a: '1' });
+    await expect(rig.follow({ to: memoryStore() }).ended).rejects.toMatchObject({
+      reason: 'already-followed',
+    });
+    const second = rig.follow();
+    expect(await rig.next('resumed')).toBe(backupId);
+    await expect(first.ended).rejects.toMatchObject({ reason: 'archiver-replaced' });
+    await rig.pointAfter({ b: '2' });
+    await second.stop();
+    await rig.db.put('c', '3');
+    await rig.sleep(61_000);
+    rig.follow();
+    id = await rig.next('point');
+    expect((await listRestorePoints(rig.store, backupId)).map(({ followsGap }) => followsGap)).toEqual([
+      false,
+      false,
+      false,
+      true,
+    ]);
+  });
+  expect(await rig.valuesAt(id)).toEqual({ a: '1', b: '2', c: '3' });
+});
+
+test('points continue during a slow full backup, and after writes whose outcome was unknown', async () => {
+  const rig = new Rig();
+  let [isSlow, failures] = [false, 0];
+  const write: typeof rig.store.write = async (name, data) => {
+    while (isSlow && name.endsWith('.records')) await rig.sleep(100);
+    await rig.store.write(name, data);
+    if (name.includes('/point-') && failures-- > 0) throw new Error('connection reset');
+  };
+  let [old, during, after] = ['', '', ''];
+  await rig.run(async () => {
+    rig.follow({ to: { ...rig.store, write }, fullEvery: 10_000 });
+    old = await rig.next('created');
+    isSlow = true;
+    await rig.sleep(10_000);
+    await rig.pointAfter({ a: '1' });
+    failures = 2;
+    during = await rig.pointAfter({ b: '2' });
+    isSlow = false;
+    await rig.next('created');
+    after = await rig.pointAfter({ c: '3' });
+  });
+  expect(during).toContain(old);
+  expect(await rig.valuesAt(during)).toEqual({ a: '1', b: '2' });
+  await rig.store.deleteDirectory(old);
+  expect(await rig.valuesAt(after)).toEqual({ a: '1', b: '2', c: '3' });
+});
+
+test.each<[string, (rig: Rig, backupId: string) => Promise<unknown>]>([
+  ['a doubling', ({ db }) => db.admin.doubleShards({ from: 4 })],
+  ['the removal of its backup', ({ store }, backupId) => store.deleteDirectory(backupId)],
+])('the archiver takes a new backup after %s', async (_, disturb) => {
+  const rig = new Rig();
+  let id = '';
+  await rig.run(async () => {
+    rig.follow();
+    const backupId = await rig.next('created');
+    await rig.pointAfter({ a: '1' });
+    await Promise.all([rig.next('created'), disturb(rig, backupId)]);
+    id = await rig.pointAfter({ b: '2' });
+  });
+  expect(await rig.valuesAt(id)).toEqual({ a: '1', b: '2' });
+});
+
+test('without an archiver, a journal that outgrows its share of the disk is dropped, and writes continue', async () => {
+  const rig = new Rig({ stores: 1, groups: 5 });
+  let id = '';
+  await rig.run(async () => {
+    const { stop } = rig.follow();
+    await rig.next('created');
+    await rig.pointAfter({ a: '1' });
+    await stop();
+    const { lastPointMs } = rig;
+    for (let count = 0; count < 5; count++) await rig.db.put('a', new Uint8Array(1e6));
+    expect(rig.stats()[0]?.journals?.bytes).toBeGreaterThan(5e6);
+    rig.cluster.store('s1').freeBytes = hostTuning.diskLowBytes - 1;
+    await rig.pointAfter({ a: '2' });
+    expect(rig.stats()[0]?.journals).toEqual({ bytes: 0, lastPointMs });
+    rig.follow();
+    await rig.next('created');
+    id = await rig.pointAfter({ b: '3' });
+  });
+  expect(await rig.valuesAt(id)).toEqual({ a: '2', b: '3' });
+});
+
+test('a corrupt, missing or foreign file fails the later points, and not the earlier ones', async () => {
+  const rig = new Rig({ stores: 1 });
+  const [signKey, otherKey] = [0, 1].map(() =>
+    generateKeyPairSync('ml-dsa-44').privateKey.export({ type: 'pkcs8', format: 'pem' }),
+  );
+  const ids: string[] = [];
+  await rig.run(async () => {
+    rig.follow({ signKey });
+    await rig.next('created');
+    for (const a of '123') ids.push(await rig.pointAfter({ a }));
+    rig.follow({ signKey: otherKey });
+    await rig.next('created');
+  });
+  const [early, middle, late] = ids as [string, string, string];
+  expect(await openRestorePoint(rig.store, late, { temporaryFile, verifyKey: signKey })).toMatchObject({
+    signature: 'verified',
+  });
+  await expect(
+    openRestorePoint(rig.store, late, { temporaryFile, verifyKey: otherKey }),
+  ).rejects.toMatchObject({
+    reason: 'bad-signature',
+  });
+  const file = must(rig.files.get(middle), 'a file');
+  const flipped = [2, 100, 200, 300].map((at) => Uint8Array.from(file).with(at, ~(file[at] as number)));
+  for (const bytes of [
+    ...flipped,
+    file.subarray(0, -1),
+    new Uint8Array(),
+    Buffer.concat([file, file]),
+    rig.files.get(early),
+    undefined,
+  ]) {
+    if (bytes === undefined) rig.files.delete(middle);
+    else rig.files.set(middle, bytes);
+    await expect(openRestorePoint(rig.store, late, { temporaryFile })).rejects.toMatchObject({
+      reason: 'damaged',
+    });
+    expect(await rig.valuesAt(early)).toEqual({ a: '1' });
+  }
+});
+
+test('a pause ends by itself, and a write before the confirmation discards the point', async () => {
+  const rig = new Rig();
+  const journals = new Journals(rig.cluster.addClient('archiver', 20_000).core);
+  await rig.run(async () => {
+    await answerOf(journals.open());
+    const steps = journals.point();
+    const pause = steps.next().value as (done: (answers: unknown) => void) => void;
+    const answers = await new Promise(pause);
+    await rig.db.put('a', '1', { timeout: 300 });
+    const confirm = steps.next(answers).value as typeof pause;
+    expect(steps.next(await new Promise(confirm)).value).toMatchObject({
+      failure: { message: expect.stringContaining('was written') },
+    });
+  });
+});
+
+test('a point succeeds while a shard is frozen', async () => {
+  const rig = new Rig();
+  const journals = new Journals(rig.cluster.addClient('archiver', 20_000).core);
+  const frozenAt: number[] = [];
+  // A task runs between the steps of virtual time, which are longer than a freeze.
+  function* takePoints(): Task {
+    while (rig.cluster.newestConfig()?.groups.length !== 1) {
+      yield* journals.survey();
+      const point = yield* journals.point();
+      if (point.failure === undefined && point.value.shards.some(({ frozenBy }) => frozenBy !== 0))
+        frozenAt.push(point.value.time);
+    }
+  }
+  await rig.run(async () => {
+    await answerOf(journals.open());
+    await Promise.all([rig.db.admin.leave([2]), finished(takePoints())]);
+  });
+  expect(frozenAt).not.toEqual([]);
+});
+
+test('a position from another history of the cluster cannot be continued', async () => {
+  const rig = new Rig({ stores: 1 });
+  const journals = new Journals(rig.cluster.addClient('archiver', 20_000).core);
+  await rig.run(async () => {
+    const { shards } = await answerOf(journals.open());
+    await rig.db.put('a', '1');
+    const [ranges = []] = journalReads(
+      shards.map((each) => ({ ...each, checksum: 1 })),
+      (await answerOf(journals.point())).shards,
+    );
+    expect((await finished(journals.read(ranges))).failure?.details).toEqual({ reason: 'journal-lost' });
+  });
+});
+
+test('an archiver waits for the restore of a replacement cluster', async () => {
+  const lost = new Rig({ stores: 1 });
+  let id = '';
+  await lost.run(async () => {
+    lost.follow();
+    await lost.next('created');
+    id = await lost.pointAfter({ a: '1' });
+  });
+  const from = await openRestorePoint(lost.store, id, { temporaryFile });
+  const rig = new Rig({ stores: 1, seed: 2 });
+  await rig.run(async () => {
+    rig.follow({ to: lost.store });
+    await rig.sleep(5_000);
+    expect(await lost.store.directories()).toHaveLength(1);
+    await rig.db.admin.restore({ from });
+    await rig.next('created');
+    id = await rig.pointAfter({ b: '2' });
+  });
+  expect(await lost.valuesAt(id)).toEqual({ a: '1', b: '2' });
+});
+
+test('an unwritable destination fails at once, and leaves no journal', async () => {
+  const rig = new Rig({ stores: 1 });
+  await rig.run(async () => {
+    const to = { ...rig.store, write: () => Promise.reject(new Error('read-only')) };
+    await expect(rig.follow({ to }).ended).rejects.toMatchObject({ reason: 'storage' });
+    await rig.db.put('a', '1');
+    await rig.sleep(500);
+    expect(rig.stats()[0]?.journals?.bytes).toBe(0);
+  });
+});
+
+test('a cluster of format 3 cannot be followed', async () => {
+  const rig = new Rig({ stores: 1, formatMax: 3 });
+  await rig.run(() => expect(rig.follow().ended).rejects.toMatchObject({ code: 'FLOTILLA_UNSUPPORTED' }));
+});
