@@ -299,3 +299,16 @@ test('a suspended client reads pending input before it declares a store silent',
   expect(harness.network.dials.length).toBe(dials);
   expect(store.ends.size).toBe(1);
 });
+
+test('after losing a proxy, a client dials the advertised address first', () => {
+  const harness = new Harness({ endpoints: ['proxy:1'], stores: ['s1'] });
+  const store = harness.cluster.store('s1');
+  harness.network.peers.set('proxy:1', store);
+  harness.warm();
+  harness.network.peers.set('proxy:1', 'silent');
+  store.stop();
+  store.start();
+  const write = harness.write('a');
+  harness.time.advance(500);
+  expect(write.end).toBe('ok');
+});

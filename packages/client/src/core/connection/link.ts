@@ -341,7 +341,8 @@ export class Link implements ChannelEvents, StandbyOwner {
     this.lastEnd = end;
     this.lastAddress = channel.relayTo === '' ? channel.address : '';
     this.#owner.onFailure(channel.address, end);
-    this.#addressCursor++;
+    // `prefer` may have changed the order since the dial.
+    this.#addressCursor = this.addresses.indexOf(channel.address) + 1;
     const pauseMs = fullJitterMs(this.#owner.ports.random, this.#failures++);
     this.#retryAtMs = this.#failpoint('dial-without-pause') ? now : now + pauseMs;
     this.#owner.ports.observe?.({ event: 'disconnected', address: channel.address, reason: end.reason });
