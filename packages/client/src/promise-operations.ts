@@ -129,8 +129,6 @@ function unexpectedStatus(result: Result | undefined): ProtocolError {
 
 export class PromisedWrite extends WriteOperation implements Cancellable {
   resolve!: (result: never) => void;
-  /** The lowest entry format, if it does not follow from the other fields. */
-  declare format?: number;
   /** The condition to report in a `ConflictError`. */
   expectation: Expectation = 'value';
   unwatch: () => void = noop;

@@ -222,3 +222,10 @@ test('a violated bound reports the current value', () =>
     await expect(db.increment(a, -4, { min: 0 })).rejects.toMatchObject(error);
     await expect(db.increment('absent', -1, { min: 0 })).rejects.toMatchObject({ current: 0 });
   }));
+
+test('the first call of a client reports the current value too', () =>
+  withGroups(async (db, key, _, cluster) => {
+    await expect(db.increment(key, -1, { min: 0 })).rejects.toMatchObject({ current: 0 });
+    const writes: Write[] = [{ type: 'increment', key, by: -1, min: 0 }];
+    await expect(cluster.client().atomic({ writes })).rejects.toMatchObject({ current: 0 });
+  }));

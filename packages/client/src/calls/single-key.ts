@@ -1,4 +1,4 @@
-import { Flag, features, Op, ReadKind, supports } from '@flotilla/wire';
+import { Op, ReadKind, supports } from '@flotilla/wire';
 import { peekKind } from '../core/index.ts';
 import { ConflictError, type Expectation } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
@@ -120,12 +120,6 @@ function submit<R>(
         ? boundedIncrementOf(value as number | bigint, options ?? {})
         : valueBytes(value as Bytes);
     const timeoutMs = options === undefined ? undefined : applyWriteOptions(operation, options);
-    // Only an entry of this format reports the value at which a bound was violated.
-    if (
-      (operation.flags & Flag.bounds) !== 0 &&
-      supports(core.routes.config?.format ?? 0, 'incrementResults')
-    )
-      operation.format = features.incrementResults;
     if (options?.signal !== undefined) operation.unwatch = watchSignal(options.signal, operation);
     operation.deadlineMs = core.deadlineMs(timeoutMs);
     core.submit(operation);

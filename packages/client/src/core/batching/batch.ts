@@ -7,6 +7,7 @@ import {
   commandFormat,
   ENTRY_FORMAT,
   EntryBody,
+  Flag,
   features,
   NO_SESSION,
   type Result,
@@ -144,7 +145,8 @@ function timeLeftMs(list: readonly Operation[], nowMs: number): number {
 
 /**
  * The oldest entry format that can express the commands. With tiering, one in which a wait for a cold value is recorded.
- * For a write with an unknown outcome, one in which the shard can answer `sessionTooOld`.
+ * For a write with an unknown outcome, one in which the shard can answer `sessionTooOld`. For a bounded increment, one in
+ * which a violation reports the current value.
  */
 export function formatOfBatch(list: readonly WriteOperation[], routes: Routes): number {
   let format: number = routes.hasTiering ? features.recordedColdWaits : ENTRY_FORMAT;
@@ -152,6 +154,8 @@ export function formatOfBatch(list: readonly WriteOperation[], routes: Routes): 
     format = Math.max(format, commandFormat(operation));
     if (operation.doubtful && supports(routes.config?.format ?? 0, 'sessionEviction'))
       format = Math.max(format, features.sessionEviction);
+    if ((operation.flags & Flag.bounds) !== 0 && supports(routes.config?.format ?? 0, 'incrementResults'))
+      format = Math.max(format, features.incrementResults);
   }
   return format;
 }
