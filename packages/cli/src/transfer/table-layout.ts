@@ -1,6 +1,7 @@
 /** Lines of a table that are not records: the rules and footers of Markdown and SQL shells, and comments. */
 
 const RULE_CELL = /^\s*(:?[-=+]+:?)?\s*$/;
+const CERTAIN_RULE = /---|===|^\s*\|/;
 const FOOTER = /^(\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*|```)$/;
 const COMMENT = /^\s*(#|\/\/|--\s)/;
 
@@ -23,7 +24,8 @@ export class TableLayout {
     const isAlone = cells.length === 1;
     if ((isFirstRow || isAlone) && this.#isRule(cells, raw)) {
       this.#isMarkdown ||= this.#hasBars && !isAlone;
-      if (!this.#hasBars) this.#warn('a line of dashes is ignored: if it is a record, quote its key');
+      if (!this.#hasBars || !CERTAIN_RULE.test(raw))
+        this.#warn('a line of dashes is ignored: if it is a record, quote its key');
       return undefined;
     }
     if (isAlone && FOOTER.test(raw.trim())) return undefined;

@@ -3,7 +3,8 @@
 /** Groups: year, month, day, hour, minute, second, fraction, and the rest. */
 const ISO_TIME = /^(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)? ?(.+)$/i;
 /** Go and Java add the name of the zone to its offset. A name alone, such as CST, is ambiguous. */
-const ZONE = /^(?:Z|UTC|GMT|(?:UTC|GMT)?([+-]\d\d)(?::?(\d\d))?)(?: [A-Z]{3,5}| [+-]\d+|\[[\w/+-]+\])?$/i;
+const ZONE =
+  /^(?:Z|UTC|GMT|(?:(?:UTC|GMT) ?)?([+-])(\d\d|\d(?!\d))(?::?(\d\d))?(?: [A-Z]{3,5}| [+-]\d+)?)(?:\[[\w/+-]+\])?$/i;
 /** HTTP, email and JavaScript's `Date`. */
 const TIME_WITH_MONTH_NAME =
   /^(?:[a-z]{3},? )?(?:\d\d? [a-z]{3}|[a-z]{3} \d\d?) \d{4} \d\d:\d\d(?::\d\d)? (?:GMT|UTC|(?:GMT)?[+-]\d{4})(?: \(.+\))?$/i;
@@ -15,6 +16,7 @@ export function parseTimestamp(text: string): number {
     ISO_TIME.exec(text) ?? [];
   const zone = ZONE.exec(rest);
   if (zone === null) return Number.NaN;
-  const [, hours = '+00', minutes = '00'] = zone;
-  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}.${fraction}${hours}:${minutes}`);
+  const [, sign = '+', hours = '0', minutes = '00'] = zone;
+  const offset = `${sign}${hours.padStart(2, '0')}:${minutes}`;
+  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}.${fraction}${offset}`);
 }
