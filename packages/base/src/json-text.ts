@@ -1,3 +1,5 @@
+import { stringEnd } from './strict-json.ts';
+
 /**
  * Takes valid JSON apart without converting it. A round trip through a JavaScript number would turn
  * 12345678901234567890 into 12345678901234567000.
@@ -15,26 +17,28 @@ export function childrenOf(json: string): Child[] {
   const children: Child[] = [];
   let depth = 0;
   let name: string | undefined;
-  let text = '';
-  for (let at = 0; at < json.length; ) {
-    if (' \t\n\r'.includes(json[at] as string)) {
-      at += 1;
-      continue;
+  // The current child, in runs without whitespace. A string for each token would take many times the size of the text.
+  let runs: string[] = [];
+  let start = 0;
+  const endRun = (at: number): void => {
+    if (at > start) runs.push(json.slice(start, at));
+    start = at + 1;
+  };
+  for (let at = 0; at < json.length; at++) {
+    const char = json[at];
+    const closes = char === '}' || char === ']';
+    if (char === '"') at = stringEnd(json, at) - 1;
+    else if (char === '{' || char === '[') {
+      if (depth++ === 0) start = at + 1;
+    } else if (char === ' ' || char === '\n' || char === '\t' || char === '\r') endRun(at);
+    else if (depth === 1 && (closes || char === ',' || char === ':')) {
+      endRun(at);
+      const text = runs.join('');
+      runs = [];
+      if (char === ':') name = JSON.parse(text) as string;
+      else if (text !== '') children.push({ name, text });
     }
-    const token = json.slice(at, tokenEnd(json, at));
-    at += token.length;
-    const closes = token === '}' || token === ']';
-    if (depth === 1 && (token === ',' || closes)) {
-      if (text !== '') children.push({ name, text });
-      text = '';
-    } else if (depth === 1 && token === ':') {
-      name = JSON.parse(text) as string;
-      text = '';
-    } else if (depth > 0) {
-      text += token;
-    }
-    if (token === '{' || token === '[') depth += 1;
-    if (closes) depth -= 1;
+    if (closes) depth--;
   }
   return children;
 }
@@ -42,16 +46,4 @@ export function childrenOf(json: string): Child[] {
 /** Returns the JSON text of a member of an object. The last duplicate wins. */
 export function memberText(json: string, name: string): string | undefined {
   return childrenOf(json).findLast((child) => child.name === name)?.text;
-}
-
-function tokenEnd(json: string, begin: number): number {
-  const first = json[begin] as string;
-  if ('{}[],:'.includes(first)) return begin + 1;
-  let at = begin + 1;
-  if (first === '"') {
-    while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
-    return at + 1;
-  }
-  while (at < json.length && !'{}[],:" \t\r\n'.includes(json[at] as string)) at += 1;
-  return at;
 }
