@@ -36,7 +36,12 @@ def post(name, body):
         return urllib.request.urlopen(request, timeout=TIMEOUT)
     except urllib.error.HTTPError as response:
         with response:
-            raise ApiError(json.load(response)["error"]) from None
+            try:
+                error = ApiError(json.load(response)["error"])
+            except (KeyError, TypeError, ValueError):
+                # A proxy has answered, so the outcome is unknown.
+                error = ConnectionError(f"unexpected reply: {response}")
+        raise error from None
 
 
 def back_off(error):

@@ -285,11 +285,11 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Like `watch`, for a consumer that takes events in batches.
+   * Like `watch`, for a consumer that takes events in batches. It fetches up to `bufferBytes` whenever it holds less.
    * @internal
    */
-  polledWatch(options: WatchOptions): PolledWatch {
-    return watch(this.#scope, options);
+  polledWatch(options: WatchOptions, bufferBytes: number): PolledWatch {
+    return watch(this.#scope, options, bufferBytes);
   }
 
   /** Loads the keys with a prefix into memory and keeps them current, until the mirror is closed. */

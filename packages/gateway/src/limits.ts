@@ -25,6 +25,8 @@ export const limits = {
   credentials: 256,
   /** Clients that connect to the cluster at the same time. */
   connecting: 16,
+  /** Tokens whose clients connect or wait to. */
+  pendingLogins: 1024,
   cursors: 65_536,
   scanCount: 1000,
   prefixBytes: 256,
@@ -68,7 +70,11 @@ export const httpLimits = {
   lineBytes: 65_536,
   heartbeatMs: 10_000,
   /** Watches that keep their fetched events while their readers accept nothing. */
-  stalledWatches: 16,
+  stalledWatches: 64,
+  /** A watch fetches this much at a time, and holds at most about twice as much. */
+  watchBufferBytes: 524_288,
+  /** A watch ends if one of its shards has not responded for this long. An idle shard responds every 10 s. */
+  unconfirmedMs: 30_000,
   /** Keeps the drift between the clocks of caller and gateway small against the margin of a lease. */
   lockWaitMs: 300_000,
 } as const;

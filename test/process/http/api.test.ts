@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { connect, type Db } from '@flotilla/client';
+import { ClusterMismatchError, connect, type Db } from '@flotilla/client';
 import { HttpGateway, type HttpGatewayOptions } from '@flotilla/gateway/http';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -116,6 +116,7 @@ describe('validation', () => {
     ['increment', 'as a string', '{"key":"bad","by":9007199254740993}'],
     ['increment', '64-bit', { key: 'bad', by: `${2n ** 63n}` }],
     ['atomic', 'limit 10000', { writes: times(10_001, () => 0) }],
+    ['atomic', 'needs a "requestId"', { requestTtl: '2h' }],
     ['get-many', 'limit 128', { keys: times(129, String) }],
     ['watch', 'altered', { key: 'bad', cursor: 'w1' }],
     ['lock', 'no value', { lock: 'bad', ttl: 2000, value: 'v' }],
@@ -311,6 +312,24 @@ describe('watches', () => {
       expect((await stream.events(versions.length)).map(({ version }) => version)).toEqual(versions);
   });
 
+  test('a stream ends when the cluster no longer confirms it', async () => {
+    Object.assign(httpLimits, { heartbeatMs: 50, unconfirmedMs: 300 });
+    await using other = await another();
+    using stream = await other.watch({ key: 'w' });
+    const { pid } = cluster.store('s1');
+    process.kill(pid, 'SIGSTOP');
+    await expect(stream.events(1).finally(() => process.kill(pid, 'SIGCONT'))).rejects.toThrow(
+      'no longer receives',
+    );
+  });
+
+  test('a reader may retry while its gateway still expects a cluster that was replaced', async () => {
+    await using other = await another({ connect: () => Promise.reject(new ClusterMismatchError('refused')) });
+    expect(await other.send('watch', { key: 'w' })).toMatchObject(
+      refusal(502, 'CLUSTER_MISMATCH', { retry: 'backoff', message: expect.stringContaining('restart') }),
+    );
+  });
+
   test('streams are limited, and a disconnection frees a place', async () => {
     Object.assign(httpLimits, { streamsPerToken: 1 });
     await using other = await another();
@@ -357,6 +376,10 @@ describe('locks', () => {
     expect(await api.send('atomic', { checks: [check] })).toMatchObject(refusal(409, 'CONFLICT'));
     expect(await api.call('unlock', { lock: 'brief', token })).toEqual({ released: false });
     await db.atomic({ checks: [lease.check], writes: [] });
+  });
+
+  test('a free lock is granted however short the wait', async () => {
+    expect(await api.send('lock', { lock: 'free', ttl, wait: 1 })).toMatchObject({ status: 200 });
   });
 
   test('a leadership outlasts its gateway, and no renewal shortens it', async () => {
@@ -419,11 +442,16 @@ for (const [language, isInstalled, build] of [
       expect((await db.get(`${language}/owner`))?.text()).toBe('second');
     });
 
-    test('a transfer applies once although its reply is lost', async () => {
+    test('a transfer applies once although its reply is lost or replaced', async () => {
+      const errorBodies = [undefined, '{"message":"timed out"}', '{"error":"Bad Gateway"}'];
       let requests = 0;
       await using proxy = await startProxy(
         () => api.url,
-        () => ({ fault: requests++ === 0 ? 'drop-reply' : undefined, delayMs: 0 }),
+        () => ({
+          fault: requests++ === 0 ? 'drop-reply' : undefined,
+          delayMs: 0,
+          errorBody: errorBodies.shift(),
+        }),
       );
       const accounts = [`${language}/from`, `${language}/to`] as const;
       await db.put(accounts[0], '10');

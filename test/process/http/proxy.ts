@@ -11,6 +11,8 @@ interface Plan {
   readonly fault: (typeof FAULTS)[number] | undefined;
   /** Before a delayed or repeated copy is sent. */
   readonly delayMs: number;
+  /** Replaces the gateway's reply, with status 504. */
+  readonly errorBody?: string | undefined;
 }
 
 export interface FaultyProxy extends AsyncDisposable {
@@ -27,7 +29,7 @@ export async function startProxy(target: () => string, plan: () => Plan): Promis
         const reply = await fetch(`${target()}${request.url}`, { method: 'POST', headers, body });
         return [reply.status, await reply.text()];
       };
-      const { fault, delayMs } = plan();
+      const { fault, delayMs, errorBody } = plan();
       if (fault === 'delay' || fault === 'repeat')
         copies.push(
           sleep(delayMs)
@@ -36,6 +38,7 @@ export async function startProxy(target: () => string, plan: () => Plan): Promis
         );
       if (fault === 'delay' || fault === 'drop-request') return response.destroy();
       const [status, reply] = await forward();
+      if (errorBody !== undefined) return response.writeHead(504, headers).end(errorBody);
       return fault === 'drop-reply' ? response.destroy() : response.writeHead(status, headers).end(reply);
     };
     text(request)

@@ -10,6 +10,9 @@ import type { Bytes } from '../values.ts';
 import { checkLeaseOptions, type HeldLease, type Lease, type LeaseOptions, LOST_AT } from './lease.ts';
 import { NamedLock } from './lock.ts';
 
+/** A shorter wait can end before even a free lock is granted, so an attempt precedes it. */
+const SHORT_WAIT_MS = 1000;
+
 interface Grant {
   readonly token: number;
   /** The holder may rely on the lock until this time of the client's monotonic clock. */
@@ -31,9 +34,8 @@ export class DetachedLock {
 
   /** Returns undefined if the lock is not granted within `waitMs`. */
   async acquire(value: Bytes, waitMs: number, options: LeaseOptions): Promise<Grant | undefined> {
-    const lease = await (waitMs === 0
-      ? this.#lock.attempt(options, value)
-      : this.#wait(value, { ...options, timeout: waitMs }));
+    let lease = waitMs < SHORT_WAIT_MS ? await this.#lock.attempt(options, value) : undefined;
+    if (waitMs > 0) lease ??= await this.#wait(value, { ...options, timeout: waitMs });
     return lease && { token: lease.token, validUntilMs: (lease as HeldLease).detach() };
   }
 

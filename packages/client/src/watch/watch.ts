@@ -48,6 +48,8 @@ export interface Watch extends AsyncIterable<WatchEvent> {
 
 /** A watch whose events can be taken without waiting. Its signal ends it. */
 export interface PolledWatch extends Watch {
+  /** Every change before this monotonic time has arrived. It advances about every 10 s while all shards respond. */
+  readonly confirmedAtMs: number;
   /** Returns the next event that has arrived. Throws if there is none and the watch has failed. */
   take(): WatchEvent | undefined;
   /** After `take` has returned undefined, resolves when another call may have a result. */
@@ -131,7 +133,12 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
   readonly #waiters: (() => void)[] = [];
   #isDone = false;
 
-  constructor({ core, keys }: Scope, filter: WatchFilter, { cursor, signal }: WatchOptions) {
+  constructor(
+    { core, keys }: Scope,
+    filter: WatchFilter,
+    { cursor, signal }: WatchOptions,
+    bufferBytes?: number,
+  ) {
     // Node.js 20 cannot create a promise together with its resolvers.
     let resolveReady!: (cursor: string | PromiseLike<never>) => void;
     this.ready = new Promise<string>((resolve) => {
@@ -143,7 +150,7 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
     });
     this.#keys = keys;
     this.#wantsPrevious = filter.previous === true;
-    this.#stream = new WatchStream(core, { filter, cursor }, () => {
+    this.#stream = new WatchStream(core, { filter, cursor, bufferBytes, requestBytes: bufferBytes }, () => {
       const { startCursor, failure } = this.#stream;
       if (failure !== undefined) unwatch();
       if (startCursor !== undefined) resolveReady(startCursor);
@@ -152,6 +159,10 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
     });
     const unwatch = watchSignal(signal, this.#stream);
     this.#stream.start();
+  }
+
+  get confirmedAtMs(): number {
+    return this.#stream.confirmedAtMs;
   }
 
   [Symbol.asyncIterator](): this {
@@ -187,12 +198,12 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
   }
 }
 
-export function watch(scope: Scope, options: WatchOptions): PolledWatch {
+export function watch(scope: Scope, options: WatchOptions, bufferBytes?: number): PolledWatch {
   checkOptions('a watch', options, watchRules);
   checkSignal(options.signal);
   if (options.cursor !== undefined && typeof options.cursor !== 'string') {
     throw new InvalidArgumentError(`a cursor must be a string from a watch, not ${typeName(options.cursor)}`);
   }
   const filter = { ...filterOf(scope.keys, options), previous: options.previous === true };
-  return new Watcher(scope, filter, options);
+  return new Watcher(scope, filter, options, bufferBytes);
 }

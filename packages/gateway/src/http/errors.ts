@@ -77,6 +77,14 @@ export function reportOf(error: unknown): ErrorReport {
     return { code: 'FLOTILLA_DEFECT', message, retry: 'never', outcome: 'unknown' };
   }
   const { code, message, outcome, details } = error;
+  // Final for this gateway's client, but not for the caller.
+  if (code === 'FLOTILLA_CLUSTER_MISMATCH')
+    return {
+      code,
+      message: `${message}; if the cluster was replaced, restart this gateway`,
+      retry: 'backoff',
+      outcome,
+    };
   const retry = error.retry === 'never' ? 'never' : 'backoff';
   const { key, actual, current } = statusOf(error) === 409 ? details : ({} as typeof details);
   return { code, message, retry, outcome, key, actual, current };

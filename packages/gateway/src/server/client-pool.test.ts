@@ -44,3 +44,13 @@ test('invalid tokens neither displace clients nor lock out a valid token', async
   expect(closed).not.toContain('idle');
   expect(most).toBe(limits.connecting);
 });
+
+test('the logins that wait for the cluster are limited', async () => {
+  const outage = Promise.withResolvers<Db>();
+  const pool = redisPool(() => outage.promise, 1000, new ValueBudget(limits.runningBytes));
+  const waiting = Array.from({ length: limits.pendingLogins }, (_, at) => pool.logIn(`t${at}`));
+  await expect(pool.logIn('late')).rejects.toMatchObject({ code: 'FLOTILLA_OVERLOADED' });
+  outage.reject(new RefusedError('no', { details: { reason: 'unauthenticated' } }));
+  await Promise.all(waiting);
+  expect(await pool.logIn('late')).toBeUndefined();
+});

@@ -39,8 +39,9 @@ export class ClientPool<State extends object> {
   readonly #connect: Connect;
   readonly #stateOf: (db: Db) => State;
   readonly #clients = new Map<string, Client<State>>();
-  /** Each lane connects one client at a time. A connection has at most one login waiting. */
+  /** Each lane connects one client at a time. */
   readonly #lanes: Promise<unknown>[] = Array.from({ length: limits.connecting }, () => Promise.resolve());
+  #pending = 0;
   #isClosed = false;
 
   constructor(connect: Connect, stateOf: (db: Db) => State) {
@@ -86,11 +87,16 @@ export class ClientPool<State extends object> {
   }
 
   #open(id: string, token: string | undefined): Client<State> {
+    if (this.#pending >= limits.pendingLogins)
+      throw new OverloadedError(
+        `this gateway is already checking ${limits.pendingLogins} new tokens: try again`,
+      );
+    this.#pending++;
     const db = (this.#lanes.shift() as Promise<unknown>).then(() => {
       if (this.#isClosed) throw new UnavailableError('this gateway is shutting down');
       return this.#connect(token);
     });
-    this.#lanes.push(db.catch(() => {}));
+    this.#lanes.push(db.catch(() => {}).then(() => this.#pending--));
     const client = { db, logins: 0, admitted: undefined };
     this.#clients.set(id, client);
     return client;

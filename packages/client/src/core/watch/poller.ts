@@ -7,9 +7,6 @@ import type { Heartbeats } from './heartbeats.ts';
 import type { LeaderSearches } from './leader-search.ts';
 import { PollRequest, type PollResponse } from './poll-request.ts';
 
-/** Event bytes that the polls of a watch request together, divided equally among its shards. */
-const REQUEST_BYTES = 4_194_304;
-
 /** What all pollers of a client share. */
 export interface PollerServices {
   readonly core: ClientCore;
@@ -20,6 +17,8 @@ export interface PollerServices {
 export interface PollerOwner {
   /** Whether the owner has room for more events. */
   readonly wantsEvents: boolean;
+  /** Event bytes that its polls request together, divided equally among the shards. */
+  readonly requestBytes: number;
   /** Called before new polls are sent. */
   beforePolls(): void;
   onEvents(position: WatchPosition, events: readonly ShardEvent[]): void;
@@ -165,7 +164,7 @@ export class Poller {
         gid,
         mayWait,
         isStanding: mayWait && hasWatchPolicy(this.#core),
-        bytesMax: isHold ? 0 : Math.ceil((REQUEST_BYTES * sources.length) / this.#sources.length),
+        bytesMax: isHold ? 0 : Math.ceil((this.#owner.requestBytes * sources.length) / this.#sources.length),
         filter: this.#filter,
         positions: sources.map(({ shard, depth, revision }) => {
           return { shard, epoch: routes.epoch[shard] as number, depth, revision };

@@ -42,12 +42,14 @@ export interface PollerSet {
  */
 export class SharedPoller implements PollerOwner {
   readonly poller: Poller;
+  readonly requestBytes: number;
   readonly #set: PollerSet;
   readonly #members: Set<Member>;
 
   constructor(set: PollerSet, positions: readonly WatchPosition[], members: readonly Member[]) {
     this.#set = set;
     this.#members = new Set(members);
+    this.requestBytes = members.reduce((most, { consumer }) => Math.max(most, consumer.requestBytes), 0);
     this.poller = new Poller(set.services, set.filter, positions, this);
     for (const member of members) member.shared = this;
     set.pollers.add(this);

@@ -9,6 +9,7 @@ import { type Membership, sharedFeedsOf } from './shared-feeds.ts';
 import type { Consumer } from './shared-poller.ts';
 
 const BUFFER_BYTES = 1_048_576;
+const REQUEST_BYTES = 4_194_304;
 
 export interface WatchStreamOptions {
   readonly filter: WatchFilter;
@@ -18,6 +19,8 @@ export interface WatchStreamOptions {
   readonly timeoutMs?: number | undefined;
   /** No events are fetched while the consumer has this much left to take. Default: 1 MiB. */
   readonly bufferBytes?: number | undefined;
+  /** The most event bytes to fetch at a time. Default: 4 MiB. */
+  readonly requestBytes?: number | undefined;
 }
 
 /** An event of a watch. Byte fields are views of the reply frame: copy them to retain them. */
@@ -80,6 +83,10 @@ export class WatchStream implements Consumer {
 
   get wantsEvents(): boolean {
     return this.#isRead && this.#bufferedBytes < (this.#options.bufferBytes ?? BUFFER_BYTES);
+  }
+
+  get requestBytes(): number {
+    return this.#options.requestBytes ?? REQUEST_BYTES;
   }
 
   start(): void {

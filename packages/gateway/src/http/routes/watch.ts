@@ -1,6 +1,6 @@
 import { addAbortListener, once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
-import type { Db, WatchEvent, WatchOptions } from '@flotilla/client';
+import { type Db, UnavailableError, type WatchEvent, type WatchOptions } from '@flotilla/client';
 import * as z from 'zod';
 import { httpLimits } from '../../limits.ts';
 import { bytesFields, flag, keyFields, object, optional, text } from '../../requests/fields.ts';
@@ -10,6 +10,10 @@ import { type Call, type Route, route } from './route.ts';
 
 /** The JSON of an event without its key and values. */
 const EVENT_BYTES = 64;
+/** Checks within `unconfirmedMs`. They are counted, so that a pause of the gateway does not end its watches. */
+const CHECKS = 6;
+
+type Watch = ReturnType<Db['polledWatch']>;
 
 const eventSchema = z.object({
   type: z.enum(['put', 'delete']),
@@ -32,7 +36,7 @@ function eventReply(event: WatchEvent): z.output<typeof eventSchema> {
 }
 
 /**
- * Sends the events of a watch as lines. A watch of the client holds several megabytes while its reader accepts nothing. If
+ * Sends the events of a watch as lines. A watch of the client holds a megabyte or more while its reader accepts nothing. If
  * many do, some are ended, and are started again from their cursors when their readers continue.
  */
 class EventStream {
@@ -45,6 +49,9 @@ class EventStream {
   #current = new AbortController();
   #heartbeat: NodeJS.Timeout | undefined;
   #isComplete = false;
+  /** Every event that has arrived has been written. */
+  #isWaiting = false;
+  #failedChecks = 0;
 
   constructor(options: WatchOptions, isOnce: boolean, call: Call) {
     this.#options = options;
@@ -60,6 +67,10 @@ class EventStream {
     try {
       while (!this.#isComplete) {
         if (signal.aborted) throw shuttingDown();
+        if (this.#failedChecks >= CHECKS)
+          throw new UnavailableError(
+            'this gateway no longer receives all changes from the cluster: resume from the last cursor, at another gateway if there is one',
+          );
         this.#current = new AbortController();
         await this.#follow(this.#current.signal);
       }
@@ -71,15 +82,36 @@ class EventStream {
 
   async #follow(signal: AbortSignal): Promise<void> {
     const { db, exchange } = this.#call;
-    const watch = db.polledWatch({ ...this.#options, cursor: this.#cursor, signal });
+    const watch = db.polledWatch(
+      { ...this.#options, cursor: this.#cursor, signal },
+      httpLimits.watchBufferBytes,
+    );
     this.#cursor = await watch.ready;
+    using _checks = this.#checkProgress(watch);
     if (this.#heartbeat === undefined) this.#begin();
     while (!signal.aborted) {
       if (exchange.response.writableNeedDrain) await this.#untilDrained();
-      else if (!this.#sendBatch(watch)) await watch.changed();
+      else if (!this.#sendBatch(watch)) await this.#untilChanged(watch);
       // Other streams and requests run between two lines.
       await setImmediate();
     }
+  }
+
+  /** The client retries indefinitely, and heartbeats would keep the reader from changing to a gateway that works. */
+  #checkProgress(watch: Watch): Disposable {
+    let { confirmedAtMs } = watch;
+    return setInterval(() => {
+      const isStuck = this.#isWaiting && watch.confirmedAtMs === confirmedAtMs;
+      confirmedAtMs = watch.confirmedAtMs;
+      this.#failedChecks = isStuck ? this.#failedChecks + 1 : 0;
+      if (this.#failedChecks >= CHECKS) this.#current.abort();
+    }, httpLimits.unconfirmedMs / CHECKS);
+  }
+
+  async #untilChanged(watch: Watch): Promise<void> {
+    this.#isWaiting = true;
+    await watch.changed();
+    this.#isWaiting = false;
   }
 
   #begin(): void {
@@ -97,7 +129,7 @@ class EventStream {
   }
 
   /** Returns false if no event has arrived. */
-  #sendBatch(watch: ReturnType<Db['polledWatch']>): boolean {
+  #sendBatch(watch: Watch): boolean {
     const events: WatchEvent[] = [];
     for (let bytes = 0; bytes < httpLimits.lineBytes; ) {
       const event = watch.take();
