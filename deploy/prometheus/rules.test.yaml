@@ -139,6 +139,25 @@ tests:
               summary: The last backup of the cluster is 1d 2h 10m 0s old
               runbook: docs/runbooks/backup-too-old.md
 
+  - name: restore points do not stand in for the backup of a cluster that is written to
+    interval: 1m
+    input_series:
+      - series: 'flotilla_backup_last_point_timestamp_seconds{namespace="a", instance="s1"}'
+        values: 0+60x70
+      - series: 'flotilla_backup_journal_bytes{namespace="a", instance="s1"}'
+        values: 0+10x70
+      - series: 'flotilla_backup_last_success_timestamp_seconds{namespace="a", instance="s1"}'
+        values: -99000+0x70
+    alert_rule_test:
+      - { eval_time: 50m, alertname: FlotillaBackupTooOld, exp_alerts: [] }
+      - eval_time: 70m
+        alertname: FlotillaBackupTooOld
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a }
+            exp_annotations:
+              summary: The last backup of the cluster is 1d 4h 40m 0s old
+              runbook: docs/runbooks/backup-too-old.md
+
   - name: an old restore point is an alert, and a current one stands in for a backup
     interval: 1m
     input_series:

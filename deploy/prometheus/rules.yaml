@@ -148,10 +148,11 @@ groups:
 
       - alert: FlotillaBackupTooOld
         # 26 hours, for daily backups. The metric is absent in a cluster that has never been backed up.
-        # An archiver takes no backups of an idle cluster.
+        # An archiver takes no backups of an idle cluster. It has an hour to take one after the journals change.
         expr: >-
           time() - max by (namespace, job) (flotilla_backup_last_success_timestamp_seconds) > 93600
-          unless time() - max by (namespace, job) (flotilla_backup_last_point_timestamp_seconds) < 93600
+          unless (time() - max by (namespace, job) (flotilla_backup_last_point_timestamp_seconds) < 93600
+          unless max by (namespace, job) (changes(flotilla_backup_journal_bytes[1h] offset 1h)) > 0)
         for: 5m
         labels: { severity: warning }
         annotations:

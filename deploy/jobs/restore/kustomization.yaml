@@ -1,5 +1,5 @@
 # Restores the latest backup or restore point into a new cluster (docs/operations/restore.md).
-# A restarted pod resumes the restore.
+# A restarted pod resumes the restore. If the source is still being followed, replace `latest` by a time.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

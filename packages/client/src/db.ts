@@ -66,6 +66,14 @@ export class Db implements AsyncDisposable {
     this.admin = new Admin(core);
   }
 
+  /**
+   * Known after the first call.
+   * @internal
+   */
+  get clusterId(): string {
+    return this.#scope.core.clusterId;
+  }
+
   /** The number of automatic retries since `connect`. */
   get retries(): number {
     return this.#scope.core.retries;

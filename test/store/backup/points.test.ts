@@ -1,13 +1,15 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { type BrotliCompress, createBrotliCompress } from 'node:zlib';
+import { type BrotliCompress, createBrotliCompress, createBrotliDecompress } from 'node:zlib';
 import { must, type Task, utf8Decode } from '@flotilla/base';
 import {
   Db,
+  encryptedBackupStore,
   type FollowEvent,
   type FollowOptions,
   listRestorePoints,
   openRestorePoint,
+  readBackupRevisions,
 } from '@flotilla/client';
 import { Journals, journalReads } from '@flotilla/client/core';
 import { hostTuning } from '@flotilla/host';
@@ -15,6 +17,7 @@ import { SimCluster } from '@flotilla/testkit/internal';
 import { entryFormats, limits } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
 import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
+import { newPointName, type PointName } from '../../../packages/client/src/backup/points/catalog.ts';
 import { answerOf, finished } from '../../../packages/client/src/backup/points/journal-calls.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 
@@ -31,6 +34,8 @@ class Rig {
   readonly files = new Map<string, Uint8Array>();
   readonly store = memoryStore(this.files);
   readonly events: FollowEvent[] = [];
+  /** The error of the archivers' clocks. */
+  aheadMs = 0;
   #clients = 0;
 
   constructor({ stores = 3, groups = 2, formatMax = entryFormats.max as number, seed = 1 } = {}) {
@@ -44,16 +49,19 @@ class Rig {
 
   /** Advances virtual time until the program ends. */
   async run(program: () => Promise<void>): Promise<void> {
-    // Virtual time would race ahead while the thread pool compresses.
-    const compressions = vi.spyOn(Object.getPrototypeOf(createBrotliCompress()) as BrotliCompress, 'end').mock
-      .contexts as BrotliCompress[];
+    // Virtual time would race ahead while the thread pool compresses or decompresses.
+    const streams = [createBrotliCompress(), createBrotliDecompress()].map(
+      (stream) =>
+        vi.spyOn(Object.getPrototypeOf(stream) as BrotliCompress, 'end').mock.contexts as BrotliCompress[],
+    );
     let isOver = false;
     const running = program().finally(() => {
       isOver = true;
     });
     running.catch(() => {});
     for (await setImmediate(); !isOver; await setImmediate())
-      if (compressions.every(({ destroyed }) => destroyed)) this.cluster.world.time.advance(STEP_MS);
+      if (streams.every((kind) => kind.every(({ destroyed }) => destroyed)))
+        this.cluster.world.time.advance(STEP_MS);
     await running;
   }
 
@@ -62,7 +70,12 @@ class Rig {
   }
 
   follow(options: Partial<FollowOptions> = {}): { ended: Promise<void>; stop(): Promise<void> } {
-    const { admin } = new Db(this.cluster.addClient(`archiver${++this.#clients}`, 20_000).core);
+    const { core } = this.cluster.addClient(`archiver${++this.#clients}`, 20_000);
+    const { clock } = core.ports;
+    Object.assign(core.ports, {
+      clock: { monoMs: () => clock.monoMs(), wallMs: () => clock.wallMs() + this.aheadMs },
+    });
+    const { admin } = new Db(core);
     const stop = new AbortController();
     const ended = admin.follow({
       to: this.store,
@@ -230,6 +243,22 @@ test('points continue during a slow full backup, and after writes whose outcome 
 test.each<[string, (rig: Rig, backupId: string) => Promise<unknown>]>([
   ['a doubling', ({ db }) => db.admin.doubleShards({ from: 4 })],
   ['the removal of its backup', ({ store }, backupId) => store.deleteDirectory(backupId)],
+  ['the removal of its manifest', ({ store }, backupId) => store.delete(`${backupId}/manifest.json`)],
+  [
+    'damage to its manifest',
+    async ({ files }, backupId) => files.set(`${backupId}/manifest.json`, Uint8Array.of(0)),
+  ],
+  ['the loss of its last point', ({ store, files }) => store.delete([...files.keys()].at(-1) as string)],
+  [
+    'a clone has added points',
+    async ({ files }, backupId) => {
+      let last: PointName | undefined;
+      for (const time of [Date.now(), Date.now() + 1]) {
+        last = newPointName(backupId, last, time, false);
+        files.set(last.id, Uint8Array.of(0));
+      }
+    },
+  ],
 ])('the archiver takes a new backup after %s', async (_, disturb) => {
   const rig = new Rig();
   let id = '';
@@ -390,4 +419,99 @@ test('an unwritable destination fails at once, and leaves no journal', async () 
 test('a cluster of format 3 cannot be followed', async () => {
   const rig = new Rig({ stores: 1, formatMax: 3 });
   await rig.run(() => expect(rig.follow().ended).rejects.toMatchObject({ code: 'FLOTILLA_UNSUPPORTED' }));
+});
+
+test('a clock that was ahead dates neither the later points nor the metric', async () => {
+  const rig = new Rig({ stores: 1 });
+  await rig.run(async () => {
+    rig.follow();
+    const backupId = await rig.next('created');
+    for (const aheadMs of [3_600_000, 20_000, 0]) {
+      rig.aheadMs = aheadMs;
+      await rig.db.put('a', `${aheadMs}`);
+      await rig.sleep(3_000);
+      expect(rig.lastPointMs).toBeLessThan(Date.now() + EVERY_MS);
+    }
+    expect((await listRestorePoints(rig.store, backupId)).at(-1)?.time).toBeLessThan(Date.now() + 20_000);
+  });
+});
+
+test('a full backup completes although its journal is lost', async () => {
+  const rig = new Rig({ stores: 1, groups: 5 });
+  let isSlow = true;
+  const write: typeof rig.store.write = async (name, data) => {
+    while (isSlow && name.endsWith('.records')) await rig.sleep(100);
+    await rig.store.write(name, data);
+  };
+  await rig.run(async () => {
+    rig.cluster.store('s1').freeBytes = hostTuning.diskLowBytes - 1;
+    rig.follow({ to: { ...rig.store, write }, every: 5_000 });
+    await rig.sleep(1_000);
+    const [first] = await rig.store.directories();
+    for (let count = 0; count < 5; count++) await rig.db.put('a', new Uint8Array(1e6));
+    await rig.sleep(6_000);
+    isSlow = false;
+    expect(await rig.next('created')).toBe(first);
+    expect(await rig.next('created')).not.toBe(first);
+  });
+});
+
+test('points continue while a full backup waits to start', async () => {
+  const rig = new Rig({ stores: 1 });
+  let isSlow = false;
+  const write: typeof rig.store.write = async (name, data) => {
+    while (isSlow && name.endsWith('start.json')) await rig.sleep(100);
+    await rig.store.write(name, data);
+  };
+  let [during, after] = ['', ''];
+  await rig.run(async () => {
+    rig.follow({ to: { ...rig.store, write }, fullEvery: 10_000 });
+    await rig.next('created');
+    await rig.pointAfter({ a: '0' });
+    isSlow = true;
+    await rig.sleep(10_000);
+    await rig.pointAfter({ a: '1' });
+    during = await rig.pointAfter({ b: '2' });
+    isSlow = false;
+    const backupId = await rig.next('created');
+    after = await rig.pointAfter({ c: '3' });
+    expect(after).toContain(backupId);
+  });
+  expect(await rig.valuesAt(during)).toEqual({ a: '1', b: '2' });
+  expect(await rig.valuesAt(after)).toEqual({ a: '1', b: '2', c: '3' });
+});
+
+test('an old backup or an old copy of the destination does not let a second archiver take over', async () => {
+  const rig = new Rig({ stores: 1 });
+  await rig.run(async () => {
+    const other = memoryStore();
+    await rig.db.admin.backup({ to: other });
+    rig.follow();
+    await rig.next('created');
+    const copy = memoryStore(new Map(rig.files));
+    for (const a of '1234') await rig.pointAfter({ a });
+    for (const to of [other, copy])
+      await expect(rig.follow({ to }).ended).rejects.toMatchObject({
+        reason: 'already-followed',
+      });
+  });
+});
+
+test('the archiver of a clone waits while the destination has recent writes that the clone lacks', async () => {
+  const original = new Rig({ stores: 1 });
+  const to = encryptedBackupStore(original.store, [new Uint8Array(32)]);
+  await original.run(async () => {
+    original.follow({ to });
+    const backupId = await original.next('created');
+    const id = await original.pointAfter({ a: '1' });
+    expect(await readBackupRevisions(to, id)).not.toEqual(await readBackupRevisions(to, backupId));
+  });
+  // The same seed gives the same cluster ID.
+  const clone = new Rig({ stores: 1 });
+  await clone.run(async () => {
+    clone.follow({ to });
+    await clone.sleep(290_000);
+    expect(await to.directories()).toHaveLength(1);
+    await clone.next('created');
+  });
 });

@@ -30,7 +30,7 @@ export function startTime(id: string): number {
 }
 
 /** Returns the IDs of the backups, oldest first. Other directories in the destination are ignored. */
-async function backupIds(store: Destination): Promise<string[]> {
+export async function backupIds(store: Destination): Promise<string[]> {
   return (await store.directories()).filter(isBackupId).sort();
 }
 
@@ -54,7 +54,7 @@ export async function latestBackupId(store: Destination): Promise<string> {
   );
 }
 
-async function describe(store: Destination, id: string): Promise<Listed> {
+async function describe(store: Destination, id: string, wrongKeys: BackupError[]): Promise<Listed> {
   try {
     const info = await infoIfComplete(store, id);
     if (info !== undefined) return { state: 'complete', ...info };
@@ -68,8 +68,8 @@ async function describe(store: Destination, id: string): Promise<Listed> {
       modifiedAt: files.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt), 0),
     };
   } catch (error) {
-    if (!(error instanceof BackupError) || error.reason === 'storage' || error.reason === 'wrong-key')
-      throw error;
+    if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
+    if (error.reason === 'wrong-key') wrongKeys.push(error);
     return { state: 'unreadable', id, problem: error.message };
   }
 }
@@ -85,10 +85,13 @@ export function chainOf(backup: Listed, backups: readonly Listed[]): Listed[] {
   return chain;
 }
 
-/** Describes the backups, oldest first. */
+/** Describes the backups, oldest first. A wrong key is an error only if it opens none of them. */
 export async function listBackups(store: Destination): Promise<Listed[]> {
   const backups: Listed[] = [];
-  for (const id of await backupIds(store)) backups.push(await describe(store, id));
+  const wrongKeys: BackupError[] = [];
+  for (const id of await backupIds(store)) backups.push(await describe(store, id, wrongKeys));
+  const wrongKey = wrongKeys.at(-1);
+  if (wrongKey !== undefined && !backups.some(({ state }) => state === 'complete')) throw wrongKey;
   return backups.map((backup) => {
     if (backup.state !== 'complete') return backup;
     const chain = chainOf(backup, backups);

@@ -1,16 +1,37 @@
-import { BackupError, encryptedBackupStore } from '@flotilla/client';
-import { latestBackupId } from './catalog.ts';
+import { BackupError, encryptedBackupStore, readBackupInfo } from '@flotilla/client';
+import { backupIds } from './catalog.ts';
 import type { Destination } from './destination.ts';
 import { readEncryptionKeys } from './encryption-keys.ts';
+
+function isDenied(error: unknown): boolean {
+  const { code, $metadata } = ((error instanceof BackupError ? error.cause : error) ?? {}) as {
+    readonly code?: string;
+    readonly $metadata?: { readonly httpStatusCode?: number };
+  };
+  return code === 'EACCES' || code === 'EPERM' || $metadata?.httpStatusCode === 403;
+}
+
+/** Reads manifests, newest first, until one is intact. A corrupt backup must not prevent a new one. */
+async function readNewest(destination: Destination): Promise<void> {
+  for (const id of (await backupIds(destination)).reverse()) {
+    try {
+      await readBackupInfo(destination, id);
+      return;
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.reason === 'storage' || error.reason === 'wrong-key')
+        throw error;
+    }
+  }
+}
 
 /** Fails unless the key, or its absence, matches the latest backup. */
 async function checkKey(destination: Destination): Promise<void> {
   try {
-    await latestBackupId(destination);
+    await readNewest(destination);
   } catch (cause) {
-    if (!(cause instanceof BackupError)) throw cause;
-    // Neither a corrupt backup nor credentials that can only write may prevent a new backup.
-    if (cause.reason !== 'wrong-key') return;
+    // The credentials may be allowed only to write.
+    if (isDenied(cause)) return;
+    if (!(cause instanceof BackupError) || cause.reason !== 'wrong-key') throw cause;
     const advice = 'To start or stop encrypting, or after the loss of a key, use a new destination';
     throw new BackupError('wrong-key', `nothing was written, because ${cause.message}. ${advice}`, { cause });
   }

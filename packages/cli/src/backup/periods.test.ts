@@ -52,3 +52,18 @@ test.each([
 ])('a period from %s retains the backups %s', (since, ids) => {
   expect([...retainedBackups(instants, since)].sort().join('')).toBe(ids);
 });
+
+test('among several clusters, only the live one is chosen without an ID', () => {
+  const shared = [...chain('a', '10 11'), ...chain('b', '20 21', 'two')];
+  for (const time of [20, Number.POSITIVE_INFINITY]) {
+    expect(() => instantAt(shared, time, 'three')).toThrow(/--id a for cluster one.*--id b for cluster two/);
+    expect(instantAt(shared, time, 'one').id).toBe('a/11');
+  }
+  expect(instantAt(shared, 19, 'two').id).toBe('a/11');
+});
+
+test('a time is refused while a cluster and its clone both record points', () => {
+  const forked = [...chain('a', '10 11 20 30 40'), ...chain('b', '22 23 33 43'), ...chain('c', '50 51')];
+  for (const time of [22, 31, 43]) expect(() => instantAt(forked, time)).toThrow('--id a or --id b');
+  expect([21, 51].map((time) => instantAt(forked, time).id)).toEqual(['a/20', 'c/51']);
+});

@@ -67,10 +67,49 @@ function extend(period: Period, { to, points, fileBytes }: Period): void {
 }
 
 /**
+ * Returns the pairs of backups, the older first, whose points come from two copies of one cluster that ran at the same time. One
+ * archiver stores each point in the older chain before the newer, and only the first point of the newer may get another time.
+ */
+export function forksOf(instants: readonly Instant[]): (readonly [Instant, Instant])[] {
+  const chains = [...Map.groupBy(instants, ({ backupId }) => backupId).values()].filter(
+    ({ length }) => length > 1,
+  );
+  return chains.flatMap((older, at) => {
+    const whole = older.filter(({ isBroken }) => !isBroken);
+    const times = new Set(whole.map(({ time }) => time));
+    const end = whole.at(-1);
+    const isForeign = ({ clusterId, time }: Instant): boolean =>
+      clusterId === end?.clusterId && time < end.time && !times.has(time);
+    return chains
+      .slice(at + 1)
+      .filter((newer) => newer.some((each, index) => index > 1 && isForeign(each)))
+      .map((newer) => [older[0] as Instant, newer[0] as Instant] as const);
+  });
+}
+
+/** Returns the instants of the one cluster that a time can refer to. `liveId` is the cluster that will receive the keys. */
+function ofOneCluster(
+  instants: readonly Instant[],
+  time: number,
+  liveId: string | undefined,
+): readonly Instant[] {
+  const earlier = instants.filter((each) => each.time <= time).sort((left, right) => left.time - right.time);
+  const lasts = new Map(earlier.map((each) => [each.clusterId, each]));
+  const only = lasts.size === 1 ? earlier[0] : lasts.get(liveId ?? '');
+  if (only !== undefined) return instants.filter(({ clusterId }) => clusterId === only.clusterId);
+  if (lasts.size === 0) return instants;
+  const choices = [...lasts.values()].map(
+    (each) => `--id ${each.backupId} for cluster ${each.clusterId} at ${timeText(each.time)}`,
+  );
+  throw new BackupError('not-found', `the destination has several clusters: add ${choices.join(', or ')}`);
+}
+
+/**
  * Returns the last instant at or before a time. A time in a gap is refused, because much may have been written since that
  * instant. A broken instant is returned, and fails when it is opened: it is never a reason to choose an older one.
  */
-export function instantAt(instants: readonly Instant[], time: number): Instant {
+export function instantAt(all: readonly Instant[], time: number, liveId?: string): Instant {
+  const instants = ofOneCluster(all, time, liveId);
   const chosen = instants
     .filter((instant) => instant.time <= time)
     .sort((left, right) => left.time - right.time || Number(right.isBroken) - Number(left.isBroken))
@@ -85,13 +124,16 @@ export function instantAt(instants: readonly Instant[], time: number): Instant {
         : `nothing is as old as ${timeText(time)}: the earliest recoverable time is ${timeText(next.from)}`,
     );
   }
-  const covering = periods.filter(({ from, to }) => from <= time && time <= to);
-  if (covering.some(({ clusterId }) => clusterId !== chosen.clusterId))
+  const fork = forksOf(instants).find(
+    (pair) => pair[1].time <= time && pair.some(({ id }) => id === chosen.backupId),
+  );
+  if (fork !== undefined)
     throw new BackupError(
       'not-found',
-      `the destination has several clusters at ${timeText(time)}: add --id with a backup from flotilla backup list`,
+      `a cluster and its clone have both recorded points here, or a clock was set back: add --id ${fork[0].id} or --id ${fork[1].id}`,
     );
-  if (covering.length > 0 || next === undefined || chosen.isBroken) return chosen;
+  const isCovered = periods.some(({ from, to }) => from <= time && time <= to);
+  if (isCovered || next === undefined || chosen.isBroken) return chosen;
   throw new BackupError(
     'not-found',
     `${timeText(time)} is in a gap without restore points: use --at ${timeText(chosen.time)} before it, or --at ${timeText(next.from)} after it`,

@@ -73,7 +73,7 @@ test('the backups of an idle clone do not displace those of its original, also a
     [5, 6],
     [5, 6],
   ];
-  const revisions = new Map(history.map((each, at) => [idOf(at), each]));
+  const revisions = new Map(history.map((each, at) => [idOf(at), { time: at, revisions: each }]));
   expect(
     planPrune(
       history.map((_, at) => backup(at)),
@@ -106,4 +106,15 @@ test('the base is the latest backup of the cluster, unless the next backup must 
     [backup(1, undefined, { shardCount: 2 })],
   ])
     expect(chooseBase(backups, cluster)).toEqual({ reason: expect.any(String) });
+});
+
+test.each([
+  ['from restored disks', 30, [idOf(1)]],
+  ['from between its points', 10, []],
+])('the points of a backup stay beside a later backup %s', (_, time, diverged) => {
+  const ends = new Map([
+    [idOf(1), { time: 20, revisions: [9] }],
+    [idOf(2), { time, revisions: [5] }],
+  ]);
+  expect(planPrune([backup(1), backup(2)], ends, 1, NOW)).toMatchObject({ removed: [], diverged });
 });

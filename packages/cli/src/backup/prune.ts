@@ -9,8 +9,8 @@ import { type Instant, isPoint } from './periods.ts';
 /** An incomplete backup counts as in progress until nothing has been written to it for this long. */
 export const ABANDONED_AFTER_MS: number = 24 * 3_600_000;
 
-/** The revisions of the shards in each backup that has a manifest, by ID. */
-type Revisions = ReadonlyMap<string, readonly number[]>;
+/** The last instant of each backup that has a manifest, by ID: its last restore point, or the backup itself. */
+type Ends = ReadonlyMap<string, { readonly time: number; readonly revisions: readonly number[] }>;
 
 interface PrunePlan {
   /** A backup precedes its base, so an interrupted prune breaks no chain. */
@@ -21,11 +21,18 @@ interface PrunePlan {
   readonly diverged: readonly string[];
 }
 
-export async function readRevisions(store: Destination, backups: readonly Listed[]): Promise<Revisions> {
-  const revisions = new Map<string, number[]>();
-  for (const backup of backups)
-    if ('clusterId' in backup) revisions.set(backup.id, await readBackupRevisions(store, backup.id));
-  return revisions;
+export async function readEnds(store: Destination, instants: readonly Instant[]): Promise<Ends> {
+  const ends = new Map<string, { time: number; revisions: number[] }>();
+  for (const instant of instants.toReversed()) {
+    const { id, backupId, time, isBroken } = instant;
+    if (ends.has(backupId) || (isBroken && isPoint(instant))) continue;
+    try {
+      ends.set(backupId, { time, revisions: await readBackupRevisions(store, id) });
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.reason !== 'damaged' || !isPoint(instant)) throw error;
+    }
+  }
+  return ends;
 }
 
 /**
@@ -56,7 +63,7 @@ export function retainedBackups(instants: readonly Instant[], since: number | un
  */
 export function planPrune(
   backups: readonly Listed[],
-  revisions: Revisions,
+  ends: Ends,
   keep: number,
   now: number,
   retained: ReadonlySet<string> = new Set(),
@@ -81,11 +88,14 @@ export function planPrune(
         successor = counted[0];
     } else if (startTime(backup.id) <= now) {
       // A backup from a clock that was ahead is kept without counting. Otherwise it would displace all later ones.
+      const end = ends.get(backup.id);
       const later = counted.filter(({ clusterId }) => clusterId === backup.clusterId);
-      const continuing = later.filter(({ id }) => continues(revisions.get(id), revisions.get(backup.id)));
+      const continuing = later.filter(({ id }) => continues(ends.get(id)?.revisions, end?.revisions));
+      // A backup that was taken between the points of this one is expected to lack the later points.
+      const afterEnd = later.filter(({ id }) => (ends.get(id)?.time ?? 0) >= (end?.time ?? 0));
       if (continuing.length >= keep && !retained.has(backup.id)) successor = continuing[0];
       else {
-        if (later.length >= keep && continuing.length < keep) diverged.push(backup.id);
+        if (afterEnd.length >= keep && continuing.length < keep) diverged.push(backup.id);
         if (backup.state === 'complete') counted.push(backup);
       }
     }

@@ -11,7 +11,10 @@ export async function openSource(
   dest: string,
   options: Options,
   signal?: AbortSignal,
-  { deferChecks }: Pick<OpenBackupOptions, 'deferChecks'> = {},
+  {
+    deferChecks,
+    liveId,
+  }: Pick<OpenBackupOptions, 'deferChecks'> & { readonly liveId?: string | undefined } = {},
 ): Promise<RestoreSource> {
   // Loaded lazily, to keep the client out of other commands.
   const { isBackupId, openBackup } = await import('@flotilla/client');
@@ -19,7 +22,7 @@ export async function openSource(
   const { openPoint } = await import('./open-point.ts');
   const verifyKey = readKeyFile('--verify-key', options.verifyKey);
   const store = await openDestination(output, dest, options, signal);
-  const id = await chooseSource(output, store, options);
+  const id = await chooseSource(output, store, options, liveId);
   if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
   const progress = new LoggedProgress(output, 'verifying');
   const source = id.includes('/point-')

@@ -8,6 +8,8 @@ interface Selection {
   readonly prefix: Uint8Array;
   readonly take: (records: readonly SavedRecord[]) => Promise<void>;
   readonly signal?: AbortSignal;
+  /** The ID of the cluster that will receive the records. */
+  readonly liveId?: string;
 }
 
 /** Reads a prefix of the backup that `sourceFlags` select, in one pass. The records are verified once the promise resolves. */
@@ -15,9 +17,9 @@ export async function readSource(
   output: Output,
   dest: string,
   options: Options,
-  { prefix, take, signal }: Selection,
+  { prefix, take, signal, liveId }: Selection,
 ): Promise<RestoreSource> {
-  const source = await openSource(output, dest, options, signal, { deferChecks: true });
+  const source = await openSource(output, dest, options, signal, { deferChecks: true, liveId });
   const progress = new LoggedProgress(output, 'reading');
   await readBackupPrefix(source, prefix, take, {
     signal,

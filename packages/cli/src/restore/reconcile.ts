@@ -7,7 +7,7 @@ import {
   type KeyInfo,
   type SavedRecord,
 } from '@flotilla/client';
-import type { Batches } from './run-file.ts';
+import type { Batches } from './record-sorter.ts';
 import { WriteWindow } from './write-window.ts';
 
 /** Compares sorted records with a scan of the cluster, and writes the differences, each on the condition of the version seen. */

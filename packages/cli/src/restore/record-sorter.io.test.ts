@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -6,6 +6,7 @@ import { hexEncode, Prng } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { RecordSorter } from './record-sorter.ts';
+import { temporaryFile } from './temporary-file.ts';
 
 let directory: string;
 
@@ -34,7 +35,7 @@ function textOf({ key, value, expiresAt }: SavedRecord): string {
 test.each([0, 1, 100, 2_000])('sorts %i records of mixed sizes, in files without names', async (count) => {
   const records = recordsOf(count);
   const expected = records.map(textOf).sort();
-  await using sorter = new RecordSorter({ memoryBytes: 50_000, fanIn: 3 });
+  using sorter = new RecordSorter(20_000);
   const feed = async (): Promise<void> => {
     while (records.length > 0) await sorter.add(records.splice(0, 13));
   };
@@ -45,7 +46,24 @@ test.each([0, 1, 100, 2_000])('sorts %i records of mixed sizes, in files without
 
 test('needs the temporary directory only above its memory, and names it if it is unusable', async () => {
   rmSync(directory, { recursive: true });
-  await using sorter = new RecordSorter({ memoryBytes: 50_000, fanIn: 3 });
+  using sorter = new RecordSorter(20_000);
   await sorter.add(recordsOf(5));
-  await expect(sorter.add(recordsOf(10))).rejects.toThrow(/cannot sort the records in .*Set TMPDIR/);
+  await expect(sorter.add(recordsOf(10))).rejects.toThrow(/cannot use a temporary file in .*Set TMPDIR/);
 });
+
+test.runIf(process.platform === 'linux')(
+  'a temporary file is encrypted, and is read at any position',
+  async () => {
+    const file = temporaryFile();
+    file.write(21, Buffer.from('a secret value'));
+    file.write(5, Buffer.from('the key, before '));
+    const into = Buffer.alloc(15);
+    await file.read(14, into);
+    expect(into.toString()).toBe('before a secret');
+    const stored = readdirSync('/proc/self/fd')
+      .map((fd) => `/proc/self/fd/${fd}`)
+      .filter((path) => existsSync(path) && readlinkSync(path).startsWith(directory));
+    expect(stored.map((path) => readFileSync(path).includes('secret'))).toEqual([false]);
+    file.close();
+  },
+);

@@ -48,10 +48,10 @@ function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
 }
 
 /** The error of one call would describe only its own key. */
-function unfinished(error: unknown, { counts }: PrefixReport): CommandFailure {
+function unfinished(error: unknown, { counts }: PrefixReport, again: string): CommandFailure {
   const { exitCode, report } = failureOf(error);
   const outcome = counts.created + counts.overwritten + counts.deleted > 0 ? 'unknown' : report.outcome;
-  const message = `the restore is unfinished: ${report.message}. Run it again with the same backup to continue`;
+  const message = `the restore is unfinished: ${report.message}. To continue, ${again}`;
   return new CommandFailure(message, exitCode, report.code, { retry: report.retry, outcome });
 }
 
@@ -66,18 +66,25 @@ export async function restorePrefix(
   const { from, to, plan, hex } = request;
   const startedAt = performance.now();
   const database = await context.database(timeoutMs);
-  await using sorter = new RecordSorter();
+  using sorter = new RecordSorter();
   const take = (records: readonly SavedRecord[]): Promise<void> =>
     sorter.add(equalBytes(from, to) ? records : records.map((record) => renamed(record, request)));
   await untilSignal(async (signal) => {
     // Finds a missing permission before the backup is read, which can take long.
     await database.count({ prefix: to, limit: 1, signal });
-    const { backupId } = await readSource(output, dest, options, { prefix: from, take, signal });
+    const { backupId } = await readSource(output, dest, options, {
+      prefix: from,
+      take,
+      signal,
+      liveId: database.clusterId,
+    });
     if (sorter.count === 0) {
       throw new CommandFailure(
         `backup ${backupId} has no key with the prefix "${printable(from, hex)}", so nothing was changed: check the prefix, or choose an earlier backup from flotilla backup list`,
       );
     }
+    // A relative time, or the latest backup, would select a later state in the next run.
+    const again = `run the command again with --id ${backupId}${options.at === undefined ? '' : ' in place of --at'}`;
     const report = new PrefixReport(output, request, sorter.count);
     let isComplete = false;
     try {
@@ -89,13 +96,13 @@ export async function restorePrefix(
       });
       isComplete = report.counts.conflicts === 0;
     } catch (error) {
-      throw plan ? error : unfinished(error, report);
+      throw plan ? error : unfinished(error, report, again);
     } finally {
       await report.finish(backupId, isComplete, performance.now() - startedAt);
     }
     if (isComplete) return;
     throw new CommandFailure(
-      `skipped ${plural(report.counts.conflicts, 'key')} that other clients changed during the restore. All other keys are done. Check the listed keys, or stop their writers and run the command again`,
+      `skipped ${plural(report.counts.conflicts, 'key')} that other clients changed during the restore. All other keys are done. Check the listed keys, or stop their writers and ${again}`,
       ExitCode.refused,
       'FLOTILLA_CONFLICT',
     );

@@ -11,7 +11,7 @@ export async function dumpFromBackup(
   options: Options,
   output: Output,
 ): Promise<void> {
-  await using sorter = new RecordSorter();
+  using sorter = new RecordSorter();
   await readSource(output, dest, options, { prefix, take: (records) => sorter.add(records) });
   for await (const batch of sorter.sorted()) {
     for (const { key, value, expiresAt } of batch) {

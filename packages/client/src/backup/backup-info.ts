@@ -1,6 +1,8 @@
 import { BackupError, isNotFound } from './backup-error.ts';
 import { type ManifestContents, readManifest } from './manifest.ts';
 import { isBackupId, startName } from './names.ts';
+import { parsePointId } from './points/catalog.ts';
+import { readPointFile } from './points/point-file.ts';
 import type { BackupStore } from './ports.ts';
 import { readJson, writeJson } from './store-io.ts';
 
@@ -36,8 +38,10 @@ export async function readBackupInfo(store: BackupStore, id: string): Promise<Ba
   return infoOf(await readManifest(store, id));
 }
 
-/** Returns the revision of each shard in a complete backup. Within one history of a cluster, revisions never decrease. */
+/** Returns the revision of each shard in a complete backup or a restore point. Within one history of a cluster, revisions never decrease. */
 export async function readBackupRevisions(store: BackupStore, id: string): Promise<number[]> {
+  if (parsePointId(id) !== undefined)
+    return (await readPointFile(store, id)).header.shards.map(({ revision }) => revision);
   return (await readManifest(store, id)).shards.map(({ mark }) => mark.revision);
 }
 

@@ -2,6 +2,7 @@ import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } f
 import { equalBytes, startsWithBytes } from '@flotilla/base';
 import { InvalidArgumentError } from '../errors.ts';
 import { BackupError, corruptFile } from './backup-error.ts';
+import type { ArchiveStore } from './points/catalog.ts';
 import type { BackupStore } from './ports.ts';
 
 /**
@@ -142,9 +143,13 @@ async function* decrypt(keys: readonly Key[], name: string, data: Chunks): Async
 
 /**
  * Returns a store that encrypts the files of `store`. Each key is 32 random bytes. The first key encrypts, and any of them
- * decrypts. A read fails with a `BackupError` if the file was changed, truncated or renamed, or is not encrypted.
+ * decrypts. A read fails with a `BackupError` if the file was changed, truncated or renamed, or is not encrypted. An
+ * `ArchiveStore` keeps its other methods.
  */
-export function encryptedBackupStore(store: BackupStore, keys: readonly Uint8Array[]): BackupStore {
+export function encryptedBackupStore<Store extends BackupStore>(
+  store: Store,
+  keys: readonly Uint8Array[],
+): BackupStore & Pick<Store, keyof ArchiveStore & keyof Store> {
   const isKey = (key: unknown): boolean => key instanceof Uint8Array && key.length === KEY_BYTES;
   const known = Array.isArray(keys) && keys.every(isKey) ? keys.map(keyOf) : [];
   const [current] = known;
@@ -152,8 +157,13 @@ export function encryptedBackupStore(store: BackupStore, keys: readonly Uint8Arr
     throw new InvalidArgumentError(
       `pass an array of encryption keys, each a Uint8Array of ${KEY_BYTES} random bytes`,
     );
+  const archive: Partial<ArchiveStore> = store;
   return {
+    directories: archive.directories?.bind(store),
+    files: archive.files?.bind(store),
+    delete: archive.delete?.bind(store),
+    deleteDirectory: archive.deleteDirectory?.bind(store),
     write: (name, data) => store.write(name, encrypt(current, name, data)),
     read: (name) => decrypt(known, name, store.read(name)),
-  };
+  } as BackupStore as Store;
 }

@@ -24,6 +24,7 @@ import {
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
 import { addDecisions, committedWrites } from './intents.ts';
+import { parsePointId } from './points/catalog.ts';
 import type { RestoreSource } from './ports.ts';
 import { restoreShard } from './restore-shard.ts';
 import { RestoreSteps, type ShardState } from './restore-steps.ts';
@@ -206,9 +207,12 @@ function withResumeAdvice(error: unknown, id: string): unknown {
   const kind = error instanceof BackupError ? UnavailableError : kinds.find((each) => error instanceof each);
   if (kind === undefined) return error;
   const [why] = error.message.split('; ');
-  return new kind(`the restore of backup ${id} is unfinished: ${why}; run it again to resume`, {
-    outcome: 'unknown',
-    details: error.details,
-    cause: error.cause,
-  });
+  return new kind(
+    `the restore of backup ${id} is unfinished: ${why}; run it again to resume${parsePointId(id) === undefined ? '' : `, with --id ${id} in place of --at`}`,
+    {
+      outcome: 'unknown',
+      details: error.details,
+      cause: error.cause,
+    },
+  );
 }

@@ -35,6 +35,8 @@ export interface JournalTableOptions {
 export interface JournalUsage {
   readonly isOpen: boolean;
   readonly bytes: number;
+  /** The part that the archiver still needs. The rest is being deleted. */
+  readonly neededBytes: number;
   /** The highest values among the shards. */
   readonly archiver: number;
   readonly archivedAt: number;
@@ -59,7 +61,8 @@ export class JournalTable {
     for (const { journal } of this.#options.shards.known) journal?.flush();
   }
 
-  apply(entry: JournalEntry): void {
+  /** `stamp` is the time of the entry. No later time is recorded, because it would silence the alert until then. */
+  apply(entry: JournalEntry, stamp: number): void {
     if (entry.step === JournalStep.acknowledge) {
       for (const { shard: number, position } of entry.positions) {
         const shard = this.#options.shards.get(number);
@@ -67,7 +70,7 @@ export class JournalTable {
         if (shard === undefined || journal?.archiver !== entry.archiver || position > journal.position)
           continue;
         journal.floor = Math.max(journal.floor, position);
-        journal.archivedAt = Math.max(journal.archivedAt, entry.archivedAt);
+        journal.archivedAt = Math.max(journal.archivedAt, Math.min(entry.archivedAt, stamp));
         this.#save(shard, journal);
       }
       return;
@@ -115,11 +118,12 @@ export class JournalTable {
   }
 
   usage(): JournalUsage {
-    const usage = { isOpen: false, bytes: 0, archiver: 0, archivedAt: 0 };
+    const usage = { isOpen: false, bytes: 0, neededBytes: 0, archiver: 0, archivedAt: 0 };
     for (const { journal } of this.#options.shards.known) {
       if (journal === undefined) continue;
       usage.isOpen ||= journal.isOpen;
       usage.bytes += journal.storedBytes;
+      usage.neededBytes += journal.position - journal.floor;
       usage.archiver = Math.max(usage.archiver, journal.archiver);
       usage.archivedAt = Math.max(usage.archivedAt, journal.archivedAt);
     }

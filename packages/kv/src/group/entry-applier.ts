@@ -156,7 +156,7 @@ export class EntryApplier {
     const step = tryDecode(() => journalRequest.read(new Reader(entry, head.bodyAt)));
     if (step === undefined || !isJournalEntry(step)) return;
     this.#options.group.advanceTime(head.stamp);
-    this.#options.journals.apply(step);
+    this.#options.journals.apply(step, head.stamp);
   }
 
   #applySplit(index: number, entry: Uint8Array, head: EntryHead): void {

@@ -26,7 +26,7 @@ export class JournalLimiter {
     // A shortage of space does not wake a quiesced group.
     const replicas = [...host.replicas()].filter(isDataReplica);
     for (const replica of ledGroups(replicas)) {
-      const { isOpen, bytes } = replica.machine.journals.usage();
+      const { isOpen, neededBytes: bytes } = replica.machine.journals.usage();
       if (!isOpen || this.#inFlight.has(replica)) continue;
       const bytesMax = Math.min(
         journalLimits.groupBytes,

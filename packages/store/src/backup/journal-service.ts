@@ -84,7 +84,7 @@ export class JournalService {
       call.redirect();
     } else if (request.step === JournalStep.survey) {
       if (request.archivedAt > 0 && request.archiver === replica.machine.journals.usage().archiver)
-        this.#unchangedUntil.set(replica, request.archivedAt);
+        this.#unchangedUntil.set(replica, Math.min(request.archivedAt, this.#options.logTime()));
       call.respond(this.#report(replica));
     } else if (request.step === JournalStep.pause) {
       this.#options.holds.begin(replica, POINT_ATTEMPT, Math.min(request.holdMs, backupLimits.hold));

@@ -1,13 +1,17 @@
-import { FlotillaError } from '@flotilla/base';
-import { type ClientCore, type JournalSurvey, Journals, journalsContinue } from '../../core/index.ts';
-import { InvalidArgumentError } from '../../errors.ts';
-import { BackupError, isNotFound } from '../backup-error.ts';
+import { FlotillaError, formatDuration } from '@flotilla/base';
+import {
+  type ClientCore,
+  type JournalPositions,
+  type JournalSurvey,
+  Journals,
+  journalsContinue,
+} from '../../core/index.ts';
+import { InvalidArgumentError, UnavailableError } from '../../errors.ts';
+import { BackupError } from '../backup-error.ts';
 import type { BackupCluster } from '../create-backup.ts';
-import { startName } from '../names.ts';
 import { signerOf } from '../signature.ts';
-import { readJson } from '../store-io.ts';
 import { BaseBackup } from './base-backup.ts';
-import { checkStart } from './check-start.ts';
+import { checkStart, logTimeOf } from './check-start.ts';
 import type { FollowOptions } from './follow-options.ts';
 import { answerOf, finished, readJournals } from './journal-calls.ts';
 import { type ChainOptions, PointChain } from './point-chain.ts';
@@ -22,7 +26,22 @@ const RETRY_MS_MAX = 5_000;
 /** So does the pause between full backups that fail, or whose journal is soon lost. */
 const BASE_PAUSE_MS_MIN = 1_000;
 const BASE_PAUSE_MS_MAX = 300_000;
+/** How long points give way to the start of a full backup. */
+const CUT_WAIT_MS = 1_000;
+/** The pause between checks of the current chain, as a multiple of the time that one takes. */
+const CHECK_PAUSE_FACTOR = 50;
+const CHECK_PAUSE_MS_MAX = 600_000;
+const CLOCK_AHEAD_MS_MAX = 60_000;
 const STORE_METHODS = ['write', 'read', 'directories', 'files', 'delete', 'deleteDirectory'] as const;
+
+/** The times of a chain never decrease, so one point that is dated in the future would misdate all until then. */
+function checkClock({ time, shards }: JournalSurvey): void {
+  const aheadMs = time - logTimeOf(shards);
+  if (aheadMs > CLOCK_AHEAD_MS_MAX)
+    throw new UnavailableError(
+      `this machine's clock is ${formatDuration(aheadMs)} ahead of the cluster's: correct the clock that is wrong`,
+    );
+}
 
 /**
  * Keeps a store up to date with a cluster (decision 133). While a full backup runs, each point is appended to both its chain
@@ -41,6 +60,11 @@ export class Archiver {
   #base: BaseBackup | undefined;
   /** The chain of `#base`. */
   #next: PointChain | undefined;
+  /** Where that chain will start, until `#base` has its instant. Nothing is acknowledged meanwhile. */
+  #nextFrom: JournalPositions | undefined;
+  /** The result of a failed check, until the next step. */
+  #problem: { readonly chain: PointChain; readonly why: string } | undefined;
+  #checkNotBeforeMs = 0;
   /** Why there is no current chain. Undefined until the store has been searched for one. */
   #whyNone: string | undefined;
   #wasFollowed = true;
@@ -115,7 +139,7 @@ export class Archiver {
         if (this.#base?.outcome !== undefined) dueMs = 0;
       } catch (error) {
         if (!(error instanceof FlotillaError) || this.#isEnded || !this.#canRetry(error)) throw error;
-        if (error.details.reason === 'journal-lost') await this.#abandon(error.message);
+        if (error.details.reason === 'journal-lost') this.#abandon(error.message);
         // A single failed attempt is normal under load.
         else if (retryMs > RETRY_MS_MIN)
           this.#options.onEvent?.({ event: 'retrying', message: error.message });
@@ -140,10 +164,11 @@ export class Archiver {
     // A deposed leader may have answered, so only a linearizable report ends a chain.
     if (!continues(survey)) survey = await answerOf(this.#journals.open());
     if (!continues(survey))
-      await this.#abandon(
+      this.#abandon(
         'the journal has ended: it outgrew its limit or was stopped, the shard count doubled, or writes were lost',
       );
-    await this.#checkNotRemoved();
+    checkClock(survey);
+    this.#checkChain();
     const auth = await this.#authAt(survey);
     const chains = this.#chains;
     if (chains.length > 0 && chains.every((chain) => chain.matches(survey, auth)))
@@ -155,7 +180,7 @@ export class Archiver {
   async #resume(): Promise<void> {
     const { to, signKey, onEvent } = this.#options;
     const before = await answerOf(this.#journals.survey());
-    await checkStart(to, this.#core.clusterId, before);
+    await checkStart(to, this.#core.clusterId, before, () => answerOf(this.#journals.survey()));
     this.#wasFollowed &&= before.archivedAt > 0 || before.shards.some(({ isOpen }) => isOpen);
     // The files are listed afterwards, when an earlier archiver can no longer acknowledge any.
     const opened = await answerOf(this.#journals.open());
@@ -169,15 +194,33 @@ export class Archiver {
     onEvent?.({ event: 'resumed', id: chain.backupId });
   }
 
-  /** A store accepts the later files of a backup whose directory was removed. */
-  async #checkNotRemoved(): Promise<void> {
-    const id = this.#current?.backupId;
-    if (id === undefined) return;
-    await readJson(this.#options.to, startName(id)).catch((error: unknown) => {
-      if (!isNotFound(error)) throw error;
-      this.#current = undefined;
-      this.#whyNone = `backup ${id} was removed`;
-    });
+  /** The check runs beside the points, because it lists all files of the chain. */
+  #checkChain(): void {
+    const chain = this.#current;
+    if (chain === undefined) return;
+    if (this.#problem?.chain === chain) {
+      [this.#current, this.#whyNone, this.#problem] = [undefined, this.#problem.why, undefined];
+      return;
+    }
+    const startMs = this.#nowMs;
+    if (startMs < this.#checkNotBeforeMs) return;
+    this.#checkNotBeforeMs = startMs + CHECK_PAUSE_MS_MAX;
+    void chain
+      .findProblem()
+      // The next point reports a store that keeps failing.
+      .catch(() => undefined)
+      .then((why) => {
+        const pauseMs = Math.max(this.#everyMs / 2, CHECK_PAUSE_FACTOR * (this.#nowMs - startMs));
+        this.#checkNotBeforeMs = startMs + Math.min(CHECK_PAUSE_MS_MAX, pauseMs);
+        if (why === undefined) return;
+        this.#problem = { chain, why };
+        this.#wake();
+      });
+  }
+
+  async #acknowledge(point: JournalSurvey): Promise<void> {
+    if (this.#nextFrom === undefined)
+      await finished(this.#journals.acknowledge(point, this.#current?.currentAt ?? 0));
   }
 
   /** Proposes an entry only if an acknowledgement is missing, so that an idle cluster stays quiesced. */
@@ -188,12 +231,13 @@ export class Archiver {
       (archivedAt > 0 && survey.archivedAt === 0) ||
       survey.shards.some(({ floor, position }) => floor < position)
     )
-      await finished(this.#journals.acknowledge(survey, archivedAt));
+      await this.#acknowledge(survey);
   }
 
   async #takePoint(): Promise<void> {
     const journals = this.#journals;
     const point = await answerOf(journals.point());
+    checkClock(point);
     const auth = await this.#authAt(point);
     for (const chain of this.#chains) {
       // The next step starts a new backup.
@@ -201,7 +245,7 @@ export class Archiver {
       const stored = await chain.append(point, auth, readJournals(journals, chain.positions, point.shards));
       if (chain === this.#current) this.#options.onEvent?.({ event: 'point', ...stored });
     }
-    await finished(journals.acknowledge(point, this.#current?.currentAt ?? 0));
+    await this.#acknowledge(point);
   }
 
   /** Asks the controller only after its config has changed, because a read would wake it. */
@@ -222,14 +266,20 @@ export class Archiver {
     const base = new BaseBackup(this.#clusterOf, this.#options);
     this.#base = base;
     void base.ended.then(() => this.#wake());
-    await base.started;
+    this.#nextFrom = positions;
+    void base.started.then(() => this.#wake());
+    await (current === undefined ? base.started : this.#sleep(CUT_WAIT_MS));
     this.#hasStoreWorked ||= base.id !== '';
-    this.#next = new PointChain(this.#chainOptions, base.id, Math.floor(clock.wallMs()), positions);
     await this.#settleBase();
   }
 
-  /** Switches to the chain of a backup that has completed, or gives up one that has failed. */
+  /** Starts the chain of a backup that has its instant, switches to it once the backup is complete, or gives it up. */
   async #settleBase(): Promise<void> {
+    if (this.#base?.hasCut === true && this.#nextFrom !== undefined) {
+      const time = Math.floor(this.#core.ports.clock.wallMs());
+      this.#next = new PointChain(this.#chainOptions, this.#base.id, time, this.#nextFrom);
+      this.#nextFrom = undefined;
+    }
     const outcome = this.#base?.outcome;
     if (outcome === undefined) return;
     if ('error' in outcome) {
@@ -237,22 +287,30 @@ export class Archiver {
       if (!(error instanceof FlotillaError) || !this.#hasStoreWorked || this.#isEnded) throw error;
       this.#options.onEvent?.({ event: 'retrying', message: `the full backup failed: ${error.message}` });
       await this.#discardBase();
-    } else if (this.#next?.isEmpty === false) {
+    } else if (this.#next === undefined) {
+      this.#options.onEvent?.({ event: 'created', ...outcome.info });
+      await this.#discardBase();
+    } else if (!this.#next.isEmpty) {
       // Both chains now have a point after the new backup, so their periods overlap.
       [this.#current, this.#next, this.#base] = [this.#next, undefined, undefined];
       this.#options.onEvent?.({ event: 'created', ...outcome.info });
     }
   }
 
-  async #abandon(why: string): Promise<void> {
-    this.#current = undefined;
+  /** A running backup continues without a chain. Otherwise none would ever complete while journals keep being lost. */
+  #abandon(why: string): void {
+    [this.#current, this.#next, this.#nextFrom] = [undefined, undefined, undefined];
     this.#whyNone = why;
-    await this.#discardBase();
+    if (this.#base === undefined) this.#delayBase();
   }
 
   async #discardBase(): Promise<void> {
     await this.#base?.discard();
-    [this.#base, this.#next] = [undefined, undefined];
+    [this.#base, this.#next, this.#nextFrom] = [undefined, undefined, undefined];
+    this.#delayBase();
+  }
+
+  #delayBase(): void {
     if (this.#nowMs > this.#baseNotBeforeMs + BASE_PAUSE_MS_MAX) this.#basePauseMs = BASE_PAUSE_MS_MIN;
     this.#baseNotBeforeMs = this.#nowMs + this.#basePauseMs;
     this.#basePauseMs = Math.min(BASE_PAUSE_MS_MAX, 2 * this.#basePauseMs);
@@ -266,7 +324,7 @@ export class Archiver {
     return this.#core.ports.clock.monoMs();
   }
 
-  /** Ends early when a backup or the archiver ends. */
+  /** Ends early when a backup starts or ends, a check fails, or the archiver ends. */
   async #sleep(ms: number): Promise<void> {
     if (this.#isEnded) return;
     const { timers } = this.#core.ports;

@@ -8,6 +8,8 @@ export class BaseBackup {
   id = '';
   /** Undefined while it runs. */
   outcome: { readonly info: BackupInfo } | { readonly error: unknown } | undefined;
+  /** Whether the instant of the backup has passed. */
+  hasCut = false;
   /** Resolves once the instant of the backup has passed, or the backup has failed. */
   readonly started: Promise<void>;
   readonly ended: Promise<void>;
@@ -25,6 +27,7 @@ export class BaseBackup {
     });
     const openCut: BackupCluster['openCut'] = async () => {
       const cut = await cluster.openCut();
+      this.hasCut = true;
       onStarted();
       return cut;
     };

@@ -45,7 +45,7 @@ export interface PointName extends Pick<RestorePoint, 'id' | 'time' | 'followsGa
   readonly previousTag: string;
 }
 
-interface LinkedPoint extends PointName, RestorePoint {
+export interface LinkedPoint extends PointName, RestorePoint {
   readonly previous: LinkedPoint | undefined;
 }
 

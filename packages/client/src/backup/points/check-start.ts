@@ -1,31 +1,60 @@
 import type { JournalSurvey } from '../../core/index.ts';
 import { RefusedError, UnavailableError } from '../../errors.ts';
 import type { ArchiveStore } from './catalog.ts';
-import { manifestsOf } from './point-chain.ts';
+import { lastPointOf, manifestsOf } from './point-chain.ts';
 
 /** An archiver whose last point is more recent counts as running. */
 const RUNNING_MS = 300_000;
+/** The log times of groups differ, and so do two measurements of the age of one point. */
+const SAME_POINT_MS = 5_000;
 
-/** Checks a store that has no backup of this cluster yet, before the archiver changes anything. */
+export function logTimeOf(shards: readonly { readonly time: number }[]): number {
+  return Math.max(...shards.map(({ time }) => time));
+}
+
+/**
+ * Checks that a store and a cluster belong together, before the archiver changes anything. A running archiver advances both, so
+ * the store is behind only if it lacks what the cluster had before, and ahead only if it has more than the cluster afterwards.
+ */
 export async function checkStart(
   store: ArchiveStore,
   clusterId: string,
   { shards, time, archivedAt }: JournalSurvey,
+  survey: () => Promise<JournalSurvey>,
 ): Promise<void> {
-  let hasOthers = false;
-  for await (const manifest of manifestsOf(store)) {
-    if (manifest.clusterId === clusterId) return;
-    hasOthers = true;
-  }
-  if (archivedAt > 0 && time - archivedAt < RUNNING_MS) {
+  const last = await lastPointOf(store, clusterId);
+  const stored = last?.file?.header.shards ?? [];
+  // In log time if possible, because the clocks of two archivers may differ.
+  const ageMs = stored.length > 0 ? logTimeOf(shards) - logTimeOf(stored) : time - (last?.name.time ?? 0);
+  const isBehind =
+    last === undefined ||
+    (ageMs > time - archivedAt + SAME_POINT_MS &&
+      shards.some(({ shard, isOpen, floor }) => isOpen && (stored[shard]?.position ?? 0) < floor));
+  if (isBehind && archivedAt > 0 && time - archivedAt < RUNNING_MS) {
     throw new RefusedError(
       'this cluster is being followed to another destination: check the location, or run `flotilla backup unfollow` first',
       { details: { reason: 'already-followed' } },
     );
   }
+  if (Math.abs(ageMs) < RUNNING_MS) {
+    const after = await survey();
+    if (stored.some(({ shard, position }) => position > (after.shards[shard]?.position ?? 0)))
+      throw new UnavailableError(
+        'the last restore point has writes that this cluster lacks: waiting until it is five minutes old. If this cluster is a clone, use another destination',
+      );
+  }
   // The empty backup of a replacement cluster would become the latest, which a restore chooses by default.
-  if (hasOthers && shards.every(({ records }) => records === 0))
+  if (shards.every(({ records }) => records === 0) && (await hasOnlyOthers(store, clusterId)))
     throw new UnavailableError(
       'the cluster is empty and the destination has backups of another: waiting for a restore or a write',
     );
+}
+
+async function hasOnlyOthers(store: ArchiveStore, clusterId: string): Promise<boolean> {
+  let hasOthers = false;
+  for await (const manifest of manifestsOf(store)) {
+    if (manifest.clusterId === clusterId) return false;
+    hasOthers = true;
+  }
+  return hasOthers;
 }

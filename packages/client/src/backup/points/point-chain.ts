@@ -4,8 +4,8 @@ import { BackupError, isNotFound } from '../backup-error.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
 import { isBackupId } from '../names.ts';
 import { callStore } from '../store-io.ts';
-import { type ArchiveStore, linkPoints, newPointName, type PointName } from './catalog.ts';
-import { isSignedBy, readPointFile, writePointFile } from './point-file.ts';
+import { type ArchiveStore, type LinkedPoint, linkPoints, newPointName, type PointName } from './catalog.ts';
+import { isSignedBy, type PointFile, readPointFile, writePointFile } from './point-file.ts';
 
 export interface ChainOptions {
   readonly store: ArchiveStore;
@@ -23,16 +23,40 @@ function isUnusable(error: unknown): boolean {
   return isNotFound(error) || (error instanceof BackupError && error.reason === 'damaged');
 }
 
-/** Yields the readable manifests of a store, newest first. */
+function unlessUnusable(error: unknown): undefined {
+  if (!isUnusable(error)) throw error;
+}
+
+/** Yields the readable manifests of a store, newest first. Only the newest must have been written with the store's key. */
 export async function* manifestsOf(store: ArchiveStore): AsyncGenerator<Manifest> {
   const names = await callStore('list the backups', () => store.directories());
+  let hasKeyFitted = false;
   for (const id of names.filter(isBackupId).sort().reverse()) {
     try {
       yield await readManifest(store, id);
+      hasKeyFitted = true;
     } catch (error) {
-      if (!isUnusable(error)) throw error;
+      const hasOtherKey = hasKeyFitted && error instanceof BackupError && error.reason === 'wrong-key';
+      if (!hasOtherKey && !isUnusable(error)) throw error;
     }
   }
+}
+
+interface LastPoint {
+  readonly manifest: Manifest;
+  readonly name: LinkedPoint;
+  /** Undefined if it is corrupt. */
+  readonly file: PointFile | undefined;
+}
+
+/** Finds the end of a cluster's newest chain. */
+export async function lastPointOf(store: ArchiveStore, clusterId: string): Promise<LastPoint | undefined> {
+  for await (const manifest of manifestsOf(store)) {
+    const name = manifest.clusterId === clusterId ? (await linkPoints(store, manifest.id)).at(-1) : undefined;
+    if (name !== undefined)
+      return { manifest, name, file: await readPointFile(store, name.id).catch(unlessUnusable) };
+  }
+  return undefined;
 }
 
 /** The end of one backup's chain of points, to which an archiver appends. */
@@ -61,28 +85,42 @@ export class PointChain {
     clusterId: string,
     signKey: string | Uint8Array | undefined,
   ): Promise<PointChain | string> {
-    const { store } = options;
-    for await (const manifest of manifestsOf(store)) {
-      const name =
-        manifest.clusterId === clusterId ? (await linkPoints(store, manifest.id)).at(-1) : undefined;
-      if (name === undefined) continue;
-      const file = await readPointFile(store, name.id).catch((error: unknown) => {
-        if (!isUnusable(error)) throw error;
-      });
-      if (file === undefined || name.isBroken)
-        return `a restore point of backup ${manifest.id} is corrupt or missing`;
-      // The signature of a point also vouches for all before it.
-      const hasSameKey =
-        signKey === undefined
-          ? manifest.signature === undefined
-          : signatureError(manifest, signKey) === undefined && isSignedBy(file, signKey);
-      if (!hasSameKey) return 'the signing key has changed';
-      const chain = new PointChain(options, manifest.id, manifest.time, file.header.shards);
-      chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
-      chain.currentAt = name.time;
-      return chain;
-    }
-    return 'there are no restore points of this cluster';
+    const last = await lastPointOf(options.store, clusterId);
+    if (last === undefined) return 'there are no restore points of this cluster';
+    const { manifest, name, file } = last;
+    if (file === undefined || name.isBroken)
+      return `a restore point of backup ${manifest.id} is corrupt or missing`;
+    // The signature of a point also vouches for all before it.
+    const hasSameKey =
+      signKey === undefined
+        ? manifest.signature === undefined
+        : signatureError(manifest, signKey) === undefined && isSignedBy(file, signKey);
+    if (!hasSameKey) return 'the signing key has changed';
+    const chain = new PointChain(options, manifest.id, manifest.time, file.header.shards);
+    chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
+    chain.currentAt = name.time;
+    return chain;
+  }
+
+  /**
+   * Returns why further points would be useless, if so. A store accepts them even if earlier files are gone. Points may be
+   * appended meanwhile.
+   */
+  async findProblem(): Promise<string | undefined> {
+    const { store } = this.#options;
+    const { backupId } = this;
+    const before = this.#last?.name.id;
+    if ((await readManifest(store, backupId).catch(unlessUnusable)) === undefined)
+      return `backup ${backupId} was removed or is corrupt`;
+    const points = await linkPoints(store, backupId);
+    if (points.find(({ id }) => id === before)?.isBroken !== false)
+      return `a restore point of backup ${backupId} is missing`;
+    // A write whose outcome was unknown also leaves a second point with one number, but nothing follows that point.
+    const continued = new Set(points.flatMap(({ previous }) => previous ?? []));
+    const numbers = new Set([...continued].map(({ number }) => number));
+    if (numbers.size < continued.size)
+      return `a clone of this cluster also adds points to backup ${backupId}`;
+    return undefined;
   }
 
   get isEmpty(): boolean {

@@ -1,20 +1,25 @@
-import { compareBytes } from '@flotilla/base';
+import { compareBytes, plainBytes } from '@flotilla/base';
 import { type JournalChange, JournalItemType } from '@flotilla/wire';
 import type { Batches, Extent, Spool } from './spool.ts';
 
-/** An external sort of a shard's journal, which keeps the last change of each item. */
+/** An external sort of changes, which keeps the last change of each item. */
 
 /** The weight of the changes that are sorted in memory. */
 const RUN_BYTES = 32 * 1024 * 1024;
 /** The memory that a decoded change takes, besides its key and value. */
 const CHANGE_BYTES = 256;
 /** The runs that are merged at once. */
-const FAN_IN = 16;
+const FAN_IN = 32;
 
 type Compare<T> = (left: T, right: T) => number;
 
 export function byTypeAndKey(left: JournalChange, right: JournalChange): number {
   return left.type - right.type || compareBytes(left.key, right.key);
+}
+
+/** A view would keep its whole block in memory. */
+function copyOf(bytes: Uint8Array): Uint8Array {
+  return plainBytes(Buffer.from(bytes));
 }
 
 /** Merges two sorted sequences, and reads both to their ends. Of two equal items, it keeps that of `newer`. */
@@ -55,14 +60,63 @@ function merge(spool: Spool, runs: readonly Extent[]): AsyncGenerator<readonly J
   return overlay(merge(spool, runs.slice(0, half)), merge(spool, runs.slice(half)), byTypeAndKey);
 }
 
-async function mergeAll(spool: Spool, runs: readonly Extent[], onStep: () => void): Promise<Extent> {
-  if (runs.length === 1) return runs[0] as Extent;
-  const merged: Extent[] = [];
-  for (let at = 0; at < runs.length; at += FAN_IN) {
-    onStep();
-    merged.push(await spool.append(merge(spool, runs.slice(at, at + FAN_IN))));
+/**
+ * Sorts changes in memory, and in a spool once they exceed `runBytes`.
+ * @internal
+ */
+export class ChangeSorter {
+  readonly #spool: Spool;
+  readonly #runBytes: number;
+  #runs: Extent[] = [];
+  #pending: JournalChange[] = [];
+  #bytes = 0;
+  #spilled: Promise<unknown> = Promise.resolve();
+
+  constructor(spool: Spool, runBytes: number = RUN_BYTES) {
+    this.#spool = spool;
+    this.#runBytes = runBytes;
   }
-  return mergeAll(spool, merged, onStep);
+
+  /** Copies the changes. Calls may overlap. */
+  async add(changes: readonly JournalChange[]): Promise<void> {
+    for (const change of changes) {
+      this.#pending.push({ ...change, key: copyOf(change.key), value: change.value && copyOf(change.value) });
+      this.#bytes += CHANGE_BYTES + change.key.length + (change.value?.length ?? 0);
+      if (this.#bytes >= this.#runBytes) this.#spill();
+    }
+    await this.#spilled;
+  }
+
+  /** Returns the result after the last `add`. Reading it appends nothing to the spool. `onStep` may throw to end the work. */
+  async finish(onStep?: () => void): Promise<Batches<JournalChange>> {
+    const spool = this.#spool;
+    if (this.#runs.length === 0) return [this.#takePending()];
+    this.#spill();
+    await this.#spilled;
+    while (this.#runs.length > FAN_IN) {
+      const merged: Extent[] = [];
+      while (this.#runs.length > 0) {
+        onStep?.();
+        merged.push(await spool.append(merge(spool, this.#runs.splice(0, FAN_IN))));
+      }
+      this.#runs = merged;
+    }
+    return merge(spool, this.#runs);
+  }
+
+  #spill(): void {
+    const run = this.#takePending();
+    this.#spilled = this.#spilled.then(async () => this.#runs.push(await this.#spool.append([run])));
+  }
+
+  #takePending(): JournalChange[] {
+    // The sort is stable, so the changes of an item keep their order.
+    const all = this.#pending.sort(byTypeAndKey);
+    [this.#pending, this.#bytes] = [[], 0];
+    return all.filter(
+      (change, at) => at === all.length - 1 || byTypeAndKey(change, all[at + 1] as JournalChange) !== 0,
+    );
+  }
 }
 
 /** Each is sorted by type and key, and includes removals. */
@@ -78,34 +132,15 @@ export async function sortChanges(
   onStep: () => void,
   runBytes: number = RUN_BYTES,
 ): Promise<SortedChanges> {
-  const records: Extent[] = [];
-  const systemItems: Extent[] = [];
-  let pending: JournalChange[] = [];
-  let bytes = 0;
-  const endRun = async (): Promise<void> => {
-    onStep();
-    // The sort is stable, so the changes of an item keep their order.
-    const last = pending
-      .sort(byTypeAndKey)
-      .filter(
-        (change, at, all) =>
-          at === all.length - 1 || byTypeAndKey(change, all[at + 1] as JournalChange) !== 0,
-      );
-    records.push(await spool.append([last.filter(({ type }) => type === JournalItemType.record)]));
-    systemItems.push(await spool.append([last.filter(({ type }) => type !== JournalItemType.record)]));
-    pending = [];
-    bytes = 0;
-  };
+  const records = new ChangeSorter(spool, runBytes);
+  const systemItems = new ChangeSorter(spool, runBytes);
   for await (const changes of journal) {
-    for (const change of changes) {
-      pending.push(change);
-      bytes += CHANGE_BYTES + change.key.length + (change.value?.length ?? 0);
-      if (bytes >= runBytes) await endRun();
-    }
+    onStep();
+    await records.add(changes.filter(({ type }) => type === JournalItemType.record));
+    await systemItems.add(changes.filter(({ type }) => type !== JournalItemType.record));
   }
-  await endRun();
   return {
-    records: await mergeAll(spool, records, onStep),
-    systemItems: await mergeAll(spool, systemItems, onStep),
+    records: await spool.append(await records.finish(onStep)),
+    systemItems: await spool.append(await systemItems.finish(onStep)),
   };
 }

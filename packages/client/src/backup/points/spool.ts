@@ -1,7 +1,7 @@
 import { DecodeError, EMPTY_BYTES, Writer } from '@flotilla/base';
 import { type JournalChange, readJournalChanges, writeJournalChange } from '@flotilla/wire';
 
-const READ_BYTES = 128 * 1024;
+const BLOCK_BYTES = 128 * 1024;
 
 /** Space outside memory, in which the changes of restore points are sorted. */
 export interface TemporaryFile {
@@ -21,7 +21,10 @@ export interface Extent {
 
 export type Batches<T> = AsyncIterable<readonly T[]> | Iterable<readonly T[]>;
 
-/** A temporary file of journal changes. */
+/**
+ * A temporary file of journal changes.
+ * @internal
+ */
 export class Spool {
   readonly file: TemporaryFile;
   #end = 0;
@@ -39,18 +42,24 @@ export class Spool {
   async append(batches: Batches<JournalChange>): Promise<Extent> {
     const at = this.#end;
     const out = new Writer();
-    for await (const changes of batches) {
+    const flush = (): void => {
+      if (out.length > 0) this.file.write(this.reserve(out.length).at, out.bytes.subarray(0, out.length));
       out.reset();
-      for (const change of changes) writeJournalChange(out, change);
-      this.file.write(this.reserve(out.length).at, out.bytes.subarray(0, out.length));
+    };
+    for await (const changes of batches) {
+      for (const change of changes) {
+        writeJournalChange(out, change);
+        if (out.length >= BLOCK_BYTES) flush();
+      }
     }
+    flush();
     return { at, bytes: this.#end - at };
   }
 
   async *read({ at, bytes }: Extent): AsyncGenerator<readonly JournalChange[]> {
     let rest = EMPTY_BYTES;
     for (let done = 0; done < bytes; ) {
-      const length = Math.min(bytes - done, Math.max(READ_BYTES, rest.length));
+      const length = Math.min(bytes - done, Math.max(BLOCK_BYTES, rest.length));
       const buffer = new Uint8Array(rest.length + length);
       buffer.set(rest);
       await this.file.read(at + done, buffer.subarray(rest.length));
