@@ -19,6 +19,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
 import { newPointName, type PointName } from '../../../packages/client/src/backup/points/catalog.ts';
 import { answerOf, finished } from '../../../packages/client/src/backup/points/journal-calls.ts';
+import { JournalTable } from '../../../packages/kv/src/backup/journal-table.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 
 // These tests run whole clusters, which is slow on a busy machine.
@@ -248,6 +249,7 @@ test.each<[string, (rig: Rig, backupId: string) => Promise<unknown>]>([
     'damage to its manifest',
     async ({ files }, backupId) => files.set(`${backupId}/manifest.json`, Uint8Array.of(0)),
   ],
+  ['the loss of a data file', ({ store }, backupId) => store.delete(`${backupId}/shard-0001.records`)],
   ['the loss of its last point', ({ store, files }) => store.delete([...files.keys()].at(-1) as string)],
   [
     'a clone has added points',
@@ -513,5 +515,21 @@ test('the archiver of a clone waits while the destination has recent writes that
     await clone.sleep(290_000);
     expect(await to.directories()).toHaveLength(1);
     await clone.next('created');
+  });
+});
+
+test('archived changes that have yet to be deleted do not count towards the limit', async () => {
+  const rig = new Rig({ stores: 1, groups: 5 });
+  await rig.run(async () => {
+    rig.follow();
+    const backupId = await rig.next('created');
+    vi.spyOn(JournalTable.prototype, 'trim').mockReturnValue(0);
+    for (let count = 0; count < 5; count++) await rig.db.put('a', new Uint8Array(1e6));
+    const before = await rig.pointAfter({ a: '1' });
+    rig.cluster.store('s1').freeBytes = hostTuning.diskLowBytes - 1;
+    await rig.sleep(2_000);
+    const after = await rig.pointAfter({ a: '2' });
+    expect(after).not.toBe(before);
+    expect(after).toContain(backupId);
   });
 });

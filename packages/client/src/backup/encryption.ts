@@ -2,8 +2,7 @@ import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } f
 import { equalBytes, startsWithBytes } from '@flotilla/base';
 import { InvalidArgumentError } from '../errors.ts';
 import { BackupError, corruptFile } from './backup-error.ts';
-import type { ArchiveStore } from './points/catalog.ts';
-import type { BackupStore } from './ports.ts';
+import type { ArchiveStore, BackupStore } from './ports.ts';
 
 /**
  * Authenticated encryption of the files of a backup store.

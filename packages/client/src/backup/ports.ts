@@ -10,6 +10,16 @@ export interface BackupStore {
   read(name: string): AsyncIterable<Uint8Array>;
 }
 
+/** A backup store whose files can also be listed and deleted. It has one level of directories. */
+export interface ArchiveStore extends BackupStore {
+  directories(): Promise<string[]>;
+  /** The names are those that `read` takes: `DIRECTORY/FILE`. An absent directory has no files. */
+  files(directory: string): Promise<{ readonly name: string; readonly bytes: number }[]>;
+  /** Deletes a file durably. An absent file is not an error. */
+  delete(name: string): Promise<void>;
+  deleteDirectory(directory: string): Promise<void>;
+}
+
 /** The cluster's state at one instant. It stays readable, while writes continue, until it is closed. */
 export interface BackupCut {
   readonly clusterId: string;

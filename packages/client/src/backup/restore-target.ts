@@ -25,7 +25,10 @@ function newClusterAdvice({ shardCount }: RestoreSource): string {
 export function checkCluster(clusterId: string, config: ClusterConfig, source: RestoreSource): void {
   const newCluster = newClusterAdvice(source);
   if (clusterId === source.clusterId) {
-    throw refusal('same-cluster', `backup ${source.backupId} was taken from this cluster: ${newCluster}`);
+    throw refusal(
+      'same-cluster',
+      `backup ${source.backupId} was taken from this cluster: ${newCluster}. To bring back keys in this cluster, add --prefix`,
+    );
   }
   if (config.shards.length !== source.shardCount) {
     const counts = `the backup has a shard count of ${source.shardCount}, this cluster of ${config.shards.length}`;

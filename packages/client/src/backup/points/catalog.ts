@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { BackupStore } from '../ports.ts';
+import type { ArchiveStore } from '../ports.ts';
 import { callStore } from '../store-io.ts';
 
 /**
@@ -13,16 +13,6 @@ import { callStore } from '../store-io.ts';
 
 const ID = /^(\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8})\/point-(\d{8})-(\d{1,15})-([0-9a-f]{8})-([0-9a-f]{8})(-gap)?$/;
 const NO_TAG = '00000000';
-
-/** A backup store whose files can also be listed and deleted. It has one level of directories. */
-export interface ArchiveStore extends BackupStore {
-  directories(): Promise<string[]>;
-  /** The names are those that `read` takes: `DIRECTORY/FILE`. An absent directory has no files. */
-  files(directory: string): Promise<{ readonly name: string; readonly bytes: number }[]>;
-  /** Deletes a file durably. An absent file is not an error. */
-  delete(name: string): Promise<void>;
-  deleteDirectory(directory: string): Promise<void>;
-}
 
 /** One instant of a cluster after a backup. */
 export interface RestorePoint {
@@ -76,10 +66,15 @@ export function newPointName(
   return { id, backupId, number, time, tag, previousTag, followsGap };
 }
 
-/** Returns the points of a backup with their predecessors, in the order of their numbers. */
-export async function linkPoints(store: ArchiveStore, backupId: string): Promise<LinkedPoint[]> {
+type Files = Awaited<ReturnType<ArchiveStore['files']>>;
+
+export function listFiles(store: ArchiveStore, backupId: string): Promise<Files> {
+  return callStore(`list backup ${backupId}`, () => store.files(backupId));
+}
+
+/** Returns the points among the files of a backup with their predecessors, in the order of their numbers. */
+export function linkPoints(files: Files): LinkedPoint[] {
   const points = new Map<string, LinkedPoint>();
-  const files = await callStore(`list backup ${backupId}`, () => store.files(backupId));
   for (const { name, bytes } of files.toSorted((left, right) => (left.name < right.name ? -1 : 1))) {
     const point = parsePointId(name);
     if (point === undefined) continue;
@@ -92,7 +87,7 @@ export async function linkPoints(store: ArchiveStore, backupId: string): Promise
 
 /** Lists the restore points that follow a backup, oldest first. It reads only the names of their files. */
 export async function listRestorePoints(store: ArchiveStore, backupId: string): Promise<RestorePoint[]> {
-  return (await linkPoints(store, backupId))
+  return linkPoints(await listFiles(store, backupId))
     .map(({ id, time, followsGap, isBroken, fileBytes }) => ({ id, time, followsGap, isBroken, fileBytes }))
     .sort((left, right) => left.time - right.time);
 }

@@ -1,6 +1,6 @@
 import type { JournalSurvey } from '../../core/index.ts';
 import { RefusedError, UnavailableError } from '../../errors.ts';
-import type { ArchiveStore } from './catalog.ts';
+import type { ArchiveStore } from '../ports.ts';
 import { lastPointOf, manifestsOf } from './point-chain.ts';
 
 /** An archiver whose last point is more recent counts as running. */

@@ -1,6 +1,6 @@
 import type { BackupInfo } from '../backup-info.ts';
 import type { BackupProgress } from '../each-shard.ts';
-import type { ArchiveStore } from './catalog.ts';
+import type { ArchiveStore } from '../ports.ts';
 
 /** What an archiver reports. After `retrying` it continues by itself. */
 export type FollowEvent =

@@ -11,8 +11,8 @@ import { openPointRules } from '../../options/rules.ts';
 import { checkSignal } from '../../promise-operations.ts';
 import { BackupError } from '../backup-error.ts';
 import { openBackup, verifySource } from '../open-backup.ts';
-import type { RestoreSource } from '../ports.ts';
-import { type ArchiveStore, linkPoints, parsePointId } from './catalog.ts';
+import type { ArchiveStore, RestoreSource } from '../ports.ts';
+import { linkPoints, listFiles, parsePointId } from './catalog.ts';
 import { corruptPoint, isSignedBy, type PointFile, readPointFile } from './point-file.ts';
 import { readAhead } from './read-ahead.ts';
 import { byTypeAndKey, overlay, type SortedChanges, sortChanges } from './sort-changes.ts';
@@ -89,7 +89,7 @@ export async function openRestorePoint(
 
 /** Returns the IDs of the points from the first of the backup to `id`. */
 async function chainOf(store: ArchiveStore, backupId: string, id: string): Promise<string[]> {
-  let point = (await linkPoints(store, backupId)).find((each) => each.id === id);
+  let point = linkPoints(await listFiles(store, backupId)).find((each) => each.id === id);
   if (point === undefined)
     throw new BackupError('not-found', `restore point ${id} does not exist: see flotilla backup list`);
   const chain = [id];

@@ -2,9 +2,10 @@ import { createHash } from 'node:crypto';
 import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
-import { isBackupId } from '../names.ts';
+import { isBackupId, shardFileName } from '../names.ts';
+import type { ArchiveStore } from '../ports.ts';
 import { callStore } from '../store-io.ts';
-import { type ArchiveStore, type LinkedPoint, linkPoints, newPointName, type PointName } from './catalog.ts';
+import { type LinkedPoint, linkPoints, listFiles, newPointName, type PointName } from './catalog.ts';
 import { isSignedBy, type PointFile, readPointFile, writePointFile } from './point-file.ts';
 
 export interface ChainOptions {
@@ -52,7 +53,8 @@ interface LastPoint {
 /** Finds the end of a cluster's newest chain. */
 export async function lastPointOf(store: ArchiveStore, clusterId: string): Promise<LastPoint | undefined> {
   for await (const manifest of manifestsOf(store)) {
-    const name = manifest.clusterId === clusterId ? (await linkPoints(store, manifest.id)).at(-1) : undefined;
+    const name =
+      manifest.clusterId === clusterId ? linkPoints(await listFiles(store, manifest.id)).at(-1) : undefined;
     if (name !== undefined)
       return { manifest, name, file: await readPointFile(store, name.id).catch(unlessUnusable) };
   }
@@ -110,9 +112,17 @@ export class PointChain {
     const { store } = this.#options;
     const { backupId } = this;
     const before = this.#last?.name.id;
-    if ((await readManifest(store, backupId).catch(unlessUnusable)) === undefined)
-      return `backup ${backupId} was removed or is corrupt`;
-    const points = await linkPoints(store, backupId);
+    const manifest = await readManifest(store, backupId).catch(unlessUnusable);
+    if (manifest === undefined) return `backup ${backupId} was removed or is corrupt`;
+    const files = await listFiles(store, backupId);
+    const names = new Set(files.map(({ name }) => name));
+    for (const [shard, entry] of manifest.shards.entries()) {
+      for (const part of ['records', 'system'] as const) {
+        const name = shardFileName(backupId, shard, part);
+        if (entry[part] !== undefined && !names.has(name)) return `the backup file ${name} is missing`;
+      }
+    }
+    const points = linkPoints(files);
     if (points.find(({ id }) => id === before)?.isBroken !== false)
       return `a restore point of backup ${backupId} is missing`;
     // A write whose outcome was unknown also leaves a second point with one number, but nothing follows that point.
