@@ -26,7 +26,7 @@ export interface CoordinationCounts {
   clientPauses: number;
 }
 
-type AddedCount = 'lockHandovers' | 'expiredWatches';
+type AddedCount = 'lockHandovers' | 'expiredWatches' | 'points';
 
 /** The counts in a result. One that was written for 0.2.0 lacks those added since. */
 export type ReportedCounts = Omit<CoordinationCounts, AddedCount> &
