@@ -98,7 +98,7 @@ export function formatCoordination(counts: ReportedCounts): string {
     `${counts.lockHandovers ?? 0} lock handovers`,
     `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions, ${counts.expiredWatches ?? 0} expired)`,
     `${counts.backups} backups (${counts.backupIntents} intents in them, ${counts.failedBackups} more failed)`,
-    `${counts.points} restore points`,
+    `${counts.points ?? 0} restore points`,
     `${counts.clientCrashes} client crashes`,
     `${counts.clientPauses} client pauses`,
   ].join(', ');

@@ -100,6 +100,8 @@ describe('client calls', () => {
     register: [(db, key) => db.register(`${key}3`, 'x', { ttl: HOUR }).then(() => true), true],
     lock: [(db, key) => db.lock(key, { ttl: HOUR }).then((lock) => lock.release()), undefined],
     tryLock: [(db, key) => db.tryLock(key, { ttl: HOUR }).then((lock) => lock !== undefined), true],
+    settle: [(db, id) => db.settle(id), 'not-applied'],
+    polledWatch: [(db, key) => db.polledWatch({ key }, 65_536).ready, expect.any(String)],
     whoami: [(db) => db.whoami(), {}],
   };
   const failing: Record<string, Call> = {
@@ -121,7 +123,16 @@ describe('client calls', () => {
   const names = [...Object.keys(served), ...Object.keys(failing)];
 
   test('the tables have every method', () => {
-    const sendNothing = ['constructor', 'retries', 'namespace', 'json', 'election', 'close'];
+    const sendNothing = [
+      'constructor',
+      'retries',
+      'namespace',
+      'json',
+      'election',
+      'detachedLock',
+      'clusterId',
+      'close',
+    ];
     expect([...names.filter((name) => !name.includes(' ')), ...sendNothing].sort()).toEqual(
       Object.getOwnPropertyNames(Db.prototype).sort(),
     );
