@@ -32,16 +32,16 @@ function puts(db: Db, callers: number, warmupSeconds: number): Promise<Measureme
   );
 }
 
-async function plain(db: Db): Promise<Side> {
-  return { many: await puts(db, CALLERS, 1), one: await puts(db, 1, 0.2) };
+/** With an archiver, each measurement includes one point. That of many callers archives and deletes the changes of a whole interval. */
+async function measure(db: Db): Promise<Side> {
+  return { one: await puts(db, 1, 0.2), many: await puts(db, CALLERS, seconds - 0.4) };
 }
 
-/** Each measurement includes one point. That of many callers archives and deletes the changes of a whole interval. */
 async function followed(cluster: Cluster, db: Db): Promise<Side> {
   const flags = ['--json', '--every', `${seconds}s`, '--endpoints', cluster.endpoints.join()];
   const archiver = new Running(['backup', 'follow', temporaryDirectory(), ...flags]);
   await archiver.event('created');
-  const side = { one: await puts(db, 1, 0.2), many: await puts(db, CALLERS, seconds - 0.4) };
+  const side = await measure(db);
   await archiver.stop();
   const points = archiver.out.filter((line) => JSON.parse(line).event === 'point');
   if (points.length < 2) throw new Error(`the archiver fell behind: ${archiver.err.join('\n')}`);
@@ -55,7 +55,7 @@ await withCleanUp(async () => {
   await puts(db, CALLERS, 0);
   const rounds: { readonly on: Side; readonly off: Side }[] = [];
   while (rounds.length < positiveOption(options, 'rounds')) {
-    rounds.push({ off: await plain(db), on: await followed(cluster, db) });
+    rounds.push({ off: await measure(db), on: await followed(cluster, db) });
     progress(JSON.stringify(rounds.at(-1)));
   }
   printRatios([

@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8';
 import { formatBytes, plural } from '@flotilla/base';
 import type { FollowEvent } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
@@ -34,6 +35,8 @@ function textOf(event: FollowEvent): string {
 
 export async function follow(context: Context, location: string, options: Options): Promise<void> {
   const { output } = context;
+  // Otherwise V8 runs a full collection after every 64 MiB of buffers (decision 42).
+  setFlagsFromString('--external-memory-accounted-in-global-limit');
   const every = durationOption(options, 'every');
   const fullEvery = durationOption(options, 'fullEvery');
   const signKey = readKeyFile('--sign-key', options.signKey);
