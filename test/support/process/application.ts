@@ -42,7 +42,10 @@ export class Application {
   readonly #env: Readonly<Record<string, string>>;
 
   constructor(env: Readonly<Record<string, string>>) {
-    const outside = (process.env.PATH ?? '').split(delimiter).filter((path) => !path.startsWith(root));
+    // CI installs the programs of the machine into the cache.
+    const outside = (process.env.PATH ?? '')
+      .split(delimiter)
+      .filter((path) => path.startsWith(cache) || !path.startsWith(root));
     this.#env = { PATH: [dirname(nodeBinary(20)), ...outside].join(delimiter), NODE_PATH: '', ...env };
     this.write('package.json', '{ "private": true }');
   }
