@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import type { ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -19,6 +20,8 @@ export class MockApi {
   pods = 3;
   state: Record<string, string> = {};
   token = 'first';
+  /** Handles the requests in place of the mock. */
+  intercept: ((response: ServerResponse) => void) | undefined;
   /** The accepted changes. */
   readonly patches: object[] = [];
   readonly credentials: string;
@@ -28,6 +31,7 @@ export class MockApi {
     this.credentials = credentials;
     this.#server = createServer(identity, (request, response) => {
       void text(request).then((body) => {
+        if (this.intercept !== undefined) return this.intercept(response);
         const isKnown = request.headers.authorization === `Bearer ${this.token}`;
         const reply = isKnown ? this.#serve(`${request.method} ${request.url}`, body) : 401;
         if (typeof reply === 'number') response.writeHead(reply).end('{"message":"refused"}');
@@ -79,6 +83,6 @@ export class MockApi {
     this.patches.push(data ?? spec);
     this.state = { ...state, ...data };
     this.replicas = spec?.replicas ?? replicas;
-    return {};
+    return this.#serve(`GET ${data === undefined ? SET : STATE}`, '');
   }
 }

@@ -20,7 +20,12 @@ const store = (ordinal: number, draining = false) => ({ storeId: `flotilla-${ord
 async function scaledTo(count: number) {
   const api = await MockApi.start(temporaryDirectory());
   onTestFinished(() => api.close());
-  const state = { minReplicas: `${count}`, stores: `${count}`, status: `scaled to ${count} stores` };
+  const state = {
+    clusterId: 'ours',
+    minReplicas: `${count}`,
+    stores: `${count}`,
+    status: `scaled to ${count} stores`,
+  };
   Object.assign(api, { target: `${count}`, replicas: count, pods: count, state });
   const stores = Array.from({ length: count }, (_, ordinal) => store(ordinal));
   const group = { replicas: stores.slice(0, 3) };
@@ -40,7 +45,7 @@ async function scaledTo(count: number) {
       ),
     ),
   };
-  const connect = vi.fn(async () => ({ admin, close: async () => {} }) as unknown as Db);
+  const connect = vi.fn(async () => ({ clusterId: 'ours', admin, close: async () => {} }) as unknown as Db);
   const location = { api: api.url, credentials: api.credentials, namespace: NAMESPACE, name: 'flotilla' };
   const log: string[] = [];
   const scaler = new Scaler(new KubernetesObjects(location), connect, (text) => log.push(text));
@@ -80,7 +85,12 @@ test('a pod is removed after its drain, and its store is forgotten after its del
   api.pods = 3;
   await rounds(2);
   expect(admin.forget.mock.calls).toEqual([['flotilla-3']]);
-  expect(api.state).toEqual({ minReplicas: '3', stores: '3', status: 'scaled to 3 stores' });
+  expect(api.state).toEqual({
+    clusterId: 'ours',
+    minReplicas: '3',
+    stores: '3',
+    status: 'scaled to 3 stores',
+  });
   expect(runs).toHaveLength(1);
 });
 
@@ -125,6 +135,7 @@ test('a restarted scaler leaves empty and drained stores alone, but gives a new 
   await rounds(2);
   expect([...runs, ...api.patches]).toEqual([]);
   config.groups = [];
+  api.state.clusterId = 'former';
   await rounds(1);
   expect(runs).toHaveLength(1);
 });
@@ -164,6 +175,46 @@ test('without a valid number, the pods are only protected', async () => {
     expect(api).toMatchObject({ replicas: 4, state: { minReplicas: '4', status } });
   }
   expect(connect).not.toHaveBeenCalled();
+});
+
+test('an invalid minimum in the ConfigMap is replaced, and never becomes the replica count', async () => {
+  const { api, rounds } = await scaledTo(4);
+  for (const minReplicas of ['Infinity', '4.5', '1025']) {
+    api.state = { ...api.state, minReplicas };
+    await rounds(1);
+    expect(api).toMatchObject({ replicas: 4, state: { minReplicas: '4' } });
+  }
+  Object.assign(api, { replicas: 1_025, state: {} });
+  await rounds(3);
+  expect(api.replicas).toBe(4);
+});
+
+test('another cluster is not scaled and removes no pod, until the operator accepts it', async () => {
+  const { api, config, group, runs, rounds } = await scaledTo(3);
+  Object.assign(api, { replicas: 5, state: { clusterId: 'former', minReplicas: '5' } });
+  for (config.groups of [[], [group]]) await rounds(1);
+  expect(api).toMatchObject({ replicas: 5, state: { status: expect.stringContaining('remove clusterId') } });
+  expect(runs).toEqual([]);
+  api.state = { minReplicas: '5' };
+  await rounds(2);
+  expect(api).toMatchObject({ replicas: 3, state: { clusterId: 'ours' } });
+});
+
+test('the status explains a response from another kind of server, and a timeout', async () => {
+  const { api, log, rounds } = await scaledTo(3);
+  for (const body of ['<html>', '{}']) {
+    api.intercept = (response) => response.end(body);
+    await rounds(1);
+  }
+  const timeout = new AbortController();
+  const timer = vi.spyOn(AbortSignal, 'timeout').mockReturnValue(timeout.signal);
+  onTestFinished(() => timer.mockRestore());
+  api.intercept = () => timeout.abort();
+  await rounds(1);
+  expect(log).toEqual([
+    expect.stringContaining('not a Kubernetes object'),
+    expect.stringContaining('did not respond within'),
+  ]);
 });
 
 test('the scaler outlasts an expired token and an oversized response', async () => {

@@ -16,15 +16,24 @@ export async function callKubernetes<T>(url: URL, credentials: string, patch?: o
   const token = await readFile(join(credentials, 'token'), 'utf8');
   const method = patch === undefined ? 'GET' : 'PATCH';
   const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/merge-patch+json' };
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const explain = (error: unknown): never => {
+    if (!signal.aborted) throw error;
+    throw new Error(
+      `${url.host} did not respond within ${TIMEOUT_MS} ms: check the API server and the network policies`,
+    );
+  };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
     request(url, { method, ca, headers, signal, agent: false }, resolve)
       .on('error', reject)
       .end(JSON.stringify(patch));
-  });
-  const body = await readBody(response);
-  if (response.statusCode === 200) return JSON.parse(body) as T;
-  const reason = reasonOf(body) ?? 'check the API server and the permissions of the service account';
+  }).catch(explain);
+  const body = parse(await readBody(response).catch(explain));
+  if (response.statusCode === 200) {
+    if (body?.metadata !== undefined) return body as T;
+    throw new Error('the response is not a Kubernetes object: check the URL of the API server');
+  }
+  const reason = body?.message ?? 'check the API server and the permissions of the service account';
   throw new Error(`status ${response.statusCode}: ${reason}`);
 }
 
@@ -40,9 +49,9 @@ async function readBody(response: AsyncIterable<Buffer>): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-function reasonOf(body: string): string | undefined {
+function parse(body: string): { readonly metadata?: object; readonly message?: string } | undefined {
   try {
-    return (JSON.parse(body) as { message?: string }).message;
+    return JSON.parse(body);
   } catch {
     return undefined;
   }

@@ -15,6 +15,8 @@ export interface StatefulSet {
 }
 
 export interface ScalerState {
+  /** The cluster that the pods belong to. The stores of other clusters may have the same names. */
+  readonly clusterId?: string;
   /** An admission policy refuses to create the StatefulSet with fewer pods. */
   readonly minReplicas?: string;
   /** The number of stores that was reached. It is empty during a change. */
@@ -59,10 +61,14 @@ export class KubernetesObjects {
     return this.#call(this.#statePath);
   }
 
-  /** Sends no request if the fields have these values already. */
-  async record({ metadata: { resourceVersion }, data: old }: StateMap, data: ScalerState): Promise<void> {
-    if (Object.entries(data).every(([key, value]) => old?.[key as keyof ScalerState] === value)) return;
-    await this.#call(this.#statePath, { metadata: { resourceVersion }, data });
+  /** Returns the new object. Sends no request if the fields have these values already. */
+  async record(state: StateMap, data: ScalerState): Promise<StateMap> {
+    if (Object.entries(data).every(([key, value]) => state.data?.[key as keyof ScalerState] === value))
+      return state;
+    return await this.#call(this.#statePath, {
+      metadata: { resourceVersion: state.metadata.resourceVersion },
+      data,
+    });
   }
 
   async #call<T>(path: string, patch?: object): Promise<T> {

@@ -1,22 +1,30 @@
 import { formatList } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/client';
 import { CommandFailure } from '../../failure.ts';
-import type { StatefulSet } from './objects.ts';
+import type { StatefulSet, StateMap } from './objects.ts';
 
 /** Relates the pods of a StatefulSet to the stores of a cluster. A store has the name of its pod. */
 
 const ANNOTATION = 'flotilla/stores';
 /** The first three pods are the seeds of all others. */
 const STORES_MIN = 3;
-const STORES_MAX = 1_024;
+export const STORES_MAX = 1_024;
 
 export const TARGET_ADVICE: string = `set the StatefulSet's annotation ${ANNOTATION} to a number from ${STORES_MIN} to ${STORES_MAX}`;
 
 /** Returns the wanted number of stores, unless it is missing or invalid. */
 export function targetOf({ metadata }: StatefulSet): number | undefined {
-  const text = metadata.annotations?.[ANNOTATION] ?? '';
-  const count = /^[1-9]\d*$/.test(text) ? Number(text) : 0;
-  return count >= STORES_MIN && count <= STORES_MAX ? count : undefined;
+  const count = countOf(metadata.annotations?.[ANNOTATION]);
+  return count >= STORES_MIN ? count : undefined;
+}
+
+/** Returns the recorded number of needed pods, or 0 if it is missing or invalid. */
+export function minimumOf({ data }: StateMap): number {
+  return countOf(data?.minReplicas);
+}
+
+function countOf(text = ''): number {
+  return /^[1-9]\d*$/.test(text) && Number(text) <= STORES_MAX ? Number(text) : 0;
 }
 
 export interface PodStore {

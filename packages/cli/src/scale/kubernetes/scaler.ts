@@ -2,7 +2,15 @@ import { formatList } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { CommandFailure, failureOf } from '../../failure.ts';
 import type { KubernetesObjects, StatefulSet, StateMap } from './objects.ts';
-import { hasShrunk, type PodStore, podStores, TARGET_ADVICE, targetOf } from './pods.ts';
+import {
+  hasShrunk,
+  minimumOf,
+  type PodStore,
+  podStores,
+  STORES_MAX,
+  TARGET_ADVICE,
+  targetOf,
+} from './pods.ts';
 import { ScaleRun } from './run.ts';
 
 /** Makes a StatefulSet and its cluster follow the wanted number of stores (decision 125). */
@@ -46,21 +54,26 @@ export class Scaler {
 
   /** Returns the status, if there is a new one. Both objects are read before the config, so an outdated decision fails its patch. */
   async #step(): Promise<string | undefined> {
-    const state = await this.#objects.readState();
+    let state = await this.#objects.readState();
     const set = await this.#objects.readSet();
     if ((set.spec.ordinals?.start ?? 0) !== 0)
       throw new CommandFailure('the pods are not numbered from 0: scale this StatefulSet without the scaler');
     const target = targetOf(set);
     if (this.#run?.target !== target) await this.#stopRun();
     // The cluster may need these pods to respond.
-    const minimum = Number(state.data?.minReplicas) || 0;
-    const least = Math.max(target ?? 0, minimum || set.spec.replicas);
+    const minimum = minimumOf(state);
+    const least = Math.max(target ?? 0, minimum || Math.min(set.spec.replicas, STORES_MAX));
     if (minimum < least || set.spec.replicas < least) return this.#reserve(state, set, least);
     if (target === undefined) throw new CommandFailure(TARGET_ADVICE);
 
     this.#db ??= await this.#connect();
     const config = await this.#db.admin.config();
     const surplus = podStores(set, config).filter(({ ordinal }) => ordinal >= target);
+    // Installing again with new volumes gives a cluster without groups.
+    const isNew = config.groups.length === 0 && target >= set.spec.replicas;
+    const { clusterId } = this.#db;
+    if (!isNew) checkCluster(state, set, clusterId);
+    state = await this.#objects.record(state, { clusterId });
     const needed = Math.max(target, ...surplus.map(({ ordinal, isInUse }) => (isInUse ? ordinal + 1 : 0)));
     if (needed !== minimum) return this.#reserve(state, set, needed);
     if (needed < set.spec.replicas) return this.#resize(set, needed);
@@ -110,4 +123,13 @@ export class Scaler {
     await this.#run?.stop();
     this.#run = undefined;
   }
+}
+
+/** The config of another cluster would show pods as unused although they hold replicas. */
+function checkCluster({ data }: StateMap, { metadata }: StatefulSet, clusterId: string): void {
+  if (!data?.clusterId || data.clusterId === clusterId) return;
+  throw new CommandFailure(
+    `the endpoints belong to cluster ${clusterId}, but the pods to cluster ${data.clusterId}: correct the endpoints. ` +
+      `If you have recovered or replaced the cluster, remove clusterId from the ConfigMap ${metadata.name}-scaler`,
+  );
 }
