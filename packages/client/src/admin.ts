@@ -125,6 +125,7 @@ export class Admin {
     return runScale(
       this.#core,
       (call) => Promise.all([this.config(undefined, call), this.status(call)]),
+      (call) => this.moves(call),
       options,
     );
   }

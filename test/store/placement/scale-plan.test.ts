@@ -212,6 +212,14 @@ test('it cancels a copy to a failed store that is to be emptied', () => {
   expect(model.plan({ without: ['s4'] }).next).toEqual([{ kind: 'cancelReplace', gid: 1 }]);
 });
 
+test('it cancels a copy to a running store that is to be emptied, unless that copy is a repair', () => {
+  const model = onThreeOf(5);
+  model.start({ kind: 'replace', gid: 1, from: 's1', to: 's4' });
+  expect(model.plan({ without: ['s4'] }).next).toEqual([{ kind: 'cancelReplace', gid: 1 }]);
+  model.down.add('s1');
+  expect(model.plan({ without: ['s4'] }).next).toEqual([]);
+});
+
 test('it waits for a named store that has not started', () => {
   expect(onThreeOf(4).plan({ stores: ['s1', 's2', 's4', 's5'] })).toMatchObject({
     next: [],

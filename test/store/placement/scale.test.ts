@@ -1,6 +1,8 @@
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { scaleHints } from '../../../packages/cli/src/scale/advice.ts';
+import { type CopyStatus, StallDetector } from '../../../packages/client/src/scale/stall.ts';
+import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
 
 test('idle stores are reported until scale has used them, and emptied ones are not', async () => {
   using cluster = testCluster({ stores: 5, groups: 1, shards: 10 });
@@ -24,6 +26,38 @@ test('scale names the store that it waits for, and stops at its signal', async (
     expect(stop.signal.reason).toContain('store s4 is down');
     expect((await admin.config()).groups).toHaveLength(1);
   });
+});
+
+test('scale names the full disks that stop its copies', async () => {
+  const cluster = ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS });
+  cluster.fill(Array.from({ length: 20 }, (_, at) => [`k${at}`, 'value']));
+  await cluster.drive(async () => {
+    const { admin } = await cluster.connect();
+    const stop = new AbortController();
+    const scaling = admin.scale({
+      groups: 1,
+      signal: stop.signal,
+      onProgress({ obstacle }) {
+        for (const store of cluster.stores) store.freeBytes = 1e6;
+        if (obstacle === undefined) cluster.run(10_000);
+        else stop.abort(obstacle);
+      },
+    });
+    await expect(scaling).rejects.toMatchObject({ code: 'FLOTILLA_ABORTED' });
+    expect(stop.signal.reason).toMatch(/^nothing was copied.*store s\d/);
+  });
+});
+
+test('a slow move or snapshot is not reported as a stall', async () => {
+  const stalls = new StallDetector();
+  const snapshotBytes = [0, 0, 0, 1, 1, 1];
+  const stalled: boolean[] = [];
+  for (const [at, bytes] of [0, 0, 1, 1, 1, 2].entries()) {
+    const groups = [{ incoming: { snapshot: { bytes: snapshotBytes[at] } } }];
+    const status = { groups, problems: [] } as unknown as CopyStatus;
+    stalled.push((await stalls.observe(20_000 * at, 2, status, async () => [{ bytes }])) !== undefined);
+  }
+  expect(stalled).toEqual([false, false, false, false, true, false]);
 });
 
 test('concurrent runs with different targets do not undo each other forever', async () => {

@@ -102,14 +102,21 @@ function obstacleOf(config: ClusterConfig, status: ScaleStatus, { wanted }: Goal
   return unfinished && `a change of ${groupName(unfinished.gid)} is unfinished: see flotilla doctor`;
 }
 
-/** Stops the work of an earlier target. A copy to a store that has failed would otherwise never end. */
+/** Stops the work of an earlier target. A copy to a store that has failed or is full would otherwise never end. */
 function reversals(config: ClusterConfig, { wanted, departing }: Goal): ScaleStep[] {
   const draining = idsOf(wanted).filter((store) => isDraining(config, store));
   const hasFailed = (place: { readonly storeId: string }): boolean =>
     departing.some(({ storeId, isUp }) => !isUp && storeId === place.storeId);
-  const misdirected = [config.controller, ...config.groups].filter(
-    ({ change }) => change?.cancelling === false && hasFailed(change.add),
-  );
+  const canStay = ({ storeId, storeIncarnation }: GroupRecord['replicas'][number]): boolean =>
+    wanted.some((store) => store.isUp && store.storeId === storeId) &&
+    config.stores.some((store) => store.storeId === storeId && store.incarnation === storeIncarnation);
+  const misdirected = [config.controller, ...config.groups].filter(({ change, replicas }) => {
+    if (change?.cancelling !== false || !idsOf(departing).includes(change.add.storeId)) return false;
+    // A copy that restores a group's redundancy continues.
+    return (
+      hasFailed(change.add) || replicas.some((place) => place.raftId === change.remove && canStay(place))
+    );
+  });
   const emptyWithoutQuorum = config.groups.filter(
     ({ gid, leaving, replicas }) =>
       !leaving &&

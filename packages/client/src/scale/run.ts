@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
-import type { ClusterConfig } from '@flotilla/wire';
+import type { ClusterConfig, MoveProgress } from '@flotilla/wire';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { InvalidArgumentError, RefusedError } from '../errors.ts';
@@ -9,6 +9,7 @@ import type { CallOptions } from '../promise-operations.ts';
 import { wholeNumber } from '../values.ts';
 import { refusal, type ScaleStatus } from './goal.ts';
 import { planScale } from './plan.ts';
+import { type CopyStatus, StallDetector } from './stall.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
 
 const POLL_MS = 500;
@@ -31,12 +32,13 @@ export interface ScaleOptions extends ScaleTarget, CallOptions {
   readonly onProgress?: (remaining: ScalePlan) => void;
 }
 
-type ClusterState = readonly [ClusterConfig, ScaleStatus];
+type ClusterState = readonly [ClusterConfig, ScaleStatus & CopyStatus];
 
 /** Plans and starts steps until none is left. After the first plan, it outlasts failures of the cluster. */
 export async function runScale(
   core: ClientCore,
   observe: (call: CallOptions) => Promise<ClusterState>,
+  moves: (call: CallOptions) => Promise<readonly MoveProgress[]>,
   options: ScaleOptions,
 ): Promise<ScalePlan> {
   checkOptions('admin.scale', options, scaleRules);
@@ -47,6 +49,7 @@ export async function runScale(
   if (isDryRun === true) return plan;
   const taken = { steps: [] as ScaleStep[], copies: 0, bytes: 0 };
   const changes = new Map<string, number>();
+  const stalls = new StallDetector();
   let [configNumber, leaderRounds] = [0, 0];
   for (let failure: string | undefined; ; ) {
     // A store that lags may not know the last step yet.
@@ -63,12 +66,15 @@ export async function runScale(
         ...taken,
         notes: [...plan.notes, 'the leaders did not stay balanced: see flotilla doctor'],
       };
-    onProgress?.({ ...plan, obstacle: failure ?? plan.obstacle });
-    failure = undefined;
     const tolerate = (error: unknown): undefined => {
       if (!isTemporary(error)) throw error;
       failure = error.message;
     };
+    const readMoves = () => moves(call).catch(tolerate);
+    const stall =
+      state && (await stalls.observe(core.ports.clock.monoMs(), plan.copies, state[1], readMoves));
+    onProgress?.({ ...plan, obstacle: failure ?? plan.obstacle ?? stall });
+    failure = undefined;
     for (const step of next) {
       const change = changeOf(step, state?.[0]);
       const times = changes.get(change) ?? 0;
