@@ -3,6 +3,7 @@ import { Db, type KeyInfo, type ScanRange } from '@flotilla/client';
 import type { BrowsedPage } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
 import { listKeys } from '../../packages/server/src/console/key-listing.ts';
+import { credentialOf, secure } from '../support/store/auth.ts';
 import { ClusterFixture, TWO_GROUPS } from '../support/store/cluster.ts';
 import { ConsoleFixture } from './fixture.ts';
 
@@ -77,6 +78,30 @@ test.each([
     expect({ folders: folders.length, hasMore, read }).toEqual(expected);
   },
 );
+
+test("a granted prefix that contains other users' locks lists its readable keys", async () => {
+  const fixture = start();
+  const many = (prefix: string): string[] => Array.from({ length: 40 }, (_, at) => `${prefix}${10 + at}`);
+  const own = [...many('fa'), 'flotilla/lock/a/1', ...many('flotilla/lock/f'), 'flotilla/x', ...many('fz')];
+  await fixture.cluster.drive(async (cluster) => {
+    const root = await secure(cluster);
+    await root.admin.auth.grantRole('alice', { read: ['f'] });
+    await root.putMany([...own, 'flotilla/election/b/1', 'flotilla/lock/b/1', 'g'].map((key) => [key, '']));
+  });
+  fixture.credential = credentialOf('alice');
+  const list = async (prefix: string, more = '') =>
+    (await fixture.request('keys', `prefix=${hex(prefix)}${more}`)) as BrowsedPage;
+  const found: string[] = [];
+  for (const hasMore of [true, true, false]) {
+    const page = await list('f', found.length === 0 ? '' : `&after=${found.at(-1)}`);
+    expect(page.hasMore).toBe(hasMore);
+    found.push(...page.keys.map(({ key }) => key));
+  }
+  expect(found).toEqual(own.map(hex));
+  expect((await list('flotilla/', '&delimiter=2f')).folders).toEqual([hex('flotilla/lock/')]);
+  for (const prefix of ['', 'flotilla/lock/b/'])
+    await expect(list(prefix)).rejects.toMatchObject({ status: 403 });
+});
 
 test('previews read neither large nor cold values', async () => {
   const fixture = start();

@@ -21,6 +21,7 @@ import {
 } from '@flotilla/wire';
 import { HttpError } from '../http-error.ts';
 import { type KeyQuery, listKeys } from './key-listing.ts';
+import { readableKeys } from './readable-keys.ts';
 
 /** A page reads no larger values. */
 const PREVIEWED_BYTES_MAX = 4_096;
@@ -69,7 +70,8 @@ export class KeyBrowser {
     return this.#asClient(caller, async (db) => {
       // A scan's own timeout applies to each of its reads, and expired records can require many.
       const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
-      const { keys, folders, hasMore } = await listKeys(db, query, this.#ports.clock, signal);
+      const source = readableKeys(db, this.#node.accessOf(caller).rights.read);
+      const { keys, folders, hasMore } = await listKeys(source, query, this.#ports.clock, signal);
       // In older formats, only reading a value reveals its size.
       const hasSizes = supports(clusterFormat(this.#node.config), 'existsReads');
       const described = keys.map(async (info) => ({

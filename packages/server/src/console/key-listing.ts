@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, equalBytes, startsWithBytes } from '@flotilla/base';
-import type { Db, KeyInfo, ScanRange } from '@flotilla/client';
+import type { KeyInfo, ScanRange } from '@flotilla/client';
 import type { Clock } from '@flotilla/ports';
 import { limits } from '@flotilla/wire';
 
@@ -15,6 +15,15 @@ export interface KeyQuery {
   readonly delimiter?: Uint8Array | undefined;
 }
 
+interface PrefixRange extends ScanRange {
+  readonly prefix: Uint8Array;
+  readonly after?: Uint8Array;
+}
+
+export interface KeySource {
+  keys(scan: PrefixRange & { readonly limit: number }): AsyncIterable<KeyInfo>;
+}
+
 interface Listing {
   readonly keys: readonly KeyInfo[];
   readonly folders: readonly Uint8Array[];
@@ -26,7 +35,7 @@ interface Listing {
  * after that folder. An entry therefore costs at most one short scan, however many keys it stands for.
  */
 export async function listKeys(
-  db: Pick<Db, 'keys'>,
+  db: KeySource,
   query: KeyQuery,
   clock: Clock,
   signal: AbortSignal,
@@ -62,7 +71,7 @@ function folderOf(
 }
 
 /** Returns the range that follows a key and its folder. */
-function rangeAfter(after: Uint8Array | undefined, query: KeyQuery): ScanRange {
+function rangeAfter(after: Uint8Array | undefined, query: KeyQuery): PrefixRange {
   const { prefix = EMPTY_BYTES } = query;
   if (after === undefined) return { prefix };
   const folder = folderOf(after, query);

@@ -36,6 +36,17 @@ export class KeySet {
     return range !== undefined && reaches(range, to);
   }
 
+  /** Returns the sorted ranges of its keys that start with a prefix. */
+  rangesWithin(prefix: Uint8Array): readonly Readonly<Range>[] {
+    const end = prefixEnd(prefix);
+    return this.#ranges
+      .map((range) => ({
+        from: compareBytes(range.from, prefix) > 0 ? range.from : prefix,
+        to: reaches(range, end) ? end : range.to,
+      }))
+      .filter(({ from, to }) => to === undefined || compareBytes(from, to) < 0);
+  }
+
   #lastStartingBy(key: Uint8Array): Range | undefined {
     let low = 0;
     let high = this.#ranges.length;
