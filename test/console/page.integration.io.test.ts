@@ -87,6 +87,18 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await expectToFit('three');
   });
 
+  test('marks a running store whose voter does not report', async () => {
+    const view = small.nextView();
+    const groups = view.status.groups.map((group) => ({
+      ...group,
+      replicas: group.replicas.map((each) =>
+        each.storeId === 's3' ? { ...each, role: 'unknown' as const } : each,
+      ),
+    }));
+    await show({ ...view, status: { ...view.status, groups } });
+    expect(await texts('#stores tr:has([data-state=lagging]) a')).toEqual(['s3']);
+  });
+
   test('follows a cluster from three stores to six, and to four', async () => {
     const fixture = new ConsoleFixture(ClusterFixture.start({ count: 6, groups: TWO_GROUPS }));
     const { cluster } = fixture;
@@ -237,6 +249,13 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await listed('1 folder, 3 keys')).toContain('a/c:');
     await page.locator('#prefix').fill('b/');
     await page.keyboard.press('Enter');
+    await page.locator('#keys-error', { hasText: 'permission denied' }).waitFor();
+
+    // The link to the current folder repeats the request. An error without a body is shown too.
+    await page.route('**/client/keys', (route) => route.fulfill({ status: 431, body: '' }), { times: 1 });
+    await page.locator('#delimiter').selectOption('/');
+    await page.locator('#keys-error', { hasText: 'status 431' }).waitFor();
+    await page.locator('#key-path a').last().press('Enter');
     await page.locator('#keys-error', { hasText: 'permission denied' }).waitFor();
   });
 });

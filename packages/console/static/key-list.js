@@ -154,6 +154,11 @@ byId('key-search').addEventListener('submit', (event) => {
   navigate(input.value);
 });
 
+// A link to the current folder does not change the URL, but must return to the first page or repeat a failed request.
+byId('key-path').addEventListener('click', ({ target }) => {
+  if (target instanceof HTMLAnchorElement && target.href === link.href) void load([]);
+});
+
 select.addEventListener('change', () => {
   delimiter = select.value;
   navigate(input.value);

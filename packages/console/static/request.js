@@ -26,7 +26,9 @@ export class LatestRequest {
         headers: keyQuery === undefined ? {} : { 'flotilla-query': `${new URLSearchParams(keyQuery)}` },
         signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
       });
-      return response.ok ? { body: await response.json() } : { error: (await response.text()).trim() };
+      if (response.ok) return { body: await response.json() };
+      const status = `${response.status} ${response.statusText}`.trim();
+      return { error: (await response.text()).trim() || `the request failed with HTTP status ${status}` };
     } catch {
       return signal.aborted ? undefined : { error: 'the store did not respond: try again' };
     }

@@ -82,7 +82,8 @@ function findingsByStore({ status }) {
 function stateOf({ up }, replicas, hasFinding, isDraining) {
   if (!up) return 'down';
   if (hasFinding) return 'warning';
-  if (replicas.some(({ mark }) => mark === 'behind')) return 'lagging';
+  if (replicas.some(({ kind, mark }) => mark === 'behind' || (kind === 'voter' && mark === 'unknown')))
+    return 'lagging';
   if (isDraining) return replicas.length > 0 ? 'draining' : 'drained';
   return replicas.length > 0 ? 'up' : 'idle';
 }

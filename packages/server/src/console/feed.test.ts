@@ -75,6 +75,18 @@ test('a browser receives the history once, and a slow one catches up with the ne
   expect(first.views[1]?.loads).toHaveLength(1);
 });
 
+test('a move that finished while no browser was connected is not dated to the next connection', () => {
+  let moves: ClusterOverview['moves'] = [];
+  feed = new ConsoleFeed({
+    ...options,
+    overview: (done) => options.overview((rest) => done({ ...rest, moves })),
+  });
+  open().handler?.onClose('gone');
+  moves = [{ moveId: 2, shard: 0, source: 1, target: 2, state: 'done' } as (typeof moves)[number]];
+  time.advance(60_000);
+  expect(open().views[0]?.events.map(({ kind }) => kind)).toEqual(['election', 'config']);
+});
+
 /** An hour with seven reads per second. */
 function recordedHour(): ReadonlyMap<string, TrafficHistory> {
   const zero = { writes: 0, notLeader: 0, overloaded: 0, expired: 0, cpuMs: 0, memoryBytes: 0 };

@@ -41,6 +41,8 @@ export class Timeline {
   /** Backfills events from the time when no browser was connected. */
   resume(missed: readonly ClusterEvent[]): void {
     this.#missed = missed.slice(-MISSED_MAX);
+    // A comparison with the last overview would date all changes since then to the present.
+    this.#last = undefined;
   }
 
   /** Backfills a column from the time when no browser was connected. */
