@@ -7,9 +7,10 @@ import { Changes, type ChangesOptions } from '../../../packages/store/src/admin/
 import type { Forwarding } from '../../../packages/store/src/admin/forwarding.ts';
 import { StatusAdmin, type StatusSources } from '../../../packages/store/src/admin/status/status-admin.ts';
 import { type SurveyOptions, Surveys } from '../../../packages/store/src/admin/survey.ts';
+import { Authorizer } from '../../../packages/store/src/auth/authorizer.ts';
 import { ConfigHolder } from '../../../packages/store/src/config/holder.ts';
 import { ConfigSubscriber } from '../../../packages/store/src/config/subscriber.ts';
-import type { FeatureContext } from '../../../packages/store/src/node/context.ts';
+import type { FeatureContext, StoreContext } from '../../../packages/store/src/node/context.ts';
 import { largeConfig, reportsOf, votersOf } from './inputs.ts';
 
 const STORES = 100;
@@ -57,6 +58,25 @@ test.each([
   expect(stores.filter(({ holder }) => holder.config.number === 2)).toHaveLength(STORES);
 });
 
+test('a config that arrives with the confirmation of users is forwarded to eight stores', () => {
+  const first = { ...config, extensions: { auth: '{"enabled":false,"lastUserId":0,"users":[],"roles":[]}' } };
+  const { store, frames } = gossip(first, ids);
+  const { holder } = store('s50');
+  const timers = new VirtualTime();
+  const ports = { clock: timers, stateStore: { commit() {} } };
+  const context = { options: {}, ports, timers, now: () => 0, config: () => first, isStopped: () => false };
+  const authorizer = new Authorizer(context as unknown as StoreContext, {
+    holder,
+    latestConfig: (done) => done({ ...first, number: 2 }),
+    onChange() {},
+    commitFailed() {},
+  });
+  authorizer.reconcile();
+  authorizer.tick();
+  timers.advance(1);
+  expect([holder.config.number, frames.length]).toEqual([2, 8]);
+});
+
 test.each([
   [3, 8],
   [1_000, 2],
@@ -79,31 +99,36 @@ test.each([
 test.each([
   [undefined, [32, 32, 32, 2 + 6], STORES],
   [['s2', 's3'], [1 + 6], 3],
-])('a survey of %j sends batches of %j requests, with relays to one store', (only, batches, count) => {
-  const [timers, codec] = [new VirtualTime(), new MsgpackControlCodec()];
-  const report = Uint8Array.of(1);
-  const sent = new Map<number, number>();
-  const request: Forwarding['request'] = (_to, _payload, _limits, done) => {
-    sent.set(timers.monoMs(), (sent.get(timers.monoMs()) ?? 0) + 1);
-    done({ kind: 'answer', payload: codec.encode({ result: { report } }) });
-  };
-  const links = { isUp: (id: string) => id !== 's2', peers: () => [] };
-  const options = {
-    storeId: 's1',
-    admin: { serveInternal() {} },
-    forwarding: { request },
-    config: () => config,
-  };
-  const surveys = new Surveys({ ...options, links, timers, codec } as unknown as SurveyOptions);
-  const sizes: number[] = [];
-  surveys.define('test', { encode: () => report, decode: () => 1 }, () => 1)(
-    {},
-    ({ size }) => sizes.push(size),
-    only,
-  );
-  timers.advance(1_000);
-  expect([[...sent.values()], sizes]).toEqual([batches, [count]]);
-});
+])(
+  'a survey of %j sends batches of %j requests, and decodes a relayed report once',
+  (only, batches, count) => {
+    const [timers, codec] = [new VirtualTime(), new MsgpackControlCodec()];
+    const report = Uint8Array.of(1);
+    const sent = new Map<number, number>();
+    const request: Forwarding['request'] = (_to, _payload, _limits, done) => {
+      sent.set(timers.monoMs(), (sent.get(timers.monoMs()) ?? 0) + 1);
+      done({ kind: 'answer', payload: codec.encode({ result: { report } }) });
+    };
+    const links = { isUp: (id: string) => id !== 's2', peers: () => [] };
+    const options = {
+      storeId: 's1',
+      admin: { serveInternal() {} },
+      forwarding: { request },
+      config: () => config,
+    };
+    const surveys = new Surveys({ ...options, links, timers, codec } as unknown as SurveyOptions);
+    const sizes: number[] = [];
+    const decode = vi.fn(() => 1);
+    surveys.define('test', { encode: () => report, decode }, () => 1)(
+      {},
+      ({ size }) => sizes.push(size),
+      only,
+    );
+    timers.advance(1_000);
+    expect([[...sent.values()], sizes]).toEqual([batches, [count]]);
+    expect(decode).toHaveBeenCalledTimes(count - 1);
+  },
+);
 
 test('a replacement surveys only its group and its target', () => {
   const reports = vi.fn();
