@@ -7,7 +7,7 @@ import { writeTarballs } from '../../tools/pack/packages.ts';
 import { Application, FLOTILLA, outputOf } from '../support/process/application.ts';
 import { Cluster } from '../support/process/cluster.ts';
 import { freePorts, temporaryDirectory } from '../support/process/resources.ts';
-import { type Environment, root } from '../support/process/running.ts';
+import { type Binary, type Environment, root } from '../support/process/running.ts';
 import { Server } from '../support/process/server.ts';
 
 const HOST = '127.0.0.1';
@@ -42,8 +42,9 @@ export const ARCHIVE = 'archive';
 export const STORES = ['s1', 's2', 's3', 's4'] as const;
 export type ServerName = (typeof STORES)[number] | 'gateway';
 export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
+const SEPARATE_STORES_MAX = 4;
 /** After the ports of the servers and of a separate cluster. */
-const HTTP_PORT_OFFSET = SERVERS.length + 1;
+const HTTP_PORT_OFFSET = SERVERS.length + SEPARATE_STORES_MAX;
 export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
 
 export interface DeploymentSettings {
@@ -132,6 +133,15 @@ export class Deployment {
 
   addressOf(name: ServerName): string {
     return `${HOST}:${this.portOf(name)}`;
+  }
+
+  /** The address for a store of a separate cluster, counted from 0. */
+  separateAddress(at: number): string {
+    return `${HOST}:${this.#cluster.port + SERVERS.length + at}`;
+  }
+
+  binary(): Binary {
+    return this.#application.binary();
   }
 
   server(name: ServerName): Server {

@@ -1,7 +1,9 @@
-import type { Deployment } from './deployment.ts';
-
 /** Warnings that ordinary use must never cause. */
 const FORBIDDEN_WARNINGS = /^data-directory-|^state-|clock/;
+
+interface LogSource {
+  logs(): readonly { readonly name: string; readonly lines: readonly string[] }[];
+}
 
 export interface LogSummary {
   readonly errors: readonly string[];
@@ -10,10 +12,10 @@ export interface LogSummary {
 }
 
 /** Stores log JSON. Any other line on standard error, such as a warning of Node.js or the gateway, is an error. */
-export function summarizeLogs(deployment: Deployment): LogSummary {
+export function summarizeLogs(source: LogSource): LogSummary {
   const errors: string[] = [];
   const warnings = new Map<string, number>();
-  for (const { name, lines } of deployment.logs()) {
+  for (const { name, lines } of source.logs()) {
     for (const line of lines) {
       const { level, event, action, details } = line.startsWith('{')
         ? JSON.parse(line)

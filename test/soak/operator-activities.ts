@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readdirSync, renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { printLine } from '../../tools/bench/lib/program.ts';
 import { verifyDataset } from '../compat/upgrade/dataset.ts';
 import { startArchiver } from '../support/process/archiver.ts';
 import { writeRecords } from './application-activities.ts';
@@ -12,6 +13,7 @@ import { exportCorruptCopy } from './offline-export.ts';
 import { readErrors } from './read-errors.ts';
 import { restorePoints } from './restore-points.ts';
 import { restoredPrefix } from './restored-prefix.ts';
+import { scalerAndSlowFollower } from './scaled-cluster.ts';
 import { throttledBackup } from './throttled-backup.ts';
 
 /** What operators do, through the installed command. */
@@ -114,6 +116,16 @@ function scaleOutAndIn(context: Context): Promise<void> {
   });
 }
 
+let scalingRounds = 0;
+
+/** The separate cluster costs about 40 s of CPU, which is too much for the first round of a short run. */
+async function scaling(context: Context, signal: AbortSignal): Promise<void> {
+  await scaleOutAndIn(context);
+  if (++scalingRounds % 2 === 1) return;
+  printLine('scale: running the Kubernetes scaler and a slow follower');
+  await scalerAndSlowFollower(context, signal);
+}
+
 /** Only s3 restarts, so that the other processes show what grows over the whole run. */
 function restart(context: Context, signal: AbortSignal): Promise<void> {
   const { deployment, random } = context;
@@ -161,7 +173,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'restore of a prefix from an encrypted backup': restoredPrefix,
   'restore points': restorePoints,
   'join and leave': joinAndLeave,
-  scale: scaleOutAndIn,
+  scale: scaling,
   'moves under load': busyMove,
   restart,
 };
