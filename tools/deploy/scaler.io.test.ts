@@ -5,7 +5,7 @@ import { CommandFailure } from '../../packages/cli/src/failure.ts';
 import { KubernetesObjects } from '../../packages/cli/src/scale/kubernetes/objects.ts';
 import { Scaler } from '../../packages/cli/src/scale/kubernetes/scaler.ts';
 import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
-import type { Db, ScaleOptions } from '../../packages/client/src/index.ts';
+import type { Db, ScaleOptions, ScalePlan } from '../../packages/client/src/index.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { MockApi } from './mock-api.ts';
 import { NAMESPACE } from './pod-network.ts';
@@ -127,6 +127,21 @@ test('a reversed change stops its run, and removes pods that never started', asy
     '3 false',
   ]);
   expect(api.replicas).toBe(3);
+});
+
+test('a suspended scaler starts no step until it has read the number again', async () => {
+  const { api, runs, rounds } = await scaledTo(4);
+  const now = vi.spyOn(Date, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const beforeSteps = () => runs[0]?.onProgress?.({ copies: 1 } as ScalePlan);
+  api.target = '3';
+  await rounds(1);
+  now.mockReturnValue(15_000);
+  expect(beforeSteps).not.toThrow();
+  now.mockReturnValue(15_001);
+  expect(beforeSteps).toThrow('last read over');
+  await rounds(1);
+  expect(beforeSteps).not.toThrow();
 });
 
 test('a restarted scaler leaves empty and drained stores alone, but gives a new cluster its groups', async () => {

@@ -16,6 +16,7 @@ export class ScaleRun {
     stores: readonly string[],
     without: readonly string[],
     log: (text: string) => void,
+    checkTarget: () => void,
   ) {
     this.target = stores.length;
     const result = admin.scale({
@@ -25,6 +26,8 @@ export class ScaleRun {
       signal: this.#stop.signal,
       onStep: (step) => log(stepText(step)),
       onProgress: ({ copies, obstacle }) => {
+        // This precedes each round of steps, and an exception ends the run.
+        checkTarget();
         this.progress =
           obstacle === undefined
             ? `scaling to ${this.target} stores: ${copies} left to copy`

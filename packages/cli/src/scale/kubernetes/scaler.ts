@@ -13,6 +13,8 @@ import {
 } from './pods.ts';
 import { ScaleRun } from './run.ts';
 
+const TARGET_AGE_MS_MAX = 15_000;
+
 /** Makes a StatefulSet and its cluster follow the wanted number of stores (decision 125). */
 export class Scaler {
   readonly #objects: KubernetesObjects;
@@ -21,6 +23,8 @@ export class Scaler {
   #db: Db | undefined;
   #run: ScaleRun | undefined;
   #status = 'starting';
+  /** By the wall clock, because the monotonic clock stops while a machine is suspended. */
+  #targetReadAtMs = 0;
 
   constructor(objects: KubernetesObjects, connect: () => Promise<Db>, log: (text: string) => void) {
     this.#objects = objects;
@@ -55,11 +59,13 @@ export class Scaler {
   /** Returns the status, if there is a new one. Both objects are read before the config, so an outdated decision fails its patch. */
   async #step(): Promise<string | undefined> {
     let state = await this.#objects.readState();
+    const readAtMs = Date.now();
     const set = await this.#objects.readSet();
     if ((set.spec.ordinals?.start ?? 0) !== 0)
       throw new CommandFailure('the pods are not numbered from 0: scale this StatefulSet without the scaler');
     const target = targetOf(set);
     if (this.#run?.target !== target) await this.#stopRun();
+    this.#targetReadAtMs = readAtMs;
     // The cluster may need these pods to respond.
     const minimum = minimumOf(state);
     const least = Math.max(target ?? 0, minimum || Math.min(set.spec.replicas, STORES_MAX));
@@ -90,9 +96,18 @@ export class Scaler {
         stores,
         surplus.map(({ storeId }) => storeId),
         this.#log,
+        () => this.#checkTargetAge(),
       );
     }
     return this.#run.progress;
+  }
+
+  /** A scaler that was suspended must not refill the stores whose pods its successor is removing. */
+  #checkTargetAge(): void {
+    if (Date.now() - this.#targetReadAtMs <= TARGET_AGE_MS_MAX) return;
+    throw new CommandFailure(
+      `the StatefulSet was last read over ${TARGET_AGE_MS_MAX} ms ago: scaling continues after the next read`,
+    );
   }
 
   /** Records how many pods are needed, and then adds the missing ones. */
