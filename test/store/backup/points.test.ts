@@ -533,3 +533,24 @@ test('archived changes that have yet to be deleted do not count towards the limi
     expect(after).toContain(backupId);
   });
 });
+
+test.each([
+  ['manifest.json', true],
+  ['shard-0001.records', false],
+])('after a lost reply to the write of %s, the backup is kept: %s', async (file, isKept) => {
+  const rig = new Rig();
+  let failed = '';
+  const write: typeof rig.store.write = async (name, data) => {
+    await rig.store.write(name, data);
+    if (failed !== '' || !name.endsWith(file)) return;
+    failed = name;
+    throw new Error('connection reset');
+  };
+  await rig.run(async () => {
+    await rig.db.put('a', '1');
+    rig.follow({ to: { ...rig.store, write } });
+    expect(await rig.next('created')).not.toBe(failed.split('/')[0]);
+  });
+  expect(failed).toContain(file);
+  expect(rig.files.has(failed)).toBe(isKept);
+});

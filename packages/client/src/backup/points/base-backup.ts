@@ -1,6 +1,7 @@
 import type { BackupInfo } from '../backup-info.ts';
 import { type BackupCluster, createBackup } from '../create-backup.ts';
 import { manifestName } from '../names.ts';
+import type { BackupStore } from '../ports.ts';
 import type { FollowOptions } from './follow-options.ts';
 
 /** A full backup that runs beside the points of an archiver. */
@@ -15,6 +16,8 @@ export class BaseBackup {
   readonly ended: Promise<void>;
   readonly #options: FollowOptions;
   readonly #stop = new AbortController();
+  /** Set once the manifest is being written. A write that reports an error may still succeed, even later. */
+  #mayBeComplete = false;
 
   constructor(clusterOf: (signal: AbortSignal) => BackupCluster, options: FollowOptions) {
     this.#options = options;
@@ -31,10 +34,14 @@ export class BaseBackup {
       onStarted();
       return cut;
     };
+    const write: BackupStore['write'] = (name, data) => {
+      this.#mayBeComplete ||= name === manifestName(this.id);
+      return to.write(name, data);
+    };
     this.ended = createBackup(
       { ...cluster, openCut },
       {
-        to,
+        to: { write, read: (name) => to.read(name) },
         signKey,
         signal,
         onProgress: (progress) => {
@@ -57,16 +64,12 @@ export class BaseBackup {
     this.#stop.abort();
   }
 
-  /** Ends the backup, and removes its files unless it is complete. */
+  /** Ends the backup, and removes its files unless it may be complete. */
   async discard(): Promise<void> {
     this.abort();
     await this.ended;
-    if (this.id === '' || (this.outcome !== undefined && 'info' in this.outcome)) return;
-    const { to } = this.#options;
+    if (this.id === '' || this.#mayBeComplete) return;
     // If this fails too, a later prune removes the files.
-    await to
-      .delete(manifestName(this.id))
-      .then(() => to.deleteDirectory(this.id))
-      .catch(() => {});
+    await this.#options.to.deleteDirectory(this.id).catch(() => {});
   }
 }
