@@ -3,6 +3,8 @@ import {
   EntryBody,
   type EntryHead,
   type JournalState,
+  journalLimits,
+  limits,
   type MoveEntry,
   MoveStep,
   readEntryHead,
@@ -68,6 +70,8 @@ interface Ownership {
 export class MoveChecker {
   /** The shards whose journal is open. */
   readonly #journaled = new Set<number>();
+  /** For each shard, the number of chunks that have been deleted from its journal. */
+  readonly #deletedChunks = new Map<number, number>();
   readonly #groups = new Map<string, Group>();
   readonly #ownership = new Map<number, Ownership>();
   readonly #sessions = new SessionModel();
@@ -149,17 +153,30 @@ export class MoveChecker {
   }
 
   #time(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
+    let chunksLeft: number = limits.timeEntryItems;
     for (const { shard } of readTimeBody(new Reader(entry, head.bodyAt))) {
       const before = group.shards.get(shard) ?? INITIAL_FACTS;
       const after = state.facts(shard);
       const taken = after.revision - before.revision;
-      // Each deleted chunk of a journal takes a revision.
-      const isExact = this.#sessions.predicts(shard) && (state.journal?.(shard)?.floor ?? 0) === 0;
-      const took = before.state === 'serving' && (isExact ? taken === 1 : taken > 0);
+      const chunks = taken > 0 ? this.#trimJournal(shard, state, chunksLeft) : 0;
+      chunksLeft -= chunks;
+      // Each deleted chunk takes a revision, and so does the journal's header. Expiry takes at most one.
+      const byExpiry = taken - (chunks > 0 ? chunks + 1 : 0);
+      const isAllowed = this.#sessions.predicts(shard) ? byExpiry === 0 || byExpiry === 1 : taken > 0;
+      const took = before.state === 'serving' && isAllowed;
       const expected = took ? { ...before, revision: after.revision } : before;
       this.#expectOnly(group, shard, expected, after, () => `changed with the time entry ${group.index}`);
       group.shards.set(shard, after);
     }
+  }
+
+  /** Returns the number of chunks that a time entry must delete from the shard's journal. */
+  #trimJournal(shard: number, state: AppliedState, chunksMax: number): number {
+    const obsolete = Math.floor((state.journal?.(shard)?.floor ?? 0) / journalLimits.chunkBytes);
+    const deleted = this.#deletedChunks.get(shard) ?? 0;
+    const chunks = Math.min(chunksMax, obsolete - deleted);
+    this.#deletedChunks.set(shard, deleted + chunks);
+    return chunks;
   }
 
   #eviction(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
