@@ -155,3 +155,8 @@ describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the ov
     expect(new Set(images).size).toBe(1);
   });
 });
+
+test.skipIf(!hasKubectl)('the restore job has its released arguments, to which overlays append', () => {
+  const job = jobsOf(jobs).find(({ metadata }) => metadata.name === 'flotilla-restore');
+  expect(job?.spec.template.spec.containers[0]?.args).toEqual(['restore', '$(BACKUP_DEST)']);
+});

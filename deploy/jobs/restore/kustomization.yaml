@@ -1,5 +1,4 @@
-# Restores the latest backup or restore point into a new cluster (docs/operations/restore.md).
-# A restarted pod resumes the restore. If the source is still being followed, replace `latest` by a time.
+# Restores the latest backup into a new cluster (docs/operations/restore.md). A restarted pod resumes the restore.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -11,8 +10,8 @@ patches:
     patch: |
       - op: replace
         path: /spec/template/spec/containers/0/args
-        value: [restore, $(BACKUP_DEST), --at, latest]
-      # The changes since the backup are sorted in a temporary file.
+        value: [restore, $(BACKUP_DEST)]
+      # With --at, the changes since the backup are sorted in a temporary file.
       - op: add
         path: /spec/template/spec/volumes
         value: [{ name: tmp, emptyDir: {} }]
