@@ -396,3 +396,18 @@ test('while a majority of disks is full, the leader accepts and commits only spa
   cluster.write('after');
   expect(cluster.settle()).toEqual(['before', '-before', 'after']);
 });
+
+test.each([
+  ['log', 20_000, /^70 a log commit has been pending/],
+  ['state', 180_000, /^70 a commit of the state has been pending/],
+] as const)('an idle store exits if its %s hangs while it creates a replica', (disk, limitMs, reason) => {
+  const cluster = new HostCluster().withLeader();
+  const faulty = cluster.followers()[0] as HostStore;
+  cluster.run(5_000);
+  faulty[disk].stall();
+  faulty.host.create({ gid: 9, incarnation: 1 }, 1, cluster.places(), () => {});
+  cluster.run(limitMs - 1_000);
+  expect(faulty.fatal).toEqual([]);
+  cluster.run(2_000);
+  expect(faulty.fatal).toEqual([expect.stringMatching(reason)]);
+});

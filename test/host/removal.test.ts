@@ -412,3 +412,13 @@ test('replica creation that is interrupted by a crash leaves no orphaned state',
   expect(keysOf(faulty, 9)).toBeGreaterThan(0);
   expect(faulty.host.replica(9)?.isLeader).toBe(true);
 });
+
+test('an idle store exits if its log hangs while it removes a replica', () => {
+  const cluster = new HostCluster().withLeader();
+  const faulty = cluster.followers()[0] as HostStore;
+  cluster.run(5_000);
+  faulty.log.stall();
+  destroy(faulty);
+  cluster.run(21_000);
+  expect(faulty.fatal).toEqual([expect.stringMatching(/^70 a log commit has been pending/)]);
+});

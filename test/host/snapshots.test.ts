@@ -432,3 +432,13 @@ describe('a snapshot', () => {
     expect(leader.lines()).toHaveLength(50);
   });
 });
+
+test('a store exits if its state hangs while it receives a snapshot', () => {
+  const { cluster, away } = withLaggingFollower();
+  away.start();
+  away.state.stall();
+  cluster.run(179_000);
+  expect(away.fatal).toEqual([]);
+  cluster.run(5_000);
+  expect(away.fatal).toEqual([expect.stringMatching(/^70 a commit of the state has been pending/)]);
+});

@@ -10,6 +10,7 @@ import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8';
 import { EMPTY_BYTES, must, plainBytes, prefixEnd, Writer } from '../../packages/base/src/index.ts';
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { PendingCommits } from '../../packages/host/src/disk/pending-commits.ts';
 import { BackgroundScheduler } from '../../packages/host/src/index.ts';
 import { generationPrefix, machinePrefix } from '../../packages/host/src/replica/layout.ts';
 import type { Replica } from '../../packages/host/src/replica/replica.ts';
@@ -223,6 +224,7 @@ async function copy(source: Store, target: Store): Promise<void> {
   const staging = new SnapshotStaging(1);
   const replica = { group: GROUP, generation: 1, staging, raft: { term: 1 }, applied: { index: 0 } };
   const receiver = new SnapshotReceiver({
+    commits: new PendingCommits(() => 0),
     links: { send: () => true } as unknown as PeerLinks,
     stateStore: target.state,
     hasher,

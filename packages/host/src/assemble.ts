@@ -88,7 +88,6 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const backlog = new ApplyBacklog(links, tuning, now);
   const pacer = new AppendPacer(links, backlog, tuning, act, now, failpoints);
   const gates = { gateOf: pacer.gateOf.bind(pacer), mayApplyUnstable: (): boolean => earlyApply.isAllowed };
-  const registry = new ReplicaRegistry(ports, options, tuning, gates, fatal);
   const stateCommitFailed = (cause: Error): void => fatal('a commit of the state failed', cause);
   const committer: Committer = new Committer({
     logStore,
@@ -114,6 +113,8 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     now,
     failpoints,
   });
+  const commits = { log: committer.otherCommits, state: applier.otherCommits };
+  const registry: ReplicaRegistry = new ReplicaRegistry(ports, options, tuning, gates, commits, fatal);
   const space = new FreeSpace(disk, links, tuning, now);
   const earlyApply = new EarlyApply(committer, stateStore, space);
   const disks = new DiskMonitor({ space, backlog, committer, applier, links, log, tuning, now });
@@ -158,6 +159,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const receiver: SnapshotReceiver = new SnapshotReceiver({
     ...streaming,
     disk,
+    commits: commits.state,
     find: (offer, storeId) => {
       const replica = inbound.recipientOf(offer.group, offer.from, storeId);
       return replica?.raftId === offer.to ? replica : undefined;

@@ -154,10 +154,10 @@ const rows: readonly Row[] = [
     ['no error', 'durability'],
     { seconds: 12, movesMs: 400, groups: 3, faults: ['crash', 'power-cut', 'disk', 'stall'] },
     removal(
-      '    this.#ports.logStore.commit([{ group, replica: tombstone }], (failure) => {',
+      '    this.#ports.logStore.commit([{ group, replica: tombstone }], this.#logCommits.track(done));',
       `    this.releaseState(group, generation);
     this.#ports.stateStore.commit(() => {});
-    this.#ports.logStore.commit([{ group, replica: tombstone }], (failure) => {`,
+    this.#ports.logStore.commit([{ group, replica: tombstone }], this.#logCommits.track(done));`,
     ),
   ],
 ];

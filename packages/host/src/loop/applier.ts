@@ -7,6 +7,7 @@ import {
   noFailpoints,
   type StateStore,
 } from '@flotilla/ports';
+import { PendingCommits } from '../disk/pending-commits.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
 import type { Committer } from './committer.ts';
@@ -38,6 +39,8 @@ export class Applier {
   readonly applyMs: Histogram = new Histogram();
   /** Time from submitting a state commit until it is durable. */
   readonly syncMs: Histogram = new Histogram();
+  /** The state commits of new replicas and of snapshots. */
+  readonly otherCommits: PendingCommits = new PendingCommits(() => this.#now());
   readonly #logStore: LogStore;
   readonly #stateStore: StateStore;
   readonly #disk: Pick<DiskSpace, 'freeBytes'>;
@@ -165,7 +168,7 @@ export class Applier {
    * commit completes and while the store buffers commits, because the disk is not stuck in either case.
    */
   pendingMs(now: number): number {
-    const since = this.#inFlight[0]?.since;
+    const since = this.#inFlight[0]?.since ?? this.otherCommits.since;
     return since === undefined ? 0 : now - Math.max(since, this.#completedAt, this.#bufferedAt);
   }
 

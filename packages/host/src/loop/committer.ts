@@ -1,6 +1,7 @@
 import { CorruptionError, Histogram, type Message, sameGroup } from '@flotilla/base';
 import { type Failpoints, type LogStore, type LogWrite, noFailpoints, type Timers } from '@flotilla/ports';
 import { entriesBytes } from '@flotilla/raft';
+import { PendingCommits } from '../disk/pending-commits.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
 
@@ -26,6 +27,8 @@ export interface AppendWork {
 export class Committer {
   /** Time from submitting a commit until it is durable. */
   readonly syncMs: Histogram = new Histogram();
+  /** The log commits that bypass the queue. */
+  readonly otherCommits: PendingCommits = new PendingCommits(() => this.#now());
   lastSyncMs = 0;
   /** The writes that were queued, and those that are durable. They complete in order. */
   addedCount = 0;
@@ -89,10 +92,11 @@ export class Committer {
       .filter(({ entries }) => entries?.some(({ index }) => index <= applied.index));
     if (writes.length === 0) return;
     this.#finalCommits++;
-    this.#submit(writes, () => {
+    const done = (): void => {
       this.#finalCommits--;
       this.start();
-    });
+    };
+    this.#submit(writes, this.otherCommits.track(done));
   }
 
   /** Discards the queued writes and accepts no more. */
@@ -120,7 +124,7 @@ export class Committer {
 
   /** How long the current commit has been pending; 0 if there is none. */
   pendingMs(now: number): number {
-    return this.#startedAt === undefined ? 0 : now - this.#startedAt;
+    return now - (this.#startedAt ?? this.otherCommits.since ?? now);
   }
 
   start(): void {

@@ -11,6 +11,7 @@ import {
 } from '@flotilla/base';
 import { noFailpoints, type ReplicaRecord, type StateStore, UnreadableStateError } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
+import type { OtherCommits } from '../disk/pending-commits.ts';
 import type { HostOptions, HostPorts } from '../host-ports.ts';
 import type { HostTuning } from '../tuning.ts';
 import { isNewerFormat, isReplicaFault, waitingReason } from './faults.ts';
@@ -62,6 +63,7 @@ export class ReplicaRegistry {
   readonly #options: HostOptions;
   readonly #tuning: HostTuning;
   readonly #gates: Gates;
+  readonly #commits: OtherCommits;
   readonly #failed: (what: string, cause: Error) => void;
   readonly #replicas = new Map<number, Replica>();
   /** Cached; undefined after a change. */
@@ -79,14 +81,16 @@ export class ReplicaRegistry {
     options: HostOptions,
     tuning: HostTuning,
     gates: Gates,
+    commits: OtherCommits,
     failed: (what: string, cause: Error) => void,
   ) {
     this.#gates = gates;
+    this.#commits = commits;
     this.#failed = failed;
     this.#ports = ports;
     this.#options = options;
     this.#tuning = tuning;
-    this.#removal = new ReplicaRemoval(ports, options, failed);
+    this.#removal = new ReplicaRemoval(ports, options, commits.log, failed);
   }
 
   /** Prevents further writes. */
@@ -271,13 +275,13 @@ export class ReplicaRegistry {
     const record: ReplicaRecord = { group, raftId, generation, start, removed: false };
     // The state comes first: a log without a state looks like data loss, while an orphaned state is harmless.
     stateStore.put(metaKey(group, generation), new MetaEncoder().encode(0, 0, state));
-    stateStore.commit((stateFailure) => {
+    const onState = (stateFailure: Error | undefined): void => {
       if (this.#stopped) return;
       if (stateFailure !== undefined) {
         this.#failed(`the state of group ${name} could not be created`, stateFailure);
         return;
       }
-      logStore.commit([{ group, replica: record }], (logFailure) => {
+      const onLog = (logFailure: Error | undefined): void => {
         if (this.#stopped) return;
         if (logFailure !== undefined) {
           this.#failed(`the log of group ${name} could not be created`, logFailure);
@@ -298,8 +302,10 @@ export class ReplicaRegistry {
           return;
         }
         done(replica, undefined);
-      });
-    }, 'soon');
+      };
+      logStore.commit([{ group, replica: record }], this.#commits.log.track(onLog));
+    };
+    stateStore.commit(this.#commits.state.track(onState), 'soon');
   }
 
   /**

@@ -8,6 +8,7 @@ import {
   sameGroup,
 } from '@flotilla/base';
 import type { ReplicaRecord } from '@flotilla/ports';
+import type { PendingCommits } from '../disk/pending-commits.ts';
 import type { HostOptions, HostPorts } from '../host-ports.ts';
 import { generationPrefix, groupPrefix } from './layout.ts';
 import type { Replica } from './replica.ts';
@@ -30,6 +31,7 @@ interface PendingRemoval {
  */
 export class ReplicaRemoval {
   readonly #ports: HostPorts;
+  readonly #logCommits: PendingCommits;
   readonly #failed: (what: string, cause: Error) => void;
   /** Removals whose tombstone is not yet durable, by gid. */
   readonly #pending = new Map<number, PendingRemoval>();
@@ -38,9 +40,15 @@ export class ReplicaRemoval {
   readonly #listedVoter: HostOptions['listedVoter'];
   #stopped = false;
 
-  constructor(ports: HostPorts, { listedVoter }: HostOptions, failed: (what: string, cause: Error) => void) {
+  constructor(
+    ports: HostPorts,
+    { listedVoter }: HostOptions,
+    logCommits: PendingCommits,
+    failed: (what: string, cause: Error) => void,
+  ) {
     this.#listedVoter = listedVoter;
     this.#ports = ports;
+    this.#logCommits = logCommits;
     this.#failed = failed;
   }
 
@@ -71,11 +79,12 @@ export class ReplicaRemoval {
       start: { index: 0, term: 0, confState },
       removed: true,
     };
-    this.#ports.logStore.commit([{ group, replica: tombstone }], (failure) => {
+    const done = (failure: Error | undefined): void => {
       if (this.#stopped) return;
       if (failure === undefined) this.#end(group);
       else this.#failed(`the tombstone of group ${groupNameText(group)} could not be written`, failure);
-    });
+    };
+    this.#ports.logStore.commit([{ group, replica: tombstone }], this.#logCommits.track(done));
   }
 
   /** Calls `done` when the removal is durable, or immediately if none is in progress. */

@@ -38,6 +38,7 @@ import {
   writeSnapshotSummaryReply,
 } from '@flotilla/wire';
 import type { BackgroundScheduler } from '../background/background-scheduler.ts';
+import type { PendingCommits } from '../disk/pending-commits.ts';
 import { decodeMeta, generationPrefix, metaKey } from '../replica/layout.ts';
 import type { Replica } from '../replica/replica.ts';
 import { plainMessage } from '../replication/heartbeats.ts';
@@ -89,6 +90,7 @@ export class SnapshotReceiver {
   readonly #disk: DiskSpace;
   readonly #complete: (replica: Replica, message: Message) => void;
   readonly #guard: (replica: Replica, work: () => void) => void;
+  readonly #commits: PendingCommits;
   readonly #failed: (cause: Error) => void;
   readonly #now: () => number;
   readonly #failpoints: Failpoints;
@@ -112,6 +114,7 @@ export class SnapshotReceiver {
     readonly complete: (replica: Replica, message: Message) => void;
     /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
+    readonly commits: PendingCommits;
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
     readonly failpoints?: Failpoints | undefined;
@@ -126,6 +129,7 @@ export class SnapshotReceiver {
     this.#disk = options.disk;
     this.#complete = options.complete;
     this.#guard = options.guard;
+    this.#commits = options.commits;
     this.#failed = options.failed;
     this.#now = options.now;
     this.#failpoints = options.failpoints ?? noFailpoints;
@@ -250,7 +254,7 @@ export class SnapshotReceiver {
     if (!last) stream.unacknowledged = number;
     // Each flush writes a table, so it is expedited only while the sender waits for it.
     const urgency = last || this.#isAhead(stream) ? 'soon' : 'relaxed';
-    this.#stateStore.commit((failure) => {
+    const done = (failure: Error | undefined): void => {
       if (this.#stopped) return;
       if (failure !== undefined) {
         this.#failed(failure);
@@ -260,7 +264,8 @@ export class SnapshotReceiver {
       stream.pendingBytes -= bytes;
       if (last) this.#guard(stream.replica, () => this.#finish(key, stream, number));
       else this.#acknowledgeChunks(stream);
-    }, urgency);
+    };
+    this.#stateStore.commit(this.#commits.track(done), urgency);
     this.#acknowledgeChunks(stream);
   }
 
