@@ -406,7 +406,10 @@ test.each([
   cluster.run(5_000);
   faulty[disk].stall();
   faulty.host.create({ gid: 9, incarnation: 1 }, 1, cluster.places(), () => {});
-  cluster.run(limitMs - 1_000);
+  cluster.run(limitMs / 2);
+  // A later commit does not restart the time.
+  cluster.leader().propose('a');
+  cluster.run(limitMs / 2 - 1_000);
   expect(faulty.fatal).toEqual([]);
   cluster.run(2_000);
   expect(faulty.fatal).toEqual([expect.stringMatching(reason)]);

@@ -168,8 +168,8 @@ export class Applier {
    * commit completes and while the store buffers commits, because the disk is not stuck in either case.
    */
   pendingMs(now: number): number {
-    const since = this.#inFlight[0]?.since ?? this.otherCommits.since;
-    return since === undefined ? 0 : now - Math.max(since, this.#completedAt, this.#bufferedAt);
+    const since = Math.min(this.#inFlight[0]?.since ?? now, this.otherCommits.since ?? now);
+    return Math.max(0, now - Math.max(since, this.#completedAt, this.#bufferedAt));
   }
 
   /** Whether the state disk has stalled the replica for so long that further proposals might time out. */

@@ -122,9 +122,9 @@ export class Committer {
     return last?.replica === replica && last.write?.entries !== undefined;
   }
 
-  /** How long the current commit has been pending; 0 if there is none. */
+  /** How long the oldest commit has been pending; 0 if there is none. */
   pendingMs(now: number): number {
-    return now - (this.#startedAt ?? this.otherCommits.since ?? now);
+    return now - Math.min(this.#startedAt ?? now, this.otherCommits.since ?? now);
   }
 
   start(): void {
