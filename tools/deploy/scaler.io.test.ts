@@ -144,13 +144,16 @@ test('a suspended scaler starts no step until it has read the number again', asy
   expect(beforeSteps).not.toThrow();
 });
 
-test('a restarted scaler leaves empty and drained stores alone, but gives a new cluster its groups', async () => {
+test('a restarted scaler leaves empty and drained stores alone, but gives an accepted new cluster its groups', async () => {
   const { api, config, stores, runs, rounds } = await scaledTo(5);
   stores[4] = store(4, true);
   await rounds(2);
   expect([...runs, ...api.patches]).toEqual([]);
   config.groups = [];
   api.state.clusterId = 'former';
+  await rounds(1);
+  expect([runs, api.state.clusterId]).toEqual([[], 'former']);
+  api.state.clusterId = '';
   await rounds(1);
   expect(runs).toHaveLength(1);
 });

@@ -14,6 +14,7 @@ class Model {
   readonly controller = new ControllerHarness();
   readonly stores: readonly StoreLocation[];
   readonly leaders = new Map<number, string>();
+  readonly quarantined = new Set<string>();
   readonly down = new Set<string>();
   freeBytes = 1e9;
 
@@ -58,6 +59,10 @@ class Model {
         leader: this.leaderOf(group),
         bytes: SHARD_BYTES * (sizes[group.gid] ?? 0),
         shardsNotServing: [],
+        replicas: group.replicas.map((place) => ({
+          ...place,
+          role: this.down.has(place.storeId) || this.quarantined.has(place.storeId) ? 'unknown' : 'follower',
+        })),
       })),
     };
     return planScale(this.controller.config, status as unknown as ScaleStatus, target, taken);
@@ -216,7 +221,14 @@ test('it cancels a copy to a running store that is to be emptied, unless that co
   const model = onThreeOf(5);
   model.start({ kind: 'replace', gid: 1, from: 's1', to: 's4' });
   expect(model.plan({ without: ['s4'] }).next).toEqual([{ kind: 'cancelReplace', gid: 1 }]);
-  model.down.add('s1');
+  expect(model.plan({ without: ['s1', 's4'] }).next).toEqual([{ kind: 'cancelReplace', gid: 1 }]);
+  for (const failed of [model.down, model.quarantined]) {
+    failed.add('s1');
+    expect(model.plan({ without: ['s4'] }).next).toEqual([]);
+    failed.clear();
+  }
+  const { config } = model.controller;
+  Object.assign(config, { extensions: { ...config.extensions, proofs: [storeRecord('s1')] } });
   expect(model.plan({ without: ['s4'] }).next).toEqual([]);
 });
 

@@ -1,5 +1,5 @@
 import { formatList, groupBy } from '@flotilla/base';
-import { type ClusterConfig, type GroupRecord, preferredLeaders } from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, preferredLeaders, provenFaulty } from '@flotilla/wire';
 import { checkSpace, costOf } from './cost.ts';
 import { type Goal, goalOf, groupName, idsOf, refusal, type ScaleStatus } from './goal.ts';
 import type { Replacement } from './layout.ts';
@@ -53,7 +53,7 @@ export function planScale(
   const isWaiting = open > 0 || obstacle !== undefined;
   // An open move counts in two groups.
   if (!isWaiting) checkSpace(cost, status, goal);
-  const immediate = [...reversals(config, goal), ...learnerSteps(config, goal, taken)];
+  const immediate = [...reversals(config, status, goal), ...learnerSteps(config, goal, taken)];
   const rounds = [
     ...copyRounds(goal),
     goal.departing.flatMap(({ storeId: store }): ScaleStep[] =>
@@ -102,20 +102,23 @@ function obstacleOf(config: ClusterConfig, status: ScaleStatus, { wanted }: Goal
   return unfinished && `a change of ${groupName(unfinished.gid)} is unfinished: see flotilla doctor`;
 }
 
+/** Whether a voter works, and neither a drain nor self-repair would replace it again. */
+function canStay(config: ClusterConfig, status: ScaleStatus, gid: number, raftId: number): boolean {
+  const group = status.groups.find((each) => each.gid === gid);
+  const voter = group?.replicas.find((each) => each.raftId === raftId);
+  if (voter === undefined || voter.role === 'unknown') return false;
+  return !isDraining(config, voter.storeId) && !idsOf(provenFaulty(config)).includes(voter.storeId);
+}
+
 /** Stops the work of an earlier target. A copy to a store that has failed or is full would otherwise never end. */
-function reversals(config: ClusterConfig, { wanted, departing }: Goal): ScaleStep[] {
+function reversals(config: ClusterConfig, status: ScaleStatus, { wanted, departing }: Goal): ScaleStep[] {
   const draining = idsOf(wanted).filter((store) => isDraining(config, store));
   const hasFailed = (place: { readonly storeId: string }): boolean =>
     departing.some(({ storeId, isUp }) => !isUp && storeId === place.storeId);
-  const canStay = ({ storeId, storeIncarnation }: GroupRecord['replicas'][number]): boolean =>
-    wanted.some((store) => store.isUp && store.storeId === storeId) &&
-    config.stores.some((store) => store.storeId === storeId && store.incarnation === storeIncarnation);
-  const misdirected = [config.controller, ...config.groups].filter(({ change, replicas }) => {
+  const misdirected = [config.controller, ...config.groups].filter(({ gid, change }) => {
     if (change?.cancelling !== false || !idsOf(departing).includes(change.add.storeId)) return false;
     // A copy that restores a group's redundancy continues.
-    return (
-      hasFailed(change.add) || replicas.some((place) => place.raftId === change.remove && canStay(place))
-    );
+    return hasFailed(change.add) || canStay(config, status, gid, change.remove);
   });
   const emptyWithoutQuorum = config.groups.filter(
     ({ gid, leaving, replicas }) =>

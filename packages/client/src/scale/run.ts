@@ -71,8 +71,9 @@ export async function runScale(
       failure = error.message;
     };
     const readMoves = () => moves(call).catch(tolerate);
-    const stall =
-      state && (await stalls.observe(core.ports.clock.monoMs(), plan.copies, state[1], readMoves));
+    // Copies that wait for a known reason are not stalled.
+    const running = plan.obstacle === undefined ? plan.copies : 0;
+    const stall = state && (await stalls.observe(core.ports.clock.monoMs(), running, state[1], readMoves));
     onProgress?.({ ...plan, obstacle: failure ?? plan.obstacle ?? stall });
     failure = undefined;
     for (const step of next) {

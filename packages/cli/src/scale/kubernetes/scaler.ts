@@ -75,10 +75,8 @@ export class Scaler {
     this.#db ??= await this.#connect();
     const config = await this.#db.admin.config();
     const surplus = podStores(set, config).filter(({ ordinal }) => ordinal >= target);
-    // Installing again with new volumes gives a cluster without groups.
-    const isNew = config.groups.length === 0 && target >= set.spec.replicas;
     const { clusterId } = this.#db;
-    if (!isNew) checkCluster(state, set, clusterId);
+    checkCluster(state, set, clusterId);
     state = await this.#objects.record(state, { clusterId });
     const needed = Math.max(target, ...surplus.map(({ ordinal, isInUse }) => (isInUse ? ordinal + 1 : 0)));
     if (needed !== minimum) return this.#reserve(state, set, needed);
