@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type DigestSum, ItemKind, type LiveItemKind } from '@flotilla/wire';
 import { getU32, getU53, setU32 } from '../records/fields.ts';
@@ -32,10 +33,17 @@ export function addStoredHash(sum: DigestSum, stored: Uint8Array): void {
   sum.add(storedHashHi(stored), storedHashLo(stored));
 }
 
+/** The last item that was sealed, and the part before its hash. Consecutive items of one size share their `Scratch` view. */
+const lastSealed = { item: EMPTY_BYTES, hashed: EMPTY_BYTES };
+
 /** Fills in the hash of `item`, which is a name followed by stored bytes. Returns the stored bytes. */
 export function sealItem(hasher: Hasher, item: Uint8Array, nameBytes: number): Uint8Array {
   const hashAt = item.length - HASH_BYTES;
-  hasher.hash(item.subarray(0, hashAt));
+  if (item !== lastSealed.item) {
+    lastSealed.item = item;
+    lastSealed.hashed = item.subarray(0, hashAt);
+  }
+  hasher.hash(lastSealed.hashed);
   setU32(item, hashAt, hasher.low);
   setU32(item, hashAt + 4, hasher.high);
   return item.subarray(nameBytes);
