@@ -21,8 +21,8 @@ type Options = TestProjectInlineConfiguration['test'];
 const conditions = ['flotilla-source'];
 const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
-// Process tests often wait, but their idle stores use processor time too. `freePorts` has a range for each worker.
-const clusters = { maxWorkers: 3, sequence: { groupOrder: 1 } };
+// The same work takes more processor time the more stores compete for a core. `freePorts` has a range for each worker.
+const clusters = { maxWorkers: availableParallelism() > 2 ? 3 : 2, sequence: { groupOrder: 1 } };
 const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
 // Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
 const quick = { testTimeout: 180_000, hookTimeout: 180_000 };

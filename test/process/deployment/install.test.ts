@@ -479,6 +479,8 @@ test('the simulator runs in worker threads', async () => {
     '2',
     '--seconds',
     '1',
+    '--progress',
+    'off',
   );
   expect(output.match(/^seed \d+ /gm)).toHaveLength(2);
 });
