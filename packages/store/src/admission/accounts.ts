@@ -119,10 +119,10 @@ export class Accounts {
     this.#usageMs += costMs;
   }
 
-  /** A queue also shows load, because a slow store is saturated by writes of little estimated cost. */
-  tick(hasQueue: boolean): void {
+  /** A backlog also shows load, because a slow store is saturated by writes of little estimated cost. */
+  tick(hasBacklog: boolean): void {
     this.#loadedTicks =
-      hasQueue || this.#usageMs > LOADED_MS ? ACTIVE_TICKS : Math.max(0, this.#loadedTicks - 1);
+      hasBacklog || this.#usageMs > LOADED_MS ? ACTIVE_TICKS : Math.max(0, this.#loadedTicks - 1);
     let usageMs = 0;
     this.hasLight = false;
     for (const [caller, account] of this.#active) {

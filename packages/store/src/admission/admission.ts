@@ -1,8 +1,9 @@
-import { type TransferPart, TransferWindow } from '@flotilla/base';
+import type { TransferPart } from '@flotilla/base';
 import type { Urgency } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
 import { type Account, Accounts } from './accounts.ts';
 import { FairQueue } from './fair-queue.ts';
+import { GroupWrites } from './group-writes.ts';
 import type { ReadRequest, Rejection, Request, WriteRequest } from './request.ts';
 
 /** How much work starts between two polls of the sockets, and the queueing delay that a group's window may cause. */
@@ -16,12 +17,6 @@ const paces = {
 const WEIGHT_PER_MS = 131_072;
 /** The least cost of a step. */
 const STEP_MS = 0.01;
-const WINDOW_INITIAL = 1_048_576;
-const WINDOW_MAX = 33_554_432;
-/** A window has at least this weight per ms of its shortest latency, so that jitter cannot starve a distant group. */
-const WINDOW_PER_MS = 8_192;
-/** A longer queueing delay beside a light connection shows that the stores are saturated. */
-const SATURATED_MS = 4;
 const PAUSE_MS_MAX = 100;
 /** Beyond this size of all queues, a connection may queue only its share of it. Twice the size is never exceeded. */
 const QUEUED_BYTES = 134_217_728;
@@ -38,30 +33,6 @@ const EXPIRED: Rejection = {
   retryAfterMs: RETRY_MS,
   what: 'the request has waited for most of its timeout',
 };
-
-/** The writes to one group: those that are proposed and not applied, and those that wait. */
-class GroupWrites {
-  readonly window = new TransferWindow(WINDOW_MAX);
-  readonly queue = new FairQueue<WriteRequest>();
-  isPaused = false;
-  /** Proposed past the queue since its last step. */
-  bypassedWeight = 0;
-
-  constructor() {
-    this.window.bytes = WINDOW_INITIAL;
-  }
-
-  get limit(): number {
-    const { bytes, shortestMs } = this.window;
-    return Number.isFinite(shortestMs)
-      ? Math.max(bytes, Math.min(WINDOW_INITIAL, WINDOW_PER_MS * shortestMs))
-      : bytes;
-  }
-
-  get room(): number {
-    return this.isPaused ? 0 : this.limit - this.window.inFlightBytes;
-  }
-}
 
 export interface AdmissionOptions
   extends Pick<StoreContext, 'storeId' | 'now' | 'timers' | 'isStopped' | 'failpoints'> {
@@ -143,14 +114,18 @@ export class Admission {
   /** Whether a batch of writes may be proposed now. Otherwise it must be queued. */
   mayPropose(replica: object, account: Account, weight: number): boolean {
     const { accounts } = this;
-    const { queue, room, limit, bypassedWeight } = this.#group(replica);
+    const { queue, room, fullLimit, bypassedWeight } = this.#group(replica);
     if (queue.length === 0) {
       if (this.#pace === paces.alone && room > 0) return true;
-      if (weight <= room && this.#writeWeight < this.#pace.writeWeight) return true;
+      // A batch beyond the pace is divided. Otherwise the window would take the time of its work for the shortest latency.
+      const { writeWeight } = this.#pace;
+      if (weight <= Math.min(room, writeWeight) && this.#writeWeight < writeWeight) return true;
     }
     // Light requests must not keep the window so full that the queue starves.
-    if (queue.length > 0 && bypassedWeight > limit) return false;
-    return weight <= limit * accounts.shareOf(account) && accounts.isLight(account) && !queue.has(account);
+    if (queue.length > 0 && bypassedWeight > fullLimit) return false;
+    return (
+      weight <= fullLimit * accounts.shareOf(account) && accounts.isLight(account) && !queue.has(account)
+    );
   }
 
   queueWrites(replica: object, request: WriteRequest): void {
@@ -177,17 +152,17 @@ export class Admission {
     // Under any load, an entry also waits for the commit that is in progress.
     if (isApplied) window.acknowledge(part, this.#options.now(), window.shortestMs + this.#pace.queueMs);
     else window.release(part);
+    if (isApplied) group.adaptLimit(this.#pace === paces.besideLight);
     if (isApplied && this.#pace === paces.besideLight) this.#pause(group, this.#pauseMs(group, part));
     if (queue.length > 0) this.#schedule();
   }
 
   /** The time to leave to the light connections where the window cannot protect them; otherwise 0. */
-  #pauseMs({ limit, queue, window }: GroupWrites, part: TransferPart): number {
+  #pauseMs({ limit, isSaturating, window }: GroupWrites, part: TransferPart): number {
     const queuedMs = window.latestMs - window.shortestMs;
     // A command that exceeds the window cannot be divided.
     if (part.bytes > limit) return queuedMs;
     // Together, even the smallest windows can saturate a peer that no quorum waits for.
-    const isSaturating = queue.length > 0 && queuedMs > window.shortestMs + SATURATED_MS;
     return isSaturating && this.#options.peerHasLight() ? queuedMs * this.#backlogged.size : 0;
   }
 
@@ -207,7 +182,7 @@ export class Admission {
 
   tick(): void {
     this.endTurn();
-    this.accounts.tick(this.#queuedBytes > 0);
+    this.accounts.tick(this.#queuedBytes > 0 || this.#proposedWeight > paces.besideLight.writeWeight);
     if (this.#queuedBytes === 0 || ++this.#ticks % SWEEP_TICKS !== 0) return;
     const nowMs = this.#options.now();
     for (const queue of [this.#reads, ...[...this.#backlogged].map((group) => group.queue)])
