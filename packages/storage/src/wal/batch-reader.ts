@@ -12,12 +12,14 @@ import { segmentPath } from './segment.ts';
 export class BatchReader {
   readonly #path: string;
   readonly #hasher: Hasher;
+  readonly #openFile: (path: string) => number;
   readonly #arena = new Arena();
-  #open: { readonly segment: number | undefined; readonly fd: number } | undefined;
+  #open: { readonly segment: number; readonly fd: number } | undefined;
 
-  constructor(path: string, hasher: Hasher) {
+  constructor(path: string, hasher: Hasher, openFile = (file: string): number => openSync(file, 'r')) {
     this.#path = path;
     this.#hasher = hasher;
+    this.#openFile = openFile;
   }
 
   /** Returns the entries, or undefined if they are corrupt. */
@@ -67,19 +69,6 @@ export class BatchReader {
     return (this.#hasher.hash(bytes) | 0) === batch.sum ? bytes : undefined;
   }
 
-  /**
-   * Closes the open file but keeps a descriptor, which the next read exchanges for its file. Reads therefore succeed
-   * while the process is at its descriptor limit.
-   */
-  reserveDescriptor(): void {
-    this.close();
-    try {
-      this.#open = { segment: undefined, fd: openSync(this.#path, 'r') };
-    } catch {
-      // The next read opens its file without a reserve, and the guard reports a missing directory.
-    }
-  }
-
   /** Closes the open file. A later read opens its file again. */
   close(): void {
     if (this.#open !== undefined) closeSync(this.#open.fd);
@@ -89,7 +78,7 @@ export class BatchReader {
   #fdOf(segment: number): number {
     if (this.#open?.segment === segment) return this.#open.fd;
     this.close();
-    this.#open = { segment, fd: openSync(segmentPath(this.#path, segment), 'r') };
+    this.#open = { segment, fd: this.#openFile(segmentPath(this.#path, segment)) };
     return this.#open.fd;
   }
 }

@@ -1,6 +1,7 @@
 import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Hasher } from '@flotilla/ports';
+import { isResourceShortage } from '../datadir/errors.ts';
 import { syncDirectory } from '../datadir/sync-directory.ts';
 import { BLOCK_BYTES, FrameEncoder } from './frame.ts';
 import { encodeSegmentHeader, newSegment, type Segment, segmentPath } from './segment.ts';
@@ -111,7 +112,11 @@ export class SegmentFiles {
   ): Promise<void> {
     const from =
       released === undefined ? join(this.#path, TEMPORARY_NAME) : segmentPath(this.#path, released);
-    const file = await open(from, released === undefined ? 'w' : 'r+', 0o600);
+    const file = await open(from, released === undefined ? 'w' : 'r+', 0o600).catch((error: unknown) => {
+      // The file is unchanged, so a later attempt can recycle it.
+      if (released !== undefined && isResourceShortage(error)) this.#released.unshift(released);
+      throw error;
+    });
     try {
       await fill(file);
       if ((await file.stat()).size < segment.capacity) await file.truncate(segment.capacity);

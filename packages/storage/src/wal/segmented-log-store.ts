@@ -13,6 +13,7 @@ import { GroupMap } from '../group-map.ts';
 import { logLimits, storageTuning } from '../limits.ts';
 import { unknownReplica } from '../replica-codec.ts';
 import { BatchReader } from './batch-reader.ts';
+import { DescriptorReserve } from './descriptor-reserve.ts';
 import { LogGroup, unreadableBatch } from './log-group.ts';
 import { LogWriter } from './log-writer.ts';
 import { ReadPages } from './read-pages.ts';
@@ -51,6 +52,7 @@ export class SegmentedLogStore implements LogStore {
   readonly #groups = new GroupMap<LogGroup>();
   readonly #writer: LogWriter;
   readonly #reader: BatchReader;
+  readonly #descriptors: DescriptorReserve;
   readonly #reclaimer: Reclaimer;
   readonly #cacheBytesMax: number;
   #cacheBytes = 0;
@@ -72,7 +74,7 @@ export class SegmentedLogStore implements LogStore {
       this.#groups.add(log.name, log);
       this.#liveBytes += log.bytes;
     }
-    this.#reader = new BatchReader(path, hasher);
+    this.#reader = new BatchReader(path, hasher, (file) => this.#descriptors.open(file));
     this.#writer = new LogWriter(path, recovered, {
       timers,
       hasher,
@@ -81,9 +83,12 @@ export class SegmentedLogStore implements LogStore {
       space: options.space,
       segmentBytes,
       incarnation: must(recovered.segments[0], 'a segment').incarnation,
-      onRelease: () => this.#reader.reserveDescriptor(),
+      onRelease: () => {
+        this.#reader.close();
+        this.#descriptors.refill();
+      },
     });
-    this.#reader.reserveDescriptor();
+    this.#descriptors = new DescriptorReserve(path);
     this.#reclaimer = new Reclaimer({
       segments: this.#writer.segments,
       groups: this.#groups,
@@ -228,6 +233,7 @@ export class SegmentedLogStore implements LogStore {
       if (timer !== undefined) this.#timers.clear(timer);
     this.#reclaimer.close();
     this.#reader.close();
+    this.#descriptors.close();
   }
 
   #apply(write: LogWrite, records: NewRecord[]): LogGroup {
