@@ -11,6 +11,8 @@ import { type RunningStore, startStore } from './start-store.ts';
 /** The exit code for an internal error or a storage failure. */
 export const EXIT_BROKEN = 70;
 
+/** Once a V8 flag has changed, Node compiles its own modules again for each thread, so the state worker starts first. */
+const FLAG_DELAY_MS = 2_000;
 const READY_POLL_MS = 100;
 /** A readiness check visits every group. After startup it only feeds the log, so it runs less often. */
 const READY_WATCH_MS = 1_000;
@@ -27,7 +29,7 @@ export interface ProcessHooks {
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
 export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks): Promise<number> {
   // Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed (decision 42).
-  setFlagsFromString('--external-memory-accounted-in-global-limit');
+  setTimeout(() => setFlagsFromString('--external-memory-accounted-in-global-limit'), FLAG_DELAY_MS).unref();
   const log = new PinoSink({ level: config.logLevel, storeId: config.id });
   process.on('exit', () => log.flush());
   guardProcess(log);
