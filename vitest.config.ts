@@ -3,6 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { simulationEnvironment, simulationFlags } from './tools/simulation-flags.ts';
 import { SlowFirst } from './tools/slow-first.ts';
 
 // The name of a test file says what it may do:
@@ -21,8 +22,8 @@ type Options = TestProjectInlineConfiguration['test'];
 const conditions = ['flotilla-source'];
 const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
-// The same work takes more processor time the more stores compete for a core. `freePorts` has a range for each worker.
-const clusters = { maxWorkers: availableParallelism() > 2 ? 3 : 2, sequence: { groupOrder: 1 } };
+// Integration tests with I/O often wait. `freePorts` has a range for each worker.
+const waiting = { maxWorkers: 3, sequence: { groupOrder: 1 } };
 const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
 // Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
 const quick = { testTimeout: 180_000, hookTimeout: 180_000 };
@@ -34,27 +35,10 @@ const bundled = {
     FLOTILLA_TEST_PACKAGE: join(import.meta.dirname, `node_modules/.cache/flotilla/package-${randomUUID()}`),
   },
 };
-/** Tunes the workers of tests on virtual time. Tests with I/O keep the defaults, under which the product runs. */
-const tuned = {
-  execArgv: [
-    // Much of the code runs only a few times in each test, and again in the next.
-    '--always-sparkplug',
-    '--no-lazy-feedback-allocation',
-    '--no-flush-bytecode',
-    // Optimized code should not depend on the objects of one cluster, which the next test replaces.
-    '--no-maglev-function-context-specialization',
-    '--no-allocation-site-pretenuring',
-    // Other workers occupy the other cores.
-    '--single-threaded-gc',
-    '--min-semi-space-size=64',
-    '--initial-old-space-size=1024',
-  ],
-  env: {
-    // Simulated stores free millions of small buffers. With glibc's defaults, that takes up to a fifth of the time.
-    GLIBC_TUNABLES: ['mxfast=0', 'tcache_count=65535', 'hugetlb=1', `top_pad=${16 * 2 ** 20}`]
-      .map((setting) => `glibc.malloc.${setting}`)
-      .join(':'),
-  },
+const virtual = {
+  execArgv: [...simulationFlags],
+  env: simulationEnvironment,
+  setupFiles: ['tools/inline-compression.ts'],
 };
 const timed = 'test/process/{commands/start,faults/kill,faults/diagnostics,security/attacks}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
@@ -109,16 +93,17 @@ function projectsOf(
   stem: string,
   exclude: readonly string[],
   options: Options,
+  ioOptions: Options = {},
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
   return [
-    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, options),
+    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, { ...options, ...ioOptions }),
     project(
       `${suite}:virtual`,
       [`${files}.test.ts`, `${files}.sim.test.ts`],
       [...others, '**/*.io.test.ts'],
-      { ...options, ...tuned },
+      { ...options, ...virtual },
     ),
   ];
 }
@@ -134,9 +119,9 @@ export default defineConfig({
     projects: [
       ...projectsOf('quick', '*', ['**/*.integration.*'], { ...parallel, ...quick }),
       project('quick:smoke', [smoke], [], { ...parallel, ...slow }),
-      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }),
+      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }, waiting),
       ...projectsWithIo('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
-        ...clusters,
+        ...waiting,
         ...slow,
         ...bundled,
       }),
