@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { simulationEnvironment } from '../../tools/simulation-flags.ts';
 import type { SearchResult } from './search.ts';
 
 /**
@@ -35,7 +36,8 @@ const ERROR_LENGTH_MAX = 4000;
 /** Reports each search result. Rejects if the process fails or is aborted. */
 function runJob(job: Job, signal: AbortSignal, onResult: (line: JobLine) => void): Promise<void> {
   const args = ['--conditions=flotilla-source', child, JSON.stringify(job)];
-  const running = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], signal });
+  const env = { ...process.env, ...simulationEnvironment };
+  const running = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], env, signal });
   const timer = setTimeout(() => running.kill('SIGKILL'), job.seconds * 1000 + GRACE_MS);
   createInterface({ input: running.stdout }).on('line', (line) => onResult(JSON.parse(line) as JobLine));
   let errors = '';

@@ -14,6 +14,7 @@ export class Walks {
   readonly #world: World;
   readonly #limits: SearchLimits;
   readonly #random: Prng;
+  readonly #initial: Uint32Array;
   readonly #row: Uint32Array;
   readonly #next: Uint32Array;
   readonly #event: Event = { kind: 0, left: 0, right: 0, fault: undefined };
@@ -27,6 +28,8 @@ export class Walks {
     this.#world = world;
     this.#limits = limits;
     this.#random = new Prng(seed);
+    this.#initial = new Uint32Array(world.width);
+    world.begin(this.#initial);
     this.#row = new Uint32Array(world.width);
     this.#next = new Uint32Array(world.width);
   }
@@ -57,7 +60,7 @@ export class Walks {
 
   #walk(): void {
     this.#taken = [];
-    this.#world.begin(this.#row);
+    this.#row.set(this.#initial);
     for (let step = 0; step < STEPS_MAX; step++) {
       if (!this.#choose()) return;
       const { kind, left, right, fault } = this.#event;

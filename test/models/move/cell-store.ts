@@ -12,6 +12,7 @@ interface Range {
  */
 export class CellStore extends MemoryStore {
   #released: Range[] = [];
+  readonly #out = new Writer();
   readonly #removesLate: boolean;
 
   constructor(removesLate: boolean) {
@@ -45,7 +46,8 @@ export class CellStore extends MemoryStore {
 
   /** Serializes the state. Equal states give equal bytes, regardless of history. */
   freeze(): Uint8Array {
-    const out = new Writer(1024);
+    const out = this.#out;
+    out.reset();
     out.u32(this.keys.length);
     this.keys.forEach((key, at) => {
       out.bytes16(key);

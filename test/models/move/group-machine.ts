@@ -90,6 +90,9 @@ export class GroupMachine {
   readonly #corrupted = new Map<number, number | undefined>();
   readonly #sources = new PairTable();
   readonly #sourceFacts: (SourceFacts | undefined)[] = [];
+  readonly #steps = new Map<number, MoveEntry>();
+  readonly #outcomes: MoveOutcome[] = [];
+  readonly #out = new Writer();
   readonly #store: CellStore;
   /** One instance per chunk size. The first also applies entries. */
   readonly #readers: readonly DataGroup[];
@@ -143,7 +146,9 @@ export class GroupMachine {
   /** The step in an entry; undefined for entries of other kinds. */
   stepOf(entry: number): MoveEntry | undefined {
     const bytes = this.entryBytes(entry);
-    return bytes[1] === EntryBody.move ? readMoveEntry(new Reader(bytes, ENTRY_HEAD_BYTES)) : undefined;
+    if (bytes[1] === EntryBody.move && !this.#steps.has(entry))
+      this.#steps.set(entry, readMoveEntry(new Reader(bytes, ENTRY_HEAD_BYTES)));
+    return this.#steps.get(entry);
   }
 
   entryBytes(entry: number): Uint8Array {
@@ -223,9 +228,9 @@ export class GroupMachine {
   #run(state: number, entry: number): number {
     const before = this.facts(state);
     const index = before.generationMax + 1;
-    const out = new Writer(256);
+    const out = this.#out;
+    out.reset();
     let next = state;
-    let failed = false;
     this.fault = undefined;
     try {
       this.#open(state);
@@ -234,14 +239,14 @@ export class GroupMachine {
       this.#group.durable(index);
       next = this.#intern();
       if (next !== state) this.#opened = -1;
-      this.fault = this.#stepFault(state, next, entry, out.finish());
+      this.answer = this.#answers.number(out.finish());
+      this.fault = this.#stepFault(state, next, entry, this.answer);
     } catch (error) {
       this.#opened = -1;
-      failed = true;
+      // Discard any partial result.
+      this.answer = this.#answers.number(EMPTY_BYTES);
       this.fault = `the state machine failed: ${error instanceof Error ? error.message : String(error)}`;
     }
-    // Discard any partial result of a failed entry.
-    this.answer = this.#answers.number(failed ? EMPTY_BYTES : out.finish());
     if (this.fault !== undefined) this.#faults.set(`${state} ${entry}`, this.fault);
     this.#applied.set(
       state,
@@ -252,17 +257,18 @@ export class GroupMachine {
     return next;
   }
 
-  #stepFault(state: number, next: number, entry: number, answer: Uint8Array): string | undefined {
+  #stepFault(state: number, next: number, entry: number, answer: number): string | undefined {
     const before = this.facts(state);
     const after = this.facts(next);
     if (after.fault !== undefined && !this.#options.expectsCorruption) return after.fault;
     // Ignore log time, which any entry may advance.
     const isSame =
-      this.content(state) === this.content(next) &&
-      JSON.stringify(after.status) === JSON.stringify(before.status);
+      state === next ||
+      (this.content(state) === this.content(next) &&
+        JSON.stringify(after.status) === JSON.stringify(before.status));
     const isStep = this.entryBytes(entry)[1] === EntryBody.move;
     if (isStep) {
-      const outcome = readMoveOutcome(new Reader(answer));
+      const outcome = this.outcome(answer);
       if (refusals.has(outcome.answer) && !isSame) return 'an entry that was refused changed the shard';
       if (outcome.answer === MoveAnswer.digest && !this.#options.expectsCorruption)
         return 'the digests of source and target differ';
@@ -305,7 +311,8 @@ export class GroupMachine {
   }
 
   outcome(answer: number): MoveOutcome {
-    return readMoveOutcome(new Reader(this.#answers.bytes(answer)));
+    this.#outcomes[answer] ??= readMoveOutcome(new Reader(this.#answers.bytes(answer)));
+    return this.#outcomes[answer];
   }
 
   result(answer: number): Result {
