@@ -5,6 +5,7 @@ import { shrink } from './shrink.ts';
 import { caseOptions, caseText, readCase } from './sim-case.ts';
 import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
+import { SABOTAGE_SEEDS } from './simulation.fixture.ts';
 import { runOnce, type SimulationResult } from './simulation.ts';
 import type { SimulationOptions } from './simulation-input.ts';
 
@@ -20,7 +21,7 @@ const planted = [
 ] as const;
 
 function firstFailure(sabotage: SimulationOptions['sabotage']): [SimulationOptions, SimulationResult] {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of SABOTAGE_SEEDS) {
     const options: SimulationOptions = { seed, seconds: 8, thinkMs: 40 };
     const result = runOnce({ ...options, ...(sabotage === undefined ? {} : { sabotage }) });
     if (result.failure !== undefined) return [options, result];
@@ -32,6 +33,7 @@ test.each(planted)(
   `%s is replayed by the command that is printed, and shrinks to ${ACTIONS_MAX} fault actions at most`,
   (_title, sabotage, enoughActions) => {
     const [options, failed] = firstFailure(sabotage);
+    expect(failed.schedule.faults.length).toBeGreaterThan(ACTIONS_MAX);
     const text = report(options, failed);
     const command = /^replay: npm run sim -- (.+)$/m.exec(text)?.[1] ?? '';
     expect(text).toContain(`\nshrink: npm run sim -- ${command} --shrink`);

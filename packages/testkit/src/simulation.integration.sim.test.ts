@@ -6,20 +6,22 @@ import { drawSchedule } from './schedule.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
-import { FIRST, MOVING, RUNS_ALL_SEEDS, run } from './simulation.fixture.ts';
+import { FIRST, MOVING, RUNS_ALL_SEEDS, run, SABOTAGE_SEEDS } from './simulation.fixture.ts';
 import { simulate } from './simulation.ts';
 
 // Tests the simulator's determinism and checkers, and clusters of other shapes than the default.
 
 test('the same seed produces the same events', () => {
+  const hashes: string[] = [];
   for (let seed = 1; seed <= (RUNS_ALL_SEEDS ? 6 : 2); seed++) {
     const options = { seed, seconds: 5, ...(seed % 2 === 0 ? { movesMs: 500 } : {}) };
     const [first, second] = [simulate(options), simulate(options)];
     expect(second.hash).toBe(first.hash);
     expect(second.events).toBe(first.events);
     expect(first.events).toBeGreaterThan(1_000);
+    hashes.push(first.hash);
   }
-  expect(simulate({ seed: 6, seconds: 5 }).hash).not.toBe(simulate({ seed: 7, seconds: 5 }).hash);
+  expect(hashes).not.toContain(simulate({ seed: 7, seconds: 5 }).hash);
 });
 
 describe('the checkers detect sabotage', () => {
@@ -35,7 +37,7 @@ describe('the checkers detect sabotage', () => {
   ] as const;
 
   test.each(sabotages)('%s', (_title, sabotage, checkers) => {
-    for (let seed = 1; seed <= 40; seed++) {
+    for (const seed of SABOTAGE_SEEDS) {
       const options = { seed, seconds: 10, thinkMs: 40, sabotage };
       const result = simulate(options);
       if (result.failure === undefined) continue;
@@ -47,7 +49,7 @@ describe('the checkers detect sabotage', () => {
       expect(report(options, simulate(options))).toBe(text);
       return;
     }
-    expect.unreachable(`${sabotage} was not noticed in 40 seeds`);
+    expect.unreachable(`${sabotage} was not noticed in ${SABOTAGE_SEEDS.length} seeds`);
   });
 });
 

@@ -3,14 +3,16 @@ import type { NetworkHarness } from '@flotilla/ports/contract';
 import { WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
 
 const DEADLINE_MS = 20_000;
+/** A longer wait pauses between its checks, so that it does not occupy a core. */
+const BUSY_TURNS = 1_000;
 
 /** Lets the event loop turn until the condition holds. */
 export async function until(condition: () => boolean, what = 'the awaited condition'): Promise<void> {
   const begin = performance.now();
-  while (!condition()) {
+  for (let turns = 0; !condition(); turns++) {
     if (performance.now() - begin > DEADLINE_MS)
       throw new Error(`${what} did not happen in ${DEADLINE_MS} ms`);
-    await new Promise((resolve) => setImmediate(resolve));
+    await new Promise((resolve) => (turns < BUSY_TURNS ? setImmediate(resolve) : setTimeout(resolve, 2)));
   }
 }
 

@@ -1,5 +1,6 @@
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
+import { simulationEnvironment, simulationFlags } from '../../../tools/simulation-flags.ts';
 import { patchedTexts } from '../apply.ts';
 import { Runner } from '../runner.ts';
 import { root } from '../suites.ts';
@@ -39,7 +40,8 @@ async function runScript(
 function runSeeds(task: Task, millisecondsMax: number): Promise<Verdict> {
   const child = fork(join(import.meta.dirname, 'child.ts'), {
     cwd: root,
-    execArgv: ['--conditions=flotilla-source', `--max-old-space-size=${HEAP_MIB_MAX}`],
+    execArgv: ['--conditions=flotilla-source', ...simulationFlags, `--max-old-space-size=${HEAP_MIB_MAX}`],
+    env: { ...process.env, ...simulationEnvironment },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   });
   let errors = '';
