@@ -22,8 +22,8 @@ type Options = TestProjectInlineConfiguration['test'];
 const conditions = ['flotilla-source'];
 const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
-// Integration tests with I/O often wait. `freePorts` has a range for each worker.
-const waiting = { maxWorkers: 3, sequence: { groupOrder: 1 } };
+// The same work takes more processor time the more stores compete for a core. `freePorts` has a range for each worker.
+const clusters = { maxWorkers: availableParallelism() > 2 ? 3 : 2, sequence: { groupOrder: 1 } };
 const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
 // Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
 const quick = { testTimeout: 180_000, hookTimeout: 180_000 };
@@ -93,12 +93,11 @@ function projectsOf(
   stem: string,
   exclude: readonly string[],
   options: Options,
-  ioOptions: Options = {},
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
   return [
-    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, { ...options, ...ioOptions }),
+    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, options),
     project(
       `${suite}:virtual`,
       [`${files}.test.ts`, `${files}.sim.test.ts`],
@@ -119,9 +118,9 @@ export default defineConfig({
     projects: [
       ...projectsOf('quick', '*', ['**/*.integration.*'], { ...parallel, ...quick }),
       project('quick:smoke', [smoke], [], { ...parallel, ...slow }),
-      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }, waiting),
+      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }),
       ...projectsWithIo('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
-        ...waiting,
+        ...clusters,
         ...slow,
         ...bundled,
       }),

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type * as Client from '@flotilla/client';
-import { writeTarballs } from '../../tools/pack/packages.ts';
-import { Application, FLOTILLA, outputOf } from '../support/process/application.ts';
+import { Application, cacheWithPinnedNode, FLOTILLA, outputOf } from '../support/process/application.ts';
 import { Cluster } from '../support/process/cluster.ts';
-import { freePorts, temporaryDirectory } from '../support/process/resources.ts';
+import { freePorts } from '../support/process/resources.ts';
 import { type Binary, type Environment, root } from '../support/process/running.ts';
 import { Server } from '../support/process/server.ts';
+import { testedTarballs } from '../support/process/tarballs.ts';
 
 const HOST = '127.0.0.1';
 /** Apart from the ports of the integration tests, which may run at the same time. */
@@ -83,16 +83,14 @@ export class Deployment {
 
   /** `onFailure` is called when a server exits without being asked to. */
   static async install(settings: DeploymentSettings, onFailure: (error: Error) => void): Promise<Deployment> {
-    const tarballs = await writeTarballs(temporaryDirectory());
+    const tarballs = await testedTarballs();
     const port = await freePorts(HTTP_PORT_OFFSET + 1, PORTS);
     const application = new Application({
-      XDG_CACHE_HOME: temporaryDirectory(),
+      XDG_CACHE_HOME: cacheWithPinnedNode(),
       FLOTILLA_ENDPOINTS: STORES.map((_, at) => `${HOST}:${port + at}`).join(','),
     });
     await application.install(tarballs.flotilla);
     await application.install(tarballs.client);
-    // The first command downloads the pinned Node.js.
-    await application.run(FLOTILLA, '--version');
     for (const name of EXAMPLES)
       cpSync(join(root, 'examples', `${name}.ts`), join(application.directory, `${name}.mts`));
     application.write('library.mjs', "export * from 'flotilla/client';");

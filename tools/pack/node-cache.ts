@@ -1,7 +1,7 @@
 // Downloads Node binaries from the npm registry. Part of the launcher, so it must run on Node 20.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** The package that the npm package `node` would install here. Using it directly needs no install script. */
 function binaryPackage(): string {
@@ -32,11 +32,15 @@ function download(version: string, directory: string): string {
   return binary;
 }
 
+/** The place of that Node version in the cache. */
+export function cachedNodePath(version: string, cache: string): string {
+  return join(cache, `${binaryPackage()}-${version}`, 'node');
+}
+
 /** Returns the path of that Node version in the cache, downloading it first if necessary. */
 export function cachedNode(version: string, cache: string): string {
-  const name = binaryPackage();
-  const bin = join(cache, `${name}-${version}`);
-  const node = join(bin, 'node');
+  const node = cachedNodePath(version, cache);
+  const bin = dirname(node);
   if (existsSync(node)) return node;
   process.stderr.write(`Downloading Node.js ${version} to ${bin}\n`);
   mkdirSync(bin, { recursive: true });

@@ -53,7 +53,7 @@ async function writeTarball(
   bundle: (packageDirectory: string) => Promise<void>,
   readme: string,
   destination: string,
-): Promise<string> {
+): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
   try {
     await bundle(cwd);
@@ -64,7 +64,6 @@ async function writeTarball(
       cpSync(join(root, path), join(cwd, path), { recursive: true });
     }
     execFileSync('npm', ['pack', '--loglevel=error', '--pack-destination', destination], { cwd });
-    return join(destination, `${manifest.name.replace('@', '').replace('/', '-')}-${manifest.version}.tgz`);
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
@@ -75,10 +74,16 @@ export interface Tarballs {
   readonly client: string;
 }
 
+/** The paths at which `npm pack` writes the packages. */
+export function tarballsIn(directory: string): Tarballs {
+  const pathOf = ({ name, version }: Manifest): string =>
+    join(directory, `${name.replace('@', '').replace('/', '-')}-${version}.tgz`);
+  return { flotilla: pathOf(flotillaManifest()), client: pathOf(clientManifest()) };
+}
+
 export async function writeTarballs(destination: string): Promise<Tarballs> {
   mkdirSync(destination, { recursive: true });
-  return {
-    flotilla: await writeTarball(flotillaManifest(), bundleFlotilla, 'README.md', destination),
-    client: await writeTarball(clientManifest(), bundleClient, 'tools/pack/client-readme.md', destination),
-  };
+  await writeTarball(flotillaManifest(), bundleFlotilla, 'README.md', destination);
+  await writeTarball(clientManifest(), bundleClient, 'tools/pack/client-readme.md', destination);
+  return tarballsIn(destination);
 }

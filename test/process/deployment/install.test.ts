@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { createServer } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { readManifest } from '../../../tools/pack/manifests.ts';
-import { writeTarballs } from '../../../tools/pack/packages.ts';
 import { checkReferences } from '../../../tools/tidy/doc-references.ts';
 import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
 import {
@@ -18,6 +17,7 @@ import {
 import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll, type Running, root } from '../../support/process/running.ts';
 import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
+import { testedTarballs } from '../../support/process/tarballs.ts';
 import { RespClient } from '../gateway/resp-client.ts';
 import { CALLS, isInstalled, runtimes, TLS } from './other-runtimes.ts';
 
@@ -34,7 +34,7 @@ let clientOnly: Application;
 beforeAll(async () => {
   port = await freePorts(3);
   env = { XDG_CACHE_HOME: temporaryDirectory(), FLOTILLA_ENDPOINTS: `127.0.0.1:${port}` };
-  const tarballs = await writeTarballs(temporaryDirectory());
+  const tarballs = await testedTarballs();
   full = await new Application(env).install(tarballs.flotilla);
   clientOnly = await new Application(env).install(tarballs.client);
 });
@@ -468,20 +468,8 @@ test('import and require give the same classes', async () => {
 });
 
 test('the simulator runs in worker threads', async () => {
-  const output = await full.run(
-    FLOTILLA,
-    'sim',
-    '--seed',
-    '1',
-    '--seeds',
-    '2',
-    '--workers',
-    '2',
-    '--seconds',
-    '1',
-    '--progress',
-    'off',
-  );
+  const options = '--seed 7 --seeds 2 --workers 2 --seconds 1 --progress off';
+  const output = await full.run(FLOTILLA, 'sim', ...options.split(' '));
   expect(output.match(/^seed \d+ /gm)).toHaveLength(2);
 });
 

@@ -2,12 +2,12 @@ import { cpSync, existsSync, globSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
-import { writeTarballs } from '../../../tools/pack/packages.ts';
 import { type Dataset, openDataset, verifyDataset } from '../../compat/upgrade/dataset.ts';
 import { Application, FLOTILLA } from '../../support/process/application.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll, type Running } from '../../support/process/running.ts';
+import { testedTarballs } from '../../support/process/tarballs.ts';
 import { pause, until } from '../../support/process/waits.ts';
 
 // An installed cluster keeps every record through read errors on all stores, and beside a clone that has no retention.
@@ -74,7 +74,7 @@ function coldHalf({ records }: Dataset): { count: number; bytes: number } {
 test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIMEOUT_MS }, async () => {
   const application = new Application({ XDG_CACHE_HOME: temporaryDirectory() });
   const pathOf = (name: string): string => join(application.directory, name);
-  await application.install((await writeTarballs(temporaryDirectory())).flotilla);
+  await application.install((await testedTarballs()).flotilla);
   const port = await freePorts(3 * STORES.length);
   const packages = openDataset();
   const cold = coldHalf(packages);

@@ -1,6 +1,6 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { cachedNode } from '../../../tools/pack/node-cache.ts';
+import { cachedNode, cachedNodePath } from '../../../tools/pack/node-cache.ts';
 import { temporaryDirectory } from './resources.ts';
 import { type Binary, type Environment, Running, root } from './running.ts';
 
@@ -18,6 +18,15 @@ export function nodeBinary(major: NodeMajor): string {
   return cachedNode({ 20: '20.20.2', 22: '22.24.0' }[major], join(cache, 'flotilla'));
 }
 
+/** Returns a value for XDG_CACHE_HOME with which the installed command need not download the pinned Node.js. */
+export function cacheWithPinnedNode(): string {
+  const directory = temporaryDirectory();
+  const node = cachedNodePath(process.versions.node, join(directory, 'flotilla'));
+  mkdirSync(dirname(node), { recursive: true });
+  symlinkSync(process.execPath, node);
+  return directory;
+}
+
 /** Waits for a successful exit and returns standard output. */
 export async function outputOf(running: Running): Promise<string> {
   const { code } = await running.exit;
@@ -30,7 +39,9 @@ export async function workingTreeAsRepository(): Promise<string> {
   const directory = temporaryDirectory();
   const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgSign=false'];
   const env = { GIT_DIR: directory, GIT_WORK_TREE: root };
-  for (const args of [['init'], ['add', '--all'], ['commit', '--no-verify', '--message=test']]) {
+  // npm clones the repository three times, and git would search for deltas each time.
+  const init = [['init'], ['config', 'pack.window', '0'], ['config', 'core.compression', '0']];
+  for (const args of [...init, ['add', '--all'], ['commit', '--no-verify', '--message=test']]) {
     await outputOf(new Running([...settings.flatMap((each) => ['-c', each]), ...args], { file: 'git', env }));
   }
   return `git+file://${directory}`;
