@@ -28,10 +28,10 @@ function model(...args: readonly string[]): Promise<Ended> {
   });
 }
 
-test('a 42-second search of the move model finds no violation', {
+test('a one-minute search of the move model finds no violation', {
   timeout: 300_000,
 }, async () => {
-  const { code, output } = await model('move', '--clean', '--minutes', '0.7', '--seed', '1');
+  const { code, output } = await model('move', '--clean', '--minutes', '1', '--seed', '1');
   expect(output).not.toContain('then:');
   expect(code).toBe(0);
   // The smaller searches finish on any machine.

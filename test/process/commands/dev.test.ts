@@ -13,24 +13,30 @@ afterEach(endAll);
 afterAll(removeDirectories);
 
 describe('flotilla dev', () => {
-  test('stops all stores on each signal, and restarts with its data on the same or different ports', async () => {
-    let cluster = await Cluster.start();
-    const { directory, port } = cluster;
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-      expect((await cluster.run(['put', 'kept', signal])).code).toBe(0);
-      const before = await cluster.json(['config']);
-      expect(await cluster.dev.stop(signal), signal).toEqual({ code: 0, signal: undefined });
-      for (const { pid } of cluster.stores) await waitForExit(pid);
-      cluster = await Cluster.start({ directory, port });
-      expect((await cluster.run(['get', 'kept'])).out).toBe(signal);
-      expect(await cluster.json(['config']), signal).toEqual(before);
-    }
-    const otherPort = await freePorts(3);
-    await cluster.stop();
-    const moved = await Cluster.start({ directory, port: otherPort });
-    expect(moved.port).not.toBe(port);
-    expect((await moved.run(['get', 'kept'])).out).toBe('SIGTERM');
-    await moved.stop();
+  test.each(['SIGINT', 'SIGTERM'] as const)(
+    'stops all stores on %s and keeps its data across a restart',
+    async (signal) => {
+      const first = await Cluster.start();
+      expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);
+      const before = await first.json(['config']);
+      expect(await first.dev.stop(signal)).toEqual({ code: 0, signal: undefined });
+      for (const { pid } of first.stores) await waitForExit(pid);
+      const { directory, port } = first;
+      const second = await Cluster.start({ directory, port });
+      expect((await second.run(['get', 'kept'])).out).toBe('over the stop');
+      expect(await second.json(['config'])).toEqual(before);
+      await second.stop();
+    },
+  );
+
+  test('restarts with its data on different ports', async () => {
+    const first = await Cluster.start();
+    expect((await first.run(['put', 'moved', 'away'])).code).toBe(0);
+    await first.stop();
+    const second = await Cluster.start({ directory: first.directory });
+    expect(second.port).not.toBe(first.port);
+    expect((await second.run(['get', 'moved'])).out).toBe('away');
+    await second.stop();
   });
 
   test('leaves nothing behind with --ephemeral', async () => {
@@ -43,7 +49,7 @@ describe('flotilla dev', () => {
     expect([existsSync(used), existsSync(directory)]).toEqual([false, false]);
   });
 
-  test('leaves killed stores down, even all of them, and prints the commands that start them again', async () => {
+  test('leaves a killed store down and prints the command that starts it again', async () => {
     const cluster = await Cluster.start();
     const { pid } = cluster.store('s2');
     process.kill(pid, 'SIGKILL');
@@ -55,14 +61,18 @@ describe('flotilla dev', () => {
     const byHand = runShell(ended.command as string);
     await byHand.line(/^store s2 is ready/);
     expect(await health(cluster, 'Healthy')).toMatch(/^Healthy: 3 stores up/);
+    await byHand.stop();
+    await cluster.stop();
+  });
 
-    for (const id of ['s1', 's3']) process.kill(cluster.store(id).pid, 'SIGKILL');
-    await byHand.stop('SIGKILL');
-    const events = await Promise.all(cluster.ids.map((id) => cluster.dev.event('store-ended', { id })));
-    const all = events.map(({ command }) => runShell(command as string));
-    await Promise.all(all.map((store) => store.line(/is ready/)));
+  test('keeps running when all stores are down', async () => {
+    const cluster = await Cluster.start();
+    for (const { pid } of cluster.stores) process.kill(pid, 'SIGKILL');
+    const ended = await Promise.all(cluster.stores.map(({ id }) => cluster.dev.event('store-ended', { id })));
+    const byHand = ended.map(({ command }) => runShell(command as string));
+    await Promise.all(byHand.map((store) => store.line(/is ready/)));
     expect((await cluster.run(['put', 'up', 'again'])).code).toBe(0);
-    await Promise.all(all.map((store) => store.stop()));
+    await Promise.all(byHand.map((store) => store.stop()));
     await cluster.stop();
   });
 
@@ -91,7 +101,7 @@ describe('flotilla dev', () => {
     await cluster.stop();
   });
 
-  test('refuses a directory that another dev uses at other ports, or that has stores of two clusters', async () => {
+  test('refuses a directory that another dev uses, even at other ports', async () => {
     const cluster = await Cluster.start();
     const port = await freePorts(3);
     const { code, err } = await flotilla(devArgs(cluster.directory, port, 3));
@@ -100,14 +110,18 @@ describe('flotilla dev', () => {
     expect(message).toMatch(/^store s\d did not start: .* (is )?in use/);
     expect((await cluster.run(['put', 'still', 'fine'])).code).toBe(0);
     await cluster.stop();
+  });
 
+  test('refuses stores of two different clusters before it starts any', async () => {
+    const one = await Cluster.start();
+    await one.stop();
     const other = await Cluster.start({ stores: 1 });
     await other.stop();
     const foreign = join(other.directory, 's1', 'identity.json');
-    writeFileSync(join(cluster.directory, 's1', 'identity.json'), readFileSync(foreign));
-    const mixed = await flotilla(devArgs(cluster.directory, cluster.port, 3));
-    expect(mixed.code).toBe(1);
-    expect(JSON.parse(mixed.err).error.message).toMatch(
+    writeFileSync(join(one.directory, 's1', 'identity.json'), readFileSync(foreign));
+    const { code, err } = await flotilla(devArgs(one.directory, one.port, 3));
+    expect(code).toBe(1);
+    expect(JSON.parse(err).error.message).toMatch(
       /s2 belongs to cluster \w+, but .*s1 to cluster \w+: move one of them elsewhere/,
     );
   });

@@ -19,7 +19,16 @@ test('--replay with --twice replays a saved run', async () => {
 });
 
 test('--json prints one value per run and writes the summary to standard error', async () => {
-  const { code, out, err } = await flotilla('sim --json --seed 7 --seeds 2 --seconds 1 --moves 0'.split(' '));
+  const { code, out, err } = await flotilla([
+    'sim',
+    '--json',
+    '--seed',
+    '7',
+    '--seeds',
+    '2',
+    '--seconds',
+    '1',
+  ]);
   const runs = out.split('\n').map((line) => JSON.parse(line));
   expect([code, runs]).toMatchObject([
     0,
