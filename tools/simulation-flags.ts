@@ -5,7 +5,7 @@ export const simulationFlags: readonly string[] = [
   '--always-sparkplug',
   '--no-lazy-feedback-allocation',
   '--no-flush-bytecode',
-  // Thousands of functions reach the default threshold, and few of them repay the compiler's work.
+  // At the default threshold, optimization costs a short run more than it saves.
   '--invocation-count-for-turbofan=50000',
   // Optimized code should not depend on the objects of one cluster, which the next test replaces.
   '--no-maglev-function-context-specialization',

@@ -1,5 +1,4 @@
 // vitest evaluates this file again for each test file, but its imports only once for each worker.
-import { flushCompileCache } from 'node:module';
 import fc from 'fast-check';
 import { vi } from 'vitest';
 import './compare-bytes.ts';
@@ -10,6 +9,3 @@ fc.configureGlobal({ seed: Number(process.env.FLOTILLA_SEED ?? 1) });
 // The previous file of this worker may have left spies and fake timers.
 vi.restoreAllMocks();
 vi.useRealTimers();
-
-// Other workers and child processes then need not compile the modules that this worker has loaded.
-flushCompileCache();
