@@ -2,24 +2,28 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { commitImages } from './cuts.ts';
 import { examine } from './examine.ts';
-import { record, skipReason } from './record.ts';
+import { record, recordingIn, skipReason } from './record.ts';
 import { sabotages } from './sabotage.ts';
+import { readTrace } from './trace.ts';
 
 const why = skipReason();
 if (why !== undefined) console.log(`skipping crash images: ${why}`);
 
 const seed = 1;
-const images = Array.from({ length: 20 }, (_, at) => at + 1);
+const randomImages = Array.from({ length: 20 }, (_, at) => at + 1);
 
 // Slow where many tests run at once.
 const timeout = 360_000;
 
 describe.skipIf(why !== undefined)('real data files after a power cut', { timeout }, () => {
   let folder: string;
+  let images: readonly number[];
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'flotilla-crash-'));
     await record(folder, seed, 150);
+    images = [...randomImages, ...commitImages(readTrace(recordingIn(folder)))];
   }, timeout);
   afterAll(() => rmSync(folder, { recursive: true }));
 

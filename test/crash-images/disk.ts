@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { assert, must, type Prng } from '@flotilla/base';
 import type { Event } from './trace.ts';
 
-const PAGE_BYTES = 4096;
+export const PAGE_BYTES = 4096;
 const SECTOR_BYTES = 512;
 const zeros = new Uint8Array(PAGE_BYTES);
 

@@ -4,6 +4,7 @@ import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import { contentsOf } from '../support/process/directory-contents.ts';
 import { problemOf } from './check.ts';
+import { cutOf } from './cuts.ts';
 import { Disk, latestVersions, powerCut } from './disk.ts';
 import type { Report, Task } from './examine.ts';
 import { Guarantees } from './guarantees.ts';
@@ -36,18 +37,11 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
     sabotage === undefined
       ? trace
       : trace.map(must(sabotages[sabotage], () => `unknown sabotage ${sabotage}`));
-  const establishedAt = events.findIndex((event) => event.kind === 'note');
-  const [begin = 0, end = 0] = events.flatMap((event, at) =>
-    event.kind === 'note' && event.note.kind === 'conversion' ? [at] : [],
-  );
   const cuts = images
     .filter((image) => image > 0)
     .map((image) => {
       const random = new Prng(seed).fork(`image ${image}`);
-      // Favour the few events that initialize the data directory or convert it.
-      if (random.chance(0.15)) return { image, random, after: begin + 1 + random.below(end - begin) };
-      const from = random.chance(0.1) ? establishedAt : events.length;
-      return { image, random, after: 1 + random.below(from) };
+      return { image, random, after: cutOf(events, image, random) };
     })
     .sort((left, right) => left.after - right.after);
   const disk = new Disk();

@@ -38,6 +38,9 @@ export function readTrace(recording: Recording): readonly Event[] {
 /** Only occupies space, and is never read. Images omit it. */
 export const RESERVE = 'data/reserve';
 
+/** The LMDB file that lists the tables of the state. */
+export const CATALOG = 'data/state/tables/data.mdb';
+
 const UNFINISHED = ' <unfinished ...>';
 const RESUMED = ' resumed>';
 
