@@ -25,7 +25,7 @@ export function openFilesLimit(): number {
   return procNumber('limits', /^Max open files +(\d+)/m) ?? Number.POSITIVE_INFINITY;
 }
 
-/** How many tables a store keeps open under this `ulimit -n`. */
+/** How many descriptors a store keeps for reading tables under this `ulimit -n`. */
 export function openTablesMax(filesLimit: number): number {
   return Math.min(
     Math.max(Math.floor(filesLimit * TABLES_SHARE), OPEN_TABLES_MIN),

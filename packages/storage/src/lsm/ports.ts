@@ -1,7 +1,7 @@
 /** What the state engine needs from the world. Production uses a directory, a worker thread and LMDB. */
 
 export interface ReadableFile {
-  /** For reads by other threads. Undefined once the file is closed. */
+  /** For reads by other threads. Undefined while the file holds none, and once it is closed. */
   readonly descriptor?: number | undefined;
   /** Returns the number of bytes read, which is short only at the end of the file. */
   read(into: Uint8Array, offset: number): number;

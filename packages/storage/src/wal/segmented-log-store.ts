@@ -8,12 +8,12 @@ import type {
   TimerId,
   Timers,
 } from '@flotilla/ports';
+import { DescriptorReserve } from '../datadir/descriptor-reserve.ts';
 import type { SpaceRetry } from '../datadir/disk-reserve.ts';
 import { GroupMap } from '../group-map.ts';
 import { logLimits, storageTuning } from '../limits.ts';
 import { unknownReplica } from '../replica-codec.ts';
 import { BatchReader } from './batch-reader.ts';
-import { DescriptorReserve } from './descriptor-reserve.ts';
 import { LogGroup, unreadableBatch } from './log-group.ts';
 import { LogWriter } from './log-writer.ts';
 import { ReadPages } from './read-pages.ts';
@@ -89,6 +89,7 @@ export class SegmentedLogStore implements LogStore {
       },
     });
     this.#descriptors = new DescriptorReserve(path);
+    this.#descriptors.refill();
     this.#reclaimer = new Reclaimer({
       segments: this.#writer.segments,
       groups: this.#groups,

@@ -8,6 +8,8 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import type { DescriptorReserve } from '../../datadir/descriptor-reserve.ts';
+import { isResourceShortage } from '../../datadir/errors.ts';
 import { pauseThread, probeFile } from '../../read-errors/system-disk.ts';
 import type { ReadableFile, TableFiles, WritableFile } from '../ports.ts';
 import type { ReadLatency } from '../prefetch/read-latency.ts';
@@ -19,8 +21,10 @@ const NAME = /^(\d{10,})\.table$/;
 export class DirectoryFiles implements TableFiles {
   readonly #directory: string;
   readonly #latency: Pick<ReadLatency, 'record'> | undefined;
+  readonly #reserve: DescriptorReserve | undefined;
 
-  constructor(directory: string, latency?: Pick<ReadLatency, 'record'>) {
+  constructor(directory: string, latency?: Pick<ReadLatency, 'record'>, reserve?: DescriptorReserve) {
+    this.#reserve = reserve;
     this.#latency = latency;
     this.#directory = directory;
   }
@@ -30,24 +34,50 @@ export class DirectoryFiles implements TableFiles {
   }
 
   open(number: number): ReadableFile {
-    const fd = openSync(tablePath(this.#directory, number), 'r');
+    const path = tablePath(this.#directory, number);
+    this.#reserve?.refill();
+    let fd: number;
+    try {
+      fd = openSync(path, 'r');
+    } catch (error) {
+      if (this.#reserve === undefined || !isResourceShortage(error)) throw error;
+      return this.#withoutDescriptor(path, this.#reserve);
+    }
     const file: ReadableFile & { descriptor: number | undefined } = {
       descriptor: fd,
-      read: (into, offset) => {
-        const startMs = performance.now();
-        // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
-        let total = 0;
-        for (let bytes = -1; bytes !== 0 && total < into.length; total += bytes)
-          bytes = readSync(fd, into, total, into.length - total, offset + total);
-        this.#latency?.record(performance.now() - startMs, total);
-        return total;
-      },
+      read: (into, offset) => this.#read(fd, into, offset),
       close: () => {
         file.descriptor = undefined;
         closeSync(fd);
       },
     };
     return file;
+  }
+
+  /** Opens the file for each read, even after the shortage, so that any number of tables can share the reserve. */
+  #withoutDescriptor(path: string, reserve: DescriptorReserve): ReadableFile {
+    return {
+      read: (into, offset) => {
+        const fd = reserve.open(path);
+        try {
+          return this.#read(fd, into, offset);
+        } finally {
+          closeSync(fd);
+          reserve.refill();
+        }
+      },
+      close: () => {},
+    };
+  }
+
+  #read(fd: number, into: Uint8Array, offset: number): number {
+    const startMs = performance.now();
+    // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
+    let total = 0;
+    for (let bytes = -1; bytes !== 0 && total < into.length; total += bytes)
+      bytes = readSync(fd, into, total, into.length - total, offset + total);
+    this.#latency?.record(performance.now() - startMs, total);
+    return total;
   }
 
   create(number: number): WritableFile {

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import type { Hasher, LogSink, Timers } from '@flotilla/ports';
+import { DescriptorReserve, RESERVED_DESCRIPTORS } from '../../datadir/descriptor-reserve.ts';
 import type { SpaceRetry } from '../../datadir/disk-reserve.ts';
 import { openFilesLimit, openTablesMax, readThreadsMax } from '../../datadir/process-limits.ts';
 import { flushLimits } from '../../limits.ts';
@@ -42,13 +43,16 @@ export class DiskStateStore extends LsmStateStore {
   readonly #catalog: LmdbCatalog;
   readonly #runner: WorkerRunner;
   readonly #loader: ThreadLoader;
+  readonly #descriptors: DescriptorReserve;
 
   /** Takes over the environment, unless it throws `CorruptionError` for a corrupt catalog. */
   constructor(environment: LmdbEnvironment, options: DiskStateOptions) {
     const { timers, sizes = fixedStateSizes, log = { log: () => {} } } = options;
     const entries = readCatalog(environment.pages());
     const latency = new ReadLatency(() => performance.now());
-    const files = new DirectoryFiles(environment.path, latency);
+    const descriptors = new DescriptorReserve(environment.path);
+    const files = new DirectoryFiles(environment.path, latency, descriptors);
+    const openFilesMax = openTablesMax(openFilesLimit()) - RESERVED_DESCRIPTORS;
     const threadsMax = Math.min(sizes.readThreadsMax ?? 1, readThreadsMax(openFilesLimit()));
     const loader = new ThreadLoader({ directory: environment.path, threadsMax, log }, latency);
     const catalog = new Catalog(entries, (changes, done) => store.commit(changes, done));
@@ -68,7 +72,7 @@ export class DiskStateStore extends LsmStateStore {
       },
       random: { u32: () => randomInt(2 ** 32) },
       log,
-      tuning: { ...defaultLsmTuning, openFilesMax: openTablesMax(openFilesLimit()), ...options.tuning },
+      tuning: { ...defaultLsmTuning, openFilesMax, ...options.tuning },
       sizes,
       paceMs: options.paceMs ?? flushLimits.paceMs,
       ready: options.ready,
@@ -80,6 +84,8 @@ export class DiskStateStore extends LsmStateStore {
     this.#catalog = store;
     this.#runner = runner;
     this.#loader = loader;
+    this.#descriptors = descriptors;
+    descriptors.refill();
   }
 
   /** @deprecated Returns 0, because merges return unused space to the file system. */
@@ -91,6 +97,7 @@ export class DiskStateStore extends LsmStateStore {
   async close(): Promise<void> {
     await new Promise<void>((resolve) => this.stop(resolve));
     this.tableGuard.close();
+    this.#descriptors.close();
     await Promise.all([this.#runner.close(), this.#loader.close()]);
     await this.#catalog.close();
   }

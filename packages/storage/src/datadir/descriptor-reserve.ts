@@ -1,18 +1,17 @@
 import { closeSync, openSync } from 'node:fs';
-import { isResourceShortage } from '../datadir/errors.ts';
+import { isResourceShortage } from './errors.ts';
 
 /** One for the file, and one for each thread of Node's pool, which can take a descriptor as soon as it is free. */
-const DESCRIPTORS = 5;
+export const RESERVED_DESCRIPTORS = 5;
 
 /** Reserves descriptors, so that one file at a time can be opened while the process is at its descriptor limit. */
 export class DescriptorReserve {
   readonly #directory: string;
   readonly #reserved: number[] = [];
 
-  /** The reserved descriptors refer to `directory`. */
+  /** The reserved descriptors refer to `directory`. There are none until `refill`. */
   constructor(directory: string) {
     this.#directory = directory;
-    this.refill();
   }
 
   /** Opens a file for reading. Closes reserved descriptors until that succeeds. */
@@ -20,7 +19,7 @@ export class DescriptorReserve {
     for (;;) {
       try {
         const fd = openSync(path, 'r');
-        this.#fill(DESCRIPTORS - 1);
+        this.#fill(RESERVED_DESCRIPTORS - 1);
         return fd;
       } catch (error) {
         const reserved = isResourceShortage(error) ? this.#reserved.pop() : undefined;
@@ -30,9 +29,9 @@ export class DescriptorReserve {
     }
   }
 
-  /** Takes back the descriptor of the file, once that is closed. */
+  /** Reserves the missing descriptors, such as that of the file once it is closed. */
   refill(): void {
-    this.#fill(DESCRIPTORS);
+    this.#fill(RESERVED_DESCRIPTORS);
   }
 
   #fill(count: number): void {
