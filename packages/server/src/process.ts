@@ -2,6 +2,11 @@ import { setFlagsFromString } from 'node:v8';
 import { DiskReadError, type LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
 import type { StoreConfig } from './config/settings.ts';
+import {
+  DESCRIPTOR_ADVICE,
+  isDescriptorShortage,
+  withDescriptorAdvice,
+} from './health/descriptor-shortage.ts';
 import type { StaticPages } from './http.ts';
 import { onShutdownSignal } from './shutdown-signals.ts';
 import { type RunningStore, startStore } from './start-store.ts';
@@ -38,7 +43,7 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   const store = await startStore(config, {
     log,
     pages: hooks.pages,
-    onFatal: (reason, code) => die(log, reason, code),
+    onFatal: (reason, code) => die(log, withDescriptorAdvice(reason), code),
   });
   const { address } = store;
   const fields = { id: config.id, address, pid: process.pid };
@@ -98,6 +103,7 @@ function parentExit(parent: NodeJS.ReadStream | undefined): Promise<string> {
 function guardProcess(log: LogSink): void {
   const stop = (error: unknown): void => {
     if (error instanceof DiskReadError) die(log, error.message, EXIT_BROKEN);
+    if (isDescriptorShortage(error)) die(log, `${errorText(error)}. ${DESCRIPTOR_ADVICE}`, EXIT_BROKEN);
     const stack = error instanceof Error ? error.stack : undefined;
     log.log('error', 'defect', { error: errorText(error), stack });
     die(log, `internal error (a bug in flotilla): ${errorText(error)}`, EXIT_BROKEN);

@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
@@ -15,11 +15,11 @@ afterEach(async () => {
 
 const onLinux = test.runIf(process.platform === 'linux');
 
-async function start(id: string, flags: readonly string[], ulimit = '-c 0') {
+async function start(id: string, flags: readonly string[], ulimit = '-c 0', env = {}) {
   const data = join(temporaryDirectory(), id);
   const address = `127.0.0.1:${await freePorts(1)}`;
   const command = commandLine(['store', '--id', id, '--data', data, '--listen', address, ...flags]);
-  const running = new Running(['-c', `ulimit ${ulimit}; exec ${command}`], { file: 'sh' });
+  const running = new Running(['-c', `ulimit ${ulimit}; exec ${command}`], { file: 'sh', env });
   await running.line(/^store \w+ is ready/);
   return { running, address, data };
 }
@@ -31,7 +31,8 @@ async function client(address: string): Promise<Db> {
 }
 
 test('a store whose directory is deleted exits, and status shows the cause', async () => {
-  const first = await start('s1', ['--bootstrap', 's1', '--shards', '4']);
+  // After a short-lived connection, even the first failed dial is logged at debug level.
+  const first = await start('s1', ['--bootstrap', 's1', '--shards', '4', '--log-level', 'debug']);
   const second = await start('s2', ['--join', first.address]);
   const db = await client(first.address);
   await db.admin.join({ 1: ['s2'] });
@@ -74,4 +75,17 @@ onLinux('clients cannot use up the file descriptors that peers and probes need',
   );
   await Promise.all(others.map((other) => other.close()));
   expect((await (await client(address)).admin.status()).stores).toHaveLength(2);
+});
+
+test('a store that exits for lack of descriptors names the limit', async () => {
+  const preload = join(temporaryDirectory(), 'exhaust.cjs');
+  writeFileSync(
+    preload,
+    `process.on('SIGUSR2', () => { for (;;) require('node:fs').openSync(__filename); });`,
+  );
+  const env = { NODE_OPTIONS: `--require=${preload}` };
+  const { running } = await start('s1', ['--bootstrap', 's1', '--shards', '4'], '-n 256', env);
+  process.kill(running.pid, 'SIGUSR2');
+  expect(await running.exit).toEqual({ code: 70, signal: undefined });
+  expect(running.err.at(-1)).toMatch(/"reason":"EMFILE.*raise ulimit -n/);
 });

@@ -16,6 +16,7 @@ class FakeState implements StateCompactor {
   isAutomatic: boolean | undefined;
   isBehind = false;
   failures = 0;
+  lastFailure = 'EIO';
   #done: ((failure: CompactionFailure | undefined) => void) | undefined;
 
   usage(): StateFileUsage {
@@ -36,7 +37,7 @@ class FakeState implements StateCompactor {
       flushedBytes: 0,
       mergedBytes: 0,
       failures: { flush: 0, merge: this.failures, remove: 0 },
-      lastFailure: 'EIO',
+      lastFailure: this.lastFailure,
     };
   }
 
@@ -200,6 +201,10 @@ test('jobs that keep failing are a warning until they stop, and a short fault is
   expect(findings()).toMatchObject([
     { severity: 'warning', what: 'the flushes or merges of store s2 keep failing', evidence: 'EIO' },
   ]);
+  expect(findings()[0]?.next).toMatch(/^free space/);
+  state('s2').lastFailure = 'EMFILE: too many open files';
+  fail(3);
+  expect(findings()[0]?.next).toMatch(/^raise its file descriptor limit/);
   cluster.run(16_000);
   expect(findings()).toEqual([]);
 });

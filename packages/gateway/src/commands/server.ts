@@ -18,6 +18,15 @@ const SETTINGS = {
   timeout: '0',
 };
 
+/** Empty at the descriptor limit, because Linux reports resident memory through a file. */
+function usedMemory(): Readonly<Record<string, number>> {
+  try {
+    return { used_memory: process.memoryUsage.rss() };
+  } catch {
+    return {};
+  }
+}
+
 function info({ shared }: Session, args: Args): Reply {
   const leftSeconds = Math.floor((shared.certificateExpiresAtMs() - Date.now()) / 1000);
   const sections = {
@@ -31,7 +40,7 @@ function info({ shared }: Session, args: Args): Reply {
     },
     Clients: { connected_clients: shared.budget.holders },
     Memory: {
-      used_memory: process.memoryUsage.rss(),
+      ...usedMemory(),
       mem_clients_normal: shared.budget.usedBytes,
       mem_running_commands: shared.values.usedBytes,
       maxmemory_policy: SETTINGS['maxmemory-policy'],

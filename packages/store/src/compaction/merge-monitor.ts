@@ -42,12 +42,15 @@ export class MergeMonitor {
     if (this.#stats === undefined) return [];
     const { runs, debtBytes, lastFailure } = this.#stats;
     if (this.#failedAtMs.length >= FAILING_SAMPLES) {
+      const remedy = /\bE[MN]FILE\b/.test(lastFailure)
+        ? 'raise its file descriptor limit'
+        : 'free space on its disk or repair the disk';
       return [
         {
           severity: 'warning',
           what: `the flushes or merges of store ${storeId} keep failing`,
           evidence: lastFailure,
-          next: 'free space on its disk or repair the disk; the store repeats them and recovers automatically',
+          next: `${remedy}; the store repeats them and recovers automatically`,
           command: '',
         },
       ];

@@ -185,7 +185,7 @@ function failureText(error: Error & { readonly code?: string }): string {
   if (error.message.includes('alert handshake failure'))
     return 'the two ends have no TLS algorithm in common; one may require post-quantum TLS, which needs OpenSSL 3.5';
   if (error.message !== 'socket hang up') return error.message;
-  return 'the other end closed the connection without a response; it may require TLS';
+  return 'the other end closed the connection without a response; it may require TLS, or lack file descriptors';
 }
 
 function closeText(code: number): string {
