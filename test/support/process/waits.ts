@@ -9,17 +9,17 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Polls until the callback returns a value other than undefined. */
+/** Polls until the callback returns a value other than undefined or false. */
 export async function until<T>(
   what: string,
-  poll: () => T | undefined | Promise<T | undefined>,
+  poll: () => T | undefined | false | Promise<T | undefined | false>,
   timeoutMs = 30_000,
 ): Promise<T> {
   const { msMin, msMax, shareOfWait } = POLL_INTERVAL;
   const startMs = performance.now();
   for (;;) {
     const found = await poll();
-    if (found !== undefined) return found;
+    if (found !== undefined && found !== false) return found;
     const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
     await pause(Math.min(msMax, Math.max(msMin, shareOfWait * waitedMs)));
