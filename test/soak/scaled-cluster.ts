@@ -9,6 +9,7 @@ import { temporaryDirectory } from '../support/process/resources.ts';
 import { Server, Store } from '../support/process/server.ts';
 import type { Context } from './context.ts';
 import type { Deployment } from './deployment.ts';
+import { descriptorLimit } from './descriptor-limit.ts';
 import { summarizeLogs } from './logs.ts';
 import { slowFollower, stallableEnvironment } from './slow-follower.ts';
 
@@ -61,7 +62,7 @@ async function installAndShrink(api: MockApi, db: Db, last: Store, signal: Abort
 }
 
 /**
- * Both parts need a separate cluster. The scaler accepts only stores that are named like pods. A follower is paused only
+ * Uses a separate cluster. The scaler accepts only stores that are named like pods. A follower is paused only
  * after 384 MiB of writes, which the archiver of the main cluster would keep.
  */
 export async function scalerAndSlowFollower({ deployment }: Context, signal: AbortSignal): Promise<void> {
@@ -89,9 +90,13 @@ export async function scalerAndSlowFollower({ deployment }: Context, signal: Abo
     scaler.spawn();
     await installAndShrink(api, db, must(stores.at(-1), 'the last pod'), signal);
     await scaler.stop();
+    await descriptorLimit(db, seeds);
     await slowFollower(db, seeds, signal);
     await deployment.flotilla('verify', '--endpoints', endpoints);
-    assert.deepEqual(summarizeLogs({ logs }).errors, []);
+    const { errors } = summarizeLogs({ logs });
+    const unexpected = errors.filter((line) => !/"level":"warn".*EMFILE/.test(line));
+    assert.deepEqual(unexpected, []);
+    assert(errors.length > 0, 'no store reported its lack of descriptors');
   } finally {
     api.close();
     await Promise.all(
