@@ -115,6 +115,7 @@ export * from './data/reads.ts';
 export * from './data/requests.ts';
 export * from './data/results.ts';
 export * from './data/urgency.ts';
+export * from './data/wait-reasons.ts';
 export * from './data/watch.ts';
 export * from './data/watch-policy.ts';
 export * from './deprecated.ts';

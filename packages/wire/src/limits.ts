@@ -1,4 +1,5 @@
 import { assert } from '@flotilla/base';
+import { waitDelays } from './data/wait-reasons.ts';
 
 /**
  * Fixed limits of the wire and entry formats. Apply depends on them, so changing one requires a new format
@@ -96,8 +97,8 @@ export const transactionLimits = {
   /** How long a leader waits for the client before it settles an intent. */
   patienceMin: 1000,
   patienceMax: 4000,
-  /** The `notReady` interval of an operation that meets a lock. */
-  lockedRetry: 5,
+  /** @deprecated Use `waitDelays.locked`. */
+  lockedRetry: waitDelays.locked as typeof waitDelays.locked,
 } as const;
 
 /** Restores: constants of entry format 2. */
@@ -107,8 +108,8 @@ export const restoreLimits = {
   commandBytes: 2_163_712,
   /** Leaves room for 2^50 changes to a shard. */
   revisionFloorMax: 7_881_299_347_898_368,
-  /** The `notReady` interval, in ms, of an operation on a shard that is being restored. Nothing else uses this value. */
-  closedRetry: 251,
+  /** @deprecated Use `waitDelays.restoring`. */
+  closedRetry: waitDelays.restoring as typeof waitDelays.restoring,
 } as const;
 
 assert(

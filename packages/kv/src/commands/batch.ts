@@ -15,12 +15,12 @@ import {
   readBatchHead,
   readCommand,
   readTransactionCommand,
-  restoreLimits,
   Status,
   sessionLimits,
   sessionOpenedAt,
   shardOfField,
   supports,
+  writeNotReady,
   writeRefused,
   writeStatus,
   writeWait,
@@ -44,7 +44,7 @@ const THROTTLED_RETRY_MS = 100;
 const TOO_MANY_SESSIONS_RETRY_MS = 1000;
 
 export function writeRestoring(out: Writer): void {
-  writeWait(out, Status.notReady, restoreLimits.closedRetry);
+  writeNotReady(out, 'restoring');
 }
 
 /**
@@ -126,7 +126,7 @@ export class BatchApplier {
     // Small commands can be expensive (appends to large values), and an entry blocks the event loop until it
     // is applied.
     if (this.#executor.work + this.#watches.extraWork >= limits.entryWorkBytes) {
-      if (out !== undefined) writeWait(out, Status.notReady, 0);
+      if (out !== undefined) writeNotReady(out, 'deferred');
       return;
     }
     if (command.op === Op.restore) {

@@ -3,11 +3,10 @@ import { assert, EMPTY_BYTES, unreachable } from '@flotilla/base';
 import {
   Status,
   type TransactionFailure,
-  tierLimits,
   writeConflict,
+  writeNotReady,
   writeOk,
   writeStatus,
-  writeWait,
 } from '@flotilla/wire';
 import { setU16, setU32 } from '../records/fields.ts';
 
@@ -67,7 +66,7 @@ export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
       writeConflict(out, outcome.version);
       return;
     case Status.notReady:
-      writeWait(out, Status.notReady, tierLimits.recallRetry);
+      writeNotReady(out, 'recalling');
       return;
     case Status.rangeDeleted:
       out.u8(Status.rangeDeleted);

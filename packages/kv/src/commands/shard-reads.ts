@@ -9,14 +9,13 @@ import {
   type Read,
   ReadKind,
   Status,
-  transactionLimits,
   writeColdRecord,
   writeGap,
+  writeNotReady,
   writePageRecord,
   writeRecord,
   writeRefused,
   writeStatus,
-  writeWait,
 } from '@flotilla/wire';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import {
@@ -268,5 +267,5 @@ export function scannedSpan({ key, to, hasEnd, reverse }: Read, stoppedAt: Uint8
 }
 
 export function writeLocked(out: Writer): void {
-  writeWait(out, Status.notReady, transactionLimits.lockedRetry);
+  writeNotReady(out, 'locked');
 }

@@ -19,13 +19,14 @@ import {
   Status,
   type TransactionWrite,
   transactionFields,
+  waitDelays,
 } from '@flotilla/wire';
 import { describe, expect, it } from 'vitest';
 import { upgradeEntry } from '../entries.ts';
 import { bytes, Rig, sessionOf } from '../testing/rig.ts';
 
 const FLOOR = 2 ** 50;
-const CLOSED = { status: Status.notReady, retryAfterMs: restoreLimits.closedRetry };
+const CLOSED = { status: Status.notReady, retryAfterMs: waitDelays.restoring };
 const NO_KEY = new Uint8Array(0);
 
 function newRig(shardCount = 1): Rig {

@@ -14,6 +14,7 @@ import {
   shardOf,
   supports,
   type WaitStatus,
+  waitDelays,
   writeOk,
   writeRefused,
   writeWait,
@@ -38,8 +39,8 @@ interface Wait {
   readonly retryAfterMs: number;
 }
 
-const AGAIN: Wait = { status: Status.notReady, retryAfterMs: 0 };
-const OUT_OF_ORDER: Wait = { status: Status.notReady, retryAfterMs: 10 };
+const AGAIN: Wait = { status: Status.notReady, retryAfterMs: waitDelays.deferred };
+const OUT_OF_ORDER: Wait = { status: Status.notReady, retryAfterMs: waitDelays.behind };
 const COPY_OPEN: Wait = { status: Status.throttled, retryAfterMs: 500 };
 const MARKED: Wait = { status: Status.throttled, retryAfterMs: 500 };
 /** The work of writing one item, apart from its bytes. */

@@ -1,9 +1,7 @@
 import { unreachable, type Writer } from '@flotilla/base';
-import { Status, writeRedirect, writeRefused, writeSplit, writeWait } from '@flotilla/wire';
+import { Status, writeNotReady, writeRedirect, writeRefused, writeSplit } from '@flotilla/wire';
 import { type Shard, ShardState } from './shard.ts';
 import type { ShardTable } from './shard-table.ts';
-
-const NOT_READY_RETRY_MS = 10;
 
 /** Finds the shard that a request names, and tells a client with outdated routes where to go instead. */
 export class ShardLookup {
@@ -25,7 +23,7 @@ export class ShardLookup {
     if (number >= count) writeRefused(out, `shard ${number} of a cluster that has ${count}`);
     // Before the epoch: with a redirect alone, the client would send the same shard number again.
     else if (point !== undefined) writeSplit(out, point);
-    else if (this.#isBeforeSplit(number, depth)) writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+    else if (this.#isBeforeSplit(number, depth)) writeNotReady(out, 'behind');
     else this.#writeNotServing(out, shard);
     return undefined;
   }
@@ -52,7 +50,7 @@ export class ShardLookup {
     switch (shard.state) {
       case ShardState.importing:
         // Do not redirect to the source, which will reject the request or already has.
-        writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+        writeNotReady(out, 'behind');
         return;
       case ShardState.frozen:
         writeRedirect(out, Status.moved, shard.hintGid, shard.hintEpoch);

@@ -11,16 +11,15 @@ import {
   type Prepare,
   partBytes,
   type Resolve,
-  restoreLimits,
   Status,
   sessionLimits,
   sessionOpenedAt,
   supports,
   type TransactionCommand,
   TransactionFailure,
-  tierLimits,
   transactionLimits,
   type WaitStatus,
+  waitDelays,
   writeStatus,
   writeWait,
 } from '@flotilla/wire';
@@ -57,9 +56,9 @@ type Answer = Outcome | Wait | Rejection;
 
 const OK: Outcome = emptyOutcome();
 const ABORTED = failedTransaction(TransactionFailure.aborted);
-const LOCKED: Wait = { status: Status.notReady, retryAfterMs: transactionLimits.lockedRetry };
-const RESTORING: Wait = { status: Status.notReady, retryAfterMs: restoreLimits.closedRetry };
-const COLD: Wait = { status: Status.notReady, retryAfterMs: tierLimits.recallRetry };
+const LOCKED: Wait = { status: Status.notReady, retryAfterMs: waitDelays.locked };
+const RESTORING: Wait = { status: Status.notReady, retryAfterMs: waitDelays.restoring };
+const COLD: Wait = { status: Status.notReady, retryAfterMs: waitDelays.recalling };
 const FULL: Wait = { status: Status.throttled, retryAfterMs: 100 };
 const NO_ROW: Wait = { status: Status.tooManySessions, retryAfterMs: 1000 };
 

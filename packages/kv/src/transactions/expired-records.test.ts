@@ -15,6 +15,7 @@ import {
   TransactionFailure,
   transactionFields,
   transactionLimits,
+  waitDelays,
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
@@ -24,7 +25,7 @@ import { batchOf, bytes, command, EPOCH, Rig, read, sessionOf } from '../testing
 // Transactions that meet expired records or starved operations. Format 2 must keep its released results.
 
 const OK = { status: Status.ok };
-const LOCKED = { status: Status.notReady, retryAfterMs: transactionLimits.lockedRetry };
+const LOCKED = { status: Status.notReady, retryAfterMs: waitDelays.locked };
 const TOO_LARGE = { reason: TransactionFailure.tooLarge };
 
 const ABSENT: TransactionCheck = { kind: CheckKind.version, key: bytes('k'), version: 0 };

@@ -17,6 +17,7 @@ import {
   TransactionFailure,
   transactionFields,
   transactionLimits,
+  waitDelays,
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
@@ -27,7 +28,7 @@ import { batchOf, bytes, command as commandOf, EPOCH, Rig, sessionOf } from '../
 // Orders of commands that random simulations reach rarely or never.
 
 const OK = { status: Status.ok };
-const LOCKED = { status: Status.notReady, retryAfterMs: transactionLimits.lockedRetry };
+const LOCKED = { status: Status.notReady, retryAfterMs: waitDelays.locked };
 
 function upgraded(rig: Rig = Rig.serving([0, 1])): Rig {
   rig.apply(upgradeEntry(2));

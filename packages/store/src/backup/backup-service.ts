@@ -8,10 +8,10 @@ import {
   backupLimits,
   FrameKind,
   isBackupRead,
+  LOST_VALUE_DELAY_MS,
   protocolSupports,
   readBackupRequest,
   supports,
-  tierLimits,
   writeBatchWait,
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
@@ -121,7 +121,7 @@ export class BackupService {
     coldReads.fillWhole(connection, page, holes, currentAtMs, (failure) => {
       if (failure === undefined) return call.respond(page.bytes.subarray(0, page.length));
       const { kind, why } = failure;
-      if (kind === 'lost') return call.defer(why, tierLimits.lostRetry);
+      if (kind === 'lost') return call.defer(why, LOST_VALUE_DELAY_MS);
       if (kind === 'unavailable' || (kind === 'unconfirmed' && !replica.isLeader)) return call.defer(why);
       // The retry must return to this store, which has the result of the fetch.
       writeBatchWait(connection.replies, request, BatchStatus.overloaded, RETRY_MS, why);

@@ -13,10 +13,9 @@ import {
   readBatchReply,
   readCommand,
   readEntryHead,
-  Status,
   type Urgency,
   urgencyOf,
-  writeWait,
+  writeNotReady,
 } from '@flotilla/wire';
 import type { Account } from '../admission/accounts.ts';
 import { COMMAND_WEIGHT, type Rejection, type WriteRequest } from '../admission/request.ts';
@@ -178,7 +177,7 @@ export class QueuedWrites implements WriteRequest {
       const lengthAt = beginResults(replies, request);
       for (const { results, count } of parts) {
         if (results !== undefined) replies.raw(results);
-        else for (let at = 0; at < count; at++) writeWait(replies, Status.notReady, 0);
+        else for (let at = 0; at < count; at++) writeNotReady(replies, 'deferred');
       }
       endResults(replies, lengthAt);
     }

@@ -10,10 +10,9 @@ import {
   type ReadHead,
   ReadLevel,
   readRead,
-  Status,
   writeBatchWait,
   writeMalformed,
-  writeWait,
+  writeNotReady,
 } from '@flotilla/wire';
 import type { Account } from '../admission/accounts.ts';
 import type { RateLimiter } from '../admission/rate-limiter.ts';
@@ -191,7 +190,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
       evaluation.remaining--;
       readRead(from, read);
       if (out.length > bytesMax) {
-        writeWait(out, Status.notReady, 0);
+        writeNotReady(out, 'deferred');
         evaluation.deferred++;
         continue;
       }

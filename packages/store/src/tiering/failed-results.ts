@@ -1,5 +1,5 @@
 import type { Writer } from '@flotilla/base';
-import { Status, tierLimits, writeRefused, writeWait } from '@flotilla/wire';
+import { writeNotReady, writeRefused } from '@flotilla/wire';
 import type { ColdFailure } from './value-cache.ts';
 
 /** The range of a result in a reply, and why it lacks a cold value. */
@@ -17,12 +17,7 @@ export function replaceResults(out: Writer, failed: readonly FailedResult[]): vo
   out.length = begin;
   for (const [at, { to, failure }] of failed.entries()) {
     if (failure.kind === 'lost') writeRefused(out, failure.why);
-    else
-      writeWait(
-        out,
-        Status.notReady,
-        failure.kind === 'fetching' ? tierLimits.fetchRetry : tierLimits.recallRetry,
-      );
+    else writeNotReady(out, failure.kind === 'fetching' ? 'fetching' : 'recalling');
     out.raw(former.subarray(to - begin, (failed[at + 1]?.from ?? begin + former.length) - begin));
   }
 }

@@ -7,7 +7,7 @@ import {
   type Confirmation,
   endResults,
   POLL_BYTES_MAX,
-  tierLimits,
+  waitDelays,
   withoutPreviousValues,
   writeBatchWait,
   writeConfirmation,
@@ -98,7 +98,7 @@ export class PollRead implements ReadBatch {
           connection.replies,
           request,
           BatchStatus.overloaded,
-          tierLimits.recallRetry,
+          waitDelays.recalling,
           failure.why,
         );
         this.#end(0);

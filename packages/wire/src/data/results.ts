@@ -1,6 +1,7 @@
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { protocolSupports } from '../versions.ts';
+import { type WaitReason, waitDelays } from './wait-reasons.ts';
 
 /**
  * The result of one command or read: status u8 · fields by status. Results are written directly into the
@@ -16,7 +17,7 @@ export const Status = {
   wrongGroup: 2,
   /** The shard moved: gid u32 · epoch u32. */
   moved: 3,
-  /** The shard is moving here and is not active yet: retry after ms u16. */
+  /** The operation must wait: retry after ms u16, which also identifies the `WaitReason`. */
   notReady: 4,
   sessionExpired: 5,
   belowFloor: 6,
@@ -210,6 +211,10 @@ export function writeSplit(out: Writer, { depth, epoch, revision }: SplitPoint):
 export function writeWait(out: Writer, status: WaitStatus, retryAfterMs: number): void {
   out.u8(status);
   out.u16(retryAfterMs);
+}
+
+export function writeNotReady(out: Writer, reason: WaitReason): void {
+  writeWait(out, Status.notReady, waitDelays[reason]);
 }
 
 export function writeRefused(out: Writer, why: string): void {

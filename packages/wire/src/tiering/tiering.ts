@@ -1,4 +1,5 @@
 import { hexEncode, type Reader, startsWithBytes, utf8Encode, type Writer } from '@flotilla/base';
+import { LOST_VALUE_DELAY_MS, waitDelays } from '../data/wait-reasons.ts';
 
 export const tierLimits = {
   rules: 64,
@@ -8,12 +9,12 @@ export const tierLimits = {
   valueBytesMin: 256,
   /** The values that one entry may name. Part of the entry format. */
   entryValues: 1_024,
-  /** The wait, in ms, of a command that needs a cold value, and of a read whose store cannot fetch one now. */
-  recallRetry: 20,
-  /** The wait, in ms, of a read whose cold values are being fetched. Nothing else uses these two values. */
-  fetchRetry: 3,
-  /** The wait of a backup page with a lost value. It ends the backup, but clients before 0.3.0 retry until their timeout. */
-  lostRetry: 1_001,
+  /** @deprecated Use `waitDelays.recalling`. */
+  recallRetry: waitDelays.recalling as typeof waitDelays.recalling,
+  /** @deprecated Use `waitDelays.fetching`. */
+  fetchRetry: waitDelays.fetching as typeof waitDelays.fetching,
+  /** @deprecated Use `LOST_VALUE_DELAY_MS`. */
+  lostRetry: LOST_VALUE_DELAY_MS as typeof LOST_VALUE_DELAY_MS,
 } as const;
 
 /** The tiering rule for a prefix. Of the rules that match a key, the one with the longest prefix applies. */

@@ -7,8 +7,8 @@ import {
   FrameKind,
   type JournalRequest,
   journalRequest,
+  LOST_VALUE_DELAY_MS,
   readBackupStatus,
-  tierLimits,
   writeBackupRequest,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
@@ -162,7 +162,7 @@ class GroupCall<T> extends UnbatchedCall {
         this.end({ failure: failure('denied', reply.why) });
         return;
       case BatchStatus.notNow:
-        if (reply.retryAfterMs === tierLimits.lostRetry) this.end({ failure: coldValueLost(reply.why) });
+        if (reply.retryAfterMs === LOST_VALUE_DELAY_MS) this.end({ failure: coldValueLost(reply.why) });
         else this.#skip(reply.why);
         return;
       case BatchStatus.malformed:

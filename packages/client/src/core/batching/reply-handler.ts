@@ -2,12 +2,10 @@ import {
   type BatchReply,
   BatchStatus,
   type Result,
-  restoreLimits,
   Status,
   supports,
   TransactionFailure,
-  tierLimits,
-  transactionLimits,
+  waitReasonOf,
 } from '@flotilla/wire';
 import { type RetryReason, retryReasons } from '../failure.ts';
 import { BY_KEY, type Operation, Phase, WriteOperation } from '../operations/operation.ts';
@@ -216,47 +214,60 @@ export class ReplyHandler implements BatchOwner {
     if (isServed(result)) this.#dispatcher.routes.patch(shard, fallback.gid, fallback.epoch);
   }
 
-  /**
-   * Schedules a retry after `notReady`. A transaction holds a lock, or the shard is moving to this group, so the
-   * operation retries here (a fallback operation returns to the source). Writes to the shard are blocked meanwhile,
-   * so the first delays are short.
-   */
   #notReady(batch: Batch, operation: Operation, retryAfterMs: number): void {
     const dispatcher = this.#dispatcher;
-    if (retryAfterMs === 0) {
-      // The operation did not fit in the reply, in the entry's work limit or in the store's time. The operations ahead
-      // of it have finished, so it retries immediately and keeps its position.
-      batch.deferred++;
-      operation.retryReason = retryReasons.crowded;
-      dispatcher.route(operation);
-      return;
-    }
-    if (retryAfterMs === restoreLimits.closedRetry) {
-      dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), retryReasons.restoring);
-      return;
-    }
-    if (retryAfterMs === transactionLimits.lockedRetry) {
-      if (operation instanceof WriteOperation && operation.yieldsToLocks()) {
-        operation.result = { status: Status.notReady, retryAfterMs };
-        dispatcher.settle(operation);
+    const reason = waitReasonOf(retryAfterMs);
+    switch (reason) {
+      case 'deferred':
+        // The operations ahead of it have finished, so it retries immediately and keeps its position.
+        batch.deferred++;
+        operation.retryReason = retryReasons.crowded;
+        dispatcher.route(operation);
+        return;
+      case 'restoring':
+        dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), retryReasons.restoring);
+        return;
+      case 'locked':
+        this.#locked(operation, retryAfterMs);
+        return;
+      case 'fetching':
+        // Retry on the same store, because only that store will have the value.
+        this.#cold(batch, operation, retryAfterMs);
+        return;
+      case 'recalling':
+        batch.isBehind = true;
+        this.#cold(batch, operation, retryAfterMs);
+        return;
+      case 'behind': {
+        // A moving shard accepts no writes until it arrives, so the first delays are short.
+        batch.isBehind = true;
+        const elapsedMs = this.#noteWait(operation);
+        const seekMs = elapsedMs < tuning.arrival ? 0 : seekDelayMs(dispatcher.ports.random, elapsedMs);
+        dispatcher.pause(operation, Math.max(retryAfterMs, seekMs), retryReasons.notReady);
         return;
       }
-      // The backoff stays short: the operation that has waited longest is next, and the others wait for it.
-      const delayMs = retryAfterMs + conflictDelayMs(dispatcher.ports.random, operation.lockWaits++);
-      dispatcher.pause(operation, delayMs, retryReasons.locked);
-      return;
+      default:
+        reason satisfies never;
     }
+  }
+
+  /** Returns the time since the operation first waited for a shard or a cold value. */
+  #noteWait(operation: Operation): number {
     const now = this.#now();
-    // Only the store that is fetching a cold value will have it.
-    if (retryAfterMs !== tierLimits.fetchRetry) batch.isBehind = true;
     if (operation.arrivingSinceMs < 0) operation.arrivingSinceMs = now;
-    const elapsedMs = now - operation.arrivingSinceMs;
-    if (retryAfterMs === tierLimits.fetchRetry || retryAfterMs === tierLimits.recallRetry) {
-      this.#cold(batch, operation, retryAfterMs, elapsedMs);
+    return now - operation.arrivingSinceMs;
+  }
+
+  #locked(operation: Operation, retryAfterMs: number): void {
+    const dispatcher = this.#dispatcher;
+    if (operation instanceof WriteOperation && operation.yieldsToLocks()) {
+      operation.result = { status: Status.notReady, retryAfterMs };
+      dispatcher.settle(operation);
       return;
     }
-    const seekMs = elapsedMs < tuning.arrival ? 0 : seekDelayMs(dispatcher.ports.random, elapsedMs);
-    dispatcher.pause(operation, Math.max(retryAfterMs, seekMs), retryReasons.notReady);
+    // The backoff stays short: the operation that has waited longest is next, and the others wait for it.
+    const delayMs = retryAfterMs + conflictDelayMs(dispatcher.ports.random, operation.lockWaits++);
+    dispatcher.pause(operation, delayMs, retryReasons.locked);
   }
 
   /**
@@ -264,7 +275,8 @@ export class ReplyHandler implements BatchOwner {
    * write must not keep its sequence number, which would hold back the floor. Giving it up is safe only if the shard
    * has recorded the wait: no copy of any earlier attempt can then execute.
    */
-  #cold(batch: Batch, operation: Operation, retryAfterMs: number, elapsedMs: number): void {
+  #cold(batch: Batch, operation: Operation, retryAfterMs: number): void {
+    const elapsedMs = this.#noteWait(operation);
     const dispatcher = this.#dispatcher;
     if (operation instanceof WriteOperation) {
       // The cached config does not show tiering yet.

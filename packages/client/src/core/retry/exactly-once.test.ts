@@ -1,4 +1,4 @@
-import { BatchStatus, Status, sessionLimits, tierLimits } from '@flotilla/wire';
+import { BatchStatus, Status, sessionLimits, waitDelays } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { type SeenWrite, scriptedResults } from '../../testing/fake-store.ts';
 import { Harness } from '../../testing/harness.ts';
@@ -129,7 +129,7 @@ test('the outcome stays unknown after a lost attempt, even if later attempts are
 test('a write that waits for a cold value takes a new sequence number only after a wait that was recorded', () => {
   const harness = new Harness({ stores: ['s1'], groups: [1] }).warm();
   const store = harness.cluster.store('s1');
-  const cold = { result: scriptedResults.notReady(tierLimits.recallRetry) };
+  const cold = { result: scriptedResults.notReady(waitDelays.recalling) };
   let step = 0;
   store.script = () => (step++ === 0 ? 'break' : cold);
   const write = harness.append('a', 'x', 2000);

@@ -1,4 +1,4 @@
-import { BatchStatus, restoreLimits, transactionLimits } from '@flotilla/wire';
+import { BatchStatus, waitDelays } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { scriptedResults } from '../../testing/fake-store.ts';
 import { Harness } from '../../testing/harness.ts';
@@ -121,7 +121,7 @@ test('a not-ready shard is retried at the same group after the suggested delay',
 test('an operation that has long waited for a lock is still retried within 100 ms', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.cluster.store('s1').script = () => ({
-    result: scriptedResults.notReady(transactionLimits.lockedRetry),
+    result: scriptedResults.notReady(waitDelays.locked),
   });
   harness.write('a');
   harness.time.advance(3000);
@@ -136,16 +136,14 @@ test('waiting for a lock does not lengthen the backoff for other causes', () => 
   const lockedAttempts = 20;
   let attempts = 0;
   harness.cluster.store('s1').script = () => ({
-    result: scriptedResults.notReady(
-      attempts++ < lockedAttempts ? transactionLimits.lockedRetry : restoreLimits.closedRetry,
-    ),
+    result: scriptedResults.notReady(attempts++ < lockedAttempts ? waitDelays.locked : waitDelays.restoring),
   });
   harness.write('a');
   harness.time.advance(4000);
   const [refused = 0, retried = Infinity] = harness.cluster.writes
     .slice(lockedAttempts)
     .map(({ atMs }) => atMs);
-  expect(retried - refused).toBeLessThan(restoreLimits.closedRetry + 50);
+  expect(retried - refused).toBeLessThan(waitDelays.restoring + 50);
 });
 
 test('a read omitted from a full reply is retried immediately, ahead of later reads', () => {

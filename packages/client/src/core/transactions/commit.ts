@@ -17,8 +17,9 @@ import {
   type TransactionCheck,
   type TransactionCommand,
   TransactionFailure,
-  tierLimits,
   transactionLimits,
+  waitDelays,
+  waitReasonOf,
 } from '@flotilla/wire';
 import { NEEDS_NEWER_FORMAT } from '../batching/collect.ts';
 import type { ClientCore } from '../client-core.ts';
@@ -217,13 +218,14 @@ export class TransactionCommit {
     if (!this.#steps.delete(step) || attempt === undefined) return;
     const { result, queueKey } = step;
     const { tickets } = this.#request;
+    const wait = result?.status === Status.notReady ? waitReasonOf(result.retryAfterMs) : undefined;
     if (step.failure !== undefined) {
       if (tickets !== undefined && step.retryReason === retryReasons.locked) this.#noteLocked(tickets, step);
       if (step.failure.code === 'denied' && !step.doubtful) attempt.mayCommit = false;
       this.#fail(step.failure);
-    } else if (result?.status === Status.notReady && result.retryAfterMs === tierLimits.recallRetry) {
+    } else if (wait === 'recalling') {
       this.#retryAfterRecall(attempt);
-    } else if (result?.status === Status.notReady && tickets !== undefined && queueKey !== undefined) {
+    } else if (wait === 'locked' && tickets !== undefined && queueKey !== undefined) {
       // Polling the lock would put every contender's prepare into the log, again and again.
       this.#endAttempt();
       if (this.#partOf(step)?.writes.some(({ key, update }) => key === queueKey && update !== undefined))
@@ -345,7 +347,7 @@ export class TransactionCommit {
     this.#endAttempt();
     this.#request.tickets?.release(failure('aborted', 'the attempt has ended'));
     this.#coldSinceMs ??= nowMs;
-    const delayMs = coldDelayMs(random, tierLimits.recallRetry, nowMs - this.#coldSinceMs);
+    const delayMs = coldDelayMs(random, waitDelays.recalling, nowMs - this.#coldSinceMs);
     if (nowMs + delayMs < this.#deadlineMs) this.#after(delayMs, () => this.start());
     else this.#after(Math.max(0, this.#deadlineMs - nowMs), () => this.#expire(retryReasons.cold.text));
   }
