@@ -49,7 +49,10 @@ export class DiskStateStore extends LsmStateStore {
   constructor(environment: LmdbEnvironment, options: DiskStateOptions) {
     const { timers, sizes = fixedStateSizes, log = { log: () => {} } } = options;
     const entries = readCatalog(environment.pages());
-    const latency = new ReadLatency(() => performance.now());
+    const latency = new ReadLatency(
+      () => performance.now(),
+      () => process.resourceUsage().fsRead,
+    );
     const descriptors = new DescriptorReserve(environment.path);
     const files = new DirectoryFiles(environment.path, latency, descriptors);
     const openFilesMax = openTablesMax(openFilesLimit()) - RESERVED_DESCRIPTORS;

@@ -19,7 +19,10 @@ test('more loads than slots get their bytes, with open, closed and missing files
   closed.close();
   const loader = new ThreadLoader(
     { directory, threadsMax: 4, log: { log: () => {} } },
-    new ReadLatency(() => 0),
+    new ReadLatency(
+      () => 0,
+      () => 0,
+    ),
   );
   onTestFinished(async () => {
     await loader.close();
